@@ -2,27 +2,37 @@
  * `splitbrain check`: checks recorded histories, which may come from any tool.
  *
  * To follow a check from here: files.ts finds the histories, and jobs.ts checks them in this thread or in others. For
- * each history, source.ts decides how to read the file, questions.ts runs the requested check, and words.ts prints the
- * result.
+ * each history, source.ts decides how to read the file, properties.ts runs the requested check, and output.ts prints
+ * the result.
  */
 import { Command, Option } from 'commander';
 import { levels as isolationLevels } from '../../../checkers/isolation/levels.ts';
 import { algorithms } from '../../../checkers/linearizable/search.ts';
-import { EXIT } from '../../base/errors.ts';
+import { EXIT, UsageError } from '../../base/errors.ts';
 import { exitNow } from '../../base/threads/exit-guard.ts';
-import { printableLines } from '../../base/words.ts';
+import { printableLines, formatTable } from '../../base/words.ts';
 import { MORE_TIME, tellsOfTime } from '../../history/time-up.ts';
 import { knownWidth } from '../../base/shell.ts';
 import { worst } from '../../history/checker.ts';
 import { FIELDS } from '../../history/formats/fields/vocabulary.ts';
-import { formats } from '../../history/formats/read.ts';
-import { files, findJobs } from '../../tasks/check/files.ts';
-import { CheckProgress, runJobs, type CheckOutcome } from '../../tasks/check/jobs.ts';
-import { optionsOf, type CheckArguments } from './options.ts';
-import type { CheckerName, Consistency } from '../../tasks/check/question.ts';
-import { adjectiveOf, checkers, consistencies, nameOf, QUESTIONS } from '../../tasks/check/questions.ts';
-import { requireModel } from '../../tasks/check/source.ts';
-import { atLength, briefly, endedWords, fold, runBriefly, summaryOfAll, type FileVerdict } from './words.ts';
+import { FORMAT_NAMES } from '../../history/formats/read.ts';
+import { formatFileCount } from '../../tasks/check/files.ts';
+import { planJobs, runJobs } from '../../tasks/check/jobs.ts';
+import { parseCheckOptions, type CheckArguments } from './options.ts';
+import type { CheckerName, Consistency } from '../../tasks/check/property.ts';
+import { getAdjective, checkers, consistencies, PROPERTIES } from '../../tasks/check/properties.ts';
+import {
+  formatDetails,
+  formatBrief,
+  formatEnded,
+  fold,
+  formatRunBrief,
+  formatTotals,
+  type FileVerdict,
+} from './output.ts';
+import type { CheckOutcome } from '../../tasks/check/job.ts';
+import { CheckProgress } from '../../tasks/check/progress.ts';
+import { collect } from '../common/repeatable.ts';
 
 const examples = (): string => `
 Examples:
@@ -51,7 +61,7 @@ Examples:
                                                               a history with its own names for the functions
 
 Promises for --consistency:
-${meaningsOf(consistencies)}
+${describeProperties(consistencies)}
 The last three work for registers (read and write, get and put) if no value is written twice. staleness also prints how
 stale the reads were.
 
@@ -61,7 +71,7 @@ A history of transactions is recognised. Without --consistency, the question is 
 the answer names the strongest level that holds.
 
 Checkers for workloads, for --checker:
-${meaningsOf(checkers)}
+${describeProperties(checkers)}
 
 Fields for --field; their usual names are recognised without it:
 ${fold(`  ${FIELDS.join(', ')}`, 118)}
@@ -75,15 +85,12 @@ The directory of a run of Jepsen or Maelstrom is one history. Maelstrom's is che
 Exit codes: 0 every history keeps the promise, 1 one breaks it, 2 one is undecided, 254 bad usage or an unreadable file
             (the other files are checked nevertheless), 255 the harness failed.`;
 
-function meaningsOf(names: readonly (Consistency | CheckerName)[]): string {
-  const width = Math.max(...names.map(({ length }) => length));
-  return names.map((name) => `  ${name.padEnd(width)}  ${QUESTIONS[name].meaning}`).join('\n');
+function describeProperties(names: readonly (Consistency | CheckerName)[]): string {
+  return formatTable(...names.map((name) => [name, PROPERTIES[name].meaning])).join('\n');
 }
 
-const collect = (text: string, earlier: readonly string[] = []): readonly string[] => [...earlier, text];
-
 export function checkCommand(): Command {
-  const names = formats.map(({ name }) => name).join(', ');
+  const names = FORMAT_NAMES.join(', ');
   return new Command('check')
     .description('check recorded histories for linearizability, or for a weaker promise')
     .argument('<history...>', 'history files, directories, patterns, or - for standard input')
@@ -91,12 +98,10 @@ export function checkCommand(): Command {
       '--model <name>',
       "the kind of object: a model's name (see splitbrain list), or ./module.ts[#export]",
     )
-    .addOption(
-      new Option(
-        '--consistency <name>',
-        'the promise or the isolation level to check, or several levels (default: linearizable, or for ' +
-          'transactions strict-serializable)',
-      ),
+    .option(
+      '--consistency <name>',
+      'the promise or the isolation level to check, or several levels (default: linearizable, or for ' +
+        'transactions strict-serializable)',
     )
     .addOption(
       new Option(
@@ -169,32 +174,26 @@ export function checkCommand(): Command {
 }
 
 async function check(paths: readonly string[], given: CheckArguments): Promise<void> {
-  const options = optionsOf(given);
-  const { model, rename, ignore, fields, timeoutMs } = options;
-  const question = nameOf(options);
-  if (model !== undefined) await requireModel(model);
-  // Unless the user asks for something else, a run is checked by its own checkers.
-  const asRuns =
-    (model ?? rename ?? ignore ?? fields) === undefined &&
-    (question === undefined || question === 'linearizable');
-  const { jobs, skipped } = await findJobs(paths, asRuns, fields);
-  if (skipped > 0) process.stderr.write(`splitbrain: ${files(skipped)} without a history skipped\n`);
+  const options = parseCheckOptions(given);
+  const { jobs, skipped } = await planJobs(paths, options);
+  if (skipped > 0)
+    process.stderr.write(`splitbrain: ${formatFileCount(skipped)} without a history skipped\n`);
   const isJson = given.json === true;
   const isOne = jobs.length === 1;
   const all: FileVerdict[] = [];
   const adjectives = new Set<string>();
   // A reader such as `head` may close the output early. The command must then not exit with success.
   process.stdout.once('error', () => exitNow(EXIT.harness));
-  const progress = new CheckProgress(jobs.length, timeoutMs);
-  let late = 0;
+  const progress = new CheckProgress(jobs.length, options.timeoutMs);
+  let timedOut = 0;
   const onOutcome = (outcome: CheckOutcome): void => {
-    if (outcome.kind === 'error' && isOne) throw outcome.error;
+    if (outcome.kind === 'error' && isOne) throw new UsageError(outcome.message);
     progress.clear();
-    if (outcome.kind === 'history') adjectives.add(adjectiveOf(outcome.checked));
+    if (outcome.kind === 'history') adjectives.add(getAdjective(outcome.checked));
     const verdict = print(outcome, { isJson, isOne, witness: given.witness === true });
     all.push(verdict);
     // Each kind of check has its reason in another field.
-    if (verdict.valid === 'unknown' && tellsOfTime(JSON.stringify(outcome))) late++;
+    if (verdict.valid === 'unknown' && tellsOfTime(JSON.stringify(outcome))) timedOut++;
   };
   // With several files, each gets one line, which has no room for an explanation.
   const explain = isOne || isJson;
@@ -205,13 +204,13 @@ async function check(paths: readonly string[], given: CheckArguments): Promise<v
   }
   if (!isOne && !isJson)
     process.stdout.write(
-      `${printableLines(summaryOfAll(all, adjectives.size > 1 ? 'as promised' : [...adjectives].at(0)))}\n`,
+      `${printableLines(formatTotals(all, adjectives.size > 1 ? 'as promised' : [...adjectives].at(0)))}\n`,
     );
-  if (late > 0 && !isJson)
+  if (timedOut > 0 && !isJson)
     process.stderr.write(
-      `splitbrain: the time was up${isOne ? '' : ` for ${files(late)}`}. ${MORE_TIME.check}\n`,
+      `splitbrain: the time was up${isOne ? '' : ` for ${formatFileCount(timedOut)}`}. ${MORE_TIME.check}\n`,
     );
-  process.exitCode = exitCodeOf(all);
+  process.exitCode = chooseExitCode(all);
 }
 
 /** How to print an outcome. `witness`: the user asked for an order of the operations. */
@@ -227,28 +226,28 @@ function print(outcome: CheckOutcome, { isJson, isOne, witness }: Style): FileVe
   const write = (value: unknown, text: () => string): void =>
     void process.stdout.write(`${isJson ? JSON.stringify(value) : fold(text(), width)}\n`);
   if (outcome.kind === 'error') {
-    const { path, error } = outcome;
-    process.stderr.write(`splitbrain: ${printableLines(error.message)}\n`);
-    if (isJson) write({ path, error: error.message }, () => '');
+    const { path, message } = outcome;
+    process.stderr.write(`splitbrain: ${printableLines(message)}\n`);
+    if (isJson) write({ path, error: message }, () => '');
     return { path, valid: undefined };
   }
   if (outcome.kind === 'ended') {
     const { path, summary } = outcome;
-    write({ path, valid: 'unknown', summary }, () => endedWords(path, summary, isOne));
+    write({ path, valid: 'unknown', summary }, () => formatEnded(path, summary, isOne));
     return { path, valid: 'unknown' };
   }
   if (outcome.kind === 'run') {
     const { rechecked, text } = outcome;
-    write(rechecked, () => (isOne ? text : runBriefly(rechecked)));
+    write(rechecked, () => (isOne ? text : formatRunBrief(rechecked)));
     return { path: rechecked.directory, valid: rechecked.valid };
   }
   const { checked } = outcome;
-  write(checked, () => (isOne ? atLength(checked, witness) : briefly(checked)));
+  write(checked, () => (isOne ? formatDetails(checked, witness) : formatBrief(checked)));
   return { path: checked.path, valid: checked.valid };
 }
 
 /** A violation outranks everything else. A file that could not be read must not count as success. */
-function exitCodeOf(all: readonly FileVerdict[]): number {
+function chooseExitCode(all: readonly FileVerdict[]): number {
   const validity = worst(all.flatMap(({ valid }) => valid ?? []));
   if (validity === false) return EXIT.invalid;
   if (all.some(({ valid }) => valid === undefined)) return EXIT.usage;

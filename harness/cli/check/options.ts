@@ -1,7 +1,8 @@
 /** Reads the options of `splitbrain check`, and refuses those that have no effect. */
+import { Option } from 'commander';
 import { exactNumber, type Decimal } from '../../base/decimal.ts';
 import { defined } from '../../base/json.ts';
-import type { Algorithm, Assumptions } from '../../../checkers/index.ts';
+import type { Assumptions } from '../../../checkers/index.ts';
 import { anomalyNames } from '../../../checkers/isolation/anomalies.ts';
 import { levelNamed } from '../../../checkers/isolation/level-names.ts';
 import { levels as isolationLevels, type Level } from '../../../checkers/isolation/levels.ts';
@@ -9,26 +10,21 @@ import { listWords } from '../../base/words.ts';
 import { didYouMean, UsageError } from '../../base/errors.ts';
 import { LIMITS, within } from '../../base/limits.ts';
 import { FIELDS, type Field, type FieldNames } from '../../history/formats/fields/vocabulary.ts';
-import { formatNamed } from '../../history/formats/read.ts';
+import { findFormat } from '../../history/formats/read.ts';
 import { NANOS_PER_MS, parseDuration } from '../../base/time.ts';
-import { nameIn, nameOptionsOf } from '../../tasks/check/function-names.ts';
-import type { CheckOptions, QuestionName, SpecialOption } from '../../tasks/check/question.ts';
-import { checkers, consistencies, nameOf, optionFor, QUESTIONS } from '../../tasks/check/questions.ts';
-import { requireWhole } from '../../tasks/check/source.ts';
+import { parseName, parseNameOptions } from '../../tasks/check/function-names.ts';
+import type { CheckOptions, PropertyName, SpecialOption } from '../../tasks/check/property.ts';
+import {
+  checkers,
+  consistencies,
+  getPropertyName,
+  formatPropertyOption,
+  PROPERTIES,
+} from '../../tasks/check/properties.ts';
+import { assertCompleteValue } from '../../tasks/check/source.ts';
 
-type PlainOptions =
-  | 'model'
-  | 'init'
-  | 'key'
-  | 'onlyKey'
-  | 'order'
-  | 'checker'
-  | 'negativeBalances'
-  | 'unordered'
-  | 'siblings'
-  | 'atLeastOnce';
-
-export interface CheckArguments extends Pick<CheckOptions, PlainOptions> {
+/** The options that need parsing, as typed. */
+interface TextOptions {
   readonly consistency?: string;
   readonly anomalies?: string;
   readonly field?: readonly string[];
@@ -41,59 +37,50 @@ export interface CheckArguments extends Pick<CheckOptions, PlainOptions> {
   readonly total?: string;
   readonly group?: string;
   readonly format?: string;
-  readonly algorithm?: Algorithm;
   readonly memory?: string;
-  readonly witness?: boolean;
   readonly maxStaleness?: string;
   readonly timeout: string;
   readonly json?: boolean;
 }
 
+export type CheckArguments = TextOptions & Omit<Partial<CheckOptions>, keyof TextOptions>;
+
 /** Reads the options. Throws a UsageError that names the option at fault, before any file is read. */
-export function optionsOf(given: CheckArguments): CheckOptions {
-  const { model, init, key, onlyKey, order, checker, negativeBalances, unordered, siblings } = given;
-  const { format, algorithm, memory, witness, timeout, total, group, atLeastOnce } = given;
-  const asked = { ...questionIn(given), ...(checker !== undefined && { checker }) };
-  refuseMisplaced(given, nameOf(asked) ?? 'linearizable');
+export function parseCheckOptions(given: CheckArguments): CheckOptions {
+  const property = defined({ ...parseProperty(given), checker: given.checker });
+  rejectIneffectiveOptions(given, getPropertyName(property) ?? 'linearizable');
   const maxStaleness = given.maxStaleness ?? (given.checker === undefined ? '0' : undefined);
-  const timeoutMs = durationOf('--timeout', timeout);
+  const timeoutMs = parseDurationOption('--timeout', given.timeout);
   if (timeoutMs === 0) throw new UsageError('--timeout: expected a time longer than 0');
-  if (init !== undefined) requireWhole('--init', init);
-  return {
-    ...asked,
-    ...nameOptionsOf(given.rename, given.ignore),
-    ...defined({
-      model,
-      init,
-      key,
-      onlyKey,
-      order,
-      negativeBalances,
-      unordered,
-      siblings,
-      atLeastOnce,
-      algorithm,
-      witness,
-    }),
-    ...(given.field !== undefined && { fields: fieldsIn(given.field) }),
-    ...(format !== undefined && { format: formatNamed(format) }),
-    ...(memory !== undefined && { memoryBytes: parseMemory(memory) }),
-    ...(maxStaleness !== undefined && {
-      maxStalenessNs: NANOS_PER_MS * durationOf('--max-staleness', maxStaleness),
-    }),
-    ...(total !== undefined && { total: parseTotal(total) }),
-    ...(group !== undefined && {
-      group: numberOf('--group', group, 'the number of keys in a read, such as 2'),
-    }),
-    timeoutMs,
-  };
+  if (given.init !== undefined) assertCompleteValue('--init', given.init);
+  const { consistency: _consistency, anomalies: _anomalies, rename, ignore, ...rest } = given;
+  const options = defined({
+    ...rest,
+    ...parseNameOptions(rename, ignore),
+    fields: given.field && parseFields(given.field),
+    format: ifGiven(given.format, findFormat)?.name,
+    memoryBytes: ifGiven(given.memory, parseMemory),
+    maxStalenessNs: ifGiven(
+      maxStaleness,
+      (text) => NANOS_PER_MS * parseDurationOption('--max-staleness', text),
+    ),
+    total: ifGiven(given.total, parseTotal),
+    group: ifGiven(given.group, (text) =>
+      parseNumber('--group', text, 'the number of keys in a read, such as 2'),
+    ),
+  });
+  return { ...options, ...property, timeoutMs };
+}
+
+function ifGiven<T>(text: string | undefined, parse: (text: string) => T): T | undefined {
+  return text === undefined ? undefined : parse(text);
 }
 
 /** Reads `--field`, which may be repeated and may be a list. */
-function fieldsIn(texts: readonly string[]): FieldNames {
+function parseFields(texts: readonly string[]): FieldNames {
   const fields: Partial<Record<Field, string>> = {};
   for (const item of texts.flatMap((text) => text.split(','))) {
-    const parts = item.split('=').map(nameIn);
+    const parts = item.split('=').map(parseName);
     if (parts.length !== 2) {
       throw new UsageError(
         `--field: "${item}" is no pair of names; expected a field and its name in the file, such as process=worker`,
@@ -114,63 +101,59 @@ function fieldsIn(texts: readonly string[]): FieldNames {
 }
 
 /** The requested check: a consistency model, isolation levels, or anomalies. Empty if it depends on the history. */
-function questionIn(
+function parseProperty(
   given: CheckArguments,
 ): Pick<CheckOptions, 'anomalies' | 'assume' | 'consistency' | 'levels'> {
   const { consistency, anomalies } = given;
-  const assume = assumptionsIn(given);
-  const about = {
-    ...(anomalies !== undefined && { anomalies: anomaliesIn(anomalies) }),
-    ...(assume !== undefined && { assume }),
-  };
+  const about = defined({ assume: parseAssumptions(given), anomalies: ifGiven(anomalies, parseAnomalies) });
   if (consistency === undefined) return about;
   if (anomalies !== undefined) {
     throw new UsageError('--anomalies asks for anomalies instead of a level: leave out --consistency');
   }
-  const promise = consistencies.find((name) => name === consistency);
-  return promise === undefined
-    ? { ...about, levels: levelsIn(consistency) }
-    : { ...about, consistency: promise };
+  const model = consistencies.find((name) => name === consistency);
+  return model === undefined
+    ? { ...about, levels: parseLevels(consistency) }
+    : { ...about, consistency: model };
 }
 
-function levelsIn(text: string): readonly Level[] {
-  return text.split(',').map((name) => {
-    const level = levelNamed(name.trim());
+const splitNames = (text: string): string[] => text.split(',').map((name) => name.trim());
+
+function parseLevels(text: string): readonly Level[] {
+  return splitNames(text).map((name) => {
+    const level = levelNamed(name);
     if (level !== undefined) return level;
-    if (consistencies.some((promise) => promise === name.trim())) {
-      throw new UsageError(`--consistency: ${name.trim()} is no isolation level, so it must stand alone`);
+    if (consistencies.some((model) => model === name)) {
+      throw new UsageError(`--consistency: ${name} is no isolation level, so it must stand alone`);
     }
     const all = [...consistencies, ...isolationLevels];
-    const hint = didYouMean(name.trim(), all);
+    const hint = didYouMean(name, all);
+    throw new UsageError(`--consistency: there is no "${name}"${hint}; expected one of ${all.join(', ')}`);
+  });
+}
+
+function parseAnomalies(text: string): readonly string[] {
+  return splitNames(text).map((name) => {
+    if (anomalyNames.includes(name)) return name;
+    const hint = didYouMean(name, anomalyNames);
     throw new UsageError(
-      `--consistency: there is no "${name.trim()}"${hint}; expected one of ${all.join(', ')}`,
+      `--anomalies: there is no "${name}"${hint}; expected some of ${anomalyNames.join(', ')}`,
     );
   });
 }
 
-function anomaliesIn(text: string): readonly string[] {
-  return text.split(',').map((name) => {
-    if (anomalyNames.includes(name.trim())) return name.trim();
-    const hint = didYouMean(name.trim(), anomalyNames);
-    throw new UsageError(
-      `--anomalies: there is no "${name.trim()}"${hint}; expected some of ${anomalyNames.join(', ')}`,
-    );
-  });
-}
-
-function assumptionsIn(given: CheckArguments): Assumptions | undefined {
+function parseAssumptions(given: CheckArguments): Assumptions | undefined {
   const { wfrKeys, sequentialKeys, linearizableKeys, transactionOrder } = given;
   const assumptions = defined({
     writesFollowReads: wfrKeys,
     sequentialKeys,
     linearizableKeys,
-    transactionOrder: transactionOrder === undefined ? undefined : orderIn(transactionOrder),
+    transactionOrder: ifGiven(transactionOrder, parseOrder),
   });
   return Object.keys(assumptions).length === 0 ? undefined : assumptions;
 }
 
 /** `1,3,2`, or as in the notation of papers `T1 < T3 < T2`. */
-function orderIn(text: string): readonly number[] {
+function parseOrder(text: string): readonly number[] {
   const numbers = text.split(/[,<\s]+/).map((item) => Number(item.replace(/^T/i, '') || NaN));
   const areNumbers = numbers.every((number) => Number.isSafeInteger(number) && number > 0);
   if (areNumbers && new Set(numbers).size === numbers.length) return numbers;
@@ -179,29 +162,12 @@ function orderIn(text: string): readonly number[] {
   );
 }
 
-/** Whether the user gave an option that only some questions accept. */
-const IS_GIVEN: Readonly<Record<SpecialOption, (given: CheckArguments) => boolean>> = {
-  '--algorithm': ({ algorithm }) => algorithm !== undefined,
-  '--anomalies': ({ anomalies }) => anomalies !== undefined,
-  '--at-least-once': ({ atLeastOnce }) => atLeastOnce !== undefined,
-  '--group': ({ group }) => group !== undefined,
-  '--init': ({ init }) => init !== undefined,
-  '--key none': ({ key }) => key === 'none',
-  '--linearizable-keys': ({ linearizableKeys }) => linearizableKeys !== undefined,
-  '--max-staleness': ({ maxStaleness }) => maxStaleness !== undefined,
-  '--memory': ({ memory }) => memory !== undefined,
-  '--model': ({ model }) => model !== undefined,
-  '--negative-balances': ({ negativeBalances }) => negativeBalances !== undefined,
-  '--sequential-keys': ({ sequentialKeys }) => sequentialKeys !== undefined,
-  '--total': ({ total }) => total !== undefined,
-  '--transaction-order': ({ transactionOrder }) => transactionOrder !== undefined,
-  '--unordered': ({ unordered }) => unordered !== undefined,
-  '--siblings': ({ siblings }) => siblings !== undefined,
-  '--wfr-keys': ({ wfrKeys }) => wfrKeys !== undefined,
-  '--witness': ({ witness }) => witness !== undefined,
-};
+function isGiven(option: SpecialOption, given: CheckArguments): boolean {
+  if (option === '--key none') return given.key === 'none';
+  return Reflect.get(given, new Option(option).attributeName()) !== undefined;
+}
 
-function refuseMisplaced(given: CheckArguments, question: QuestionName): void {
+function rejectIneffectiveOptions(given: CheckArguments, propertyName: PropertyName): void {
   const { consistency, checker, model, key, onlyKey } = given;
   if (checker !== undefined && (consistency !== undefined || model !== undefined)) {
     const other = consistency === undefined ? '--model' : '--consistency';
@@ -209,21 +175,22 @@ function refuseMisplaced(given: CheckArguments, question: QuestionName): void {
       `--checker ${checker} has rules of its own, so it excludes ${other}: leave out one of the two`,
     );
   }
-  for (const option of Object.keys(IS_GIVEN) as SpecialOption[]) {
-    if (!IS_GIVEN[option](given) || QUESTIONS[question].accepts.includes(option)) continue;
-    const accepts = (name: QuestionName): boolean => QUESTIONS[name].accepts.includes(option);
+  const special = Object.values(PROPERTIES).flatMap(({ accepts }) => accepts);
+  for (const option of special.sort()) {
+    if (!isGiven(option, given) || PROPERTIES[propertyName].accepts.includes(option)) continue;
+    const accepts = (name: PropertyName): boolean => PROPERTIES[name].accepts.includes(option);
     const others = [
       ...consistencies.filter(accepts),
-      ...[...checkers, 'isolation' as const].filter(accepts).map(optionFor),
+      ...[...checkers, 'isolation' as const].filter(accepts).map(formatPropertyOption),
     ];
     throw new UsageError(
-      `${option} has no effect with ${optionFor(question)}, only with ${listWords(others)}`,
+      `${option} has no effect with ${formatPropertyOption(propertyName)}, only with ${listWords(others)}`,
     );
   }
-  const { models } = QUESTIONS[question];
+  const { models } = PROPERTIES[propertyName];
   if (model !== undefined && models?.includes(model) === false) {
     throw new UsageError(
-      `--model: ${optionFor(question)} works with ${models.join(', ')}, not with ${model}; ` +
+      `--model: ${formatPropertyOption(propertyName)} works with ${models.join(', ')}, not with ${model}; ` +
         'leave --model out, or use --consistency sequential',
     );
   }
@@ -232,20 +199,20 @@ function refuseMisplaced(given: CheckArguments, question: QuestionName): void {
   }
 }
 
-function durationOf(flag: string, text: string): number {
+function parseDurationOption(flag: string, text: string): number {
   const ms = parseDuration(text);
   if (ms !== undefined) return within(LIMITS.duration, flag, ms, text);
   throw new UsageError(`${flag}: "${text}" is not a duration; expected for example 500ms, 30s or 2m`);
 }
 
-function numberOf(flag: string, text: string, expected: string): number {
+function parseNumber(flag: string, text: string, expected: string): number {
   const number = text.trim() === '' ? NaN : Number(text);
   if (Number.isFinite(number)) return number;
   throw new UsageError(`${flag}: "${text}" is not a number; expected ${expected}`);
 }
 
 function parseTotal(text: string): Decimal {
-  const number = numberOf('--total', text, 'the sum of all balances, such as 100');
+  const number = parseNumber('--total', text, 'the sum of all balances, such as 100');
   return /^-?\d+(?:\.\d+)?$/.test(text) ? exactNumber(text) : number;
 }
 

@@ -6,14 +6,13 @@
  * counted, because logs, verdicts and notes lie beside histories everywhere. A run of Jepsen or Maelstrom keeps its
  * history several times: as EDN, as text, in its log, and once more for each key. Only one of these is checked.
  */
-import { existsSync, type Dirent, type Stats } from 'node:fs';
-import { glob, readdir, stat } from 'node:fs/promises';
+import { existsSync, type Dirent } from 'node:fs';
+import { glob, readdir } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { UsageError, messageOf } from '../../base/errors.ts';
-import { defined } from '../../base/json.ts';
 import type { FieldNames } from '../../history/formats/fields/vocabulary.ts';
-import { STANDARD_INPUT } from '../../history/formats/input.ts';
-import { formats, holdsHistory } from '../../history/formats/read.ts';
+import { tryStat } from '../../history/formats/input.ts';
+import { holdsHistory, FORMAT_NAMES } from '../../history/formats/read.ts';
 import { findWorkload } from './maelstrom-runs.ts';
 
 export interface CheckJob {
@@ -41,80 +40,79 @@ export async function findJobs(
   asRuns: boolean,
   fields?: FieldNames,
 ): Promise<FoundJobs> {
-  const finder = new JobFinder(asRuns, fields);
-  for (const path of paths) await finder.add(path);
-  return finder;
-}
-
-class JobFinder implements FoundJobs {
-  readonly jobs: CheckJob[] = [];
-  skipped = 0;
-  readonly #asRuns: boolean;
-  readonly #fields: FieldNames | undefined;
-
-  constructor(asRuns: boolean, fields: FieldNames | undefined) {
-    this.#fields = fields;
-    this.#asRuns = asRuns;
-  }
-
-  async add(path: string): Promise<void> {
-    const found = path === STANDARD_INPUT ? undefined : await statOf(path);
-    if (found?.isDirectory() === true) await this.#addSome(path, () => this.#addDirectory(path));
-    else if (found === undefined && PATTERN.test(path)) {
-      await this.#addSome(path, () => this.#addMatches(path));
-    } else this.jobs.push({ path, kind: 'history', bytes: found?.size ?? 0 });
-  }
-
-  async #addSome(path: string, add: () => Promise<void>): Promise<void> {
-    const before = { jobs: this.jobs.length, skipped: this.skipped };
-    await add();
-    if (this.jobs.length > before.jobs) return;
-    const looked = files(this.skipped - before.skipped);
+  const jobs: CheckJob[] = [];
+  let skipped = 0;
+  for (const path of paths) {
+    const stats = await tryStat(path);
+    if (!(stats?.isDirectory() ?? PATTERN.test(path))) {
+      jobs.push({ path, kind: 'history', bytes: stats?.size ?? 0 });
+      continue;
+    }
+    const before = { jobs: jobs.length, skipped };
+    for await (const { isCertain, ...job } of stats === undefined ? expandPattern(path) : walk(path)) {
+      if (isCertain || mayHoldHistory(job.path, fields))
+        jobs.push(asRuns ? job : { ...job, kind: 'history' });
+      else skipped++;
+    }
+    if (jobs.length > before.jobs) continue;
+    const count = formatFileCount(skipped - before.skipped);
     throw new UsageError(
-      `${path}: no history found (${looked} looked at); expected one of ${formats.map(({ name }) => name).join(', ')}`,
+      `${path}: no history found (${count} looked at); expected one of ${FORMAT_NAMES.join(', ')}`,
     );
   }
+  return { jobs, skipped };
+}
 
-  async #addDirectory(directory: string): Promise<void> {
-    const run = await runIn(directory);
-    if (run !== undefined) {
-      const parts = await Promise.all((run.parts ?? [run.file]).map(statOf));
-      this.jobs.push({
-        path: directory,
-        kind: this.#asRuns && run.of === 'splitbrain' ? 'run' : 'history',
-        bytes: parts.reduce((sum, part) => sum + (part?.size ?? 0), 0),
-      });
-      return;
-    }
-    for (const entry of await entriesOf(directory)) {
-      const path = join(directory, entry.name);
-      // Links to directories are not followed: store/latest leads to a run that is in the store anyway.
-      if (entry.isDirectory()) await this.#addDirectory(path);
-      else if (entry.isFile() || (await statOf(path))?.isFile() === true) await this.#addFile(path);
-    }
+/** `isCertain`: it is a run, so its content need not be sniffed. */
+type Candidates = AsyncGenerator<CheckJob & { readonly isCertain: boolean }>;
+
+async function* walk(directory: string): Candidates {
+  const run = await findRun(directory);
+  if (run !== undefined) {
+    const parts = await Promise.all((run.parts ?? [run.file]).map(tryStat));
+    const bytes = parts.reduce((sum, part) => sum + (part?.size ?? 0), 0);
+    yield {
+      path: directory,
+      kind: run.recordedBy === 'splitbrain' ? 'run' : 'history',
+      bytes,
+      isCertain: true,
+    };
+    return;
   }
-
-  async #addMatches(pattern: string): Promise<void> {
-    const matches: string[] = [];
-    for await (const match of glob(pattern)) matches.push(match);
-    for (const path of matches.sort()) {
-      const found = await statOf(path);
-      if (found?.isDirectory() === true) await this.#addDirectory(path);
-      else if (isJepsenTest(path)) await this.add(path);
-      else if (found?.isFile() === true) await this.#addFile(path);
-    }
+  for (const entry of await listDirectory(directory)) {
+    const path = join(directory, entry.name);
+    const stats = await tryStat(path);
+    // Links to directories are not followed: store/latest leads to a run that is in the store anyway.
+    if (entry.isDirectory()) yield* walk(path);
+    else if (stats?.isFile() ?? entry.isFile())
+      yield { path, kind: 'history', bytes: stats?.size ?? 0, isCertain: false };
   }
+}
 
-  async #addFile(path: string): Promise<void> {
+async function* expandPattern(pattern: string): Candidates {
+  const matches: string[] = [];
+  for await (const match of glob(pattern)) matches.push(match);
+  for (const path of matches.sort()) {
+    const stats = await tryStat(path);
+    const isCertain = isJepsenTest(path);
+    if (stats?.isDirectory() === true) yield* walk(path);
+    else if (isCertain || stats?.isFile() === true)
+      yield { path, kind: 'history', bytes: stats?.size ?? 0, isCertain };
+  }
+}
+
+function mayHoldHistory(path: string, fields: FieldNames | undefined): boolean {
+  try {
+    return holdsHistory(path, { fields });
+  } catch {
     // An unreadable file may be a history. Keep it as a job, so that the check reports the error.
-    const holds = await holdsHistory(path, defined({ fields: this.#fields })).catch(() => true);
-    if (holds) this.jobs.push({ path, kind: 'history', bytes: (await statOf(path))?.size ?? 0 });
-    else this.skipped += 1;
+    return true;
   }
 }
 
 /** The path of the history, if this is the directory of one of our runs. */
-async function ownHistoryIn(directory: string): Promise<string | undefined> {
+async function findOwnHistory(directory: string): Promise<string | undefined> {
+  // The check of a plain file loads nothing of the store.
   const { isRunDirectory, RUN_FILES } = await import('../../store/directory.ts');
   return isRunDirectory(directory) ? join(directory, RUN_FILES.history) : undefined;
 }
@@ -122,7 +120,7 @@ async function ownHistoryIn(directory: string): Promise<string | undefined> {
 /** A history, and the program whose run recorded it, if that is known. */
 export interface HistoryFile {
   readonly file: string;
-  readonly of?: 'splitbrain' | 'jepsen' | 'etcd';
+  readonly recordedBy?: 'splitbrain' | 'jepsen' | 'etcd';
   /** The files of the clients, if each has its own. */
   readonly parts?: readonly string[];
 }
@@ -136,52 +134,48 @@ const JEPSEN_HISTORIES = ['history.edn', 'history.edn.gz', 'history.txt', 'histo
 const isJepsenTest = (path: string): boolean => JEPSEN_TESTS.includes(basename(path));
 
 /** The history of the run in this directory. Undefined if the directory is no run. */
-async function runIn(directory: string): Promise<HistoryFile | undefined> {
-  const own = await ownHistoryIn(directory);
-  if (own !== undefined) return { file: own, of: 'splitbrain' };
-  const names = (await entriesOf(directory)).map(({ name }) => name);
+async function findRun(directory: string): Promise<HistoryFile | undefined> {
+  const own = await findOwnHistory(directory);
+  if (own !== undefined) return { file: own, recordedBy: 'splitbrain' };
+  const names = (await listDirectory(directory)).map(({ name }) => name);
   const copies = JEPSEN_HISTORIES.filter((name) => names.includes(name));
   const isJepsens =
     JEPSEN_SIGNS.some((name) => names.includes(name)) ||
     (copies.length === names.length && (copies.length > 1 || findWorkload(directory) !== undefined));
-  if (isJepsens && copies.length > 0) return { file: join(directory, copies[0]), of: 'jepsen' };
+  if (isJepsens && copies.length > 0) return { file: join(directory, copies[0]), recordedBy: 'jepsen' };
   const parts = names
     .filter((name) => /^client-\d+$/.test(name))
     .map((name) => join(directory, name, 'operations.json'))
     .filter(existsSync);
   if (parts.length === 0) return undefined;
-  return { file: `${join(directory, 'client-*', 'operations.json')} (joined)`, of: 'etcd', parts };
+  return { file: `${join(directory, 'client-*', 'operations.json')} (joined)`, recordedBy: 'etcd', parts };
 }
 
 /** The file that a job's path stands for. Throws a UsageError if the path is a run without one such file. */
-export async function historyAt(path: string): Promise<HistoryFile> {
-  const found = await statOf(path);
-  if (found?.isDirectory() === true) return (await runIn(path)) ?? { file: join(path, 'history.jsonl') };
+export async function locateHistory(path: string): Promise<HistoryFile> {
+  const found = await tryStat(path);
+  if (found?.isDirectory() === true) return (await findRun(path)) ?? { file: join(path, 'history.jsonl') };
   if (found !== undefined && isJepsenTest(path)) {
-    const run = await runIn(dirname(path));
-    if (run?.of === 'jepsen') return run;
+    const run = await findRun(dirname(path));
+    if (run?.recordedBy === 'jepsen') return run;
     throw new UsageError(
       `${path}: Jepsen's binary format cannot be read; expected the history.edn or history.txt of that run beside it`,
     );
   }
-  const isOwn = basename(path).startsWith('history.') && (await ownHistoryIn(dirname(path))) === join(path);
-  return { file: path, ...(isOwn && { of: 'splitbrain' }) };
+  const isOwn = basename(path).startsWith('history.') && (await findOwnHistory(dirname(path))) === join(path);
+  return { file: path, ...(isOwn && { recordedBy: 'splitbrain' }) };
 }
 
 /** `1 file`, `12 files`. */
-export function files(count: number): string {
+export function formatFileCount(count: number): string {
   return `${count} ${count === 1 ? 'file' : 'files'}`;
 }
 
-async function entriesOf(directory: string): Promise<Dirent[]> {
+async function listDirectory(directory: string): Promise<Dirent[]> {
   try {
     const entries = await readdir(directory, { withFileTypes: true });
     return entries.filter(({ name }) => !name.startsWith('.')).sort((a, b) => (a.name < b.name ? -1 : 1));
   } catch (error) {
     throw new UsageError(`cannot look into ${directory}: ${messageOf(error)}`, { cause: error });
   }
-}
-
-function statOf(path: string): Promise<Stats | undefined> {
-  return stat(path).catch(() => undefined);
 }

@@ -13,7 +13,7 @@ import { startThread } from '../../base/threads/thread.ts';
 import { simulate } from '../../explore/evaluate/simulate.ts';
 import type { Testbed } from '../../explore/testbed.ts';
 import { supervised, type Supervisor } from '../../runtimes/sim/guard/supervisor.ts';
-import { asRehearsed, type Rehearsal, type Turn } from './rehearsal.ts';
+import { replayTimeouts, type Rehearsal, type Turn } from './rehearsal.ts';
 import { TARGETS } from './sources.ts';
 import type { FirstFrame, StepPlan } from './stepper-main.ts';
 
@@ -30,13 +30,15 @@ export async function firstLine(
   { run, timeouts }: Rehearsal,
   testbed: Testbed,
 ): Promise<Stop | undefined> {
-  const [inTurn, found] = [sharedFlag(), sharedFlag()];
+  const inTurn = sharedFlag();
+  const found = sharedFlag();
   const over = new AbortController();
-  let [number, passed] = [0, 0];
+  let number = 0;
+  let passed = 0;
   let turn = turns[0];
   const stepping: Supervisor = {
     isInteractive: false,
-    call: asRehearsed(timeouts),
+    call: replayTimeouts(timeouts),
     turn({ world }, _cause, begin) {
       if (over.signal.aborted || number++ !== turns.at(passed)?.number) return begin();
       passed++;
@@ -64,18 +66,18 @@ function sharedFlag(): Int32Array {
 }
 
 async function withStepper(plan: StepPlan, work: () => Promise<unknown>): Promise<FirstFrame> {
-  const heard = new EventEmitter();
+  const events = new EventEmitter();
   const thread = startThread(moduleBeside(import.meta.url, './stepper-main'), {
     data: plan,
     isUnwatched: true,
-    onMessage: (frame) => heard.emit('answer', frame),
-    onEnded: (why) => heard.emit('error', new HarnessError(`cannot find the line to stop at: ${why}`)),
+    onMessage: (frame) => events.emit('message', frame),
+    onEnded: (why) => events.emit('error', new HarnessError(`cannot find the line to stop at: ${why}`)),
   });
   try {
-    await once(heard, 'answer');
+    await once(events, 'message');
     await work();
     thread.post(undefined);
-    const [frame] = (await once(heard, 'answer')) as [FirstFrame];
+    const [frame] = (await once(events, 'message')) as [FirstFrame];
     return frame;
   } finally {
     await thread.end();

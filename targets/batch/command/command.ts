@@ -1,10 +1,16 @@
 /**
- * `splitbrain job`: runs a batch job (run.ts), or follows (watch.ts) or cancels (cancel.ts) the jobs of a running
- * cluster. Each is loaded only when it is called, because it brings the engines with it.
+ * `splitbrain job`: runs a batch job (run.ts), or follows (watch.ts) or cancels the jobs of a running
+ * cluster.
  */
 import { Command, Option } from 'commander';
 import { clusterOptions } from '../../../harness/cli/common/options.ts';
 import type { JobOptions } from './plan.ts';
+import { runJob } from './run.ts';
+import { watchJobs } from './watch.ts';
+import { collect } from '../../../harness/cli/common/repeatable.ts';
+import { EXIT } from '../../../harness/base/errors.ts';
+import { printable } from '../../../harness/base/words.ts';
+import { Master } from './master.ts';
 
 const RUN_EXAMPLES = `
 Examples:
@@ -43,11 +49,7 @@ function runCommand(): Command {
     )
     .option('--module <file>', 'a module whose exports are jobs')
     .option('--output <file>', 'file for the result (default: standard output)')
-    .option(
-      '--set <name=value>',
-      'a parameter of the job, as JSON or text; can be repeated',
-      (text, earlier: string[] | undefined) => [...(earlier ?? []), text],
-    )
+    .option('--set <name=value>', 'a parameter of the job, as JSON or text; can be repeated', collect)
     .option('--partitions <number>', "number of tasks after a shuffle (default: the engine's own)")
     .option(
       '--deadline <duration>',
@@ -59,7 +61,6 @@ function runCommand(): Command {
     .addOption(at.conflicts(['engine', 'module', 'runtime', 'workers', 'memory']))
     .addHelpText('after', RUN_EXAMPLES)
     .action(async (name: string, inputs: string[], options: JobOptions) => {
-      const { runJob } = await import('./run.ts');
       process.exitCode = await runJob(name, inputs, options);
     });
 }
@@ -73,10 +74,15 @@ function cancelCommand(): Command {
       'after',
       '\nExit codes: 0 the job is cancelled, 1 it had ended before, 254 there is no such job.',
     )
-    .action(async (id: string, { at }: { readonly at: string }) => {
-      const { cancelJob } = await import('./cancel.ts');
-      process.exitCode = await cancelJob(id, at);
-    });
+    .action(cancel);
+}
+
+async function cancel(id: string, { at }: { readonly at: string }): Promise<void> {
+  const state = await (await Master.at(at)).cancel(id);
+  if (state === 'cancelled') process.stdout.write(`${id} is cancelled, and has no output\n`);
+  else
+    process.stderr.write(`splitbrain: ${printable(id)} is not cancelled, because it has ${state} already\n`);
+  process.exitCode = state === 'cancelled' ? EXIT.valid : EXIT.invalid;
 }
 
 function watchCommand(): Command {
@@ -84,8 +90,5 @@ function watchCommand(): Command {
     .description('follow the jobs of a running cluster: stages, tasks, attempts, and which worker committed')
     .requiredOption('--at <address>', "the master's address")
     .addHelpText('after', WATCH_EXAMPLES)
-    .action(async ({ at }: { readonly at: string }) => {
-      const { watchJobs } = await import('./watch.ts');
-      await watchJobs(at);
-    });
+    .action(({ at }: { readonly at: string }) => watchJobs(at));
 }

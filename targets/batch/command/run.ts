@@ -82,9 +82,10 @@ async function runSupervised(cluster: Cluster, plan: JobPlan, watch: Watch): Pro
 /** Runs the job, or returns undefined if it is aborted first. Writes the page of any job that has begun. */
 async function runOn(master: Master, plan: JobPlan, { observer, signal }: Watch): Promise<Job | undefined> {
   const id = `job-${randomUUID().slice(0, 8)}`;
-  const [input, output] = [`/${id}/input`, `/${id}/output`];
+  const input = `/${id}/input`;
+  const output = `/${id}/output`;
   const say = (line: string): void => observer.phase(printable(line));
-  const uploads = uploadsOf(plan.inputs, input);
+  const uploads = planUploads(plan.inputs, input);
   const local = (text: string): string =>
     text.replaceAll(new RegExp(`${input}/\\d+`, 'g'), (path) => uploads.get(path) ?? path);
   // The result is fetched whole before it is copied, so that Ctrl-C leaves no part of it in the user's file.
@@ -117,7 +118,7 @@ async function runOn(master: Master, plan: JobPlan, { observer, signal }: Watch)
       say(`stages, tasks and attempts: ${fromHere(join(plan.directory, PAGE_FILE))}`);
     }
     if (typeof plan.cluster === 'string')
-      await cleanUp(master.under(AbortSignal.timeout(CLEAN_UP_MS)), id, signal.aborted, say);
+      await cleanUp(master.withSignal(AbortSignal.timeout(CLEAN_UP_MS)), id, signal.aborted, say);
   }
 }
 
@@ -142,7 +143,7 @@ function neverSubmitted(error: unknown): string {
 }
 
 /** The user's files by their paths in the cluster. These are numbers, which keep their order and cannot collide. */
-function uploadsOf(files: readonly string[], folder: string): Map<string, string> {
+function planUploads(files: readonly string[], folder: string): Map<string, string> {
   const digits = String(files.length).length;
   return new Map(files.map((file, index) => [`${folder}/${String(index + 1).padStart(digits, '0')}`, file]));
 }

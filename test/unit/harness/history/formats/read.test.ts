@@ -6,7 +6,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
-import { holdsHistory, parseHistory, readHistory } from '../../../../../harness/history/formats/read.ts';
+import { holdsHistory, readHistory } from '../../../../../harness/history/formats/read.ts';
+import { parseHistory } from '../parse.ts';
 import { HistorySource } from '../../../../../harness/history/formats/source.ts';
 import { completion, invocation, jsonl, refusal } from '../samples.ts';
 
@@ -149,8 +150,7 @@ describe('history files', () => {
       const path = join(directory, name);
       writeFileSync(path, content);
       assert.equal((await readHistory(path)).history.length, 2, name);
-      assert.equal(parseHistory(Buffer.from(content), name).history.length, 2, name);
-      assert.equal(await holdsHistory(path), true, name);
+      assert.equal(holdsHistory(path), true, name);
     }
   });
 

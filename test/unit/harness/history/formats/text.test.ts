@@ -9,12 +9,9 @@ import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { Utf8Converter } from '../../../../../harness/base/encoding.ts';
 import type { Operation } from '../../../../../harness/history/operation.ts';
-import {
-  formatHistory,
-  holdsHistory,
-  parseHistory,
-  readHistory,
-} from '../../../../../harness/history/formats/read.ts';
+import { holdsHistory, readHistory } from '../../../../../harness/history/formats/read.ts';
+import { parseHistory } from '../parse.ts';
+import { formatHistory } from '../writers.ts';
 import { alone, history } from '../../../checkers/histories.ts';
 import { completion, invocation, jsonl } from '../samples.ts';
 
@@ -80,10 +77,16 @@ function operations(content: string | Uint8Array): readonly Operation[] {
 }
 
 describe('histories as people save them', () => {
+  let directory: string;
+  before(() => (directory = mkdtempSync(join(tmpdir(), 'splitbrain-saved-'))));
+  after(() => rmSync(directory, { recursive: true }));
+
   for (const [title, save] of Object.entries(saved)) {
-    it(`should be read ${title} as without, in every format`, () => {
+    it(`should be read ${title} as without, in every format`, async () => {
       for (const [name, text] of Object.entries(clean)) {
-        assert.deepEqual(operations(save(text)), operations(text), name);
+        const path = join(directory, 'h');
+        writeFileSync(path, save(text));
+        assert.deepEqual((await readHistory(path)).history, operations(text), name);
       }
     });
   }
@@ -222,7 +225,7 @@ describe('text files', () => {
     const text = clean['EDN, a map a line'] ?? '';
     for (const content of [text, Buffer.from(`\ufeff${text}`, 'utf16le'), prefixed('c | ')(text)]) {
       const path = file(content);
-      assert.equal(await holdsHistory(path), true);
+      assert.equal(holdsHistory(path), true);
       assert.deepEqual((await readHistory(path)).history, operations(content));
     }
   });
@@ -236,12 +239,12 @@ describe('text files', () => {
 
   it('should be known as histories where they must be converted first, unlike binary files', async () => {
     const codePage = Buffer.from(clean['EDN, a map a line'] ?? '', 'latin1');
-    assert.equal(await holdsHistory(file(codePage)), true);
+    assert.equal(holdsHistory(file(codePage)), true);
     await assert.rejects(readHistory(file(codePage)), /some:1: expected UTF-8/);
     const binary = Buffer.concat([
       Buffer.from([0xff, 0xfe, 0, 0xdc, 0x89]),
       Buffer.from('PNG\r\n\x1a\n\0\0'),
     ]);
-    assert.equal(await holdsHistory(file(binary)), false);
+    assert.equal(holdsHistory(file(binary)), false);
   });
 });

@@ -1,5 +1,5 @@
 /**
- * Other programs record some operations in a form that the models do not expect. A `Reading` converts one such form,
+ * Other programs record some operations in a form that the models do not expect. A `Transform` converts one such form,
  * batch by batch, while the history is read.
  */
 import { UsageError } from '../../base/errors.ts';
@@ -14,8 +14,8 @@ export type Batches = AsyncIterable<readonly Operation[]>;
 
 /** A stream of entries whose beginning can be inspected without consuming it. */
 export class Preview implements Batches {
-  readonly #rest: AsyncIterator<readonly Operation[], undefined>;
-  #looked: (readonly Operation[])[] = [];
+  readonly #rest: AsyncGenerator<readonly Operation[], undefined>;
+  readonly #peeked: (readonly Operation[])[] = [];
 
   constructor(batches: Batches) {
     this.#rest = iterate(batches);
@@ -24,25 +24,19 @@ export class Preview implements Batches {
   /** Whether the first operation of a client is a transaction, or the `init` before transactions. */
   async beginsWithTransaction(): Promise<boolean> {
     for (let place = 0; ; place++) {
-      if (place === this.#looked.length) {
+      if (place === this.#peeked.length) {
         const { value: batch } = await this.#rest.next();
         if (batch === undefined) return false;
-        this.#looked.push(batch);
+        this.#peeked.push(batch);
       }
-      const first = this.#looked[place].find(isClient);
+      const first = this.#peeked[place].find(isClient);
       if (first !== undefined) return first.f === 'init' || isTransaction(first.value);
     }
   }
 
   async *[Symbol.asyncIterator](): AsyncGenerator<readonly Operation[], void> {
-    const looked = this.#looked;
-    this.#looked = [];
-    yield* looked;
-    for (;;) {
-      const { value: batch } = await this.#rest.next();
-      if (batch === undefined) return;
-      yield batch;
-    }
+    yield* this.#peeked.splice(0);
+    yield* this.#rest;
   }
 }
 
@@ -50,49 +44,64 @@ async function* iterate(batches: Batches): AsyncGenerator<readonly Operation[], 
   yield* batches;
 }
 
-export interface Reading {
-  of(batches: Batches): Batches;
+export interface Transform {
+  apply(batches: Batches): Batches;
   /** What the user should know about the conversion, one sentence each. Complete after the last entry. */
-  readonly notes: readonly string[];
+  readonly notes?: readonly string[];
   /** The operations that the check does not get. Complete after the last entry. */
   readonly leftOut?: readonly LeftOut[];
 }
 
-export const JEPSENS: readonly FormatName[] = ['jepsen-json', 'jepsen-edn', 'etcd-log'];
+export const JEPSEN_FORMATS: readonly FormatName[] = ['jepsen-json', 'jepsen-edn', 'etcd-log'];
 
 /** The models that `SilentReads` applies to. Checks without a model (undefined) are about registers too. */
 const REGISTERS: readonly (string | undefined)[] = ['register', 'cas-register', undefined];
+
+/** What a history is checked against. */
+export interface Subject {
+  /** Undefined if the check needs no model. It then assumes registers, unless there is a `checker`. */
+  readonly model: string | undefined;
+  readonly checker: string | undefined;
+  /** Undefined if neither the user nor the format gives a first state. */
+  readonly init: Json | undefined;
+}
+
+/** The transforms that a model or checker needs. `skipsNilReads`: even if the register begins with nil. */
+export function chooseTransforms(
+  { format, info }: HistoryStream,
+  { model, checker, init = null }: Subject,
+  skipsNilReads = false,
+): Transform[] {
+  if (TRANSACTIONAL.includes(model)) return [nameTransactions(isTransaction)];
+  // This checker also takes plain reads and writes, whose values may be any lists.
+  if (checker === 'durability') return [nameTransactions(hasSteps)];
+  if (model === 'fifo-queue') return [new Drains()];
+  const isKnossos = checker === undefined && JEPSEN_FORMATS.includes(format) && REGISTERS.includes(model);
+  return isKnossos && (init !== null || skipsNilReads) ? [new SilentReads(info, init)] : [];
+}
 
 /**
  * Drops reads that returned nil from a register that has an initial value. Jepsen's clients return nil if they know no
  * value, and Knossos allows that in any state. If the register begins with nil, nil is an ordinary value. So it is in
  * the files of other programs, where a read of nil may show lost data.
  */
-export class SilentReads implements Reading {
+class SilentReads implements Transform {
   readonly #init: Json;
-  readonly #applies: boolean;
-  readonly #stream: HistoryStream;
+  readonly #info: HistoryStream['info'];
   #count = 0;
 
-  /** @param isForced whether to drop the reads even if the register begins with nil */
-  constructor(stream: HistoryStream, model: string | undefined, init: Json = null, isForced = false) {
-    this.#stream = stream;
+  constructor(info: HistoryStream['info'], init: Json) {
+    this.#info = info;
     this.#init = init;
-    this.#applies =
-      JEPSENS.includes(stream.format) && (init !== null || isForced) && REGISTERS.includes(model);
   }
 
-  of(batches: Batches): Batches {
-    return this.#applies ? this.#filter(batches) : batches;
-  }
-
-  async *#filter(batches: Batches): Batches {
+  async *apply(batches: Batches): Batches {
     for await (const batch of batches) {
-      const telling = this.#stream.areJepsens
+      const kept = this.#info.areJepsens
         ? batch.filter(({ type, f, value }) => type !== 'ok' || f !== 'read' || value !== null)
         : batch;
-      this.#count += batch.length - telling.length;
-      yield telling;
+      this.#count += batch.length - kept.length;
+      yield kept;
     }
   }
 
@@ -114,19 +123,14 @@ export class SilentReads implements Reading {
 export const TRANSACTIONAL: readonly (string | undefined)[] = ['multi-register', 'multi-list'];
 
 /** Some of Jepsen's tests call a transaction `read` if it only reads, and `write` if it only writes. */
-export class Transactions implements Reading {
-  readonly notes = [];
-  readonly #isTransaction: ((value: Json) => boolean) | undefined;
-
-  constructor(model: string | undefined, checker: string | undefined) {
-    if (TRANSACTIONAL.includes(model)) this.#isTransaction = isTransaction;
-    // This checker also takes plain reads and writes, whose values may be any lists.
-    else if (checker === 'durability') this.#isTransaction = hasSteps;
-  }
-
-  of(batches: Batches): Batches {
-    return this.#isTransaction === undefined ? batches : renamed(batches, this.#isTransaction);
-  }
+function nameTransactions(fits: (value: Json) => boolean): Transform {
+  return {
+    async *apply(batches) {
+      for await (const batch of batches) {
+        yield batch.map((entry) => (entry.f !== 'txn' && fits(entry.value) ? { ...entry, f: 'txn' } : entry));
+      }
+    },
+  };
 }
 
 const isStep = (step: Json): boolean =>
@@ -135,12 +139,6 @@ const isStep = (step: Json): boolean =>
 /** Whether the value is surely a transaction, and not a list that a plain read or write happens to have. */
 export function hasSteps(value: Json): boolean {
   return Array.isArray(value) && value.length > 0 && value.every(isStep);
-}
-
-async function* renamed(batches: Batches, fits: (value: Json) => boolean): Batches {
-  for await (const batch of batches) {
-    yield batch.map((entry) => (entry.f !== 'txn' && fits(entry.value) ? { ...entry, f: 'txn' } : entry));
-  }
 }
 
 /** Higher than any process number in a file (see harness/history/formats/process-numbers.ts). */
@@ -158,8 +156,7 @@ interface Drain {
  * no times for them: if other clients used the queue during the drain, each dequeue may have happened at any time of
  * it.
  */
-export class Drains implements Reading {
-  readonly #applies: boolean;
+class Drains implements Transform {
   readonly #open = new Map<Operation['process'], Drain>();
   /** The entries that are held back while a drain is open. */
   #held: Operation[] = [];
@@ -172,10 +169,6 @@ export class Drains implements Reading {
   #added = 0;
   #process = PROCESSES_FROM;
 
-  constructor(model: string | undefined) {
-    this.#applies = model === 'fifo-queue';
-  }
-
   get notes(): readonly string[] {
     if (this.#drains === 0) return [];
     const read = `Drains (${this.#drains}) were read as dequeues, each with an index of its own.`;
@@ -186,16 +179,12 @@ export class Drains implements Reading {
     ];
   }
 
-  of(batches: Batches): Batches {
-    return this.#applies ? this.#replace(batches) : batches;
-  }
-
-  async *#replace(batches: Batches): Batches {
+  async *apply(batches: Batches): Batches {
     for await (const batch of batches) {
       const isUntouched = this.#open.size === 0 && this.#added === 0 && batch.every(({ f }) => f !== 'drain');
       yield isUntouched ? batch : batch.flatMap((entry) => this.#take(entry));
     }
-    for (const { invoked } of this.#open.values()) throw crashed(invoked);
+    for (const { invoked } of this.#open.values()) throw crashedDrainError(invoked);
   }
 
   /** Takes an entry, and returns the entries that are ready to be passed on. */
@@ -220,9 +209,9 @@ export class Drains implements Reading {
     const { invoked, isShared } = drain;
     this.#open.delete(completion.process);
     this.#drains += 1;
-    if (completion.type === 'info') throw crashed(invoked);
+    if (completion.type === 'info') throw crashedDrainError(invoked);
     // The last dequeue found nothing.
-    const found = completion.type === 'fail' ? [] : [...elementsOf(completion), null];
+    const found = completion.type === 'fail' ? [] : [...getDrainedElements(completion), null];
     const first = this.#process;
     if (isShared) {
       this.#process += found.length;
@@ -248,14 +237,14 @@ export class Drains implements Reading {
   }
 }
 
-function elementsOf({ index, value }: Operation): readonly Json[] {
+function getDrainedElements({ index, value }: Operation): readonly Json[] {
   if (Array.isArray(value)) return value as readonly Json[];
   throw new UsageError(
     `operation ${index}: expected a drain to return a list of elements, got ${JSON.stringify(value)}`,
   );
 }
 
-function crashed({ index }: Operation): UsageError {
+function crashedDrainError({ index }: Operation): UsageError {
   return new UsageError(
     `operation ${index} is a drain without a result: the elements it removed are unknown, so the queue cannot be ` +
       'checked; leave out the drain and all operations after it',
