@@ -5,82 +5,88 @@
  * Confirming and stopping a fault wait until the loop is between two steps, and hold it there.
  */
 import { messageOf } from '../../harness/base/errors.ts';
-import { Bell, type ClusterTime } from '../../harness/base/time.ts';
+import { Bell, NANOS_PER_MS, type ClusterTime } from '../../harness/base/time.ts';
+import type { Confirmation } from '../../harness/cluster/fault.ts';
+import { eventually } from './confirm.ts';
 
 /** Shortest time from one step to the next. */
 const LEAST_MS = 1;
 
-export interface StepContext {
-  /** Waits. Returns early when the loop is stopped. */
-  readonly pause: (ms: number) => Promise<void>;
-  readonly stopped: boolean;
-}
-
 /** Repeats a step until it is stopped or a step fails. */
 export class BackgroundLoop {
   readonly #time: ClusterTime;
-  readonly #step: (context: StepContext) => Promise<void>;
+  readonly #step: (loop: BackgroundLoop) => Promise<void>;
   readonly #bell = new Bell();
   /** Resolves when the latest call of `between`, or the latest step, is over. */
   #turn: Promise<void> = Promise.resolve();
-  #going: Promise<void> | undefined;
-  #failure: string | undefined;
+  #running: Promise<void> | undefined;
+  #failure: Confirmation | undefined;
 
-  constructor(time: ClusterTime, step: (context: StepContext) => Promise<void>) {
+  constructor(time: ClusterTime, step: (loop: BackgroundLoop) => Promise<void>) {
     this.#time = time;
     this.#step = step;
   }
 
-  /** The error that ended the loop; undefined while there is none. */
-  get failure(): string | undefined {
+  /** The error that ended the loop, as evidence against its fault. Undefined while there is none. */
+  get failure(): Confirmation | undefined {
     return this.#failure;
   }
 
   /** Starts the loop. Later calls do nothing. */
   start(): Promise<void> {
-    this.#going ??= this.#goOn();
+    this.#running ??= this.#run();
     return Promise.resolve();
+  }
+
+  /** Waits. Returns early when the loop is stopped. */
+  readonly pause = (ms: number): Promise<void> => this.#time.doze(ms, this.#bell);
+
+  /** For a step: repeats the probe until it finds something. Undefined if time is up or the loop is stopped. */
+  async poll<T>(limitMs: number, everyMs: number, probe: () => Promise<T | false>): Promise<T | undefined> {
+    const deadline = this.#time.now() + Math.round(limitMs * NANOS_PER_MS);
+    while (this.#time.now() < deadline && !this.#bell.aborted) {
+      const found = await probe();
+      if (found !== false) return found;
+      await this.pause(everyMs);
+    }
+    return undefined;
+  }
+
+  /** Waits until the steps have made the condition true, or one has failed. False if time is up first. */
+  waitUntil(limitMs: number, condition: () => boolean): Promise<boolean> {
+    return eventually(this.#time, limitMs, () => Promise.resolve(condition() || this.#failure !== undefined));
   }
 
   /** Runs the work while the loop is held between two steps. */
   async between<T>(work: () => Promise<T>): Promise<T> {
     const before = this.#turn;
-    let done = (): void => undefined;
-    this.#turn = new Promise((resolve) => {
-      done = resolve;
-    });
+    const { promise, resolve: done } = Promise.withResolvers<undefined>();
+    this.#turn = promise;
     await this.#time.until(before);
     try {
       return await work();
     } finally {
-      done();
+      done(undefined);
     }
   }
 
   async stop(): Promise<void> {
     this.#bell.ring();
-    if (this.#going !== undefined) await this.#time.until(this.#going);
+    if (this.#running !== undefined) await this.#time.until(this.#running);
   }
 
-  async #goOn(): Promise<void> {
-    const bell = this.#bell;
-    const context: StepContext = {
-      pause: (ms) => this.#time.doze(ms, bell),
-      get stopped() {
-        return bell.aborted;
-      },
-    };
-    while (!bell.aborted && this.#failure === undefined) {
+  async #run(): Promise<void> {
+    while (!this.#bell.aborted && this.#failure === undefined) {
       const begun = this.#time.now();
       await this.between(async () => {
         try {
-          if (!bell.aborted) await this.#step(context);
+          if (!this.#bell.aborted) await this.#step(this);
         } catch (error) {
-          this.#failure = messageOf(error);
+          this.#failure = { confirmed: false, evidence: messageOf(error) };
         }
       });
       // A step that took no time would stop simulated time from advancing.
-      if (this.#time.now() === begun) await context.pause(LEAST_MS);
+      if (this.#time.now() === begun) await this.pause(LEAST_MS);
     }
   }
 }

@@ -109,6 +109,17 @@ export async function confirmHealed(
   });
 }
 
+/** How long a node may take to answer after a restart, or after a pause in which messages have piled up. */
+export const RECOVERY_MS = 3000;
+
+export function confirmAnswering(
+  nodes: readonly NodeId[],
+  ledger: FaultLedger,
+  state = 'answering again',
+): Promise<Confirmation> {
+  return confirmHealed(nodes, state, ledger, (node) => probeHealth(ledger.cluster, node, RECOVERY_MS));
+}
+
 /** Whether these conditions may keep the node from reading its files. */
 export function mayMissItsFiles(node: NodeId, conditions: readonly Condition[]): boolean {
   return conditions.some((condition) => {

@@ -4,7 +4,7 @@
  *
  * A check never changes parameters: they are recorded as they were drawn or written, with their keys in that order.
  */
-import type { z } from 'zod';
+import { z } from 'zod';
 import type { NodeState } from '../../harness/cluster/cluster.ts';
 import type { Fault, FaultFamily, FaultLedger, FaultPlan } from '../../harness/cluster/fault.ts';
 import type { Json } from '../../harness/base/json.ts';
@@ -62,10 +62,42 @@ export function inState(
   return { description: `${nodes.join(' ')} ${state}`, nodes, effect: { ...(stops && { stops }), state } };
 }
 
+/** State that the faults of one run share. It is created at its first use in that run. */
+export function perRun<T>(create: () => T): (ledger: FaultLedger) => T {
+  const states = new WeakMap<FaultLedger, T>();
+  return (ledger) => {
+    const state = states.get(ledger) ?? create();
+    states.set(ledger, state);
+    return state;
+  };
+}
+
 export type Range = readonly [least: number, most: number];
 
 export function drawWhole(random: Random, [least, most]: Range): number {
   return Math.round(random.between(least, most));
+}
+
+/** Picks the length of each phase, for this many rounds. */
+export function drawRounds<Phase extends string>(
+  random: Random,
+  count: number,
+  phases: Record<Phase, Range>,
+): Record<Phase, number>[] {
+  return Array.from({ length: count }, () => mapValues(phases, (range) => drawWhole(random, range)));
+}
+
+/** The schema for the result of `drawRounds`. */
+export function roundsSchema<Phase extends string>(
+  phases: Record<Phase, Range>,
+): z.ZodType<Record<Phase, number>[]> {
+  const round: z.ZodType = z.strictObject(mapValues(phases, () => z.number()));
+  return z.array(round as z.ZodType<Record<Phase, number>>).min(1);
+}
+
+export function mapValues<K extends string, T, U>(record: Record<K, T>, map: (value: T) => U): Record<K, U> {
+  const entries = Object.entries<T>(record).map(([key, value]) => [key, map(value)]);
+  return Object.fromEntries(entries) as Record<K, U>;
 }
 
 /** Either the nodes alone, or the nodes among other parameters. Without `aim`, the kind says which nodes it strikes. */

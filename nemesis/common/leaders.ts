@@ -5,15 +5,19 @@
  * leads, on the cluster's clock. `npm run bench -- aim` measures the benefit.
  */
 import type { Link } from '../../harness/cluster/cluster.ts';
-import type { FaultLedger } from '../../harness/cluster/fault.ts';
+import type { Confirmation, FaultLedger } from '../../harness/cluster/fault.ts';
 import { probeRole } from '../../harness/cluster/probe.ts';
 import type { NodeId } from '../../harness/node/program.ts';
-import { NANOS_PER_MS } from '../../harness/base/time.ts';
-import type { StepContext } from './background-loop.ts';
+import type { BackgroundLoop } from './background-loop.ts';
+import { maskedBecause } from './confirm.ts';
 
 const ANSWER_MS = 500;
 /** How often to poll during an election, so as not to miss its end, and how long to wait for it. */
 const ELECTION = { pollMs: 3, limitMs: 3000 };
+/** How long to wait for the first leader. */
+const FIRST_MS = 15_000;
+/** Long enough to see a new leader before its first entry arrives, short enough for elections to succeed. */
+export const ELECTION_DELAY = { delayMs: 20, jitterMs: 30 };
 
 export interface Leader {
   readonly node: NodeId;
@@ -32,19 +36,24 @@ export async function findLeader(ledger: FaultLedger): Promise<Leader | undefine
 }
 
 /** Waits for a leader of a later epoch than this one; undefined when there is none in time. */
-export async function awaitLeader(
+export function awaitLeader(
   after: number,
   ledger: FaultLedger,
-  context: StepContext,
+  loop: BackgroundLoop,
 ): Promise<Leader | undefined> {
-  const { time } = ledger.cluster;
-  const deadline = time.now() + ELECTION.limitMs * NANOS_PER_MS;
-  while (time.now() < deadline && !context.stopped) {
+  return loop.poll(ELECTION.limitMs, ELECTION.pollMs, async () => {
     const leader = await findLeader(ledger);
-    if (leader !== undefined && leader.epoch > after) return leader;
-    await context.pause(ELECTION.pollMs);
-  }
-  return undefined;
+    return leader !== undefined && leader.epoch > after && leader;
+  });
+}
+
+/** Waits until a step of the loop has attacked a leader, and returns what its probe has seen. */
+export async function confirmFirstAttack(
+  loop: BackgroundLoop,
+  seen: () => Confirmation | undefined,
+): Promise<Confirmation> {
+  await loop.waitUntil(FIRST_MS, () => seen() !== undefined);
+  return loop.failure ?? seen() ?? maskedBecause(`nobody led within ${FIRST_MS} ms`);
 }
 
 /** The cuts that a strategy makes one after another. Each list of links is cut and healed as a whole. */

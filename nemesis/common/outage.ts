@@ -6,6 +6,7 @@ import type { NodeState } from '../../harness/cluster/cluster.ts';
 import type { FaultLedger } from '../../harness/cluster/fault.ts';
 import { settleAll } from '../../harness/base/settle.ts';
 import type { NodeId } from '../../harness/node/program.ts';
+import { perRun } from './family.ts';
 
 /**
  * Paused nodes can be killed too. A fault that kills all nodes must spare none, because one survivor can hide that
@@ -39,11 +40,10 @@ interface Entry {
 }
 
 /** The nodes of each run, shared by all families. */
-const nodesByRun = new WeakMap<FaultLedger, Map<NodeId, Entry>>();
+const entriesByNode = perRun(() => new Map<NodeId, Entry>());
 
 function entryOf(node: NodeId, ledger: FaultLedger): Entry {
-  const book = nodesByRun.get(ledger) ?? new Map<NodeId, Entry>();
-  nodesByRun.set(ledger, book);
+  const book = entriesByNode(ledger);
   const entry = book.get(node) ?? { holders: new Set<Outage>(), blows: 0, last: Promise.resolve() };
   book.set(node, entry);
   return entry;

@@ -10,7 +10,7 @@ import { probeHealth } from '../../harness/cluster/probe.ts';
 import { messageOf } from '../../harness/base/errors.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import { NANOS_PER_MS } from '../../harness/base/time.ts';
-import { BackgroundLoop, type StepContext } from '../common/background-loop.ts';
+import { BackgroundLoop } from '../common/background-loop.ts';
 
 /** How long to wait for a change that no fault hinders. A hindered one goes on in the background. */
 const PATIENCE_MS = 5000;
@@ -19,26 +19,24 @@ const GRACE_MS = 500;
 const POLL_MS = 50;
 const ANSWER_MS = 1000;
 
-export interface Task {
-  readonly change: MembershipChange;
-  readonly then?: () => Promise<void>;
-}
+type OnRemoved = (node: NodeId) => Promise<void>;
 
+/** Makes the changes in order. `onRemoved` is called for each node whose removal has succeeded. */
 export class MembershipChanges {
   readonly #ledger: FaultLedger;
-  readonly #tasks: Task[];
-  readonly #ongoing: BackgroundLoop;
+  readonly #changes: MembershipChange[];
+  readonly #loop: BackgroundLoop;
   /** The number of requests so far. It picks the next node to ask. */
   #requests = 0;
   #underWay = false;
   #hint: NodeId | undefined;
-  #told = 'nobody answered yet';
+  #lastReply = 'nobody answered yet';
 
-  constructor(ledger: FaultLedger, tasks: readonly Task[]) {
+  constructor(ledger: FaultLedger, changes: readonly MembershipChange[], onRemoved?: OnRemoved) {
     this.#ledger = ledger;
-    this.#tasks = [...tasks];
-    this.#ongoing = new BackgroundLoop(ledger.cluster.time, (context) => this.#step(context));
-    void this.#ongoing.start();
+    this.#changes = [...changes];
+    this.#loop = new BackgroundLoop(ledger.cluster.time, (loop) => this.#step(loop, onRemoved));
+    void this.#loop.start();
   }
 
   /** Waits until all changes have succeeded, `hindered` returns true, or time is up. */
@@ -47,7 +45,7 @@ export class MembershipChanges {
     const begun = time.now();
     for (;;) {
       const waitedMs = (time.now() - begun) / NANOS_PER_MS;
-      if (this.#tasks.length === 0 || this.#ongoing.failure !== undefined || waitedMs > PATIENCE_MS) return;
+      if (this.#changes.length === 0 || this.#loop.failure !== undefined || waitedMs > PATIENCE_MS) return;
       if (waitedMs > GRACE_MS && (await hindered())) return;
       await time.sleep(POLL_MS);
     }
@@ -55,28 +53,26 @@ export class MembershipChanges {
 
   /** The change that has not succeeded yet and the last answer to it; undefined when there is none. */
   get open(): string | undefined {
-    if (this.#ongoing.failure !== undefined) return this.#ongoing.failure;
-    const task = this.#tasks.at(0);
-    return task === undefined
-      ? undefined
-      : `to ${task.change.change} ${task.change.node} is open: ${this.#told}`;
+    if (this.#loop.failure !== undefined) return this.#loop.failure.evidence;
+    const next = this.#changes.at(0);
+    return next === undefined ? undefined : `to ${next.change} ${next.node} is open: ${this.#lastReply}`;
   }
 
   stop(): Promise<void> {
-    return this.#ongoing.stop();
+    return this.#loop.stop();
   }
 
-  async #step({ pause }: StepContext): Promise<void> {
-    const task = this.#tasks.at(0);
-    if (task !== undefined) {
+  async #step({ pause }: BackgroundLoop, onRemoved?: OnRemoved): Promise<void> {
+    const next = this.#changes.at(0);
+    if (next !== undefined) {
       const view = await this.#ledger.surveyMembers();
       // A pending change might undo this one.
-      if (view !== undefined && !view.pending && isDone(task.change, view.members)) {
-        await task.then?.();
-        this.#tasks.shift();
+      if (view !== undefined && !view.pending && isDone(next, view.members)) {
+        if (next.change === 'remove') await onRemoved?.(next.node);
+        this.#changes.shift();
         return;
       }
-      if (!this.#underWay && view?.pending !== true) await this.#ask(task.change);
+      if (!this.#underWay && view?.pending !== true) await this.#ask(next);
     }
     await pause(POLL_MS);
   }
@@ -96,7 +92,7 @@ export class MembershipChanges {
       .catch((error: unknown): Reply => ({ kind: 'lost', error: messageOf(error) }))
       .then((reply) => {
         this.#underWay = false;
-        this.#told = `${at}: ${reply.kind === 'answer' ? 'taken up' : reply.error}`;
+        this.#lastReply = `${at}: ${reply.kind === 'answer' ? 'taken up' : reply.error}`;
         const leader = reply.kind === 'refused' ? reply.details['leader'] : undefined;
         if (typeof leader === 'string' && leader !== at) this.#hint = leader;
       });

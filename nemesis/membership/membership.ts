@@ -6,7 +6,7 @@
  * its name. No consensus protocol survives that, and it is an operator's mistake, not a fault of the machine.
  */
 import { z } from 'zod';
-import type { Confirmation, Fault, FaultLedger, FaultPlan } from '../../harness/cluster/fault.ts';
+import type { Confirmation, Fault, FaultLedger } from '../../harness/cluster/fault.ts';
 import type { MembershipChange } from '../../harness/cluster/membership.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import { defineFamily } from '../common/family.ts';
@@ -47,11 +47,7 @@ class Swapping {
       await killIfAlive(goes, this.#ledger);
     }
     if (comes !== undefined) await startIfDown(comes, this.#ledger);
-    const leaves = dies ? {} : { then: () => killIfAlive(goes ?? '', this.#ledger) };
-    this.#changes = new MembershipChanges(this.#ledger, [
-      ...(comes === undefined ? [] : [{ change: this.#adding(comes, goes) }]),
-      ...(goes === undefined ? [] : [{ change: { change: 'remove', node: goes } as const, ...leaves }]),
-    ]);
+    this.#changes = this.#exchange(comes, goes, dies);
   }
 
   /** Reverts the changes, as far as other faults allow it now. */
@@ -62,11 +58,7 @@ class Swapping {
       await startIfDown(goes, this.#ledger);
       this.#hold(goes, false);
     }
-    const leaves = { then: () => killIfAlive(comes ?? '', this.#ledger) };
-    this.#changes = new MembershipChanges(this.#ledger, [
-      ...(goes === undefined ? [] : [{ change: this.#adding(goes, comes) }]),
-      ...(comes === undefined ? [] : [{ change: { change: 'remove', node: comes } as const, ...leaves }]),
-    ]);
+    this.#changes = this.#exchange(goes, comes, false);
     await this.#changes.settled(() => this.isHindered());
     await this.#changes.stop();
   }
@@ -91,9 +83,15 @@ class Swapping {
     return mayBeHindered(this.#ledger, dies && goes !== undefined ? [goes] : []);
   }
 
-  #adding(node: NodeId, inPlaceOf: NodeId | undefined): MembershipChange {
-    const isOneStep = this.#swap.atOnce === true && inPlaceOf !== undefined;
-    return { change: 'add', node, ...(isOneStep && { inPlaceOf }) };
+  /** Begins to add one node and then to remove the other, which is shut down unless it is dead already. */
+  #exchange(comes: NodeId | undefined, goes: NodeId | undefined, isDead: boolean): MembershipChanges {
+    const isOneStep = this.#swap.atOnce === true && goes !== undefined;
+    const changes: MembershipChange[] = [];
+    if (comes !== undefined)
+      changes.push({ change: 'add', node: comes, ...(isOneStep && { inPlaceOf: goes }) });
+    if (goes !== undefined) changes.push({ change: 'remove', node: goes });
+    const shutDown = (node: NodeId): Promise<void> => killIfAlive(node, this.#ledger);
+    return new MembershipChanges(this.#ledger, changes, isDead ? undefined : shutDown);
   }
 
   /** Tells the ledger that a dead member does not answer. */
@@ -105,13 +103,13 @@ class Swapping {
   }
 }
 
-function faultOf(ledger: FaultLedger, swap: Swap, description: string, named: FaultPlan): Fault {
+function createFault(kind: string, swap: Swap, description: string, ledger: FaultLedger): Fault {
   const swapping = new Swapping(ledger, swap);
   return {
     description,
     effect: swap.dies ? { stops: true } : {},
     nodes: [swap.goes, swap.comes].filter((node) => node !== undefined),
-    named,
+    named: { family: 'membership', kind, parameters: { node: swap.goes ?? null } },
     inject: () => swapping.apply(),
     async confirm() {
       const confirmation = await swapping.confirm(true);
@@ -127,7 +125,7 @@ function faultOf(ledger: FaultLedger, swap: Swap, description: string, named: Fa
 }
 
 /** Returns the given node or the leader, if it can leave; a sentence otherwise. */
-async function leaverOf(node: NodeId | null, ledger: FaultLedger): Promise<{ node: NodeId } | string> {
+async function findLeaver(node: NodeId | null, ledger: FaultLedger): Promise<{ node: NodeId } | string> {
   const goes = node ?? (await ledger.leader());
   if (goes === undefined) return 'no node says that it leads';
   const members = ledger.members();
@@ -178,23 +176,12 @@ export const membership = defineFamily({
     const members = ledger.members();
     const comes = ledger.cluster.spares.find((spare) => !members.includes(spare));
     if (action !== 'leave' && comes === undefined) return 'no node is left that could join';
-    const named = (node: NodeId | null): FaultPlan => ({
-      family: 'membership',
-      kind: action,
-      parameters: { node },
-    });
-    if (action === 'join')
-      return faultOf(ledger, { comes, dies: false }, `${comes ?? ''} joins`, named(null));
-    const leaver = await leaverOf(parameters.node, ledger);
+    if (action === 'join') return createFault(action, { comes, dies: false }, `${comes ?? ''} joins`, ledger);
+    const leaver = await findLeaver(parameters.node, ledger);
     if (typeof leaver === 'string') return leaver;
     const { node: goes } = leaver;
-    return action === 'leave'
-      ? faultOf(ledger, { goes, dies: false }, `${goes} leaves`, named(goes))
-      : faultOf(
-          ledger,
-          { comes, goes, dies: true, atOnce: action === 'swap' },
-          `${goes} dies, ${comes ?? ''} takes its place`,
-          named(goes),
-        );
+    if (action === 'leave') return createFault(action, { goes, dies: false }, `${goes} leaves`, ledger);
+    const swap = { comes, goes, dies: true, atOnce: action === 'swap' };
+    return createFault(action, swap, `${goes} dies, ${comes ?? ''} takes its place`, ledger);
   },
 });

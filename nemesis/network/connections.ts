@@ -23,7 +23,7 @@ import {
   observableLinks,
   type Observation,
 } from '../common/confirm.ts';
-import { defineNodeFamily, drawWhole, type Range } from '../common/family.ts';
+import { defineNodeFamily, drawWhole, mapValues, perRun, type Range } from '../common/family.ts';
 import { isInOutage } from '../common/outage.ts';
 
 const ANSWER_MS = 1000;
@@ -67,13 +67,10 @@ type ConnectionEnd = keyof PeerConnections['out']['ended'];
 
 type Actions = Pick<Fault, 'inject' | 'confirm' | 'heal'>;
 
-interface LinkCounts {
-  readonly out: PeerConnections['out'];
-  readonly in: PeerConnections['in'];
-}
+type LinkCounts = Pick<PeerConnections, 'out' | 'in'>;
 
 /** The counts of each link whose two ends both answer. */
-async function countsOf(links: readonly Link[], cluster: Cluster): Promise<Map<Link, LinkCounts>> {
+async function readCounts(links: readonly Link[], cluster: Cluster): Promise<Map<Link, LinkCounts>> {
   const nodes = [...new Set(links.flatMap(({ from, to }) => [from, to]))];
   const found = await Promise.all(
     nodes.map(async (node) => [node, await probeConnections(cluster, node, ANSWER_MS)] as const),
@@ -88,27 +85,19 @@ async function countsOf(links: readonly Link[], cluster: Cluster): Promise<Map<L
   );
 }
 
-const endsOf = ({ out }: LinkCounts, ...which: readonly ConnectionEnd[]): number =>
-  which.reduce((sum, end) => sum + out.ended[end], 0);
-
 /**
  * For each run, the links whose connections a fault keeps breaking. The ledger tracks only lasting conditions, so these
  * links are tracked here.
  */
-const brokenByRun = new WeakMap<FaultLedger, Set<readonly Link[]>>();
-
-function bookOf(ledger: FaultLedger): Set<readonly Link[]> {
-  const book = brokenByRun.get(ledger) ?? new Set<readonly Link[]>();
-  brokenByRun.set(ledger, book);
-  return book;
-}
+const brokenLinks = perRun(() => new Set<readonly Link[]>());
 
 /** Whether another fault may end a connection of this link before its sender gives up on it. */
 function isEndedByOthers(link: Link, own: readonly Link[], ledger: FaultLedger): boolean {
   const isStruck = (links: readonly Link[]): boolean =>
     links !== own && links.some((other) => linkName(other) === linkName(link));
   return (
-    effectOf('links', link, ledger.conditions()).corrupt !== undefined || [...bookOf(ledger)].some(isStruck)
+    effectOf('links', link, ledger.conditions()).corrupt !== undefined ||
+    [...brokenLinks(ledger)].some(isStruck)
   );
 }
 
@@ -120,11 +109,11 @@ async function watch(
   shows: (now: LinkCounts, before: LinkCounts) => boolean,
 ): Promise<Confirmation> {
   const { cluster } = ledger;
-  const before = await countsOf(openLinks(links, ledger), cluster);
+  const before = await readCounts(openLinks(links, ledger), cluster);
   let left = [...before.keys()];
   const lost = new Set<Link>();
   await eventually(cluster.time, SHOWN_MS, async () => {
-    const now = await countsOf(left, cluster);
+    const now = await readCounts(left, cluster);
     left = left.filter((link) => {
       const [then, since] = [before.get(link), now.get(link)];
       // A restarted node counts from 0 again.
@@ -145,36 +134,32 @@ async function watch(
 }
 
 /** Breaks all connections, again and again. */
-function again(
-  strike: (links: readonly Link[]) => Promise<void>,
+function breakRepeatedly(
+  how: 'reset' | 'forget',
   words: string,
   ends: readonly ConnectionEnd[],
 ): Method['make'] {
+  const countEnds = ({ out }: LinkCounts): number => ends.reduce((sum, end) => sum + out.ended[end], 0);
   return (links, { waitsMs }, ledger) => {
     let wait = 0;
-    const ongoing = new BackgroundLoop(ledger.cluster.time, async ({ pause }) => {
-      await strike(links);
+    const loop = new BackgroundLoop(ledger.cluster.time, async ({ pause }) => {
+      await ledger.cluster.links[how](links);
       // A sender notices a broken connection only when it sends, so there must be something to send.
       await probeLinks(ledger.cluster, openLinks(links, ledger), 0);
       await pause(waitsMs[wait++ % waitsMs.length]);
     });
     return {
       inject() {
-        bookOf(ledger).add(links);
-        return ongoing.start();
+        brokenLinks(ledger).add(links);
+        return loop.start();
       },
       async confirm() {
-        const seen = await watch(
-          links,
-          ledger,
-          words,
-          (now, before) => endsOf(now, ...ends) > endsOf(before, ...ends),
-        );
-        return ongoing.failure === undefined ? seen : { confirmed: false, evidence: ongoing.failure };
+        const seen = await watch(links, ledger, words, (now, before) => countEnds(now) > countEnds(before));
+        return loop.failure ?? seen;
       },
       async heal() {
-        await ongoing.stop();
-        bookOf(ledger).delete(links);
+        await loop.stop();
+        brokenLinks(ledger).delete(links);
         return confirmCarrying(links, ledger);
       },
     };
@@ -196,7 +181,7 @@ function lingers(link: Link, cluster: Cluster): Promise<Observation> {
   return eventuallySeen(cluster.time, LINGERS_MS, async () => {
     if (shown === 0) await hangUp(cluster, link, ANSWER_MS);
     await cluster.time.sleep(REDIAL_MS);
-    const counts = (await countsOf([link], cluster)).get(link);
+    const counts = (await readCounts([link], cluster)).get(link);
     shown = counts !== undefined && counts.in.open > 1 ? shown + 1 : 0;
     return counts === undefined ? undefined : shown >= SHOWN_TIMES;
   });
@@ -231,15 +216,15 @@ async function confirmEnded(
   );
   // Closes that began during the fault still take their time.
   await eventually(cluster.time, closeMs + REDIALLED_MS, async () =>
-    [...(await countsOf(open, cluster)).values()].every((counts) => counts.in.open <= 1),
+    [...(await readCounts(open, cluster)).values()].every((counts) => counts.in.open <= 1),
   );
-  const before = await countsOf(open, cluster);
+  const before = await readCounts(open, cluster);
   await hangUpAll([...before.keys()], cluster);
   let now = before;
   const isBack = (link: Link): boolean =>
     (now.get(link)?.in.opened ?? Infinity) > (before.get(link)?.in.opened ?? 0);
   await eventually(cluster.time, REDIALLED_MS, async () => {
-    now = await countsOf([...before.keys()], cluster);
+    now = await readCounts([...before.keys()], cluster);
     return [...before.keys()].every(isBack);
   });
   const lingering = [...now.values()].filter((counts) => counts.in.open > 1).length;
@@ -252,23 +237,13 @@ const METHODS: Readonly<Record<string, Method>> = {
     words: 'reset again and again',
     needs: 'reset',
     waitsMs: [50, 800],
-    make: (links, parameters, ledger) =>
-      again((struck) => ledger.cluster.links.reset(struck), 'lost their connection', [
-        'broken',
-        'closed',
-        'silent',
-      ])(links, parameters, ledger),
+    make: breakRepeatedly('reset', 'lost their connection', ['broken', 'closed', 'silent']),
   },
   'half-open': {
     words: 'forgotten by the receivers, again and again',
     needs: 'half-open',
     waitsMs: [1000, 3000],
-    make: (links, parameters, ledger) =>
-      again((struck) => ledger.cluster.links.forget(struck), 'fell silent for their sender', ['silent'])(
-        links,
-        parameters,
-        ledger,
-      ),
+    make: breakRepeatedly('forget', 'fell silent for their sender', ['silent']),
   },
   'slow-close': {
     words: 'closed slowly',
@@ -305,7 +280,7 @@ const METHODS: Readonly<Record<string, Method>> = {
           let lost = 0;
           let known = 0;
           await eventually(cluster.time, REDIALLED_MS, async () => {
-            const counts = [...(await countsOf(before, cluster)).values()];
+            const counts = [...(await readCounts(before, cluster)).values()];
             [lost, known] = [counts.filter(isLost).length, counts.length];
             return lost === known;
           });
@@ -334,7 +309,7 @@ export const connections = defineNodeFamily({
     names: 'closed, and no new ones: names of peers are not found',
   },
   aimed: AIMING,
-  needs: Object.fromEntries(Object.entries(METHODS).map(([kind, { needs }]) => [kind, [needs]])),
+  needs: mapValues(METHODS, ({ needs }) => [needs]),
   parameters: PARAMETERS,
   draw(kind, nodes, random, aim) {
     const aimed = drawAim(nodes, random, aim);

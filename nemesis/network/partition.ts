@@ -18,7 +18,7 @@ import {
   mayBeUnconnected,
 } from '../common/confirm.ts';
 import { defineFamily } from '../common/family.ts';
-import { BEATS, drawBeats, flapping, type Beat } from '../common/flapping.ts';
+import { BEATS, drawBeats, type Beat } from '../common/flapping.ts';
 import {
   bridge,
   cutLinkNames,
@@ -30,6 +30,7 @@ import {
   sidesOf,
   split,
 } from './partition-shapes.ts';
+import { BackgroundLoop } from '../common/background-loop.ts';
 
 /** How long a ping is waited for on a cut link, about 100 times a normal answer. */
 const SILENCE_MS = 250;
@@ -163,9 +164,40 @@ export function cutOff(links: readonly Link[], ledger: FaultLedger): Fault {
   };
 }
 
+/**
+ * A cut that comes and goes. The gaps harm a protocol as much as the outages do, because in them it starts work that it
+ * cannot finish. Confirmed by one outage that is seen to begin and to end.
+ */
 export function flappingCut(links: readonly Link[], beats: readonly Beat[], ledger: FaultLedger): Fault {
-  const cut = { on: () => ledger.cut(links), off: () => ledger.uncut(links) };
-  return flapping(cutOff(links, ledger), cut, beats, ledger);
+  const cut = cutOff(links, ledger);
+  let beat = 0;
+  const loop = new BackgroundLoop(ledger.cluster.time, async ({ pause }) => {
+    const { onMs, offMs } = beats[beat++ % beats.length];
+    await ledger.cut(links);
+    await pause(onMs);
+    await ledger.uncut(links);
+    await pause(offMs);
+  });
+  return {
+    description: `${cut.description}, again and again`,
+    nodes: cut.nodes,
+    effect: { ...cut.effect, flaps: true },
+    inject: () => loop.start(),
+    confirm: () =>
+      loop.between(async () => {
+        if (loop.failure !== undefined) return loop.failure;
+        await cut.inject();
+        const begun = await cut.confirm();
+        const ended = await cut.heal();
+        return begun.confirmed
+          ? { ...ended, evidence: `${begun.evidence}, and then ${ended.evidence}` }
+          : begun;
+      }),
+    async heal() {
+      await loop.stop();
+      return cut.heal();
+    },
+  };
 }
 
 export const partition = defineFamily<Parameters>({

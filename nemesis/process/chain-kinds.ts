@@ -11,7 +11,7 @@ import { needsOf, type Fault, type FaultFamily } from '../../harness/cluster/fau
 import type { NodeId } from '../../harness/node/program.ts';
 import { AIMED, SAME, drawAim, strikeable } from '../common/aim.ts';
 import { defineFamily, namedPlan, type Range } from '../common/family.ts';
-import { CrashChain, EVERY_MOMENT, type Wish } from './crash-chain.ts';
+import { CrashChain, EVERY_MOMENT, type CrashTrigger } from './crash-chain.ts';
 
 /** Short enough that messages of the earlier life are still under way, and that no peer misses the node. */
 const BRIEFLY_MS: Range = [0, 10];
@@ -25,15 +25,15 @@ const SUCCESSION_MS = 3000;
 /** Long enough for a node to give up on its peers and act alone. */
 const ALONE_MS: Range = [2000, 3500];
 
-const COMPACTION: Wish = { on: ['compaction'], patienceMs: 1500 };
+const COMPACTION: CrashTrigger = { on: ['compaction'], patienceMs: 1500 };
 /** Any step of a protocol. A node that has to die soon nearly always dies at the first step of its next request. */
-const MID_PROTOCOL: Wish = { on: ['send', 'point', 'disk'], patienceMs: 1500, meanMs: 600 };
+const MID_PROTOCOL: CrashTrigger = { on: ['send', 'point', 'disk'], patienceMs: 1500, meanMs: 600 };
 
 /** Classes of moments compete as equals: a program has many types of message, and few of answer. */
-function drawWish(random: Random): Wish {
+function drawTrigger(random: Random): CrashTrigger {
   // A short fault must not spend all its time waiting for a moment that this program lacks.
   const patienceMs = random.pick([60, 200, 600]);
-  return random.pick<Wish>([
+  return random.pick<CrashTrigger>([
     { on: ['answer'], patienceMs },
     { on: ['answer', 'point'], patienceMs },
     { on: ['send'], patienceMs },
@@ -45,15 +45,22 @@ function drawWish(random: Random): Wish {
 }
 
 /** Half of the chains begin at the leader, which does most of the work. */
-async function firstVictim(chain: CrashChain, wish = drawWish(chain.random)): Promise<NodeId | undefined> {
-  return chain.ambush(await chain.candidates(chain.random.chance(0.5)), wish);
+async function crashFirst(
+  chain: CrashChain,
+  trigger = drawTrigger(chain.random),
+): Promise<NodeId | undefined> {
+  return chain.ambush(await chain.candidates(chain.random.chance(0.5)), trigger);
 }
 
 /** Each victim stays down until the next has died. */
-async function relay(chain: CrashChain, first: NodeId | undefined, wish: () => Wish): Promise<void> {
+async function relay(
+  chain: CrashChain,
+  first: NodeId | undefined,
+  trigger: () => CrashTrigger,
+): Promise<void> {
   let last = first;
   for (let more = 1 + chain.random.int(3); more > 0 && last !== undefined; more--) {
-    const next = await chain.ambush(chain.members, wish());
+    const next = await chain.ambush(chain.members, trigger());
     await chain.restart([last]);
     last = next;
   }
@@ -72,7 +79,7 @@ const KINDS = {
   'then-restart': {
     words: 'and is back within milliseconds',
     async steps(chain) {
-      if ((await firstVictim(chain)) !== undefined) await chain.pause(BRIEFLY_MS);
+      if ((await crashFirst(chain)) !== undefined) await chain.pause(BRIEFLY_MS);
     },
   },
   'then-others': {
@@ -80,7 +87,7 @@ const KINDS = {
     spreads: true,
     async steps(chain) {
       const { random } = chain;
-      const victim = await firstVictim(chain);
+      const victim = await crashFirst(chain);
       if (victim === undefined) return;
       const peers = random.shuffle(chain.members.filter((node) => node !== victim));
       const others = random.chance(0.5) ? peers : peers.slice(0, Math.ceil(peers.length / 2));
@@ -93,7 +100,7 @@ const KINDS = {
   'then-recovery': {
     words: 'and once or twice more while it recovers',
     async steps(chain) {
-      const victim = await firstVictim(chain);
+      const victim = await crashFirst(chain);
       if (victim !== undefined) await chain.restart([victim], 1 + chain.random.int(2));
     },
   },
@@ -102,7 +109,7 @@ const KINDS = {
     spreads: true,
     async steps(chain) {
       const { random } = chain;
-      const leader = await chain.ambush(await chain.candidates(true), drawWish(random));
+      const leader = await chain.ambush(await chain.candidates(true), drawTrigger(random));
       const later = (): number => Math.floor(30 ** random.next()) - 1;
       await relay(chain, leader, () => ({ on: ['lead'], patienceMs: SUCCESSION_MS, later: later() }));
     },
@@ -111,7 +118,7 @@ const KINDS = {
     words: 'and comes back when the next node has died',
     spreads: true,
     async steps(chain) {
-      await relay(chain, await firstVictim(chain), () => drawWish(chain.random));
+      await relay(chain, await crashFirst(chain), () => drawTrigger(chain.random));
     },
   },
   'compaction-then-restart': {
@@ -119,7 +126,7 @@ const KINDS = {
     async steps(chain) {
       const { random } = chain;
       // A file that holds a vote is replaced all the time, and must not always win against the snapshot.
-      await firstVictim(chain, {
+      await crashFirst(chain, {
         ...COMPACTION,
         ...(random.chance(0.5) && { meanMs: 0 }),
         later: random.pick([0, 0, 1, 2, 8]),
@@ -179,24 +186,24 @@ export function withChains(
   const added = new Map<string, Kind>(
     Object.entries(KINDS).filter(([name]) => only?.some((wanted) => wanted === name) ?? true),
   );
-  const chains = chainsOf(family.name, added, torn);
+  const chains = defineChains(family.name, added, torn);
   const of = (kind: string): FaultFamily => (added.has(kind) ? chains : family);
   const kinds = { ...family.kinds, ...chains.kinds };
-  const usual = needsOf(family, '');
+  const baseNeeds = needsOf(family, '');
   const needs = (kind: string): readonly Ability[] =>
-    added.has(kind) ? [...new Set<Ability>([...usual, 'crash-point'])] : usual;
+    added.has(kind) ? [...new Set<Ability>([...baseNeeds, 'crash-point'])] : baseNeeds;
   return {
     ...family,
     kinds,
     needs: Object.fromEntries(Object.keys(kinds).map((kind) => [kind, needs(kind)])),
-    ...(family.explicit && { explicit: { ...family.explicit, needs: usual } }),
+    ...(family.explicit && { explicit: { ...family.explicit, needs: baseNeeds } }),
     parametersProblem: (kind, parameters) => of(kind).parametersProblem?.(kind, parameters),
     plan: (kind, ...rest) => of(kind).plan(kind, ...rest),
     aim: (plan, ledger) => of(plan.kind).aim(plan, ledger),
   };
 }
 
-function chainsOf(name: string, kinds: ReadonlyMap<string, Kind>, torn: boolean): FaultFamily {
+function defineChains(name: string, kinds: ReadonlyMap<string, Kind>, torn: boolean): FaultFamily {
   const dies = `dies at a moment${torn ? ', with torn writes' : ''}`;
   return defineFamily({
     name,
@@ -221,16 +228,13 @@ function chainsOf(name: string, kinds: ReadonlyMap<string, Kind>, torn: boolean)
       const nodes = await strikeable(aim, drawn, ['running', 'paused', 'down'], ledger);
       if (typeof nodes === 'string') return nodes;
       const chain = new CrashChain({ nodes, seed: String(seed), torn, steps: kind.steps }, ledger);
-      return {
+      return chain.toFault({
         description: `one of ${nodes.toSorted().join(' ')} ${dies}, ${kind.words}`,
         effect: { stops: true },
         nodes,
         named: namedPlan(plan, nodes),
-        inject: () => chain.begin(),
-        confirm: () => chain.confirm(),
-        conclude: async () => ({ ...(await chain.conclude()), nodes: chain.struck }),
-        heal: () => chain.heal(),
-      };
+        conclude: () => chain.conclude(),
+      });
     },
   });
 }

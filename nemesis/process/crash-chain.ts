@@ -6,18 +6,16 @@
  * waiting node counts as healthy. A death at a moment counts when the runtime has seen the node down and the node has
  * named the moment. Other deaths are confirmed like kills.
  */
-import { createRandom, type Random } from '../../harness/base/random.ts';
+import { createRandom } from '../../harness/base/random.ts';
 import { Bell } from '../../harness/base/time.ts';
-import type { Confirmation, FaultLedger } from '../../harness/cluster/fault.ts';
-import { probeHealth } from '../../harness/cluster/probe.ts';
+import type { Confirmation } from '../../harness/cluster/fault.ts';
 import type { Ambush, MomentClass } from '../../harness/node/fault-state.ts';
 import type { NodeId } from '../../harness/node/program.ts';
-import { BackgroundLoop } from '../common/background-loop.ts';
-import { confirmHealed, eventually, isDown, maskedBecause } from '../common/confirm.ts';
+import { confirmAnswering, eventually, isDown, maskedBecause } from '../common/confirm.ts';
 import { drawWhole, type Range } from '../common/family.ts';
-import { ALIVE, createOutage, noteStarting, type Outage } from '../common/outage.ts';
+import { ALIVE, createOutage, noteStarting } from '../common/outage.ts';
+import { RepeatingFault } from '../common/repeating-fault.ts';
 
-const RECOVERY_MS = 3000;
 /** How long `confirm` waits for the first crash. */
 const FIRST_MS = 6000;
 /** Time between two chains, in which clients give the nodes something new to lose. */
@@ -28,11 +26,11 @@ const MEAN_MS = [10, 30, 100, 300];
 const STARTED_MS = 30;
 /** Time in which a runtime reports a death. */
 const REPORTED_MS = 2000;
-const STEPS_TOLD = 12;
+const STEPS_SHOWN = 12;
 export const EVERY_MOMENT: readonly MomentClass[] = ['answer', 'send', 'disk', 'compaction', 'point'];
 
 /** The moments at which nodes are to die. After `patienceMs`, any moment will do. */
-export interface Wish {
+export interface CrashTrigger {
   readonly on: readonly MomentClass[];
   readonly patienceMs: number;
   /** The node dies this many moments after the chosen one; default: at that one. */
@@ -54,47 +52,26 @@ export interface ChainPlan {
 }
 
 /** The steps that chains are made of, and their record. */
-export class CrashChain {
-  readonly random: Random;
-  readonly #plan: ChainPlan;
-  readonly #ledger: FaultLedger;
-  readonly #outage: Outage;
-  readonly #loop: BackgroundLoop;
+export class CrashChain extends RepeatingFault<ChainPlan> {
+  readonly random = createRandom(this.plan.seed);
+  readonly #outage = createOutage(this.ledger);
   readonly #down = new Set<NodeId>();
   readonly #struck = new Set<NodeId>();
-  readonly #told: string[] = [];
+  readonly #log: string[] = [];
   #crashes = 0;
   #survivors = 0;
   #bell = new Bell();
   #isOver = false;
 
-  constructor(plan: ChainPlan, ledger: FaultLedger) {
-    this.random = createRandom(plan.seed);
-    this.#plan = plan;
-    this.#ledger = ledger;
-    this.#outage = createOutage(ledger);
-    this.#loop = new BackgroundLoop(ledger.cluster.time, async () => {
-      await plan.steps(this);
-      // Once the fault is over, `heal` restarts the nodes.
-      await this.restart(this.down);
-      await this.pause(REST_MS);
-    });
-  }
-
-  /** The nodes that have died so far. */
-  get struck(): NodeId[] {
-    return [...this.#struck];
-  }
-
   /** The nodes at which a chain may begin now. `leads`: only the leader, if it is one of them. */
   async candidates(leads: boolean): Promise<readonly NodeId[]> {
-    const leader = leads ? await this.#ledger.leader() : undefined;
-    const { nodes } = this.#plan;
+    const leader = leads ? await this.ledger.leader() : undefined;
+    const { nodes } = this.plan;
     return leader !== undefined && nodes.includes(leader) ? [leader] : nodes;
   }
 
   get members(): readonly NodeId[] {
-    return this.#ledger.members();
+    return this.ledger.members();
   }
 
   get isOver(): boolean {
@@ -111,23 +88,26 @@ export class CrashChain {
   }
 
   /** Waits until one of these nodes has died at a moment, and returns it. Undefined if none has. */
-  async ambush(nodes: readonly NodeId[], wish: Wish): Promise<NodeId | undefined> {
+  async ambush(nodes: readonly NodeId[], trigger: CrashTrigger): Promise<NodeId | undefined> {
     const death =
-      (await this.death(nodes, wish)) ?? (await this.death(nodes, { on: EVERY_MOMENT, patienceMs: 1000 }));
+      (await this.death(nodes, trigger)) ?? (await this.death(nodes, { on: EVERY_MOMENT, patienceMs: 1000 }));
     return death?.node;
   }
 
   /** Like `ambush`, but takes no other moment when its patience ends. */
-  async death(among: readonly NodeId[], wish: Wish): Promise<{ node: NodeId; moment: string } | undefined> {
+  async death(
+    among: readonly NodeId[],
+    trigger: CrashTrigger,
+  ): Promise<{ node: NodeId; moment: string } | undefined> {
     if (this.#isOver) return undefined;
-    const { crashes } = this.#ledger.cluster;
-    const nodes = this.#ledger.healthy().filter((node) => among.includes(node));
+    const { crashes } = this.ledger.cluster;
+    const nodes = this.ledger.healthy().filter((node) => among.includes(node));
     // Several nodes together must not die sooner than one, or no rare moment would come in time.
-    const meanMs = wish.meanMs ?? this.random.pick(MEAN_MS) * nodes.length;
-    const except = wish.except && { except: [...wish.except] };
+    const meanMs = trigger.meanMs ?? this.random.pick(MEAN_MS) * nodes.length;
+    const except = trigger.except && { except: [...trigger.except] };
     const laid = nodes.map((node) => ({
       node,
-      ambush: { ...this.#ambushOf(wish.on, meanMs, wish.later ?? 0), ...except },
+      ambush: { ...this.#createAmbush(trigger.on, meanMs, trigger.later ?? 0), ...except },
     }));
     const deaths = new Map<NodeId, string>();
     const bell = new Bell();
@@ -140,22 +120,23 @@ export class CrashChain {
           }),
         ),
       );
-      await this.#doze(wish.patienceMs, bell);
+      await this.#doze(trigger.patienceMs, bell);
     } finally {
       await Promise.all(laid.map(({ node, ambush }) => crashes.callOff(node, ambush)));
     }
     await this.#hold([...deaths.keys()], () => Promise.resolve());
-    for (const [node, moment] of deaths) this.#tell(`${node} died just after it ${moment}`, true);
+    for (const [node, moment] of deaths) this.#recordCrash(`${node} died just after it ${moment}`, true);
     return [...deaths].map(([node, moment]) => ({ node, moment })).at(0);
   }
 
   /** Takes these nodes down at once. */
   async takeDown(nodes: readonly NodeId[]): Promise<void> {
     if (nodes.length === 0) return;
-    const { cluster } = this.#ledger;
-    const { torn } = this.#plan;
+    const { cluster } = this.ledger;
+    const { torn } = this.plan;
     await this.#hold(nodes, (node) => (torn ? cluster.power.cut(node) : cluster.kill(node)));
-    await this.#confirmDown(nodes, `${nodes.join(' ')} ${torn ? 'lost power' : 'died'} with it`);
+    const down = await Promise.all(nodes.map((node) => isDown(node, cluster)));
+    this.#recordCrash(`${nodes.join(' ')} ${torn ? 'lost power' : 'died'} with it`, down.includes(true));
   }
 
   /** Restarts these nodes. Each dies again while it recovers, `crashes` times at most. */
@@ -163,57 +144,61 @@ export class CrashChain {
     if (this.#isOver || nodes.length === 0) return;
     await this.#release(nodes, async (node) => {
       for (let crash = 0; crash < crashes; crash++) if (!(await this.#diesRecovering(node))) return;
-      await this.#ledger.restart(node);
+      await this.ledger.restart(node);
     });
   }
 
-  begin(): Promise<void> {
-    return this.#loop.start();
+  protected async step(): Promise<void> {
+    await this.plan.steps(this);
+    // Once the fault is over, `restore` restarts the nodes.
+    await this.restart(this.down);
+    await this.pause(REST_MS);
   }
 
   /** Waits for the first crash. */
-  async confirm(): Promise<Confirmation> {
+  protected async confirm(): Promise<Confirmation> {
     const hasStruck = (): Promise<boolean> => Promise.resolve(this.#crashes + this.#survivors > 0);
-    await eventually(this.#ledger.cluster.time, FIRST_MS, hasStruck);
+    await eventually(this.ledger.cluster.time, FIRST_MS, hasStruck);
     return this.#seen() ?? { confirmed: false, evidence: `no node died within ${FIRST_MS} ms` };
   }
 
-  /** Ends the waiting, and tells what has happened. */
-  async conclude(): Promise<Confirmation> {
-    this.#isOver = true;
-    this.#bell.ring();
-    await this.#loop.stop();
-    return this.#seen() ?? maskedBecause('no node came to such a moment');
+  /** Ends the waiting, and reports what has happened. */
+  async conclude(): Promise<Confirmation & { readonly nodes: NodeId[] }> {
+    await this.stop();
+    return { ...(this.#seen() ?? maskedBecause('no node came to such a moment')), nodes: [...this.#struck] };
   }
 
-  async heal(): Promise<Confirmation> {
-    await this.conclude();
-    await this.#release(this.down, (node) => this.#ledger.restart(node));
-    if (this.#loop.failure !== undefined) throw new Error(this.#loop.failure);
-    return confirmHealed(this.struck, 'answering', this.#ledger, (node) =>
-      probeHealth(this.#ledger.cluster, node, RECOVERY_MS),
-    );
+  protected override stop(): Promise<void> {
+    this.#isOver = true;
+    this.#bell.ring();
+    return super.stop();
+  }
+
+  protected async restore(): Promise<Confirmation> {
+    await this.#release(this.down, (node) => this.ledger.restart(node));
+    if (this.loop.failure !== undefined) throw new Error(this.loop.failure.evidence);
+    return confirmAnswering([...this.#struck], this.ledger, 'answering');
   }
 
   #seen(): Confirmation | undefined {
-    if (this.#told.length === 0) return undefined;
-    const more = this.#told.length - STEPS_TOLD;
-    const steps = [...this.#told.slice(0, STEPS_TOLD), ...(more > 0 ? [`${more} more steps`] : [])];
+    if (this.#log.length === 0) return undefined;
+    const more = this.#log.length - STEPS_SHOWN;
+    const steps = [...this.#log.slice(0, STEPS_SHOWN), ...(more > 0 ? [`${more} more steps`] : [])];
     return { confirmed: this.#crashes > 0 && this.#survivors === 0, evidence: steps.join('; ') };
   }
 
   /** Starts a node with an ambush for its start. Returns true if the node has died of it and is still down. */
   async #diesRecovering(node: NodeId): Promise<boolean> {
-    const { crashes, time } = this.#ledger.cluster;
+    const { crashes, time } = this.ledger.cluster;
     // Most programs do only a few things while they recover.
-    const ambush = this.#ambushOf(['start'], 0, Math.floor(12 ** this.random.next()) - 1);
+    const ambush = this.#createAmbush(['start'], 0, Math.floor(12 ** this.random.next()) - 1);
     const died = new Bell();
     await crashes.ambush(node, ambush, (moment) => {
-      this.#tell(`${node} restarted, and died just after it ${moment}`, true);
+      this.#recordCrash(`${node} restarted, and died just after it ${moment}`, true);
       died.ring();
     });
     try {
-      await this.#ledger.restart(node);
+      await this.ledger.restart(node);
       await time.doze(STARTED_MS, died);
     } catch (error) {
       await time.doze(REPORTED_MS, died);
@@ -221,12 +206,12 @@ export class CrashChain {
     } finally {
       await crashes.callOff(node, ambush);
     }
-    // The ledger repeats a failed start if a broken disk was mended during it.
-    return died.aborted && (await this.#ledger.cluster.state(node)) === 'down';
+    // The ledger repeats a failed start if a broken disk was repaired during it.
+    return died.aborted && (await this.ledger.cluster.state(node)) === 'down';
   }
 
-  #ambushOf(on: readonly MomentClass[], meanMs: number, later: number): Ambush {
-    return { on, meanMs, later, torn: this.#plan.torn, seed: String(this.random.int(2 ** 30)) };
+  #createAmbush(on: readonly MomentClass[], meanMs: number, later: number): Ambush {
+    return { on, meanMs, later, torn: this.plan.torn, seed: String(this.random.int(2 ** 30)) };
   }
 
   async #hold(nodes: readonly NodeId[], kill: (node: NodeId) => Promise<void>): Promise<void> {
@@ -241,28 +226,23 @@ export class CrashChain {
     const back: NodeId[] = [];
     const ended = this.#outage.end(nodes, async (node) => {
       await restart(node);
-      if ((await this.#ledger.cluster.state(node)) !== 'down') back.push(node);
+      if ((await this.ledger.cluster.state(node)) !== 'down') back.push(node);
     });
-    noteStarting(nodes, ended, this.#ledger);
+    noteStarting(nodes, ended, this.ledger);
     await ended;
     for (const node of nodes) this.#down.delete(node);
-    if (back.length > 0) this.#told.push(`${back.join(' ')} came back`);
+    if (back.length > 0) this.#log.push(`${back.join(' ')} came back`);
   }
 
-  async #confirmDown(nodes: readonly NodeId[], words: string): Promise<void> {
-    const down = await Promise.all(nodes.map((node) => isDown(node, this.#ledger.cluster)));
-    this.#tell(words, down.includes(true));
-  }
-
-  #tell(words: string, isSeen: boolean): void {
+  #recordCrash(text: string, isSeen: boolean): void {
     if (isSeen) this.#crashes++;
     else this.#survivors++;
-    this.#told.push(isSeen ? words : `no probe saw that ${words}`);
+    this.#log.push(isSeen ? text : `no probe saw that ${text}`);
   }
 
   /** Waits until the time is up, the bell rings or the fault is over. */
   async #doze(ms: number, bell: Bell): Promise<void> {
     this.#bell = bell;
-    if (!this.#isOver) await this.#ledger.cluster.time.doze(ms, bell);
+    if (!this.#isOver) await this.ledger.cluster.time.doze(ms, bell);
   }
 }

@@ -6,15 +6,11 @@
 import type { Ability, NodeState } from '../../harness/cluster/cluster.ts';
 import type { Confirmation, FaultFamily } from '../../harness/cluster/fault.ts';
 import type { FullCluster } from '../../harness/cluster/full-cluster.ts';
-import { probeHealth } from '../../harness/cluster/probe.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import { AIMED_KINDS, drawNodes, NODES } from '../common/aim.ts';
-import { confirmEach, confirmHealed, isDown } from '../common/confirm.ts';
+import { confirmAnswering, confirmEach, isDown } from '../common/confirm.ts';
 import { defineNodeFamily, inState } from '../common/family.ts';
 import { createOutage } from '../common/outage.ts';
-
-/** How long a restarted node may take to answer. */
-const RECOVERY_MS = 3000;
 
 /** A cause of death. */
 export interface Crash extends Pick<FaultFamily, 'searchShare'> {
@@ -58,9 +54,7 @@ export function crashFamily({ word, die, aftermath, errors, ...family }: Crash):
         },
         async heal() {
           await outage.end(nodes);
-          return confirmHealed(nodes, 'answering again', ledger, (node) =>
-            probeHealth(cluster, node, RECOVERY_MS),
-          );
+          return confirmAnswering(nodes, ledger);
         },
       };
     },

@@ -7,16 +7,15 @@
 import { z } from 'zod';
 import type { Cluster } from '../../harness/cluster/cluster.ts';
 import type { Confirmation, Fault, FaultFamily, FaultLedger } from '../../harness/cluster/fault.ts';
-import { probeHealth, probePoints } from '../../harness/cluster/probe.ts';
+import { probePoints } from '../../harness/cluster/probe.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import { AIMED, AIMING, drawAim, strikeable } from '../common/aim.ts';
-import { confirmEach, confirmHealed, eventually, isDown, type Observation } from '../common/confirm.ts';
-import { defineFamily, namedPlan } from '../common/family.ts';
+import { confirmAnswering, confirmEach, eventually, isDown, type Observation } from '../common/confirm.ts';
+import { defineFamily, namedPlan, perRun } from '../common/family.ts';
 import { blowsAt, createOutage, type Outage } from '../common/outage.ts';
 import { withChains } from './chain-kinds.ts';
 
 const ANSWER_MS = 1000;
-const RECOVERY_MS = 3000;
 /** How long nodes have to reach their point. */
 const REACHED_MS = 3000;
 const PASSES_MAX = 5;
@@ -42,7 +41,7 @@ async function pointOf(
 }
 
 /** In each run, the fault that has armed a node last. One fault may begin just before the other ends. */
-const armersByRun = new WeakMap<FaultLedger, Map<NodeId, Outage>>();
+const lastArmers = perRun(() => new Map<NodeId, Outage>());
 
 function crashes(
   points: ReadonlyMap<NodeId, string>,
@@ -54,8 +53,7 @@ function crashes(
   const outage = createOutage(ledger);
   /** How often each node had passed its point when it was armed. */
   const before = new Map<NodeId, number>();
-  const armers = armersByRun.get(ledger) ?? new Map<NodeId, Outage>();
-  armersByRun.set(ledger, armers);
+  const armers = lastArmers(ledger);
   const blows = new Map<NodeId, number>();
   const passed = async (node: NodeId): Promise<number> =>
     (await probePoints(cluster, node, ANSWER_MS))?.[points.get(node) ?? ''] ?? 0;
@@ -86,7 +84,7 @@ function crashes(
       for (const node of nodes)
         if (!inBackground || armers.get(node) === outage) await cluster.crashes.arm(node, undefined);
       await outage.end(nodes);
-      return confirmHealed(nodes, 'answering', ledger, (node) => probeHealth(cluster, node, RECOVERY_MS));
+      return confirmAnswering(nodes, ledger, 'answering');
     },
   };
 }

@@ -7,14 +7,12 @@ import type { FaultLedger } from '../../harness/cluster/fault.ts';
 import { probeHealth } from '../../harness/cluster/probe.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import { AIMED_KINDS, drawNodes, NODES, strikeable } from '../common/aim.ts';
-import { confirmEach, confirmHealed, eventually, toEach, type Observation } from '../common/confirm.ts';
+import { confirmAnswering, confirmEach, eventually, toEach, type Observation } from '../common/confirm.ts';
 import { defineFamily, inState, namedPlan } from '../common/family.ts';
 import { startsOf } from '../common/outage.ts';
 
 /** How long to wait for an answer from a paused node, about 100 times a normal answer. */
 const SILENCE_MS = 250;
-/** How long a resumed node may take to answer, with all messages that piled up. */
-const RECOVERY_MS = 3000;
 /** The longest wait for a new leader while the old one is paused. */
 const ELECTION_MS = 5000;
 const PAST_LEASE = 'past-lease';
@@ -64,9 +62,7 @@ export const pause = defineFamily({
         await toEach(nodes, ['paused'], ledger, (node) => cluster.resume(node));
         for (const node of nodes) ledger.release(node);
         // A node that another fault killed meanwhile is restarted by that fault.
-        const healed = await confirmHealed(nodes, 'answering again', ledger, (node) =>
-          probeHealth(cluster, node, RECOVERY_MS),
-        );
+        const healed = await confirmAnswering(nodes, ledger);
         const how = replaced ? '; another led when they woke up' : '';
         return { ...healed, evidence: `${healed.evidence}${how}` };
       },

@@ -20,8 +20,7 @@ export const restartStorm = defineNodeFamily({
   states: ALIVE,
 
   strike(nodes, { parameters: { beats } }, ledger) {
-    const rounds = new RestartRounds({ groups: [nodes], beats, ledger });
-    const storm = inState(nodes, 'killed and restarted, again and again', { stops: true });
-    return { ...rounds.fault(storm.description), ...storm };
+    const rounds = new RestartRounds({ groups: [nodes], beats }, ledger);
+    return rounds.toFault(inState(nodes, 'killed and restarted, again and again', { stops: true }));
   },
 });

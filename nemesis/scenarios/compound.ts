@@ -153,9 +153,5 @@ export const leaderHunt = defineScenario({
   needs: LEADER_HUNT.needs,
   parameters: HUNT,
   draw: (nodes, random) => drawHunt(LEADER_HUNT, nodes, random),
-
-  async begin(drawn, ledger) {
-    if ((await ledger.leader()) === undefined) return 'no node says that it leads';
-    return hunt(drawn, LEADER_HUNT.words, ledger);
-  },
+  begin: (drawn, ledger) => hunt(drawn, LEADER_HUNT.words, ledger),
 });

@@ -14,24 +14,20 @@
 import { z } from 'zod';
 import type { Ability, Link } from '../../harness/cluster/cluster.ts';
 import type { Confirmation, Fault, FaultLedger } from '../../harness/cluster/fault.ts';
-import { probeHealth } from '../../harness/cluster/probe.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import type { Random } from '../../harness/base/random.ts';
 import { settleAll } from '../../harness/base/settle.ts';
 import { NANOS_PER_MS } from '../../harness/base/time.ts';
 import { NODES } from '../common/aim.ts';
-import { BackgroundLoop, type StepContext } from '../common/background-loop.ts';
-import { confirmCarrying, confirmHealed, eventually, joint, maskedBecause } from '../common/confirm.ts';
-import { defineFamily, drawWhole, type Range } from '../common/family.ts';
-import { findLeader, type Leader } from '../common/leaders.ts';
+import { confirmAnswering, confirmCarrying, joint } from '../common/confirm.ts';
+import { defineFamily, drawWhole, mapValues, type Range } from '../common/family.ts';
+import { confirmFirstAttack, findLeader, type Leader } from '../common/leaders.ts';
 import { STRIKES, type Strike, type StrikeKind } from './node-strike.ts';
 import { isolate } from '../network/partition-shapes.ts';
+import { RepeatingFault } from '../common/repeating-fault.ts';
 
-const RECOVERY_MS = 3000;
 /** Milliseconds between two checks of who leads, a small part of an election. */
 const POLL_MS = 10;
-/** How long to wait for the first leader. */
-const FIRST_MS = 15_000;
 const CHASES = 8;
 
 /** How one leader is struck. */
@@ -167,10 +163,7 @@ export function drawHunt(
   return { chases, order: random.shuffle(nodes), alternates };
 }
 
-class Hunt {
-  readonly #plan: HuntPlan;
-  readonly #ledger: FaultLedger;
-  readonly #ongoing: BackgroundLoop;
+class Hunt extends RepeatingFault<HuntPlan> {
   #chased = 0;
   #last: Leader | undefined;
   /** The node that is struck now, and when it comes back at the latest. */
@@ -182,50 +175,33 @@ class Hunt {
   #seen: Confirmation | undefined;
   readonly #struck = new Set<NodeId>();
 
-  constructor(plan: HuntPlan, ledger: FaultLedger) {
-    this.#plan = plan;
-    this.#ledger = ledger;
-    this.#ongoing = new BackgroundLoop(ledger.cluster.time, (context) => this.#look(context));
+  protected confirm(): Promise<Confirmation> {
+    return confirmFirstAttack(this.loop, () => this.#seen);
   }
 
-  start(): Promise<void> {
-    return this.#ongoing.start();
-  }
-
-  async confirm(): Promise<Confirmation> {
-    await eventually(this.#ledger.cluster.time, FIRST_MS, () =>
-      Promise.resolve(this.#seen !== undefined || this.#ongoing.failure !== undefined),
-    );
-    if (this.#ongoing.failure !== undefined) return { confirmed: false, evidence: this.#ongoing.failure };
-    return this.#seen ?? maskedBecause(`nobody led within ${FIRST_MS} ms`);
-  }
-
-  async stop(): Promise<Confirmation> {
-    await this.#ongoing.stop();
+  protected async restore(): Promise<Confirmation> {
     await this.#unmute();
     await this.#releaseEnding();
     await this.#release();
-    const { cluster } = this.#ledger;
+    const { cluster } = this.ledger;
     const nodes = this.#struck.size === 0 ? cluster.nodes : [...this.#struck];
     const links = nodes.flatMap((node) => isolate(node, cluster.nodes));
-    const answers = await confirmHealed(nodes, 'answering again', this.#ledger, (node) =>
-      probeHealth(cluster, node, RECOVERY_MS),
-    );
-    const healed = joint([answers, await confirmCarrying(links, this.#ledger)]);
+    const answers = await confirmAnswering(nodes, this.ledger);
+    const healed = joint([answers, await confirmCarrying(links, this.ledger)]);
     return { ...healed, evidence: `${healed.evidence}; ${this.#chased} leaders were struck` };
   }
 
-  async #look(context: StepContext): Promise<void> {
-    const { time } = this.#ledger.cluster;
+  protected async step(): Promise<void> {
+    const { time } = this.ledger.cluster;
     if (this.#held !== undefined && time.now() >= this.#held.untilNs) await this.#release();
-    const leader = await findLeader(this.#ledger);
+    const leader = await findLeader(this.ledger);
     const isNew = leader?.node !== this.#last?.node || leader?.epoch !== this.#last?.epoch;
-    if (leader === undefined || !isNew) await context.pause(POLL_MS);
-    else await this.#chase(leader, context);
+    if (leader === undefined || !isNew) await this.loop.pause(POLL_MS);
+    else await this.#chase(leader);
   }
 
-  async #chase(leader: Leader, { pause }: StepContext): Promise<void> {
-    const { chases, order, alternates } = this.#plan;
+  async #chase(leader: Leader): Promise<void> {
+    const { chases, order, alternates } = this.plan;
     const { by, afterMs, muteMs, keeps, holdMs, restarts, overlapMs } = chases[this.#chased % chases.length];
     const { node } = leader;
     const others = order.filter((other) => other !== node);
@@ -233,22 +209,22 @@ class Hunt {
     // A bare majority may need the leader before.
     if (restarts === true) await this.#release();
     this.#last = leader;
-    await pause(afterMs);
+    await this.loop.pause(afterMs);
     if (muteMs > 0) {
       this.#muted = others.slice(keeps).map((to) => ({ from: node, to }));
-      await this.#ledger.cut(this.#muted);
-      await pause(muteMs);
+      await this.ledger.cut(this.#muted);
+      await this.loop.pause(muteMs);
     }
     if (alternates) this.#ending = this.#held === undefined ? [] : [this.#held.strike];
     else await this.#release();
-    const strike = STRIKES[by](node, this.#ledger);
-    const { time } = this.#ledger.cluster;
+    const strike = STRIKES[by](node, this.ledger);
+    const { time } = this.ledger.cluster;
     this.#held = { strike, untilNs: time.now() + holdMs * NANOS_PER_MS };
     this.#chased++;
     this.#struck.add(node);
     await strike.begin();
     await this.#unmute();
-    if (overlapMs !== undefined) await pause(overlapMs);
+    if (overlapMs !== undefined) await this.loop.pause(overlapMs);
     if (alternates) await this.#releaseEnding();
     const restarted = restarts === true ? await this.#restart(others.slice(0, keeps)) : [];
     this.#seen ??= joint([await strike.confirm(), ...restarted]);
@@ -256,7 +232,7 @@ class Hunt {
 
   /** Kills the nodes and starts them again at once. */
   async #restart(nodes: readonly NodeId[]): Promise<Confirmation[]> {
-    this.#ending = nodes.map((node) => STRIKES.crash(node, this.#ledger));
+    this.#ending = nodes.map((node) => STRIKES.crash(node, this.ledger));
     for (const node of nodes) this.#struck.add(node);
     await settleAll(this.#ending.map((strike) => strike.begin()));
     const seen = await Promise.all(this.#ending.map((strike) => strike.confirm()));
@@ -265,7 +241,7 @@ class Hunt {
   }
 
   async #unmute(): Promise<void> {
-    await this.#ledger.uncut(this.#muted);
+    await this.ledger.uncut(this.#muted);
     this.#muted = [];
   }
 
@@ -280,18 +256,15 @@ class Hunt {
   }
 }
 
-export function hunt(plan: HuntPlan, words: string, ledger: FaultLedger): Fault {
-  const hunting = new Hunt(plan, ledger);
-  return {
-    description: words,
-    effect: plan.chases.some(({ by, restarts }) => by === 'crash' || by === 'pause' || restarts === true)
-      ? { stops: true }
-      : {},
-    nodes: ledger.cluster.nodes,
-    inject: () => hunting.start(),
-    confirm: () => hunting.confirm(),
-    heal: () => hunting.stop(),
-  };
+export async function hunt(
+  plan: HuntPlan,
+  description: string,
+  ledger: FaultLedger,
+): Promise<Fault | string> {
+  if ((await ledger.leader()) === undefined) return 'no node says that it leads';
+  const stops = plan.chases.some(({ by, restarts }) => by === 'crash' || by === 'pause' || restarts === true);
+  const effect = stops ? { stops } : {};
+  return new Hunt(plan, ledger).toFault({ description, effect, nodes: ledger.cluster.nodes });
 }
 
 export const leaderHunt = defineFamily({
@@ -309,12 +282,8 @@ export const leaderHunt = defineFamily({
     deserted: 'rivals campaign, and then the leader is cut off while its followers restart',
     overhearing: 'a replaced leader is unheard, and hears all nodes but its successor',
   },
-  needs: Object.fromEntries(Object.entries(STRATEGIES).map(([kind, { needs }]) => [kind, needs])),
+  needs: mapValues(STRATEGIES, ({ needs }) => needs),
   parameters: HUNT,
   draw: (kind, nodes, random) => drawHunt(STRATEGIES[kind], nodes, random),
-
-  async aim({ kind, parameters }, ledger) {
-    if ((await ledger.leader()) === undefined) return 'no node says that it leads';
-    return hunt(parameters, STRATEGIES[kind].words, ledger);
-  },
+  aim: ({ kind, parameters }, ledger) => hunt(parameters, STRATEGIES[kind].words, ledger),
 });

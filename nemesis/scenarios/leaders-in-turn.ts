@@ -13,199 +13,149 @@
 import { z } from 'zod';
 import { allLinks, type Cluster } from '../../harness/cluster/cluster.ts';
 import type { Condition } from '../../harness/cluster/condition.ts';
-import type { Confirmation, Fault, FaultLedger } from '../../harness/cluster/fault.ts';
+import type { Confirmation } from '../../harness/cluster/fault.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import { isJsonObject } from '../../harness/base/json.ts';
 import { NANOS_PER_MS } from '../../harness/base/time.ts';
 import { NODES } from '../common/aim.ts';
-import { BackgroundLoop, type StepContext } from '../common/background-loop.ts';
-import { confirmCarrying, eventually, maskedBecause } from '../common/confirm.ts';
-import { drawWhole, type Range } from '../common/family.ts';
-import { awaitLeader, Cuts, findLeader } from '../common/leaders.ts';
+import { confirmCarrying } from '../common/confirm.ts';
+import { drawRounds, roundsSchema } from '../common/family.ts';
+import { awaitLeader, confirmFirstAttack, Cuts, ELECTION_DELAY, findLeader } from '../common/leaders.ts';
 import { isolate, split } from '../network/partition-shapes.ts';
 import { confirmSilence } from '../network/partition.ts';
 import { defineScenario } from './scenario-kind.ts';
+import { RepeatingFault } from '../common/repeating-fault.ts';
 
-/**
- * Delay of messages: long enough to see a new leader before its first entry arrives, short enough for elections to
- * succeed.
- */
-const DELAY = { delayMs: 20, jitterMs: 30 };
 const POLL_MS = 3;
 /** How long a node may take to report its commit index. */
 const ANSWER_MS = 100;
-/** How long to wait for the first leader. */
-const FIRST_MS = 15_000;
 const TURNS_DRAWN = 8;
-/** The ranges from which the phases of a round are drawn, in milliseconds. */
-const LAGGING = [300, 1200] as const;
-const APPENDING = [50, 300] as const;
-const REPLICATING = [250, 700] as const;
-const RETURNING = [100, 400] as const;
-const PEACE = [300, 900] as const;
 
 /** How long each phase of a round lasts. */
-const ROUND = z.strictObject({
+const PHASES = {
   /** Most other nodes miss what the first leader commits, and need several messages to catch up later. */
-  lagMs: z.number(),
+  lagMs: [300, 1200],
   /** The second leader appends entries that only it has. */
-  appendMs: z.number(),
+  appendMs: [50, 300],
   /** The third leader replicates the old entries, for this long at most if it reports its commits. */
-  replicateMs: z.number(),
+  replicateMs: [250, 700],
   /** The second leader is back and overwrites them. */
-  returnMs: z.number(),
-  peaceMs: z.number(),
-});
-type Round = z.infer<typeof ROUND>;
+  returnMs: [100, 400],
+  peaceMs: [300, 900],
+} as const;
+type Round = Record<keyof typeof PHASES, number>;
 
 const PARAMETERS = z.strictObject({
-  turns: z.array(ROUND).min(1),
+  turns: roundsSchema(PHASES),
   /** In this order: nodes on the first leader's side, those that may follow it, and those that lag behind. */
   order: NODES,
 });
-type TurnDraws = z.infer<typeof PARAMETERS>;
 
 /** The node's commit index; 0 when it reports none. */
-async function committedBy(node: NodeId, cluster: Cluster): Promise<number> {
+async function readCommit(node: NodeId, cluster: Cluster): Promise<number> {
   const reply = await cluster.call(node, '_/status', {}, ANSWER_MS);
   if (reply.kind !== 'answer' || !isJsonObject(reply.body)) return 0;
   const { commitIndex } = reply.body;
   return typeof commitIndex === 'number' ? commitIndex : 0;
 }
 
-class Turns {
-  readonly #draws: TurnDraws;
-  readonly #ledger: FaultLedger;
-  readonly #nodes: readonly NodeId[];
-  readonly #cuts: Cuts;
+class Turns extends RepeatingFault<z.infer<typeof PARAMETERS>> {
+  readonly #nodes = this.ledger.cluster.nodes;
+  readonly #cuts = new Cuts(this.ledger);
+  readonly #delay: Condition = { of: 'links', links: allLinks(this.#nodes), shape: ELECTION_DELAY };
   /**
    * The result of an extra cut that is made only for the probe. A probe takes longer than an election, so the cuts of a
    * round cannot be probed.
    */
-  seen: Confirmation | undefined;
-  taken = 0;
+  #seen: Confirmation | undefined;
+  #taken = 0;
 
-  constructor(draws: TurnDraws, ledger: FaultLedger) {
-    this.#draws = draws;
-    this.#ledger = ledger;
-    this.#nodes = ledger.cluster.nodes;
-    this.#cuts = new Cuts(ledger);
+  protected override async start(): Promise<void> {
+    await this.ledger.impose(this.#delay);
+    void super.start();
   }
 
-  async step(context: StepContext): Promise<void> {
-    const { pause } = context;
-    const first = await findLeader(this.#ledger);
+  protected async step(): Promise<void> {
+    const first = await findLeader(this.ledger);
     if (first === undefined) {
-      await pause(POLL_MS);
+      await this.loop.pause(POLL_MS);
       return;
     }
-    const { turns, order } = this.#draws;
+    const { turns, order } = this.plan;
     const ranked = [first.node, ...order.filter((node) => node !== first.node)];
-    const turn = turns[this.taken % turns.length];
-    if (this.seen === undefined) {
+    const turn = turns[this.#taken % turns.length];
+    if (this.#seen === undefined) {
       const alone = isolate(first.node, this.#nodes);
       await this.#cuts.make(alone);
-      this.seen = await confirmSilence(alone, this.#ledger);
+      this.#seen = await confirmSilence(alone, this.ledger);
     } else {
-      this.taken++;
-      await this.#take(turn, first.epoch, ranked, context);
+      this.#taken++;
+      await this.#playRound(turn, first.epoch, ranked);
     }
-    await this.end();
-    await pause(turn.peaceMs);
+    await this.#cuts.healAll();
+    await this.loop.pause(turn.peaceMs);
   }
 
   /** Plays one round. `ranked[0]` is the leader of `epoch`. */
-  async #take(turn: Round, epoch: number, ranked: readonly NodeId[], context: StepContext): Promise<void> {
+  async #playRound(turn: Round, epoch: number, ranked: readonly NodeId[]): Promise<void> {
     const minority = Math.floor(ranked.length / 2);
     const behind = split([ranked.slice(0, minority + 1), ranked.slice(minority + 1)]);
     const sides = split([ranked.slice(0, minority), ranked.slice(minority)]);
     await this.#cuts.make(behind);
-    await context.pause(turn.lagMs);
+    await this.loop.pause(turn.lagMs);
     await this.#cuts.make(sides);
     await this.#cuts.heal(behind);
-    const second = await awaitLeader(epoch, this.#ledger, context);
+    const second = await awaitLeader(epoch, this.ledger, this.loop);
     if (second === undefined) return;
     const alone = isolate(second.node, this.#nodes);
     await this.#cuts.make(alone);
-    await context.pause(turn.appendMs);
+    await this.loop.pause(turn.appendMs);
     await this.#cuts.heal(sides);
-    const third = await awaitLeader(second.epoch, this.#ledger, context);
+    const third = await awaitLeader(second.epoch, this.ledger, this.loop);
     if (third === undefined) return;
-    await this.#commits(third.node, turn.replicateMs, context);
+    await this.#awaitCommit(third.node, turn.replicateMs);
     await this.#cuts.make(sides);
     await this.#cuts.heal(alone);
-    if ((await awaitLeader(third.epoch, this.#ledger, context)) !== undefined)
-      await context.pause(turn.returnMs);
+    if ((await awaitLeader(third.epoch, this.ledger, this.loop)) !== undefined)
+      await this.loop.pause(turn.returnMs);
   }
 
   /**
    * Waits until this leader has committed more than any node had before. Waits the whole time if it reports no
    * commits.
    */
-  async #commits(leader: NodeId, limitMs: number, context: StepContext): Promise<void> {
-    const { cluster } = this.#ledger;
+  async #awaitCommit(leader: NodeId, limitMs: number): Promise<void> {
+    const { cluster } = this.ledger;
     const deadline = cluster.time.now() + limitMs * NANOS_PER_MS;
-    const known = Math.max(...(await Promise.all(this.#nodes.map((node) => committedBy(node, cluster)))));
-    while (cluster.time.now() < deadline && !context.stopped) {
-      if ((await committedBy(leader, cluster)) > known) return;
-      await context.pause(POLL_MS);
-    }
+    const known = Math.max(...(await Promise.all(this.#nodes.map((node) => readCommit(node, cluster)))));
+    const leftMs = (deadline - cluster.time.now()) / NANOS_PER_MS;
+    await this.loop.poll(leftMs, POLL_MS, async () => (await readCommit(leader, cluster)) > known);
   }
 
-  end(): Promise<void> {
-    return this.#cuts.healAll();
+  protected confirm(): Promise<Confirmation> {
+    return confirmFirstAttack(this.loop, () => this.#seen);
   }
-}
 
-function inTurn(draws: TurnDraws, ledger: FaultLedger): Fault {
-  const { time, nodes } = ledger.cluster;
-  const turns = new Turns(draws, ledger);
-  const ongoing = new BackgroundLoop(time, (context) => turns.step(context));
-  const links = allLinks(nodes);
-  const late: Condition = { of: 'links', links, shape: DELAY };
-  return {
-    description: 'each new leader cut off before anybody has its first entry, and those before it given back',
-    nodes,
-    async inject() {
-      await ledger.impose(late);
-      void ongoing.start();
-    },
-    async confirm() {
-      await eventually(time, FIRST_MS, () =>
-        Promise.resolve(turns.seen !== undefined || ongoing.failure !== undefined),
-      );
-      if (ongoing.failure !== undefined) return { confirmed: false, evidence: ongoing.failure };
-      return turns.seen ?? maskedBecause(`nobody led within ${FIRST_MS} ms`);
-    },
-    async heal() {
-      await ongoing.stop();
-      await turns.end();
-      await ledger.lift(late);
-      const healed = await confirmCarrying(links, ledger);
-      return { ...healed, evidence: `${healed.evidence}; leaders took ${turns.taken} turns` };
-    },
-  };
+  protected async restore(): Promise<Confirmation> {
+    await this.#cuts.healAll();
+    await this.ledger.lift(this.#delay);
+    const healed = await confirmCarrying(allLinks(this.#nodes), this.ledger);
+    return { ...healed, evidence: `${healed.evidence}; leaders took ${this.#taken} turns` };
+  }
 }
 
 export const leadersInTurn = defineScenario({
   summary: 'each new leader is cut off before anybody has its first entry, and those before it come back',
   needs: ['cut', 'delay'],
   parameters: PARAMETERS,
-
-  draw(nodes, random) {
-    const within = (range: Range): number => drawWhole(random, range);
-    const turns = Array.from({ length: TURNS_DRAWN }, () => ({
-      lagMs: within(LAGGING),
-      appendMs: within(APPENDING),
-      replicateMs: within(REPLICATING),
-      returnMs: within(RETURNING),
-      peaceMs: within(PEACE),
-    }));
-    return { turns, order: random.shuffle(nodes) };
-  },
+  draw: (nodes, random) => ({ turns: drawRounds(random, TURNS_DRAWN, PHASES), order: random.shuffle(nodes) }),
 
   async begin(drawn, ledger) {
     if ((await ledger.leader()) === undefined) return 'no node says that it leads';
-    return inTurn(drawn, ledger);
+    return new Turns(drawn, ledger).toFault({
+      description:
+        'each new leader cut off before anybody has its first entry, and those before it given back',
+      nodes: ledger.cluster.nodes,
+    });
   },
 });

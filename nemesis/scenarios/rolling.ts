@@ -30,8 +30,9 @@ export const rollingRestart = defineScenario({
   draw: drawRolling,
 
   begin({ order, beats }, ledger) {
-    const rounds = new RestartRounds({ groups: order.map((node) => [node]), beats, ledger });
-    return Promise.resolve(rounds.fault(`${order.join(', ')} restarted one after another`));
+    const rounds = new RestartRounds({ groups: order.map((node) => [node]), beats }, ledger);
+    const description = `${order.join(', ')} restarted one after another`;
+    return Promise.resolve(rounds.toFault({ description, effect: { stops: true }, nodes: order }));
   },
 });
 
@@ -58,18 +59,15 @@ function upgrade({ order, beats, version }: z.infer<typeof UPGRADE>, ledger: Fau
     upgraded.add(node);
     await ledger.restart(node, version);
   };
-  const rounds = new RestartRounds({ groups: order.map((node) => [node]), beats, ledger, restart });
-  return {
-    ...rounds.fault(`${order.join(', ')} restarted one after another with the version ${version}`),
-    async heal() {
-      await rounds.stop();
-      // A node that another fault holds down is restarted by that fault, with the version that it has.
-      for (const node of [...upgraded]) {
-        await outage.begin([node], ALIVE, () => cluster.kill(node));
-        await outage.end([node], () => ledger.restart(node, CURRENT));
-        upgraded.delete(node);
-      }
-      return rounds.confirmAllBack();
-    },
+  const revert = async (): Promise<void> => {
+    // A node that another fault holds down is restarted by that fault, with the version that it has.
+    for (const node of [...upgraded]) {
+      await outage.begin([node], ALIVE, () => cluster.kill(node));
+      await outage.end([node], () => ledger.restart(node, CURRENT));
+      upgraded.delete(node);
+    }
   };
+  const rounds = new RestartRounds({ groups: order.map((node) => [node]), beats, restart, revert }, ledger);
+  const description = `${order.join(', ')} restarted one after another with the version ${version}`;
+  return rounds.toFault({ description, effect: { stops: true }, nodes: order });
 }

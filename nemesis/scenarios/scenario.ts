@@ -3,7 +3,7 @@
  * faults or of a strategy of its own. Faults of one family do not overlap, so each scenario ends before the next
  * one begins.
  */
-import { defineFamily } from '../common/family.ts';
+import { defineFamily, mapValues } from '../common/family.ts';
 import { datacentreLoss, flappingLink, grayFailure, leaderHunt, powerCut } from './compound.ts';
 import { leadersInTurn } from './leaders-in-turn.ts';
 import { rollingRestart, rollingUpgrade } from './rolling.ts';
@@ -25,22 +25,19 @@ const SCENARIOS: Readonly<Record<string, ScenarioKind>> = {
 /** `rolling-upgrade=next`: an upgrade to the version `next`. */
 const UPGRADE_TO = /^(rolling-upgrade)=([A-Za-z0-9._-]+)$/;
 
-const each = <T>(of: (scenario: ScenarioKind) => T): Record<string, T> =>
-  Object.fromEntries(Object.entries(SCENARIOS).map(([kind, scenario]) => [kind, of(scenario)]));
-
 const find = (kind: string): ScenarioKind => SCENARIOS[kind.replace(UPGRADE_TO, '$1')];
 
 export const scenario = defineFamily({
   name: 'scenario',
   intervalMsMin: 4000,
   summary: 'sequences of faults: restarts, upgrades, loss of a data centre, no lasting leader',
-  kinds: each(({ summary }) => summary),
+  kinds: mapValues(SCENARIOS, ({ summary }) => summary),
   explicit: {
     form: 'rolling-upgrade=version, for a variant of the target',
     problem: (text) => (UPGRADE_TO.test(text) ? undefined : `there is no scenario "${text}"`),
     needs: rollingUpgrade.needs,
   },
-  needs: each(({ needs }) => needs),
+  needs: mapValues(SCENARIOS, ({ needs }) => needs),
   // For datacentre-loss, which also cuts clients off.
   uses: ['client-proxy'],
   // The first election goes to the probe, and few rounds hit their moment. So it needs many rounds without a break.

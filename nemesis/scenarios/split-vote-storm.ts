@@ -6,119 +6,89 @@
  */
 import { z } from 'zod';
 import { type Link, allLinks } from '../../harness/cluster/cluster.ts';
-import type { Fault, FaultLedger } from '../../harness/cluster/fault.ts';
+import type { Confirmation } from '../../harness/cluster/fault.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import { NANOS_PER_MS } from '../../harness/base/time.ts';
-import { BackgroundLoop, type StepContext } from '../common/background-loop.ts';
 import { confirmCarrying } from '../common/confirm.ts';
-import { drawWhole, type Range } from '../common/family.ts';
+import { drawRounds, drawWhole, roundsSchema, type Range } from '../common/family.ts';
 import { findLeader } from '../common/leaders.ts';
 import { isolate } from '../network/partition-shapes.ts';
 import { confirmSilence } from '../network/partition.ts';
 import { defineScenario } from './scenario-kind.ts';
+import { RepeatingFault } from '../common/repeating-fault.ts';
 
 /**
- * The ranges of the drawn times, in milliseconds. A gap is shorter than an election, which takes two rounds of messages
- * and their syncs.
+ * One cycle of a storm: all links fail for `burstMs`, and then work for `gapMs`. A gap is shorter than an election,
+ * which takes two rounds of messages and their syncs.
  */
-const BURST: Range = [20, 100];
-const GAP: Range = [2, 12];
+const GUST = { burstMs: [20, 100], gapMs: [2, 12] } as const;
 /** How long a storm lasts, and the peace after it. */
 const STORM: Range = [1000, 3000];
 const PEACE: Range = [500, 2000];
 const DRAWN = 16;
 
-/** One cycle of a storm: all links fail for `burstMs`, and then work for `gapMs`. */
-const GUST = z.strictObject({ burstMs: z.number(), gapMs: z.number() });
-
 const PARAMETERS = z.strictObject({
-  gusts: z.array(GUST).min(1),
+  gusts: roundsSchema(GUST),
   stormMs: z.number(),
   peaceMs: z.number(),
 });
-type StormDraws = z.infer<typeof PARAMETERS>;
 
-class Storms {
-  readonly #draws: StormDraws;
-  readonly #ledger: FaultLedger;
-  readonly #nodes: readonly NodeId[];
+class Storms extends RepeatingFault<z.infer<typeof PARAMETERS>> {
+  readonly #links = allLinks(this.ledger.cluster.nodes);
   #gusts = 0;
   #beganNs: number | undefined;
   /** The leader that is cut off: the one when the storm began, or one elected in spite of it. */
   #deposed: { readonly node: NodeId; readonly links: readonly Link[] } | undefined;
 
-  constructor(draws: StormDraws, ledger: FaultLedger) {
-    this.#draws = draws;
-    this.#ledger = ledger;
-    this.#nodes = ledger.cluster.nodes;
-  }
-
-  get gusts(): number {
-    return this.#gusts;
-  }
-
-  async step({ pause }: StepContext): Promise<void> {
-    const { stormMs, peaceMs, gusts } = this.#draws;
-    const { time } = this.#ledger.cluster;
+  protected async step(): Promise<void> {
+    const { stormMs, peaceMs, gusts } = this.plan;
+    const { time } = this.ledger.cluster;
     this.#beganNs ??= time.now();
     if (time.now() > this.#beganNs + stormMs * NANOS_PER_MS) {
-      await this.end();
-      await pause(peaceMs);
+      await this.#endStorm();
+      await this.loop.pause(peaceMs);
       return;
     }
-    const leader = await findLeader(this.#ledger);
+    const leader = await findLeader(this.ledger);
     if (leader !== undefined && leader.node !== this.#deposed?.node) await this.#depose(leader.node);
     const { burstMs, gapMs } = gusts[this.#gusts++ % gusts.length];
-    const links = allLinks(this.#nodes);
-    try {
-      await this.#ledger.cut(links);
-      await pause(burstMs);
-    } finally {
-      await this.#ledger.uncut(links);
-    }
-    await pause(gapMs);
+    await this.#withAllLinksCut(() => this.loop.pause(burstMs));
+    await this.loop.pause(gapMs);
   }
 
   /** Reconnects the deposed leader. */
-  async end(): Promise<void> {
-    if (this.#deposed !== undefined) await this.#ledger.uncut(this.#deposed.links);
+  async #endStorm(): Promise<void> {
+    if (this.#deposed !== undefined) await this.ledger.uncut(this.#deposed.links);
     this.#deposed = undefined;
     this.#beganNs = undefined;
   }
 
   async #depose(node: NodeId): Promise<void> {
-    if (this.#deposed !== undefined) await this.#ledger.uncut(this.#deposed.links);
-    this.#deposed = { node, links: isolate(node, this.#nodes) };
-    await this.#ledger.cut(this.#deposed.links);
+    if (this.#deposed !== undefined) await this.ledger.uncut(this.#deposed.links);
+    this.#deposed = { node, links: isolate(node, this.ledger.cluster.nodes) };
+    await this.ledger.cut(this.#deposed.links);
   }
-}
 
-function storm(draws: StormDraws, ledger: FaultLedger): Fault {
-  const { time, nodes } = ledger.cluster;
-  const storms = new Storms(draws, ledger);
-  const ongoing = new BackgroundLoop(time, (context) => storms.step(context));
-  const links = allLinks(nodes);
-  return {
-    description: 'votes lost and answered late, so that nobody is elected',
-    nodes,
-    inject: () => ongoing.start(),
-    confirm: () =>
-      ongoing.between(async () => {
-        if (ongoing.failure !== undefined) return { confirmed: false, evidence: ongoing.failure };
-        try {
-          await ledger.cut(links);
-          return await confirmSilence(links, ledger);
-        } finally {
-          await ledger.uncut(links);
-        }
-      }),
-    async heal() {
-      await ongoing.stop();
-      await storms.end();
-      const healed = await confirmCarrying(links, ledger);
-      return { ...healed, evidence: `${healed.evidence}; elections were disturbed ${storms.gusts} times` };
-    },
-  };
+  async #withAllLinksCut<T>(work: () => Promise<T>): Promise<T> {
+    try {
+      await this.ledger.cut(this.#links);
+      return await work();
+    } finally {
+      await this.ledger.uncut(this.#links);
+    }
+  }
+
+  protected confirm(): Promise<Confirmation> {
+    return this.loop.between(
+      async () => this.loop.failure ?? this.#withAllLinksCut(() => confirmSilence(this.#links, this.ledger)),
+    );
+  }
+
+  protected async restore(): Promise<Confirmation> {
+    await this.#endStorm();
+    const healed = await confirmCarrying(this.#links, this.ledger);
+    return { ...healed, evidence: `${healed.evidence}; elections were disturbed ${this.#gusts} times` };
+  }
 }
 
 export const splitVoteStorm = defineScenario({
@@ -127,13 +97,13 @@ export const splitVoteStorm = defineScenario({
   parameters: PARAMETERS,
 
   draw(_, random) {
-    const within = (range: Range): number => drawWhole(random, range);
-    const gusts = Array.from({ length: DRAWN }, () => ({ burstMs: within(BURST), gapMs: within(GAP) }));
-    return { gusts, stormMs: within(STORM), peaceMs: within(PEACE) };
+    const gusts = drawRounds(random, DRAWN, GUST);
+    return { gusts, stormMs: drawWhole(random, STORM), peaceMs: drawWhole(random, PEACE) };
   },
 
   async begin(drawn, ledger) {
     if ((await ledger.leader()) === undefined) return 'no node says that it leads';
-    return storm(drawn, ledger);
+    const description = 'votes lost and answered late, so that nobody is elected';
+    return new Storms(drawn, ledger).toFault({ description, nodes: ledger.cluster.nodes });
   },
 });

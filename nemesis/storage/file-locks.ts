@@ -4,30 +4,25 @@
  */
 import type { FaultLedger } from '../../harness/cluster/fault.ts';
 import type { NodeId } from '../../harness/node/program.ts';
+import { perRun } from '../common/family.ts';
 
 /**
  * Matches every error (see `Fault.errors`). A program whose files were tampered with may log anything, and may exit.
  */
 export const ANY_ERROR: readonly string[] = [''];
 
-const lockedByRun = new WeakMap<FaultLedger, Set<NodeId>>();
-
-function bookOf(ledger: FaultLedger): Set<NodeId> {
-  const book = lockedByRun.get(ledger) ?? new Set<NodeId>();
-  lockedByRun.set(ledger, book);
-  return book;
-}
+const lockedNodes = perRun(() => new Set<NodeId>());
 
 /** The nodes whose files no fault has locked. If there are none, returns the reason as text. */
 export function withoutLock(nodes: readonly NodeId[], ledger: FaultLedger): readonly NodeId[] | string {
-  const left = nodes.filter((node) => !bookOf(ledger).has(node));
+  const left = nodes.filter((node) => !lockedNodes(ledger).has(node));
   return left.length > 0 ? left : `another fault has the files of ${nodes.join(' ')}`;
 }
 
 export function lockFiles(nodes: readonly NodeId[], ledger: FaultLedger): void {
-  for (const node of nodes) bookOf(ledger).add(node);
+  for (const node of nodes) lockedNodes(ledger).add(node);
 }
 
 export function unlockFiles(nodes: readonly NodeId[], ledger: FaultLedger): void {
-  for (const node of nodes) bookOf(ledger).delete(node);
+  for (const node of nodes) lockedNodes(ledger).delete(node);
 }

@@ -14,7 +14,7 @@ import { HarnessError } from '../../harness/base/errors.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import { AIMED, AIMING, drawAim } from '../common/aim.ts';
 import { confirmEach, confirmHealed, eventually, holdDistrusted, isDown } from '../common/confirm.ts';
-import { type Range, defineNodeFamily, drawWhole, inState } from '../common/family.ts';
+import { defineNodeFamily, drawWhole, inState, mapValues, type Range } from '../common/family.ts';
 import { ANY_ERROR, unlockFiles, lockFiles, withoutLock } from './file-locks.ts';
 import { ALIVE, createOutage } from '../common/outage.ts';
 
@@ -61,46 +61,6 @@ const KINDS: Readonly<Record<string, { readonly words: string; readonly needs: r
   rollback: { words: 'disks as they were before', needs: ['rollback', 'kill'] },
 };
 
-class Disks {
-  readonly #ledger: FaultLedger;
-  readonly #parameters: FileParameters;
-  /** `#past`: the disks when the fault began, for `rollback`. `#own`: the disks as the nodes left them. */
-  readonly #past = new Map<NodeId, SavedDisk>();
-  readonly #own = new Map<NodeId, SavedDisk>();
-  readonly #damages = new Map<NodeId, number>();
-
-  constructor(parameters: FileParameters, ledger: FaultLedger) {
-    this.#parameters = parameters;
-    this.#ledger = ledger;
-  }
-
-  async remember(node: NodeId): Promise<void> {
-    this.#past.set(node, await this.#ledger.cluster.disks.save(node));
-  }
-
-  /** The node must be down. */
-  async spoil(kind: string, node: NodeId): Promise<void> {
-    const { cluster } = this.#ledger;
-    this.#own.set(node, await cluster.disks.save(node));
-    const past = this.#past.get(node);
-    const places = new Map(Object.entries(this.#parameters.places)).get(node) ?? [];
-    if (past !== undefined) {
-      await cluster.disks.load(past);
-      this.#damages.set(node, 1);
-    } else this.#damages.set(node, await (kind === 'swap' ? swap : truncate)(node, cluster, places));
-  }
-
-  isSpoilt(node: NodeId): boolean {
-    return (this.#damages.get(node) ?? 0) > 0;
-  }
-
-  /** Restores the disk as the node left it. The node must be down. */
-  async restore(node: NodeId): Promise<void> {
-    const own = this.#own.get(node);
-    if (own !== undefined) await this.#ledger.cluster.disks.load(own);
-  }
-}
-
 /**
  * Restarts a node on damaged files, and throws if the node refuses them. An outside program may refuse late: etcd
  * listens before it reads its log, and notices lost entries only when the leader refers to them.
@@ -121,17 +81,30 @@ function spoil(
   ledger: FaultLedger,
 ): Fault {
   const { cluster } = ledger;
-  const disks = new Disks(parameters, ledger);
+  /** The disks when the fault began, for `rollback`. */
+  const pastDisks = new Map<NodeId, SavedDisk>();
+  /** The disks as the nodes left them. */
+  const ownDisks = new Map<NodeId, SavedDisk>();
+  const damaged = new Set<NodeId>();
   const outage = createOutage(ledger);
   const hold = holdDistrusted(nodes, ledger, false);
   const refused = new Set<NodeId>();
+  const damage = async (node: NodeId): Promise<void> => {
+    ownDisks.set(node, await cluster.disks.save(node));
+    const past = pastDisks.get(node);
+    const places = new Map(Object.entries(parameters.places)).get(node) ?? [];
+    if (past !== undefined) await cluster.disks.load(past);
+    else if ((await (kind === 'swap' ? swap : truncate)(node, cluster, places)) === 0) return;
+    damaged.add(node);
+  };
   const startFromIt = async (node: NodeId): Promise<void> => {
     try {
       await restartOnDamage(node, cluster);
     } catch {
       refused.add(node);
       if ((await cluster.state(node)) !== 'down') await cluster.kill(node);
-      await disks.restore(node);
+      const own = ownDisks.get(node);
+      if (own !== undefined) await cluster.disks.load(own);
       await cluster.restart(node);
     }
   };
@@ -140,18 +113,18 @@ function spoil(
     async inject() {
       lockFiles(nodes, ledger);
       if (kind === 'rollback') {
-        for (const node of nodes) await disks.remember(node);
+        for (const node of nodes) pastDisks.set(node, await cluster.disks.save(node));
         await cluster.time.sleep(parameters.agoMs);
       }
       hold.take();
       await outage.begin(nodes, ALIVE, (node) => cluster.kill(node));
-      for (const node of nodes) await disks.spoil(kind, node);
+      for (const node of nodes) await damage(node);
     },
     confirm: () =>
       confirmEach(
         nodes,
         `down, ${KINDS[kind].words} by the word of the runtime`,
-        async (node) => (await isDown(node, cluster)) && disks.isSpoilt(node),
+        async (node) => (await isDown(node, cluster)) && damaged.has(node),
       ),
     async heal() {
       await outage.end(nodes, startFromIt);
@@ -178,7 +151,7 @@ export const files = defineNodeFamily({
     rollback: 'the whole disk is as it was before: acknowledged writes are gone',
   },
   aimed: AIMING,
-  needs: Object.fromEntries(Object.entries(KINDS).map(([kind, { needs }]) => [kind, needs])),
+  needs: mapValues(KINDS, ({ needs }) => needs),
   parameters: PARAMETERS,
   draw(_, nodes, random, aim) {
     const aimed = drawAim(nodes, random, aim);

@@ -41,7 +41,7 @@ describe('faults that go on by themselves', () => {
     let restarts = 0;
     ledger.restart = (node) => (restarts++ === 0 ? Promise.reject(new Error('too slow')) : restart(node));
     const chases = [{ by: 'crash', afterMs: 0, muteMs: 0, keeps: 0, holdMs: 60_000 }];
-    const fault = hunt({ chases, order: NODES, alternates: true }, 'hunted', ledger);
+    const fault = await hunt({ chases, order: NODES, alternates: true }, 'hunted', ledger);
     await fault.inject();
     await cluster.time.sleep(3000);
     assert.equal(restarts, 1);

@@ -54,6 +54,17 @@ describe('background loops', () => {
     assert.ok(steps > 10 && steps < 100, `${steps}`);
   });
 
+  it('should poll until a probe finds something, time is up or it is stopped', async () => {
+    const { time } = new World('1');
+    const loop = new BackgroundLoop(time, () => Promise.resolve());
+    let probes = 0;
+    const probe = () => Promise.resolve(++probes === 3 && 'found');
+    assert.deepEqual([await time.until(loop.poll(45, 10, probe)), probes], ['found', 3]);
+    assert.deepEqual([await time.until(loop.poll(45, 10, probe)), probes], [undefined, 8]);
+    await loop.stop();
+    assert.deepEqual([await time.until(loop.poll(45, 10, probe)), probes], [undefined, 8]);
+  });
+
   it('should end with a step that fails, and say why', async () => {
     const { time } = new World('1');
     let steps = 0;
@@ -63,7 +74,7 @@ describe('background loops', () => {
     });
     ongoing.start();
     await time.sleep(100);
-    assert.deepEqual([steps, ongoing.failure], [3, 'no more']);
+    assert.deepEqual([steps, ongoing.failure], [3, { confirmed: false, evidence: 'no more' }]);
     await ongoing.stop();
   });
 });
