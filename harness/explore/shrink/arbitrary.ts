@@ -94,11 +94,11 @@ export class ScenarioArbitrary extends fc.Arbitrary<Scenario> {
 
 /** The seeds to try: the scenario's own, and up to `wanted` others as far as COST_MAX allows. */
 function seedsFor({ seed, timeLimitMs, operations }: Scenario, wanted: number): string[] {
-  const dear = Math.max(
+  const cost = Math.max(
     timeLimitMs / COST_MAX.simulatedMs,
     (operations?.length ?? COST_MAX.operations) / COST_MAX.operations,
   );
-  const count = Math.min(wanted, Math.floor(1 / dear) - 1);
+  const count = Math.min(wanted, Math.floor(1 / cost) - 1);
   const others = Array.from({ length: Math.max(0, count) }, (_, index) => String(index + 1));
   return [seed, ...others.filter((other) => other !== seed)];
 }

@@ -141,13 +141,7 @@ export function reproOf(
  * false when it was stopped before that.
  */
 async function simplify(search: Search, deadline: number, rules: TestbedRules): Promise<boolean> {
-  const { state, isGenerated } = search;
-  const scenarios = new ScenarioArbitrary(
-    () => state.scenario,
-    rules,
-    () => !search.stops() && search.isGenerated === isGenerated,
-  );
-  const arbitrary = new Prefetching(scenarios, search);
+  const arbitrary = new Prefetching(search, rules);
   const property = fc.asyncProperty(arbitrary, async (candidate) => !(await search.fails(candidate)));
   const left = Math.max(1, deadline - performance.now());
   const { interrupted } = await fc.check(property, {
@@ -363,30 +357,22 @@ class Search {
   }
 }
 
-/** The same arbitrary, with its next candidates evaluated before they are asked for. */
-class Prefetching extends fc.Arbitrary<Scenario> {
-  readonly #arbitrary: ScenarioArbitrary;
+/** Shrinks the search's smallest scenario. The next candidates are evaluated before they are asked for. */
+class Prefetching extends ScenarioArbitrary {
   readonly #search: Search;
 
-  constructor(arbitrary: ScenarioArbitrary, search: Search) {
-    super();
-    this.#arbitrary = arbitrary;
+  constructor(search: Search, rules: TestbedRules) {
+    const { state, isGenerated } = search;
+    const goesOn = (): boolean => !search.stops() && search.isGenerated === isGenerated;
+    super(() => state.scenario, rules, goesOn);
     this.#search = search;
   }
 
-  generate(random: fc.Random): fc.Value<Scenario> {
-    return this.#arbitrary.generate(random);
+  override shrink(value: Scenario, context?: unknown): fc.Stream<fc.Value<Scenario>> {
+    return fc.stream(this.#prefetch(super.shrink(value, context)));
   }
 
-  canShrinkWithoutContext(value: unknown): value is Scenario {
-    return this.#arbitrary.canShrinkWithoutContext(value);
-  }
-
-  shrink(value: Scenario, context?: unknown): fc.Stream<fc.Value<Scenario>> {
-    return fc.stream(this.#begun(this.#arbitrary.shrink(value, context)));
-  }
-
-  *#begun(candidates: Iterable<fc.Value<Scenario>>): Generator<fc.Value<Scenario>, void> {
+  *#prefetch(candidates: Iterable<fc.Value<Scenario>>): Generator<fc.Value<Scenario>, void> {
     const waiting: fc.Value<Scenario>[] = [];
     for (const candidate of candidates) {
       this.#search.begin(candidate.value);

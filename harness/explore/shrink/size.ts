@@ -34,7 +34,7 @@ export function sizeOf(scenario: Scenario): readonly number[] {
     numbersIn(choices) + (rarePaths === undefined ? 0 : 1 + numbersIn(rarePaths)),
     sizeOfSettings(scenario.settings),
     sum(faults.map(({ plan, trigger }) => sizeOfPlan(plan) + (trigger === undefined ? 0 : 1))),
-    sum(timesOf(scenario).map((ms) => Math.round(ms * NANOS_PER_MS))),
+    sum(listTimes(scenario).map((ms) => Math.round(ms * NANOS_PER_MS))),
     sum(faults.map(({ plan }) => numbersIn(plan.parameters))),
     sum(operations.map(({ key, value }) => numbersIn([key ?? null, value]))),
     // 6 is easier to read than 5.7959.
@@ -60,7 +60,7 @@ export function sizeOfPlan({ parameters }: FaultPlan): number {
 }
 
 /** Every time in the scenario, in milliseconds. */
-function timesOf({ timeLimitMs, operations = [], faults }: Scenario): number[] {
+export function listTimes({ timeLimitMs, operations = [], faults }: Scenario): number[] {
   return [
     timeLimitMs,
     ...operations.map(({ at }) => at),

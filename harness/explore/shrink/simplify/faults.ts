@@ -1,13 +1,13 @@
 /** Shrinking passes for faults: fewer faults, simpler kinds, rounder numbers, shorter durations. */
 import { ableKinds, type FaultFamily, type FaultPlan } from '../../../cluster/fault.ts';
-import { canonical, isJsonObject, type Json } from '../../../base/json.ts';
+import { canonical, type Json } from '../../../base/json.ts';
 import type { NodeId } from '../../../node/program.ts';
 import { createRandom } from '../../../base/random.ts';
 import { simRuntime } from '../../../runtimes/sim/runtime.ts';
 import type { ScheduledFault } from '../../../run/faults/schedule.ts';
 import type { Scenario } from '../../../run/repro/scenario.ts';
 import { sizeOfPlan } from '../size.ts';
-import { withoutParts, type Pass } from './pass.ts';
+import { mapNumbers, withoutParts, type Pass } from './pass.ts';
 
 /** How many faults of each kind to draw as replacements, and the most replacements to try for one fault. */
 const DRAWS = 8;
@@ -45,7 +45,7 @@ export const simplerKinds: Pass = function* (scenario, [first = 0], { families }
 /** Rounds the numbers in the faults' parameters to one significant digit. */
 export const rounderFaults: Pass = function* (scenario, [first = 0]) {
   for (const [index, fault] of [...scenario.faults.entries()].slice(first)) {
-    const plan = { ...fault.plan, parameters: rounder(fault.plan.parameters) };
+    const plan = { ...fault.plan, parameters: mapNumbers(fault.plan.parameters, toOneDigit) };
     yield { scenario: replaced(scenario, index, { ...fault, plan }), cursor: [index + 1] };
   }
 };
@@ -74,13 +74,6 @@ function instead(plan: FaultPlan, family: FaultFamily, nodes: readonly NodeId[])
     .filter((other) => sizeOfPlan(other) < sizeOfPlan(plan))
     .sort((a, b) => sizeOfPlan(a) - sizeOfPlan(b))
     .slice(0, INSTEAD_MAX);
-}
-
-function rounder(value: Json): Json {
-  if (typeof value === 'number') return toOneDigit(value);
-  if (Array.isArray(value)) return value.map((item) => rounder(item as Json));
-  if (!isJsonObject(value)) return value;
-  return Object.fromEntries(Object.entries(value).map(([name, field]) => [name, rounder(field)]));
 }
 
 /** Rounds towards 0. */

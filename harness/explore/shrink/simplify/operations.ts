@@ -1,8 +1,8 @@
 /** Shrinking passes for the clients' operations: fewer keys, fewer clients, fewer operations, smaller numbers. */
-import { canonical, isJsonObject, type Json } from '../../../base/json.ts';
+import { canonical, type Json } from '../../../base/json.ts';
 import type { ScheduledOperation } from '../../../run/operations.ts';
 import { leavesOf } from '../size.ts';
-import { withoutParts, type Pass } from './pass.ts';
+import { mapNumbers, withoutParts, type Pass } from './pass.ts';
 
 /** How many keys are tried alone. The run ends soon after the failure, so its key is among the last ones in use. */
 const LAST_KEYS = 6;
@@ -138,11 +138,5 @@ function renumbered(values: readonly Json[], least: number): (value: Json) => Js
   const numbers = [...new Set(whole)].filter((number) => number >= 0).sort((a, b) => a - b);
   const first = numbers[0] === 0 ? 0 : least;
   const ranks = new Map(numbers.map((number, index) => [number, first + index]));
-  const small = (value: Json): Json => {
-    if (typeof value === 'number') return ranks.get(value) ?? value;
-    if (Array.isArray(value)) return value.map((item) => small(item as Json));
-    if (!isJsonObject(value)) return value;
-    return Object.fromEntries(Object.entries(value).map(([name, field]) => [name, small(field)]));
-  };
-  return small;
+  return (value) => mapNumbers(value, (number) => ranks.get(number) ?? number);
 }

@@ -6,6 +6,7 @@
 import type { FaultFamily } from '../../../cluster/fault.ts';
 import type { Scenario } from '../../../run/repro/scenario.ts';
 import type { RangesByWorkload } from '../../../run/search-options.ts';
+import { isJsonObject, type Json } from '../../../base/json.ts';
 
 /** Progress of a pass; empty at its beginning. */
 export type Cursor = readonly number[];
@@ -47,4 +48,12 @@ export function* withoutParts<T>(
     for (; at < items.length; at += size)
       yield { kept: [...items.slice(0, at), ...items.slice(at + size)], cursor: [size, at] };
   }
+}
+
+/** The value with each number changed, at any depth. */
+export function mapNumbers(value: Json, change: (number: number) => number): Json {
+  if (typeof value === 'number') return change(value);
+  if (Array.isArray(value)) return value.map((item) => mapNumbers(item as Json, change));
+  if (!isJsonObject(value)) return value;
+  return Object.fromEntries(Object.entries(value).map(([name, field]) => [name, mapNumbers(field, change)]));
 }

@@ -3,6 +3,7 @@ import type { Scenario } from '../../../run/repro/scenario.ts';
 import { withLate } from './cluster.ts';
 import { preparing } from './operations.ts';
 import type { Cursor, Pass, Simplification } from './pass.ts';
+import { listTimes } from '../size.ts';
 
 /** Precision to which the end is searched, as a share of the whole run. */
 const RESOLUTION = 1 / 32;
@@ -149,13 +150,8 @@ function withLimit(scenario: Scenario, timeLimitMs: number): Scenario {
 }
 
 /** Every planned time, once and in order. */
-function momentsOf({ timeLimitMs, operations = [], faults }: Scenario): number[] {
-  const all = [
-    timeLimitMs,
-    ...operations.map(({ at }) => at),
-    ...faults.flatMap(({ start, end }) => [start, end]),
-  ];
-  return [...new Set(all)].sort((a, b) => a - b);
+function momentsOf(scenario: Scenario): number[] {
+  return [...new Set(listTimes(scenario))].sort((a, b) => a - b);
 }
 
 /** The same scenario with other times. No fault ends before it begins, whatever order the mapping gives. */
