@@ -24,7 +24,7 @@ const RESULTS = {
   untrue: 'A cause is NOT NEEDED',
   proved: 'All causes are needed',
   unproved: 'No cause is named',
-  atEvent: "The certain event runs the variant's own code",
+  atEvent: "The named event runs the variant's own code",
   before: 'Only an event that led to it does',
   elsewhere: 'None of these events does',
   noEvent: 'No event is named',

@@ -21,8 +21,11 @@ With --catalogue, it searches once for each planted mistake (docs/planted-mistak
 test/tools/mutants/catalogue/results.json. --missing, --quick, --tables and --out work there too.
 
 With --causes, it searches once for each variant, and tests its report. The repro is replayed without each fault that
-the report calls a cause. It also counts how often the event at which the failure became certain runs the variant's own
-code, and lists the others. It writes nothing, and exits with 1 if a cause is not needed.
+the report calls a cause. It also counts how often the event that the report names runs the variant's own code, and
+lists the others. It writes nothing, and exits with 1 if a cause is not needed.
+
+With --catalogue --causes, it counts how often that event runs a statement of the patch. The shrunk repros stay in the
+folder "mutants" of --out, and the next measurement starts from them. Delete that folder after a target has changed.
 
 Examples:
   npm run mutants                                              everything: takes hours
@@ -76,7 +79,10 @@ export function parseOptions(argv: readonly string[]): MutantsOptions {
     .option('--tables', 'write the tables and measure nothing')
     .addOption(
       new Option('--causes', 'test the causes that the reports name').conflicts([
-        'catalogue',
+        'budget',
+        'jobs',
+        'seed',
+        'prove',
         'tables',
         'runtime',
         'missing',

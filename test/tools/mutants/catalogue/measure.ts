@@ -7,6 +7,7 @@ import { EXIT, HarnessError } from '../../../../harness/base/errors.ts';
 import { duration, wholeNumber } from '../../../../harness/plan/values.ts';
 import type { Measuring } from '../measure.ts';
 import type { MutantsOptions } from '../options.ts';
+import { measureEvents } from './events.ts';
 import { findingWords, keepFinding, rates, readFindings, writeTable, type Finding } from './findings.ts';
 import { chooseMistakes, readCatalogue } from './halves.ts';
 import type { Mistake } from './mistake.ts';
@@ -35,6 +36,7 @@ export async function measureCatalogue(
   const chosen = chooseMistakes(all, options.catalogue ?? [], options.half).filter(
     ({ name }) => !known.includes(name),
   );
+  if (options.causes === true) return measureEvents(chosen, { out, signal, say });
   const jobs = options.jobs === undefined ? availableParallelism() : wholeNumber('--jobs', options.jobs, 1);
   const measured: Finding[] = [];
   try {
