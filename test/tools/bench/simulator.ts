@@ -1,6 +1,5 @@
 /**
- * The speed of a search, in simulated seconds per second of processor time, beside that of the release f7fbe93. The
- * goal is three times the release's speed, as the geometric mean over all targets.
+ * The speed of a search, in simulated seconds per second of processor time, beside that of the release f7fbe93.
  *
  * Both versions simulate and check the same scenarios, which the release's `explore` draws with its defaults. They take
  * turns, run by run, so that a busy machine slows both alike. A version could gain by doing less, so a row is WRONG if
@@ -20,7 +19,6 @@ import type { Benchmark, Measurement } from './benchmark.ts';
 import { Contender, functionIn } from './simulator/version.ts';
 
 const RELEASE = 'f7fbe93';
-const GOAL = 3;
 const SEEDS = 12;
 /** Runs of each target before the measured ones, with other seeds. */
 const WARM_UPS = 4;
@@ -148,12 +146,11 @@ async function* measureIn(scratch: string): AsyncGenerator<Measurement> {
     yield rowOf('five Raft nodes, 100 requests/s', [raft], unequalWork(raft));
   }
   const unequal = names.filter((_, at) => unequalWork(all[at]).length > 0);
-  const mean = rowOf(
+  yield rowOf(
     `geometric mean of ${names.length} targets`,
     all,
     unequal.map((name) => `unequal work in ${name}`),
   );
-  yield { ...mean, goalMs: (mean.ms * (mean.values?.ratio ?? 0)) / GOAL };
 }
 
 export const simulator: Benchmark = {
