@@ -1,4 +1,4 @@
-/** The words for the event at which a failure became certain. The page, the terminal and `shrink` share them. */
+/** Describes the event after which nearly all reruns fail, for the page, the terminal and `shrink`. */
 import { listWords } from '../harness/base/words.ts';
 import { placeWords } from '../harness/history/code-place.ts';
 import type { Certain, NodeEvent } from '../harness/store/diagnosis.ts';
@@ -19,17 +19,18 @@ export function eventWords({ node, what, name = '', from = '' }: NodeEvent): str
   return `${node} ${done[what]}`;
 }
 
-export function certainWords({ event, invariant }: Certain): string {
+export function certainWords({ event, futures, invariant }: Certain): string {
   const handler = event.code.at(0);
-  const when = event.time < 0 ? 'before the clients began' : `at ${seconds(event.time)}`;
-  const what = invariant === undefined ? 'It' : 'A broken invariant';
-  return `${what} became certain ${when}, when ${eventWords(event)}${handler ? ` (${placeWords(handler)})` : ''}.`;
+  const when = event.time < 0 ? 'Before the clients began' : `At ${seconds(event.time)}`;
+  const place = handler ? ` (${placeWords(handler)})` : '';
+  const fail = invariant === undefined ? 'fail' : 'break an invariant';
+  return `${when}, ${eventWords(event)}${place}. From here on, ${futures.after} of ${futures.drawn} reruns ${fail}.`;
 }
 
-export function futuresWords({ futures: { drawn, before, after }, invariant }: Certain): string {
-  const which = invariant === undefined ? '' : `The invariant is "${invariant}". `;
-  const fail = `${before} of ${drawn} runs fail before this event, and ${after} after it`;
-  return `${which}With the rest drawn anew, ${fail}.`;
+/** Follows `certainWords`. */
+export function futuresWords({ futures: { drawn, before }, invariant }: Certain): string {
+  const which = invariant === undefined ? '' : ` The invariant is "${invariant}".`;
+  return `From just before this event, ${before} of ${drawn} ${before === 1 ? 'does' : 'do'}.${which}`;
 }
 
 /** `Its status changed: term 1 → 2.` Empty if the status stayed the same. */

@@ -93,7 +93,7 @@ export interface FoundFailure {
   readonly sentence?: string;
   /** The line of code at which it showed. */
   readonly place?: CodePlace | undefined;
-  /** The sentence about the event at which it became certain. */
+  /** The sentence about the event after which nearly all reruns fail. */
   readonly certain?: string;
   /** The path of its repro, if the simulator can replay that. */
   readonly repro?: string;
@@ -292,7 +292,7 @@ function foundLines(found: FoundFailure, isOnly: boolean, spare: number, room: n
     ...labelled('', found.unrepeatable === true ? wrap(UNREPEATABLE, room, LINES_MAX.reason) : []),
     ...labelled('Shrunk', shrunk === undefined ? [] : wrap(shrunkWords(shrunk), room, LINES_MAX.reason)),
     ...labelled('Faults', wrap(brokenWords(shrunk?.broken ?? []), room, 1)),
-    ...labelled('Certain', certain),
+    ...labelled('Event', certain),
     ...labelled(
       'Drawn',
       drawnMax > 0 ? wrap(drawn.join('; '), room, Math.min(drawnMax, LINES_MAX.drawn)) : [],

@@ -99,7 +99,7 @@ export function causeTitle({ isProved }: Story): string {
   return isProved ? 'Cause' : 'Faults at the time';
 }
 
-/** The sentence about the event at which the failure became certain, if that is known. */
+/** The sentence about the event after which nearly all reruns fail, if that is known. */
 export function certainOf(story: Story | undefined): string[] {
   const certain = story?.diagnosis?.certain;
   return certain === undefined ? [] : [certainWords(certain)];

@@ -1,6 +1,6 @@
 /**
  * What experiments have found out about a simulated failure: a small run that fails in the same way, the faults that
- * it needs, and the event at which it became certain. harness/explore/diagnose makes it. All times, nodes and
+ * it needs, and the event after which nearly all reruns fail. harness/explore/diagnose makes it. All times, nodes and
  * operations here are those of the small run, which `repro.json` describes.
  */
 import { z } from 'zod';
@@ -14,7 +14,7 @@ const nodeEvent = z.object({
   /** Nanoseconds since the start of the test. */
   time: z.number(),
   node: z.string(),
-  /** An `answer` comes from the node, and a client handles it. */
+  /** An `answer` comes from the node, and a client handles it. Only runs of earlier releases have one. */
   what: z.enum(['message', 'request', 'timer', 'start', 'answer']),
   /** The type of the message, or the name of the request. */
   name: z.string().exactOptional(),
@@ -45,7 +45,7 @@ const sighting = z.object({
 export const certainShape = sighting.extend({
   /** How many futures were drawn, and how many of them failed if drawn just before the event and just after it. */
   futures: z.object({ drawn: count, before: count, after: count }),
-  /** Present if the run also breaks this invariant, and the futures were judged by that. */
+  /** Only in runs of earlier releases: the futures were judged by this invariant. */
   invariant: z.string().exactOptional(),
 });
 

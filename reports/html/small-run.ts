@@ -1,4 +1,4 @@
-/** The section "The small run": the event at which the failure became certain, with state and code, and all steps. */
+/** The section "The small run": the event after which nearly all reruns fail, with state and code, and all steps. */
 import { placeWords } from '../../harness/history/code-place.ts';
 import { pairCalls } from '../../harness/history/operation.ts';
 import { callWords, nodeOf, showKey } from '../../harness/history/words.ts';
@@ -18,7 +18,7 @@ export function smallRunSection(record: RunRecord): Child {
   const diagnosis = storyOf(record)?.diagnosis;
   if (diagnosis === undefined) return undefined;
   const { certain } = diagnosis;
-  const none = markup`<p>No event was found at which the failure became certain.
+  const none = markup`<p>No event was found after which nearly all reruns fail.
     <code>npx splitbrain shrink repro.json</code> takes more time for that.</p>`;
   return markup`
     <section id="small-run" aria-labelledby="small-run-title">
@@ -44,7 +44,7 @@ function moment(certain: Certain): Markup {
     ];
   });
   return markup`<p><strong>${certainWords(certain)}</strong> ${futuresWords(certain)}</p>
-    <p class="hint">Chance ends at this event. The mistake may also lie in one that led to it, or in the next.</p>
+    <p class="hint">Reruns lose or delay later events at random. The bug may also be in an earlier or a later event.</p>
     ${codeFrame(event.code.at(0))}
     ${table('The events that led to it', ['Time', 'Event', 'Message', 'Handler'], rows)}
     ${states(certain)}`;

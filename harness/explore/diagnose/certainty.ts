@@ -1,84 +1,95 @@
 /**
- * Finds the event at which a failure became certain. That event depends on what may still go another way, so this file
- * chooses the futures that suit the problem. bisection.ts makes each search.
+ * Finds the event after which nearly all reruns fail. The run is kept up to a turn, and goes on in several
+ * random ways (future.ts). A binary search finds a turn before which some of these futures escape the failure, and
+ * after which at most one does.
  */
-import { HarnessError } from '../../base/errors.ts';
-import { PROGRESS } from '../../history/progress.ts';
+import { UsageError } from '../../base/errors.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import type { Certain } from '../../store/diagnosis.ts';
 import type { Evaluator } from '../evaluate/evaluate.ts';
+import { FUTURES, WORST } from '../evaluate/future.ts';
 import type { Witnessed } from '../evaluate/witness.ts';
-import { bisect, type Aim } from './bisection.ts';
 
-type Search = (aim: Aim) => Promise<Certain | undefined>;
+/** An event is named only if no more futures than this escape the failure after it. */
+const ESCAPES_MAX = 1;
 
 /** Undefined if no event makes the difference, or if the time is over. Rejects like the evaluator. */
 export async function findCertain(
   scenario: Scenario,
-  witnessed: Witnessed,
+  { small: { checker, problem }, turns, wrongRead }: Witnessed,
   evaluator: Evaluator,
   isOver: () => boolean,
 ): Promise<Certain | undefined> {
-  const search: Search = (aim) => bisect(scenario, aim, evaluator, isOver);
-  for (const aim of aimsOf(witnessed)) {
-    const certain = await search(aim);
-    if (certain !== undefined)
-      return (await closer(certain, aim, witnessed, search).catch(unlessBug)) ?? certain;
+  // A problem in the nodes' logs shows without a client that looks, so the trouble need not end for one.
+  const isEndless =
+    problem.place !== undefined || (problem.culprit ?? problem.operations?.at(0)) === undefined;
+  const trials = new Trials(evaluator.width, async (kept, number) => {
+    const future = { kept, number, isEndless, wrongRead };
+    const outcome = await evaluator.evaluate(scenario, { future }).catch(ignoreUsageError);
+    return outcome?.symptoms?.kinds.some((kind) => kind.startsWith(`${checker}: `)) === true;
+  });
+  const isCertain = (kept: number): Promise<boolean> =>
+    isEndless ? trials.fails(kept, WORST) : trials.isCertain(kept);
+  let open = -1;
+  let certain = turns.length;
+  while (certain - open > 1) {
+    if (isOver()) return undefined;
+    const middle = (open + certain) >> 1;
+    if (await isCertain(turns[middle].number)) certain = middle;
+    else open = middle;
   }
-  return undefined;
+  const turn = turns.at(certain);
+  // Other things happen between two turns, such as faults and timeouts. If one of those decides, the turn is innocent.
+  if (turn === undefined || (await isCertain(turn.number - 1))) return undefined;
+  const [{ sighting }, before, after] = await Promise.all([
+    evaluator.evaluate(scenario, { witness: turn.number }),
+    trials.failures(turn.number - 1),
+    trials.failures(turn.number),
+  ]);
+  if (FUTURES - after > ESCAPES_MAX) return undefined;
+  return sighting && { ...sighting, futures: { drawn: FUTURES, before, after } };
 }
 
-/** A pool that is closed at a deadline rejects with a HarnessError. The steps before keep their results then. */
-export function unlessBug(error: unknown): undefined {
-  if (!(error instanceof HarnessError)) throw error;
+/** If trouble keeps the nodes from serving anything, the harness may blame the target. Such a run escapes. */
+function ignoreUsageError(error: unknown): undefined {
+  if (!(error instanceof UsageError)) throw error;
 }
 
-/** The searches, in the order in which they are tried. */
-function* aimsOf({ small, turns, invariant, culprit, wrongRead }: Witnessed): Generator<Aim> {
-  const { checker, problem, faults } = small;
-  const inTest = turns.filter(({ time }) => time > 0);
-  const endless = { checker, turns: inTest.filter(({ what }) => what !== 'answer'), isEndless: true };
-  const passing = { ...endless, isEndless: false, wrongRead };
-  const isInLogs = problem.place !== undefined || (culprit ?? problem.operations?.at(0)) === undefined;
-  // A run has failed once it breaks an invariant. Its clients may need much more bad luck to notice that.
-  if (invariant !== undefined) yield { ...endless, invariant };
-  // Losses would stop the progress of any system.
-  if (checker === PROGRESS) yield { ...passing, only: 'delays' };
-  if (isInLogs) {
-    // Such a problem needs no client to look, and it may even precede the test.
-    yield endless;
-    if (problem.place === undefined) yield passing;
-    yield { ...endless, turns: turns.filter(({ time }) => time <= 0), alsoLost: 'start' };
-    return;
-  }
-  if (culprit !== undefined && wrongRead === undefined) {
-    // The operation is a wrong decision. A node that restarts before it could still recover what it knew.
-    yield { ...passing, alsoLost: 'start' };
-    // Its client could still decide well, unless a node has misled it by a wrong clock.
-    if (culprit.isComputed && !faults.some(({ family }) => family === 'clock'))
-      yield { ...endless, turns: inTest, alsoLost: 'answer' };
-  }
-  yield passing;
-  // The nodes may still be at work when the trouble ends. The last request that they needed has decided then.
-  yield { ...passing, only: 'requests' };
-  // If the failure is certain from the start, the final operations bring it about, so they must meet trouble too.
-  yield endless;
-}
+/** Repeats the first `kept` events of the run, goes on with future `number`, and tells whether that run fails. */
+type Trial = (kept: number, number: number) => Promise<boolean>;
 
-/** A better event than the one that this aim has found, if there is one. */
-async function closer(
-  { event }: Certain,
-  { invariant, ...aim }: Aim,
-  { culprit }: Witnessed,
-  search: Search,
-): Promise<Certain | undefined> {
-  // The check itself may have failed before the invariant broke.
-  if (invariant !== undefined)
-    return search({ ...aim, turns: aim.turns.filter(({ time }) => time < event.time) });
-  if (aim.wrongRead === undefined || culprit === undefined) return undefined;
-  if (event.what !== 'request' || event.time < culprit.start) return undefined;
-  // Nothing was damaged before the wrong read arrived. A message of a peer may still decide its result.
-  const turns = aim.turns.filter(({ time }) => time > event.time && time <= culprit.end);
-  const later = await search({ checker: aim.checker, turns, isEndless: true });
-  return later?.event.what === 'message' ? later : undefined;
+/** Draws each future once, and no more of them than an answer needs. */
+class Trials {
+  readonly #width: number;
+  readonly #trial: Trial;
+  readonly #known = new Map<string, Promise<boolean>>();
+  /** A future that has escaped comes first, because it is likely to escape again. */
+  #order = [...Array(FUTURES).keys()];
+
+  constructor(width: number, trial: Trial) {
+    this.#width = width;
+    this.#trial = trial;
+  }
+
+  async isCertain(kept: number): Promise<boolean> {
+    const left = [...this.#order];
+    const escaped: number[] = [];
+    const lane = async (): Promise<void> => {
+      for (let number; escaped.length <= ESCAPES_MAX && (number = left.shift()) !== undefined;)
+        if (!(await this.fails(kept, number))) escaped.push(number);
+    };
+    await Promise.all(Array.from({ length: this.#width }, lane));
+    this.#order = [...new Set([...escaped, ...this.#order])];
+    return escaped.length <= ESCAPES_MAX;
+  }
+
+  async failures(kept: number): Promise<number> {
+    return (await Promise.all(this.#order.map((number) => this.fails(kept, number)))).filter(Boolean).length;
+  }
+
+  fails(kept: number, number: number): Promise<boolean> {
+    const fails = this.#known.get(`${kept} ${number}`) ?? this.#trial(kept, number);
+    this.#known.set(`${kept} ${number}`, fails);
+    return fails;
+  }
 }

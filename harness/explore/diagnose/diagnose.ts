@@ -1,7 +1,8 @@
 /**
  * Explains a simulated failure by experiment: shrinks it, tries it without each fault that is left, and finds the event
- * at which it became certain. A step that the budget has no time for is left out, and nothing is guessed in its place.
+ * after which nearly all reruns fail. A step that the budget has no time for is left out, and nothing is guessed.
  */
+import { HarnessError } from '../../base/errors.ts';
 import { defined } from '../../base/json.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import type { Diagnosis } from '../../store/results.ts';
@@ -9,7 +10,7 @@ import type { Evaluator, Failure } from '../evaluate/evaluate.ts';
 import { isFatal } from '../evaluate/pool.ts';
 import { shrink, type Shrunk, type ShrinkOptions } from '../shrink/shrink.ts';
 import { unscheduledOf } from '../shrink/troubles.ts';
-import { findCertain, unlessBug } from './certainty.ts';
+import { findCertain } from './certainty.ts';
 
 /** The time that shrinking leaves for the later steps: a share of the budget, but more of a short one. */
 const RESERVE = { share: 0.2, leastMs: 2000, mostShare: 0.45 };
@@ -54,10 +55,15 @@ async function examine(
   isOver: () => boolean,
 ): Promise<Diagnosis | undefined> {
   const { witnessed, checksum } =
-    (await evaluator.evaluate(scenario, { witness: true }).catch(unlessBug)) ?? {};
+    (await evaluator.evaluate(scenario, { witness: true }).catch(ignoreHarnessError)) ?? {};
   // The run differs if the program is not deterministic, or if its `status()` throws or acts.
   if (witnessed === undefined || checksum !== outcome.checksum) return undefined;
   const needs = [...witnessed.faults, ...unscheduledOf(scenario).map(({ words }) => ({ words }))];
-  const certain = await findCertain(scenario, witnessed, evaluator, isOver).catch(unlessBug);
+  const certain = await findCertain(scenario, witnessed, evaluator, isOver).catch(ignoreHarnessError);
   return { ...witnessed.small, ...(isProved === true && { needs }), ...defined({ certain }) };
+}
+
+/** A pool that is closed at a deadline rejects with a HarnessError. The steps before keep their results then. */
+function ignoreHarnessError(error: unknown): undefined {
+  if (!(error instanceof HarnessError)) throw error;
 }

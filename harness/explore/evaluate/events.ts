@@ -1,7 +1,6 @@
 /**
  * Follows a simulated run, and keeps what its nodes handled: each message, request, timer and start, with its sender
  * and the node's status afterwards. A handler that waits for the disk takes several turns, which count as one event.
- * An answer that reaches its client is an event too.
  */
 import { isJsonObject, type Json } from '../../base/json.ts';
 import { typeOf } from '../../node/message-type.ts';
@@ -32,12 +31,8 @@ export function isProbe({ content }: Pick<SimEvent, 'content'>): boolean {
 export class EventLog implements SimObserver, SimJournal {
   /** In the order of the turns. */
   readonly byTurn = new Map<number, Handled>();
-  /** Every number that a node has told a client. */
-  readonly told = new Set<number>();
   readonly #messages = new Map<number, Pick<Handled, 'name' | 'content' | 'cause'>>();
   readonly #lastInput = new Map<string, Handled>();
-  /** The answers under way, by the turn that sent them. */
-  readonly #answers = new Map<number, { readonly path: string; readonly answer: Json }[]>();
   readonly #statuses: { readonly turn: number; readonly node: string; readonly status?: Fields }[] = [];
   readonly #said: { readonly time: number; readonly node: string; readonly words: string }[] = [];
   readonly #stops: { readonly time: number; readonly node: string }[] = [];
@@ -49,11 +44,6 @@ export class EventLog implements SimObserver, SimJournal {
     this.#parent = parent;
     const node = subject.name;
     if (kind === EVENT.boot && content === TURN) this.#begin({ time, node, what: 'start' });
-    if (kind !== EVENT.reply || !isJsonObject(content)) return;
-    const sent = this.#answers.get(parent)?.find(({ answer }) => answer === content['body']);
-    if (sent === undefined) return;
-    const about = { name: sent.path, content: textOf(sent.answer), cause: this.byTurn.get(parent) };
-    this.#goOn({ time, node, what: 'answer', ...about, turns: [] });
   }
 
   note(entry: SimEntry): void {
@@ -91,8 +81,6 @@ export class EventLog implements SimObserver, SimJournal {
       case 'reply':
         if (entry.kind !== 'answer' || isProbe({ content: entry })) break;
         this.#said.push({ time, node: entry.node, words: `answer to ${entry.path}` });
-        this.#answers.set(this.#turn, [...(this.#answers.get(this.#turn) ?? []), entry]);
-        for (const number of numbersIn(entry.answer)) this.told.add(number);
         break;
       case 'timer':
         this.#begin({ time, node: entry.node, what: 'timer' });
@@ -146,11 +134,6 @@ export class EventLog implements SimObserver, SimJournal {
     event.turns.push(this.#turn);
     this.byTurn.set(this.#turn, event);
   }
-}
-
-export function numbersIn(value: unknown): number[] {
-  if (typeof value === 'number') return [value];
-  return typeof value === 'object' && value !== null ? Object.values(value).flatMap(numbersIn) : [];
 }
 
 function textOf(value: Json): string {

@@ -4,7 +4,7 @@
  * would not do, because a shrunk run often fails under all of them from its start.
  *
  * Damage shows only if a client looks at it. So the trouble ends before the wrong read and the final operations. The
- * read may still come late: if that mends it, nothing was damaged before the read.
+ * read may still come late: if that fixes it, nothing was damaged before the read.
  */
 import { isJsonObject } from '../../base/json.ts';
 import { createRandom } from '../../base/random.ts';
@@ -26,10 +26,6 @@ export interface FuturePlan {
   readonly number: number;
   /** Whether the trouble lasts through the final operations. */
   readonly isEndless: boolean;
-  /** Whether nodes may fail to start, or clients may stall before an answer. Starts hang for the whole run. */
-  readonly alsoLost?: 'start' | 'answer' | undefined;
-  /** Less trouble: only the requests of clients meet it, or events come a little late and none is lost. */
-  readonly only?: 'requests' | 'delays';
   readonly wrongRead?: WrongRead | undefined;
 }
 
@@ -42,19 +38,17 @@ export interface WrongRead {
 const NEVER_NS = 1e14;
 /** The longest delay of a disk. */
 const LATE_MS = 3000;
-/** The longest delay that a healthy system should bear on every step. */
-const DELAY_MS = 20;
 /** The longest delay of the wrong read, and the most of the clients' timeout that it may take. */
 const READ = { ms: 600, share: 0.2 };
 const LOST: readonly number[] = [EVENT.message, EVENT.request, EVENT.timer, EVENT.thaw];
 
 export function futureOf(
-  { kept, number, isEndless, alsoLost, only, wrongRead }: FuturePlan,
+  { kept, number, isEndless, wrongRead }: FuturePlan,
   { operationTimeoutMs }: Scenario,
 ): SimFuture {
   const lots = new Map<string, number>();
   // A subject has the same lot wherever the future begins. So two neighbouring moments differ by one event alone.
-  const lotOf = (name: string): number => {
+  const drawLot = (name: string): number => {
     const lot = lots.get(name) ?? createRandom(name).shuffle([...Array(FUTURES).keys()])[number] / FUTURES;
     lots.set(name, lot);
     return lot;
@@ -65,12 +59,9 @@ export function futureOf(
     calmDown: () => (isCalm = true),
     delay(event) {
       const { kind, subject, time, content } = event;
-      if (!canMeetTrouble(event, alsoLost) || (only === 'requests' && kind !== EVENT.request)) return 0;
-      const lot = lotOf(`${kind} ${subject.name}`);
-      if (only === 'delays') return Math.round(lot * DELAY_MS * NANOS_PER_MS);
-      // Replies include timeouts, for which the harness waits too. So they come, but after the operation is given up.
-      const never = kind === EVENT.reply ? 2 * operationTimeoutMs * NANOS_PER_MS : NEVER_NS;
-      if (isEndless || kind === EVENT.boot) return lot >= 0.5 || number === WORST ? never : 0;
+      if (!canMeetTrouble(event)) return 0;
+      const lot = drawLot(`${kind} ${subject.name}`);
+      if (isEndless) return lot >= 0.5 || number === WORST ? NEVER_NS : 0;
       if (lot < 0.5) return 0;
       if (!isCalm && time < (wrongRead?.time ?? Infinity))
         return LOST.includes(kind) ? NEVER_NS : Math.round(lot * LATE_MS * NANOS_PER_MS);
@@ -80,10 +71,9 @@ export function futureOf(
   };
 }
 
-function canMeetTrouble(event: SimEvent, alsoLost: FuturePlan['alsoLost']): boolean {
+function canMeetTrouble(event: SimEvent): boolean {
   const { kind, content } = event;
-  if (kind === EVENT.reply) return alsoLost === 'answer';
-  if (kind === EVENT.boot) return alsoLost === 'start' && content === TURN;
+  if (kind === EVENT.reply || kind === EVENT.boot) return false;
   // A paused or slow node has got its events already, but it has yet to handle them.
   if (kind === EVENT.thaw) return content === TURN;
   return kind !== EVENT.wait && !isProbe(event);

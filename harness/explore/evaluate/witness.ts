@@ -1,40 +1,26 @@
 /** The two runs that describe a small failure: one tells the whole run, and the other one event with its code. */
 import { defined } from '../../base/json.ts';
-import { ASSERTIONS } from '../../history/assertions.ts';
-import { callsAt, pairCalls, type Call } from '../../history/operation.ts';
-import { kindOf } from '../../history/problem-kind.ts';
+import { callsAt, pairCalls } from '../../history/operation.ts';
 import { withPlaces } from '../../run/checks/places.ts';
 import type { Need, NodeEvent, Sighting } from '../../store/diagnosis.ts';
 import { decisive, type Diagnosis, type FaultRecord } from '../../store/results.ts';
 import { simulate, type Judgement, type SimulatedRun } from './simulate.ts';
 import type { Testbed } from '../testbed.ts';
-import { numbersIn, type EventLog, type Handled } from './events.ts';
+import type { EventLog, Handled } from './events.ts';
 import type { WrongRead } from './future.ts';
 import { CallCounter } from './handlers.ts';
 
-export interface Turn extends Pick<NodeEvent, 'what' | 'time'> {
+export interface Turn extends Pick<NodeEvent, 'what'> {
   readonly number: number;
-}
-
-/** Times are since the start of the test, as those of turns. */
-export interface Culprit {
-  readonly start: number;
-  readonly end: number;
-  /** Whether its result has a number that the client has worked out itself, such as the end of a lease. */
-  readonly isComputed: boolean;
 }
 
 export interface Witnessed {
   readonly small: Omit<Diagnosis, 'needs' | 'certain'>;
   /** Each of the run's faults, as a report would tell it if it were needed. */
   readonly faults: readonly Need[];
-  /** The events of the simulated world in which a node program ran, or a client got an answer. */
+  /** The events of the simulated world in which a node program ran, after the start of the test. */
   readonly turns: readonly Turn[];
-  /** The impossible operation, if the problem has one. */
-  readonly culprit?: Culprit;
-  readonly wrongRead?: WrongRead;
-  /** The first invariant that broke, if the problem is of another check. */
-  readonly invariant?: string;
+  readonly wrongRead: WrongRead | undefined;
 }
 
 /** A longer run keeps only the operations that its problem names. */
@@ -42,8 +28,6 @@ const CALLS_MAX = 30;
 const EARLIER_MAX = 3;
 /** Reading the counters takes milliseconds, and a handler may wait for the disk any number of times. */
 const TURNS_MAX = 40;
-/** Clients put these numbers in place of a missing value. */
-const DEFAULTS = [-1, 0];
 const READS = ['read', 'get'];
 
 /** Undefined if no check names a problem. */
@@ -66,7 +50,6 @@ export async function witnessRun(
   const entries = calls.flatMap(({ invoke, completion }) => (completion ? [invoke, completion] : [invoke]));
   const wrong = callsAt(culprit, history).at(0);
   const read = wrong && READS.includes(wrong.invoke.f) ? wrong.invoke : undefined;
-  const broken = judgement.checks.find(({ checker, valid }) => checker === ASSERTIONS && valid === false);
   return {
     small: {
       operations: all.length,
@@ -82,17 +65,11 @@ export async function witnessRun(
       fault: place,
       ...defined({ between: between(fault, run, log) }),
     })),
-    turns: [...log.byTurn].map(([number, { what, time }]) => ({ number, what, time: time - startedNs })),
-    ...(wrong && { culprit: culpritOf(wrong, log) }),
-    ...(read && { wrongRead: { f: read.f, time: startedNs + read.time } }),
-    ...(broken && broken !== check && { invariant: kindOf(broken.problems[0]) }),
+    turns: [...log.byTurn]
+      .filter(([, { time }]) => time > startedNs)
+      .map(([number, { what }]) => ({ number, what })),
+    wrongRead: read && { f: read.f, time: startedNs + read.time },
   };
-}
-
-function culpritOf({ invoke, completion = invoke }: Call, { told }: EventLog): Culprit {
-  const given = new Set([...DEFAULTS, ...numbersIn(invoke.value)]);
-  const isComputed = numbersIn(completion.value).some((number) => !told.has(number) && !given.has(number));
-  return { start: invoke.time, end: completion.time, isComputed };
 }
 
 function between(
@@ -124,7 +101,7 @@ export async function witnessEvent(
   const again = await simulate(scenario, testbed, { journal: counter }).finally(() => counter.stop());
   if (again.checksum !== checksum) return undefined;
   const all = [...new Set(log.byTurn.values())];
-  const told = async (one: Handled): Promise<NodeEvent> => {
+  const describe = async (one: Handled): Promise<NodeEvent> => {
     const { turns: _turns, cause: _cause, time, ...about } = one;
     // Timers have no type.
     const alike = all.filter(({ what, name }) => what !== 'timer' && what === one.what && name === one.name);
@@ -132,14 +109,9 @@ export async function witnessEvent(
   };
   const last = event.what === 'start' ? Math.max(...event.turns) : turn;
   return {
-    event: await told(event),
-    tied: all
-      .filter(
-        ({ node, time, what }) =>
-          node === event.node && time === event.time && (what === 'answer') === (event.what === 'answer'),
-      )
-      .indexOf(event),
-    earlier: await Promise.all(earlier.map(told)),
+    event: await describe(event),
+    tied: all.filter(({ node, time }) => node === event.node && time === event.time).indexOf(event),
+    earlier: await Promise.all(earlier.map(describe)),
     states: log.statesAfter(event, last, [...scenario.nodes, ...(scenario.spares ?? [])]),
   };
 }

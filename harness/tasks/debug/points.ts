@@ -93,7 +93,7 @@ export function usualChoices(
   const choices = [
     {
       turns: from.filter(({ number }) => number >= (tied?.number ?? 0)),
-      why: 'where the bug became certain',
+      why: 'at the event after which at least 7 of 8 reruns fail',
     },
     ...(problem === undefined ? [] : showing(problem, rehearsal)),
     start,

@@ -50,7 +50,7 @@ describe('replay --debug', function () {
   });
   after(() => store.remove());
 
-  it('should stop where the bug became certain, and give the same history after a long pause', async () => {
+  it('should stop at the event of the repro, and give the same history after a long pause', async () => {
     const { url, ended } = await startDebugging([directory, '--debug']);
     assert.equal(new URL(url).hostname, '127.0.0.1');
     const attached = await Attached.to(url);
@@ -61,22 +61,21 @@ describe('replay --debug', function () {
     await sleep(1000);
     await attached.post('Debugger.resume');
     const { code, stdout, stderr } = await ended;
-    assert.match(stderr, /debugging the small run[^]*where the bug became certain/);
+    assert.match(stderr, /debugging the small run[^]*at least 7 of 8 reruns fail/);
     assert.match(stdout, SAME);
     assert.equal(code, 1);
   });
 
-  it('should stop in the client, if the bug became certain there', async () => {
+  it('should stop in the client, if the repro of an earlier release has its event there', async () => {
     const file = join(store.path, 'client', 'repro.json');
-    cpSync(join(ROOT, 'test/fixtures/stored/repros/coordination.name-order.json'), file);
-    await runCommandLines([['shrink', file]]);
+    cpSync(join(ROOT, 'test/fixtures/stored/client-event.json'), file);
     const { url, ended } = await startDebugging([file, '--debug']);
     const attached = await Attached.to(url);
     const paused = await attached.paused();
     attached.detach();
     const { stdout, stderr } = await ended;
     assert.match(paused.file, /targets\/coordination\/session\.ts$/);
-    assert.match(stderr, /became certain\n.* has answered "children", and its client goes on/);
+    assert.match(stderr, /reruns fail\n.* has answered "children", and its client goes on/);
     assert.match(stdout, SAME);
   });
 

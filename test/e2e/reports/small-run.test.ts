@@ -36,7 +36,9 @@ describe('the small run of a failure', function () {
     assert.equal(code, 1);
     assert.match(
       stdout.replaceAll(/\s+/g, ' '),
-      new RegExp(`Cause ${CAUSE.source}.* Certain .*voting-target.ts:\\d+`),
+      new RegExp(
+        `Cause ${CAUSE.source}.* Event .*voting-target.ts:\\d+.* From here on, [78] of 8 reruns fail`,
+      ),
     );
     assert.match(stdout, /^Debug +npx splitbrain replay \S+ --debug +# or --trace$/m);
     assert.match(stderr, /^::error .*::Two leaders/m);
@@ -84,7 +86,7 @@ describe('the small run of a failure', function () {
     assert.equal((await attached.paused()).file, 'voting-target.ts');
     attached.detach();
     const { stdout, stderr } = await ended;
-    assert.match(stderr, new RegExp(`became certain\\n.* ${node} handles .*${name}`));
+    assert.match(stderr, new RegExp(`reruns fail\\n.* ${node} handles .*${name}`));
     assert.match(stdout, /^Debugged +the same history/);
   });
 });

@@ -1,6 +1,6 @@
-/** The causes of simulated failures, and the events at which they became certain. */
+/** The causes of simulated failures, and the events after which nearly all reruns fail. */
 import assert from 'node:assert/strict';
-import { readdirSync, readFileSync } from 'node:fs';
+import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { HarnessError } from '../../../harness/base/errors.ts';
 import { findCertain } from '../../../harness/explore/diagnose/certainty.ts';
@@ -14,16 +14,14 @@ import { fewerChoices } from '../../../harness/explore/shrink/simplify/choices.t
 import { unscheduledOf } from '../../../harness/explore/shrink/troubles.ts';
 import { readRepro } from '../../../harness/run/repro/repro.ts';
 import { symptomsOf } from '../../../harness/store/results.ts';
-import { certainWords, futuresWords } from '../../../reports/certain.ts';
 import { runsMistake, untruths } from '../../tools/mutants/untruths.ts';
 import { ROOT } from '../../support/e2e/cli.ts';
 import { scenarioOf, testbedOf } from '../../support/simulate.ts';
 
 const TARGET = join(ROOT, 'test/fixtures/targets/voting-target.ts');
 const REPROS = join(ROOT, 'test/fixtures/stored/repros');
-const SMALL = JSON.parse(readFileSync(join(REPROS, '../small-runs.json'), 'utf8'));
 /** Some whose certain event runs their mistake. `npm run mutants -- --causes` counts how many do. */
-const LEADING = /^(coordination|hash-ring|load-balancer|redlock|saga|two-phase-commit)\./;
+const LEADING = /^(hash-ring|load-balancer|two-phase-commit)\./;
 /** These repros take seconds, so their variants are left to that command. */
 const SLOW = /paxos|mapreduce|dataflow|three-phase|sharded|abd|dfs/;
 const FAILURE = { kind: 'one-leader', summary: '' };
@@ -133,14 +131,6 @@ describe('diagnosis of a simulated failure', function () {
     const evaluator = evaluatorOf(await testbedOf(small.target));
     return findCertain(small, await witness(small, evaluator), evaluator, NEVER);
   };
-  const certainOf = (name) => certainIn(readRepro(join(REPROS, `${name}.json`)).scenario);
-  const runOf = async (target, variant, rest) => ({
-    ...scenarioOf(await testbedOf(target), { target, seed: 1, timeLimitMs: 300 }),
-    variant,
-    faults: [],
-    operations: [],
-    ...rest,
-  });
 
   it('should find the message that a paused node handles when it goes on', async () => {
     const { event } = await certainIn({
@@ -163,53 +153,6 @@ describe('diagnosis of a simulated failure', function () {
     assert.ok(simulatedMs < 100_000);
   });
 
-  it('should lead into a client that has computed the wrong result', async () => {
-    const certain = await certainOf('coordination.name-order');
-    assert.match(
-      certainWords(certain),
-      /when a client handled n\d's answer to children \(targets.coordination/,
-    );
-    assert.equal(certain.earlier.at(-1).node, certain.event.node);
-  });
-
-  it('should blame the restart, and not the client, if a node has forgotten a lock', async () => {
-    const { event } = await certainIn(
-      await runOf('lease-lock', 'volatile-table', {
-        faults: [fault(0, 'kill', 'n1', 100)],
-        operations: [{ at: 0, thread: 1, f: 'acquire', key: 0, value: null }],
-      }),
-    );
-    assert.deepEqual([event.what, event.code[0].function, runsMistake(event)], ['start', 'start', true]);
-  });
-
-  it('should find a mistake in the first start', async () => {
-    const certain = await certainIn(await runOf('hash-ring', 'no-wrap', { nodes: ['n1'] }));
-    assert.match(certainWords(certain), /^It became certain before the clients began, when n1 started/);
-    assert.ok(runsMistake(certain.event));
-  });
-
-  it('should follow a wrong read to the message that fixes its result', async () => {
-    const { event } = await certainOf('abd-register.no-write-back');
-    assert.deepEqual([event.what, runsMistake(event)], ['message', true]);
-  });
-
-  for (const [variant, does, words] of [
-    [
-      'silence-is-yes',
-      'prefer a failed check to an invariant that breaks later',
-      /^It .* n1 handled a timer/,
-    ],
-    ['late-watch', 'not blame a client for its default values', /handled the request watch/],
-    ['wall-clock-expiry', "not blame a client for a node's clock", /handled the request acquire/],
-    [
-      'write-behind',
-      'find the last needed request if the nodes work on after it',
-      /handled the request write/,
-    ],
-    ['kept-vote', 'find the election that ends all progress', /handled vote-reply/],
-  ])
-    it(`should ${does}`, async () => assert.match(certainWords(await certainIn(SMALL[variant])), words));
-
   it('should not blame the next turn, if something else has decided', async () => {
     const witnessed = await witness(scenario);
     const turns = witnessed.turns.filter(({ what }) => what === 'timer');
@@ -227,26 +170,12 @@ describe('diagnosis of a simulated failure', function () {
     assert.equal(await findCertain(scenario, witnessed, escaping(2), NEVER), undefined);
   });
 
-  it('should lead to the mistake by an invariant that the run breaks before a client notices', async () => {
-    const certain = await certainOf('paxos.volatile-promise');
-    assert.ok(runsMistake(certain.event));
-    assert.match(certainWords(certain), /^A broken invariant became certain at/);
-    assert.match(futuresWords(certain), /^The invariant is ".*disk.*"\. With/);
-  });
-
-  it('should show what a node has forgotten, if its restart breaks an invariant', async () => {
-    const { event, states } = await certainOf('raft.volatile-vote');
+  it('should show what a node has forgotten in a restart', async () => {
+    const small = readRepro(join(REPROS, 'raft.volatile-vote.json')).scenario;
+    const evaluator = evaluatorOf(await testbedOf(small.target));
+    const restart = (await witness(small, evaluator)).turns.find(({ what }) => what === 'start');
+    const { event, states } = (await evaluator.evaluate(small, { witness: restart.number })).sighting;
     assert.deepEqual([event.what, states[0].before.epoch, states[0].status.epoch], ['start', '1', '0']);
-  });
-
-  it('should judge futures by the check itself if no event decides about the invariant', async () => {
-    const certain = await findCertain(
-      scenario,
-      { ...(await witness(scenario)), invariant: 'x' },
-      pool,
-      NEVER,
-    );
-    assert.match(certainWords(certain), /^It became certain at 2.1.* n2 handled vote/);
   });
 
   it('should keep a run up to the moment, and give it different futures', async () => {

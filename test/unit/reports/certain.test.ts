@@ -1,0 +1,30 @@
+/** The sentences about the event of a stored diagnosis. */
+import assert from 'node:assert/strict';
+import { certainShape } from '../../../harness/store/diagnosis.ts';
+import { certainWords, futuresWords } from '../../../reports/certain.ts';
+
+function render(event, rest) {
+  const stored = { event: { node: 'n2', code: [], ...event }, tied: 0, earlier: [], states: [], ...rest };
+  const certain = certainShape.parse(stored);
+  return [certainWords(certain), futuresWords(certain)];
+}
+
+describe('the event of a diagnosis', () => {
+  it('should be reported with the reruns that were seen to fail', () => {
+    assert.deepEqual(
+      render({ time: 2.104e9, what: 'timer' }, { futures: { drawn: 8, before: 1, after: 7 } }),
+      [
+        'At 2.104 s, n2 handled a timer. From here on, 7 of 8 reruns fail.',
+        'From just before this event, 1 of 8 does.',
+      ],
+    );
+  });
+
+  it('should be reported in the forms that only earlier releases store', () => {
+    const rest = { futures: { drawn: 8, before: 4, after: 8 }, invariant: 'one vote' };
+    assert.deepEqual(render({ time: -1, what: 'answer', name: 'read' }, rest), [
+      "Before the clients began, a client handled n2's answer to read. From here on, 8 of 8 reruns break an invariant.",
+      'From just before this event, 4 of 8 do. The invariant is "one vote".',
+    ]);
+  });
+});
