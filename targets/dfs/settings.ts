@@ -3,7 +3,17 @@ import type { JsonObject } from '../../harness/base/json.ts';
 import type { NodeContext, NodeId } from '../../harness/node/program.ts';
 import type { OptionRange } from '../../harness/run/search-options.ts';
 import { inOrder } from '../lib/node-order.ts';
-import { count, natural, optionsOf, positive, type Setting } from '../lib/options.ts';
+import {
+  count,
+  natural,
+  positive,
+  defaultValues,
+  parseOptions,
+  splitOptions,
+  option,
+  between,
+  type OptionValues,
+} from '../lib/options.ts';
 import { PIECE_BYTES_MAX } from '../lib/sizes.ts';
 
 export const MIB = 1024 * 1024;
@@ -17,45 +27,38 @@ export function takeReport(waiting: Set<number>, reportMax: number): number[] {
   return taken;
 }
 
-type Options = Readonly<{
+/** A chunk travels in one message. The lower bound keeps the list of a write's chunks short. */
+const size = between(1024, PIECE_BYTES_MAX);
+
+const OPTIONS = {
   /** Number of nodes that hold a replica of the master. A cluster with fewer nodes has a lone master. */
-  masterReplicas: number;
+  masterReplicas: option(count, 1),
   /** Number of replicas that a chunk should have. */
-  replicas: number;
+  replicas: option(count, 3),
   /** Size of the chunks into which a write is cut. */
-  chunkBytes: number;
+  chunkBytes: option(size, MIB),
   /** A chunk of this size takes no further records. */
-  fullBytes: number;
+  fullBytes: option(size, MIB),
   /** After this time, the master gives up a new chunk that is in no file, and an upload that has not grown. */
-  abandonedMs: number;
+  abandonedMs: option(positive, 5 * 60_000),
   /** A replica has a checksum for each block of this size. It must not change while the disks hold data. */
-  blockBytes: number;
+  blockBytes: option(count, 64 * 1024),
   /** A lease ends when its primary has not used it for this time. */
-  leaseMs: number;
+  leaseMs: option(positive, 5000),
   /** Number of removed replicas whose versions a chunk server remembers. */
-  tombstonesKept: number;
+  tombstonesKept: option(natural, 32),
   /** The most chunks in one list of a heartbeat or of its answer. The others follow with the next. */
-  reportMax: number;
+  reportMax: option(count, 50_000),
   /** A transfer waits while all operations of its node together have this many bytes under way. */
-  transferBytes: number;
+  transferBytes: option(count, 8 * MIB),
   /** A journal that has doubled is compacted after this many bytes. Short-lived files fill it with dead entries. */
-  journalSlackBytes: number;
-}>;
+  journalSlackBytes: option(count, 16 * 1024),
+};
+
+type Options = OptionValues<typeof OPTIONS>;
 
 /** These suit a service that builds on the file system and has a single master itself. */
-export const DEFAULTS: Options = {
-  masterReplicas: 1,
-  replicas: 3,
-  chunkBytes: MIB,
-  fullBytes: MIB,
-  abandonedMs: 5 * 60_000,
-  blockBytes: 64 * 1024,
-  leaseMs: 5000,
-  tombstonesKept: 32,
-  reportMax: 50_000,
-  transferBytes: 8 * MIB,
-  journalSlackBytes: 16 * 1024,
-};
+export const DEFAULTS = defaultValues(OPTIONS);
 
 /**
  * The values that a search draws, also for the services on top. Tiny chunks are left out, because a run would spend its
@@ -74,25 +77,6 @@ export const SEARCHED: Readonly<Record<string, OptionRange>> = {
   journalSlackBytes: { least: 1, most: 4096 },
 };
 
-/** A chunk travels in one message. The lower bound keeps the list of a write's chunks short. */
-const size: Setting = {
-  expected: `a whole number from 1024 to ${PIECE_BYTES_MAX}`,
-  accepts: (value) => count.accepts(value) && Number(value) >= 1024 && Number(value) <= PIECE_BYTES_MAX,
-};
-const RULES = {
-  masterReplicas: count,
-  replicas: count,
-  chunkBytes: size,
-  fullBytes: size,
-  abandonedMs: positive,
-  blockBytes: count,
-  leaseMs: positive,
-  tombstonesKept: natural,
-  reportMax: count,
-  transferBytes: count,
-  journalSlackBytes: count,
-};
-
 export interface Settings extends Options {
   readonly masters: readonly NodeId[];
   /** The chunk servers. A lone master has its node to itself. */
@@ -104,12 +88,11 @@ export interface Settings extends Options {
 }
 
 export function settingsOf({ id, peers, options }: NodeContext): Settings {
-  const given = (isOwn: boolean): JsonObject =>
-    Object.fromEntries(Object.entries(options).filter(([name]) => name in RULES === isOwn));
-  const own = optionsOf('dfs', DEFAULTS, RULES, given(true));
+  const [given, others] = splitOptions(OPTIONS, options);
+  const own = parseOptions('dfs', OPTIONS, given);
   const nodes = [id, ...peers].sort(inOrder);
   const masters = nodes.slice(0, nodes.length < own.masterReplicas ? 1 : own.masterReplicas);
   const servers = masters.length === 1 ? nodes.slice(1) : nodes;
   const replicasMin = Math.min(2, own.replicas, servers.length);
-  return { ...own, masters, servers, replicasMin, others: given(false) };
+  return { ...own, masters, servers, replicasMin, others };
 }

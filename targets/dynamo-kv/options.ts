@@ -4,62 +4,40 @@
  */
 import { UsageError } from '../../harness/base/errors.ts';
 import type { JsonObject } from '../../harness/base/json.ts';
-import { count, flag, optionsOf, type Setting } from '../lib/options.ts';
+import { count, flag, defaultValues, parseOptions, option, type OptionValues } from '../lib/options.ts';
 import { PIECE_BYTES_MAX } from '../lib/sizes.ts';
 import { FEW_KEYS } from './merkle-tree.ts';
 
-export interface DynamoOptions {
+const OPTIONS = {
   /** Number of owners of each key. */
-  readonly n: number;
+  n: option(count, 3),
   /** Number of owners that must answer a read. */
-  readonly r: number;
+  r: option(count, 2),
   /** Number of owners that must confirm a write. */
-  readonly w: number;
+  w: option(count, 2),
   /** Whether another node can answer in place of an owner that does not, unless a request is `strict`. */
-  readonly sloppy: boolean;
+  sloppy: option(flag, false),
   /** Whether only the latest version by the coordinators' wall clocks is kept, in place of siblings. */
-  readonly lastWriterWins: boolean;
+  lastWriterWins: option(flag, false),
   /** A node that holds tombstones of this many keys starts the rounds after which they are forgotten. */
-  readonly forgetAt: number;
+  forgetAt: option(count, 1000),
   /** A context that gains more ranges of dots in one era starts rounds, after which it shrinks. */
-  readonly rangesMax: number;
+  rangesMax: option(count, 64),
   /** The most bytes of siblings in one message or answer. A larger version travels alone. */
-  readonly pieceBytes: number;
+  pieceBytes: option(count, PIECE_BYTES_MAX),
   /** A Merkle tree with more keys is split into parts. */
-  readonly leafKeys: number;
+  leafKeys: option(count, FEW_KEYS),
   /** Number of keys that a former owner hands over at the same time. */
-  readonly keysAtOnce: number;
-}
-
-export const DEFAULTS: DynamoOptions = {
-  n: 3,
-  r: 2,
-  w: 2,
-  sloppy: false,
-  lastWriterWins: false,
-  forgetAt: 1000,
-  rangesMax: 64,
-  pieceBytes: PIECE_BYTES_MAX,
-  leafKeys: FEW_KEYS,
-  keysAtOnce: 16,
+  keysAtOnce: option(count, 16),
 };
 
-const SETTINGS: Readonly<Record<keyof DynamoOptions, Setting>> = {
-  n: count,
-  r: count,
-  w: count,
-  sloppy: flag,
-  lastWriterWins: flag,
-  forgetAt: count,
-  rangesMax: count,
-  pieceBytes: count,
-  leafKeys: count,
-  keysAtOnce: count,
-};
+export type DynamoOptions = OptionValues<typeof OPTIONS>;
+
+export const DEFAULTS = defaultValues(OPTIONS);
 
 /** Throws a UsageError that names the option that is unknown or impossible. */
 export function dynamoOptions(given: JsonObject, nodes: number): DynamoOptions {
-  const options = optionsOf('dynamo-kv', DEFAULTS, SETTINGS, given);
+  const options = parseOptions('dynamo-kv', OPTIONS, given);
   const { n, r, w, pieceBytes } = options;
   if (n > nodes) throw tooLarge('n', n, `there are ${nodes} nodes`);
   if (r > n) throw tooLarge('r', r, `a key has ${n} owners`);
@@ -69,6 +47,6 @@ export function dynamoOptions(given: JsonObject, nodes: number): DynamoOptions {
   return options;
 }
 
-function tooLarge(option: string, value: number, why: string): UsageError {
-  return new UsageError(`dynamo-kv option "${option}" is ${value}, and ${why}`);
+function tooLarge(name: string, value: number, why: string): UsageError {
+  return new UsageError(`dynamo-kv option "${name}" is ${value}, and ${why}`);
 }

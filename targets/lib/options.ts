@@ -1,6 +1,8 @@
 /**
  * Options of a node. All have defaults that suit a local cluster. An unknown or impossible option is an error
  * that names it, because a node that ignored half of its options would test something else.
+ *
+ * A target declares each option once, in a table such as `{ leaseMs: option(positive, 5000) }`.
  */
 import { UsageError } from '../../harness/base/errors.ts';
 import type { Json, JsonObject } from '../../harness/base/json.ts';
@@ -26,6 +28,13 @@ export const natural: Setting = {
   accepts: (value) => Number.isSafeInteger(value) && Number(value) >= 0,
 };
 
+export function between(low: number, high: number): Setting {
+  return {
+    expected: `a whole number from ${low} to ${high}`,
+    accepts: (value) => Number.isInteger(value) && Number(value) >= low && Number(value) <= high,
+  };
+}
+
 export const flag: Setting = { expected: 'true or false', accepts: (value) => typeof value === 'boolean' };
 
 /** Two durations, the shorter one first. */
@@ -37,19 +46,41 @@ export const range: Setting = {
   },
 };
 
+type Option<T> = Setting & { readonly default: T };
+type OptionTable = Readonly<Record<string, Option<unknown>>>;
+
+export type OptionValues<Table extends OptionTable> = {
+  readonly [Name in keyof Table]: Table[Name]['default'];
+};
+
+export function option<T>(setting: Setting, defaultValue: T): Option<T> {
+  return { ...setting, default: defaultValue };
+}
+
+export function defaultValues<Table extends OptionTable>(table: Table): OptionValues<Table> {
+  const entries = Object.entries(table).map(([name, row]) => [name, row.default]);
+  return Object.fromEntries(entries) as OptionValues<Table>;
+}
+
+/** Separates the options in this table from those of a service below, such as Raft. */
+export function splitOptions(table: OptionTable, given: JsonObject): [own: JsonObject, others: JsonObject] {
+  const part = (isOwn: boolean): JsonObject =>
+    Object.fromEntries(Object.entries(given).filter(([name]) => Object.hasOwn(table, name) === isOwn));
+  return [part(true), part(false)];
+}
+
 /** The options of every target that elects a leader. */
 type Timing = { readonly heartbeatMs?: number; readonly electionTimeoutMs?: readonly [number, number] };
 
 /**
  * Merges the given options into the defaults. Throws a UsageError that names an unknown or impossible option.
  */
-export function optionsOf<T extends object>(
+export function parseOptions<Table extends OptionTable>(
   target: string,
-  defaults: T,
-  settings: Readonly<Record<keyof T, Setting>>,
+  table: Table,
   given: JsonObject,
-): T {
-  const known = new Map(Object.entries<Setting>(settings));
+): OptionValues<Table> {
+  const known = new Map(Object.entries(table));
   for (const [name, value] of Object.entries(given)) {
     const setting = known.get(name);
     if (setting === undefined) {
@@ -61,7 +92,7 @@ export function optionsOf<T extends object>(
       );
     }
   }
-  const options: T = { ...defaults, ...given };
+  const options = { ...defaultValues(table), ...given };
   const { heartbeatMs = 0, electionTimeoutMs = [Infinity, Infinity] }: Timing = options;
   if (heartbeatMs >= electionTimeoutMs[0]) {
     throw new UsageError(`${target} option "heartbeatMs" must be below the shortest election time-out`);

@@ -4,20 +4,23 @@
  */
 import type { JsonObject } from '../../harness/base/json.ts';
 import type { OptionRange } from '../../harness/run/search-options.ts';
-import { flag, natural, optionsOf } from '../lib/options.ts';
-import { LOG_DEFAULTS, LOG_RANGES, LOG_SETTINGS, type LogOptions } from '../lib/replicated-log/options.ts';
+import { flag, natural, defaultValues, parseOptions, option, type OptionValues } from '../lib/options.ts';
+import { LOG_RANGES, LOG_OPTIONS } from '../lib/replicated-log/options.ts';
 
-export interface RaftOptions extends LogOptions {
+const OPTIONS = {
+  ...LOG_OPTIONS,
   /**
    * True: a leader with a lease answers reads without asking a majority (section 6.4.1). That relies on
    * clocks.
    */
-  readonly leaseReads: boolean;
+  leaseReads: option(flag, false),
   /** A leader hands over to another voter after this long. 0 means never. */
-  readonly tenureMs: number;
-}
+  tenureMs: option(natural, 0),
+};
 
-export const DEFAULTS: RaftOptions = { ...LOG_DEFAULTS, leaseReads: false, tenureMs: 0 };
+export type RaftOptions = OptionValues<typeof OPTIONS>;
+
+export const DEFAULTS = defaultValues(OPTIONS);
 
 /** The ranges that suit any service on Raft. Whether it copes with few sessions or short tenures is its own matter. */
 const RANGES: Readonly<Partial<Record<keyof RaftOptions, OptionRange>>> = {
@@ -35,10 +38,5 @@ export function raftSearchOptions(prefix = ''): Record<string, OptionRange> {
  * Merges the given options into the defaults. Throws a UsageError that names an unknown or impossible option.
  */
 export function raftOptions(given: JsonObject): RaftOptions {
-  return optionsOf<RaftOptions>(
-    'raft',
-    DEFAULTS,
-    { ...LOG_SETTINGS, leaseReads: flag, tenureMs: natural },
-    given,
-  );
+  return parseOptions('raft', OPTIONS, given);
 }

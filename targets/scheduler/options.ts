@@ -1,36 +1,37 @@
 /** The options of a scheduler besides Raft's. All nodes need the same, because they decide what a command does. */
 import type { JsonObject } from '../../harness/base/json.ts';
-import { count, flag, optionsOf } from '../lib/options.ts';
-import { LOG_SETTINGS } from '../lib/replicated-log/options.ts';
+import {
+  count,
+  flag,
+  defaultValues,
+  parseOptions,
+  splitOptions,
+  option,
+  type OptionValues,
+} from '../lib/options.ts';
+import { LOG_OPTIONS } from '../lib/replicated-log/options.ts';
 
-export const DEFAULTS = {
+const OPTIONS = {
   /** How many of the jobs that are done or cancelled the queue remembers. */
-  keepJobs: 10_000,
-  keepDeadLetters: 10_000,
+  keepJobs: option(count, 10_000),
+  keepDeadLetters: option(count, 10_000),
   /** How many of the schedules that are over it remembers. */
-  keepSchedules: 100,
+  keepSchedules: option(count, 100),
   /** The room for the records of open jobs. Ended jobs have as much again. A snapshot must fit into one string. */
-  queueBytes: 32 * 2 ** 20,
+  queueBytes: option(count, 32 * 2 ** 20),
   /** The most records in one answer. */
-  pageRecords: 500,
+  pageRecords: option(count, 500),
   /** True: a node logs each record that it forgets, and each time that a schedule waits for room, for the checkers. */
-  logForgotten: false,
+  logForgotten: option(flag, false),
 };
 
-export type Limits = Readonly<typeof DEFAULTS>;
+export const DEFAULTS = defaultValues(OPTIONS);
 
-const SETTINGS = {
-  keepJobs: count,
-  keepDeadLetters: count,
-  keepSchedules: count,
-  queueBytes: count,
-  pageRecords: count,
-  logForgotten: flag,
-};
+export type Limits = OptionValues<typeof OPTIONS>;
 
 /** Splits a node's options. Throws a UsageError that names an unknown or impossible option. */
 export function schedulerOptions(given: JsonObject): { readonly limits: Limits; readonly raft: JsonObject } {
-  const settings = { ...LOG_SETTINGS, leaseReads: flag, ...SETTINGS };
-  const raft = Object.fromEntries(Object.entries(given).filter(([name]) => !Object.hasOwn(SETTINGS, name)));
-  return { limits: optionsOf('scheduler', DEFAULTS, settings, given), raft };
+  const [, raft] = splitOptions(OPTIONS, given);
+  const all = { ...LOG_OPTIONS, leaseReads: option(flag, false), ...OPTIONS };
+  return { limits: parseOptions('scheduler', all, given), raft };
 }

@@ -5,7 +5,7 @@
 import type { Spec } from '../../checkers/computation/scheduler/records.ts';
 import type { Json, JsonObject } from '../../harness/base/json.ts';
 import { Refusal } from '../../harness/node/program.ts';
-import { count, flag, natural, type Setting } from '../lib/options.ts';
+import { count, flag, natural, between, type Setting } from '../lib/options.ts';
 import type { QueueCommand } from './commands.ts';
 import { nextOccurrence } from './cron.ts';
 import type { QueueQuery } from './machine.ts';
@@ -30,13 +30,6 @@ const newId: Setting = {
   expected: `${shortText.expected} without "@", which marks the occurrences of schedules`,
   accepts: (value) => shortText.accepts(value) && !(value as string).includes('@'),
 };
-
-function between(low: number, high: number): Setting {
-  return {
-    expected: `a whole number from ${low} to ${high}`,
-    accepts: (value) => Number.isInteger(value) && Number(value) >= low && Number(value) <= high,
-  };
-}
 
 /** Reads one field of a request. A field without a default is required. */
 type Field = <Value extends Json>(name: string, setting: Setting, otherwise?: Value) => Value;

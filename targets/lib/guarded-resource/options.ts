@@ -2,15 +2,17 @@
 import type { JsonObject } from '../../../harness/base/json.ts';
 import type { OptionRange } from '../../../harness/run/search-options.ts';
 import { JOURNAL_BYTES } from '../storage/durable-state.ts';
-import { count, optionsOf } from '../options.ts';
+import { count, defaultValues, parseOptions, option } from '../options.ts';
 
-export const LOCK_DEFAULTS = {
+const OPTIONS = {
   /** A server remembers the last token of this many locks. */
-  maxFences: 10_000,
+  maxFences: option(count, 10_000),
   /** The resource remembers this many of the latest writes to each key. Workloads write less often to one key. */
-  maxEffects: 256,
-  journalBytes: JOURNAL_BYTES,
+  maxEffects: option(count, 256),
+  journalBytes: option(count, JOURNAL_BYTES),
 };
+
+export const LOCK_DEFAULTS = defaultValues(OPTIONS);
 
 export type LockOptions = typeof LOCK_DEFAULTS;
 
@@ -21,6 +23,5 @@ export const LOCK_RANGES: Readonly<Record<keyof LockOptions, OptionRange>> = {
 };
 
 export function lockOptions(given: JsonObject): LockOptions {
-  const settings = { maxFences: count, maxEffects: count, journalBytes: count };
-  return optionsOf('a lock server', LOCK_DEFAULTS, settings, given);
+  return parseOptions('a lock server', OPTIONS, given);
 }

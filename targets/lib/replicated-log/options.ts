@@ -1,48 +1,49 @@
 /** The options that all replicated logs share. Their defaults suit a local cluster. */
 import type { OptionRange } from '../../../harness/run/search-options.ts';
-import { count, natural, positive, range, type Setting } from '../options.ts';
+import {
+  count,
+  natural,
+  positive,
+  range,
+  defaultValues,
+  option,
+  between,
+  type OptionValues,
+} from '../options.ts';
 
 /** With up to six bytes for each character, a chunk of this length still fits into a message. */
 const CHUNK_MAX = 2 ** 20;
-
-/** Options that all logs with a leader share. */
-export interface LogOptions {
-  /** Election timeouts are drawn from [low, high], in milliseconds. */
-  readonly electionTimeoutMs: readonly [number, number];
-  /** Interval between a leader's heartbeats; must be well below the shortest election timeout. */
-  readonly heartbeatMs: number;
-  /** A replica takes a snapshot after applying this many entries since the last one, or fewer large ones. */
-  readonly snapshotThreshold: number;
-  /** Entries before the snapshot that stay in the log, so that a replica slightly behind needs no snapshot. */
-  readonly snapshotTrailing: number;
-  /** Characters of a snapshot in one message. */
-  readonly snapshotChunk: number;
-  /** Maximum number of entries in one message. flow.ts limits their bytes. */
-  readonly maxBatch: number;
-  /** Maximum number of unanswered batches: per follower in Raft, in total in Paxos. */
-  readonly maxInflight: number;
-  /** How long an incomplete batch can wait for more entries while another batch is unanswered. */
-  readonly gatherMs: number;
-  /** Number of client sessions kept. Beyond it, the least recently used session in log order expires. */
-  readonly maxSessions: number;
-  /** The capacity of the store, as JSON. A node holds it in memory, and several copies while it takes a snapshot. */
-  readonly maxStoreBytes: number;
-}
+const chunkLength = { ...between(1, CHUNK_MAX), expected: `${count.expected} up to ${CHUNK_MAX}` };
 
 export const STORE_BYTES_DEFAULT = 32 * 2 ** 20;
 
-export const LOG_DEFAULTS: LogOptions = {
-  electionTimeoutMs: [300, 600],
-  heartbeatMs: 75,
-  snapshotThreshold: 4096,
-  snapshotTrailing: 1024,
-  snapshotChunk: 65_536,
-  maxBatch: 512,
-  maxInflight: 2,
-  gatherMs: 5,
-  maxSessions: 1024,
-  maxStoreBytes: STORE_BYTES_DEFAULT,
+/** Options that all logs with a leader share. */
+export const LOG_OPTIONS = {
+  /** Election timeouts are drawn from [low, high], in milliseconds. */
+  electionTimeoutMs: option<readonly [number, number]>(range, [300, 600]),
+  /** Interval between a leader's heartbeats; must be well below the shortest election timeout. */
+  heartbeatMs: option(positive, 75),
+  /** A replica takes a snapshot after applying this many entries since the last one, or fewer large ones. */
+  snapshotThreshold: option(count, 4096),
+  /** Entries before the snapshot that stay in the log, so that a replica slightly behind needs no snapshot. */
+  snapshotTrailing: option(natural, 1024),
+  /** Characters of a snapshot in one message. */
+  snapshotChunk: option(chunkLength, 65_536),
+  /** Maximum number of entries in one message. flow.ts limits their bytes. */
+  maxBatch: option(count, 512),
+  /** Maximum number of unanswered batches: per follower in Raft, in total in Paxos. */
+  maxInflight: option(count, 2),
+  /** How long an incomplete batch can wait for more entries while another batch is unanswered. */
+  gatherMs: option(positive, 5),
+  /** Number of client sessions kept. Beyond it, the least recently used session in log order expires. */
+  maxSessions: option(count, 1024),
+  /** The capacity of the store, as JSON. A node holds it in memory, and several copies while it takes a snapshot. */
+  maxStoreBytes: option(count, STORE_BYTES_DEFAULT),
 };
+
+export type LogOptions = OptionValues<typeof LOG_OPTIONS>;
+
+export const LOG_DEFAULTS = defaultValues(LOG_OPTIONS);
 
 /** What a search draws for any log. */
 export const LOG_RANGES = {
@@ -53,19 +54,3 @@ export const LOG_RANGES = {
   maxBatch: { least: 1, most: 16 },
   gatherMs: { least: 1, most: 20 },
 } satisfies Partial<Record<keyof LogOptions, OptionRange>>;
-
-export const LOG_SETTINGS: Readonly<Record<keyof LogOptions, Setting>> = {
-  electionTimeoutMs: range,
-  heartbeatMs: positive,
-  snapshotThreshold: count,
-  snapshotTrailing: natural,
-  snapshotChunk: {
-    expected: `${count.expected} up to ${CHUNK_MAX}`,
-    accepts: (value) => count.accepts(value) && Number(value) <= CHUNK_MAX,
-  },
-  maxBatch: count,
-  maxInflight: count,
-  gatherMs: positive,
-  maxSessions: count,
-  maxStoreBytes: count,
-};

@@ -14,7 +14,7 @@ import {
 } from '../../../harness/node/program.ts';
 import type { OptionRange } from '../../../harness/run/search-options.ts';
 import { Calls, pause } from '../calls.ts';
-import { count, optionsOf, positive } from '../options.ts';
+import { count, positive, defaultValues, parseOptions, option } from '../options.ts';
 import { PIECE_BYTES_MAX, withinLimits } from '../sizes.ts';
 import { DurableState } from '../storage/durable-state.ts';
 import { transactionIn, voteIn, type Attempt, type Branch, type Decision, type Vote } from './branch.ts';
@@ -22,20 +22,20 @@ import { InteractiveTransactions, type Protocol } from './interactive.ts';
 import { homeOf, participantsOf } from './roles.ts';
 import { isRead, stepsOf, type Step } from './steps.ts';
 
-export const DEFAULTS = {
+const OPTIONS = {
   /** An interactive transaction is aborted after this time without a request. */
-  idleMs: 30_000,
+  idleMs: option(positive, 30_000),
   /** Limits on all open interactive transactions together. */
-  openMax: 256,
-  openBytesMax: 16 * PIECE_BYTES_MAX,
+  openMax: option(count, 256),
+  openBytesMax: option(count, 16 * PIECE_BYTES_MAX),
   /**
    * New transactions wait while the running ones have more bytes. Otherwise the links to the participants would
    * overflow and drop messages, and three-phase commit cannot bear that.
    */
-  runningBytesMax: PIECE_BYTES_MAX / 4,
+  runningBytesMax: option(count, PIECE_BYTES_MAX / 4),
 };
 
-const SETTINGS = { idleMs: positive, openMax: count, openBytesMax: count, runningBytesMax: count };
+export const DEFAULTS = defaultValues(OPTIONS);
 
 /** Small limits keep transactions apart, so a search often leaves them as they are. */
 export const SEARCH_OPTIONS: Readonly<Record<keyof typeof DEFAULTS, OptionRange>> = {
@@ -96,7 +96,7 @@ export abstract class Coordinator implements RunningNode {
 
   constructor(context: NodeContext) {
     this.context = context;
-    this.#limits = optionsOf('a commit protocol', DEFAULTS, SETTINGS, context.options);
+    this.#limits = parseOptions('a commit protocol', OPTIONS, context.options);
     this.log = new DurableState(context.disk, 'coordinator.journal', () => [
       { type: 'life', life: this.#incarnation },
       ...this.image(),
