@@ -6,7 +6,7 @@
  * list that shows one of its nodes, proves that the session was alive all the time before. And the last promise to
  * its client holds from the start of the session.
  */
-import { addTo } from '../common/lists.ts';
+import { addTo } from '../../harness/base/collections.ts';
 import { NANOS_PER_MS } from '../../harness/base/time.ts';
 import { canonical, isJsonObject, type Json, type JsonObject } from '../../harness/base/json.ts';
 import { pairCalls, type Call, type History, type Operation } from '../../harness/history/operation.ts';

@@ -14,7 +14,7 @@
  * agree with all others of its instance, on every node and after every restart. Its value must have been proposed,
  * and must be the one that clients saw.
  */
-import { addTo } from '../common/lists.ts';
+import { addTo } from '../../harness/base/collections.ts';
 import { canonical, type Json } from '../../harness/base/json.ts';
 import type { Checker, LogEntry } from '../../harness/history/checker.ts';
 import { pairCalls, type Call, type History, type Operation } from '../../harness/history/operation.ts';

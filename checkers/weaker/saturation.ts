@@ -13,7 +13,7 @@
  * Each call has a vector clock: for each session, the number of its first calls that come before this call. So a
  * rule needs only the latest write of each session. The earlier ones follow from the session's own order.
  */
-import { addTo } from '../common/lists.ts';
+import { addTo } from '../../harness/base/collections.ts';
 import { lowerBound } from '../../harness/base/searching.ts';
 import { canonical, type Json } from '../../harness/base/json.ts';
 import { ILLEGAL } from '../linearizable/state-machine.ts';

@@ -5,7 +5,7 @@
  * A service may forget old entries. It then logs them as `archived`, with its name as `service`, and its ledger counts
  * them. So the checker has every effect, or knows that some are missing.
  */
-import { addTo } from '../../common/lists.ts';
+import { addTo } from '../../../harness/base/collections.ts';
 import { UsageError } from '../../../harness/base/errors.ts';
 import type { CheckContext } from '../../../harness/history/checker.ts';
 import { pairCalls, type Call, type History, type Operation } from '../../../harness/history/operation.ts';

@@ -6,7 +6,7 @@
  * The assumptions give pairs of versions, the earlier one first. If these contradict each other, that is an anomaly of
  * its own (`cyclic-versions`), and the contradicting pairs are left out.
  */
-import { addTo } from '../../common/lists.ts';
+import { addTo } from '../../../harness/base/collections.ts';
 import { show } from '../../../harness/history/words.ts';
 import { cyclicComponents } from './components.ts';
 import type { Footprints } from './footprints.ts';

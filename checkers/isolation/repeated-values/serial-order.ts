@@ -4,7 +4,7 @@
  * remembers configurations by a hash, so only a success is a proof.
  */
 import { equal, type Json } from '../../../harness/base/json.ts';
-import { addTo } from '../../common/lists.ts';
+import { addTo } from '../../../harness/base/collections.ts';
 import type { Recorded } from '../recorder.ts';
 import { Lists } from '../versions/lists.ts';
 import { ABORTED, ASKED, NEVER, READ, WRITE } from '../versions/transactions.ts';

@@ -3,7 +3,7 @@
  * the steps that wrote them. That gives a history with unique values, which the rest of the checker decides.
  */
 import { canonical, equal, type Json } from '../../../harness/base/json.ts';
-import { addTo } from '../../common/lists.ts';
+import { addTo } from '../../../harness/base/collections.ts';
 import type { Recorded } from '../recorder.ts';
 import { Lists } from '../versions/lists.ts';
 import { countSetups } from '../versions/register-versions.ts';

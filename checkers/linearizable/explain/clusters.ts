@@ -2,7 +2,7 @@
  * Groups calls that must be left out together when a failing history is made smaller. Calls belong together if they
  * concern the same value, as the model declares (`Model.concerns`, or `Model.cell`).
  */
-import { addTo } from '../../common/lists.ts';
+import { addTo } from '../../../harness/base/collections.ts';
 import { canonical, type Json } from '../../../harness/base/json.ts';
 import { guarded } from '../../models/guard.ts';
 import type { Calls } from '../calls.ts';

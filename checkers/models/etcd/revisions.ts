@@ -3,7 +3,7 @@
  * to try. But later responses tell which write made which revision, and the foresight rules out all other orders. Most
  * violations need no search at all, because the revisions of two responses contradict each other.
  */
-import { addTo } from '../../common/lists.ts';
+import { addTo } from '../../../harness/base/collections.ts';
 import type { Calls } from '../../linearizable/calls.ts';
 import type { Monitor, MonitorVerdict } from '../../linearizable/monitors/monitor.ts';
 import { orderBy } from '../../linearizable/monitors/order.ts';

@@ -4,7 +4,7 @@
  * reads of others.
  */
 import { canonical, equal, ownField, type Json, type JsonObject } from '../../../../harness/base/json.ts';
-import { addTo } from '../../../common/lists.ts';
+import { addTo } from '../../../../harness/base/collections.ts';
 import { show } from '../../../../harness/history/words.ts';
 import type { MonitorVerdict } from '../monitor.ts';
 
