@@ -199,11 +199,11 @@ export class Storage {
     if (isJsonObject(record)) {
       const { type, ballot, slot, vote, choices } = record;
       if (type === 'promise' && natural(ballot)) {
-        this.#promised = Number(ballot);
+        this.#promised = ballot;
         return;
       }
       if (type === 'base' && natural(slot)) {
-        this.#base = Number(slot);
+        this.#base = slot;
         return;
       }
       if (type === 'vote' && isVote(vote)) {

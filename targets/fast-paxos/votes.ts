@@ -78,7 +78,3 @@ export function isVote(value: Json | undefined): value is Vote {
     natural(value.delays)
   );
 }
-
-export function areVotes(value: Json | undefined): value is readonly Vote[] {
-  return Array.isArray(value) && value.every(isVote);
-}

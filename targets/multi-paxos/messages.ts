@@ -4,115 +4,75 @@
  */
 import { isJsonObject, type Json } from '../../harness/base/json.ts';
 import type { Ballot } from '../lib/replicated-log/ballots.ts';
-import { messageCheck, natural } from '../lib/replicated-log/messages.ts';
-import { PIECE_FIELDS, type Piece } from '../lib/replicated-log/promises.ts';
-import {
-  CHUNK_FIELDS,
-  PART_FIELDS,
-  type SnapshotChunk,
-  type SnapshotPart,
-} from '../lib/replicated-log/snapshots.ts';
+import { messageCheck, natural, list, nullable, type InferMessage } from '../lib/replicated-log/messages.ts';
+import { PIECE_FIELDS } from '../lib/replicated-log/promises.ts';
+import { CHUNK_FIELDS, PART_FIELDS } from '../lib/replicated-log/snapshots.ts';
 import { isCommand, type Command } from '../lib/replicated-log/state-machine.ts';
 import type { Accepted } from './log.ts';
 
 /** The command that an acceptor accepted in one slot. */
 export type Report = readonly [slot: number, ballot: Ballot, command: Command | null];
 
-/** Phase 1a, for all slots from `from` on. */
-export type Prepare = Pick<Piece, 'after'> & {
-  readonly type: 'prepare';
-  readonly ballot: Ballot;
-  readonly from: number;
-};
+const isValue = nullable(isCommand);
 
-/**
- * Phase 1b: the acceptor ignores lower ballots from now on, and reports what it has accepted from the slot `from` on.
- * It has compacted the slots up to `base`.
- */
-export type Promise = Piece & {
-  readonly type: 'promise';
-  readonly ballot: Ballot;
-  readonly from: number;
-  readonly base: number;
-  readonly accepted: readonly Report[];
-};
-
-/**
- * Phase 2a for the slots from `from` on; a heartbeat if there are no commands. All slots up to `chosen` are
- * chosen: if the acceptor accepted a command there in this ballot, that command is the chosen one. `delays`
- * is a measurement, not part of the algorithm: the message delays between the clients' requests and the
- * receipt of this message.
- */
-export type Accept = {
-  readonly type: 'accept';
-  readonly ballot: Ballot;
-  readonly from: number;
-  readonly commands: readonly (Command | null)[];
-  readonly chosen: number;
-  readonly round: number;
-  readonly delays: number;
-};
-
-/**
- * Phase 2b: the acceptor has `count` commands from that slot on disk; none for a heartbeat. `round` repeats
- * that of the Accept message, and `delays` is one higher.
- */
-export type AcceptReply = {
-  readonly type: 'accept-reply';
-  readonly ballot: Ballot;
-  readonly from: number;
-  readonly count: number;
-  readonly round: number;
-  readonly delays: number;
-};
-
-/** Answer to a prepare or accept message of this ballot: the acceptor has promised a higher one. */
-export type Nack = { readonly type: 'nack'; readonly ballot: Ballot; readonly promised: Ballot };
-
-/** Requests the chosen commands from this slot on, and says which part of a snapshot the sender already has. */
-export type Learn = SnapshotPart & { readonly type: 'learn'; readonly from: number };
-
-/** Chosen commands from this slot on. */
-export type Chosen = {
-  readonly type: 'chosen';
-  readonly from: number;
-  readonly entries: readonly Accepted[];
-  /** The last slot that the sender has applied. */
-  readonly chosen: number;
-};
-
-export type Message = Prepare | Promise | Accept | AcceptReply | Nack | Learn | Chosen | SnapshotChunk;
-
-const isValue = (value: Json | undefined): boolean => value === null || isCommand(value);
-const listOf =
-  (check: (item: Json) => boolean) =>
-  (value: Json | undefined): boolean =>
-    Array.isArray(value) && value.every(check);
-
-function isReport(item: Json): boolean {
+function isReport(item: Json | undefined): item is Report {
   if (!Array.isArray(item) || item.length !== 3) return false;
   const [slot, ballot, command] = item as readonly Json[];
   return natural(slot) && natural(ballot) && isValue(command);
 }
 
-export function areEntries(value: Json | undefined): value is readonly Accepted[] {
-  return listOf((item) => isJsonObject(item) && natural(item.ballot) && isValue(item.command))(value);
-}
+export const areEntries = list(
+  (item): item is Accepted => isJsonObject(item) && natural(item.ballot) && isValue(item.command),
+);
 
-export const isMessage = messageCheck<Message>({
+const MESSAGES = {
+  /** Phase 1a, for all slots from `from` on. */
   prepare: { ballot: natural, from: natural, after: PIECE_FIELDS.after },
-  promise: { ballot: natural, from: natural, base: natural, accepted: listOf(isReport), ...PIECE_FIELDS },
+  /**
+   * Phase 1b: the acceptor ignores lower ballots from now on, and reports what it has accepted from the slot `from` on.
+   * It has compacted the slots up to `base`.
+   */
+  promise: { ballot: natural, from: natural, base: natural, accepted: list(isReport), ...PIECE_FIELDS },
+  /**
+   * Phase 2a for the slots from `from` on; a heartbeat if there are no commands. All slots up to `chosen` are
+   * chosen: if the acceptor accepted a command there in this ballot, that command is the chosen one. `delays`
+   * is a measurement, not part of the algorithm: the message delays between the clients' requests and the
+   * receipt of this message.
+   */
   accept: {
     ballot: natural,
     from: natural,
-    commands: listOf(isValue),
+    commands: list(isValue),
     chosen: natural,
     round: natural,
     delays: natural,
   },
+  /**
+   * Phase 2b: the acceptor has `count` commands from that slot on disk; none for a heartbeat. `round` repeats
+   * that of the Accept message, and `delays` is one higher.
+   */
   'accept-reply': { ballot: natural, from: natural, count: natural, round: natural, delays: natural },
+  /** Answer to a prepare or accept message of this ballot: the acceptor has promised a higher one. */
   nack: { ballot: natural, promised: natural },
+  /** Requests the chosen commands from this slot on, and says which part of a snapshot the sender already has. */
   learn: { from: natural, ...PART_FIELDS },
-  chosen: { from: natural, entries: areEntries, chosen: natural },
+  /** Chosen commands from this slot on. */
+  chosen: {
+    from: natural,
+    entries: areEntries,
+    /** The last slot that the sender has applied. */
+    chosen: natural,
+  },
   'snapshot-chunk': CHUNK_FIELDS,
-});
+};
+
+export const isMessage = messageCheck(MESSAGES);
+
+export type Message = InferMessage<typeof MESSAGES>;
+export type Prepare = InferMessage<typeof MESSAGES, 'prepare'>;
+export type Promise = InferMessage<typeof MESSAGES, 'promise'>;
+export type Accept = InferMessage<typeof MESSAGES, 'accept'>;
+export type AcceptReply = InferMessage<typeof MESSAGES, 'accept-reply'>;
+export type Nack = InferMessage<typeof MESSAGES, 'nack'>;
+export type Learn = InferMessage<typeof MESSAGES, 'learn'>;
+export type Chosen = InferMessage<typeof MESSAGES, 'chosen'>;

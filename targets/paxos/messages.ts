@@ -5,55 +5,19 @@
  */
 import { isJsonObject, type Json } from '../../harness/base/json.ts';
 import type { Ballot } from '../lib/replicated-log/ballots.ts';
-import { messageCheck, natural, string, type Check } from '../lib/replicated-log/messages.ts';
+import {
+  messageCheck,
+  natural,
+  string,
+  nullable,
+  type Check,
+  type InferMessage,
+} from '../lib/replicated-log/messages.ts';
 
 /** An accepted proposal. An acceptor reports the highest-numbered one. */
 export type Proposal = { readonly ballot: Ballot; readonly value: Json };
 
-/** Phase 1a. `instance` is the client's key as canonical JSON. */
-export type Prepare = { readonly type: 'prepare'; readonly instance: string; readonly ballot: Ballot };
-
-/**
- * Phase 1b: the acceptor accepts nothing in lower ballots from now on, and reports its last accepted
- * proposal.
- */
-export type PromiseReply = {
-  readonly type: 'promise';
-  readonly instance: string;
-  readonly ballot: Ballot;
-  readonly accepted: Proposal | null;
-};
-
-/** Phase 2a. */
-export type Accept = {
-  readonly type: 'accept';
-  readonly instance: string;
-  readonly ballot: Ballot;
-  readonly value: Json;
-};
-
-/** Phase 2b: the acceptor has accepted the proposal of this ballot. */
-export type Accepted = { readonly type: 'accepted'; readonly instance: string; readonly ballot: Ballot };
-
-/** The acceptor has promised a higher ballot. This message is an optimisation (end of section 2.2). */
-export type Reject = {
-  readonly type: 'reject';
-  readonly instance: string;
-  readonly ballot: Ballot;
-  readonly promised: Ballot;
-};
-
-/** The proposer is also the distinguished learner, and tells the other learners (section 2.3). */
-export type Chosen = {
-  readonly type: 'chosen';
-  readonly instance: string;
-  readonly ballot: Ballot;
-  readonly value: Json;
-};
-
-export type Message = Prepare | PromiseReply | Accept | Accepted | Reject | Chosen;
-
-const isValue: Check = (value) => value !== undefined;
+const isValue: Check<Json> = (value) => value !== undefined;
 
 export function isProposal(value: Json | undefined): value is Proposal {
   return isJsonObject(value) && natural(value.ballot) && isValue(value.value);
@@ -61,11 +25,30 @@ export function isProposal(value: Json | undefined): value is Proposal {
 
 const both = { instance: string, ballot: natural };
 
-export const isMessage = messageCheck<Message>({
+const MESSAGES = {
+  /** Phase 1a. `instance` is the client's key as canonical JSON. */
   prepare: both,
-  promise: { ...both, accepted: (value) => value === null || isProposal(value) },
+  /**
+   * Phase 1b: the acceptor accepts nothing in lower ballots from now on, and reports its last accepted
+   * proposal.
+   */
+  promise: { ...both, accepted: nullable(isProposal) },
+  /** Phase 2a. */
   accept: { ...both, value: isValue },
+  /** Phase 2b: the acceptor has accepted the proposal of this ballot. */
   accepted: both,
+  /** The acceptor has promised a higher ballot. This message is an optimisation (end of section 2.2). */
   reject: { ...both, promised: natural },
+  /** The proposer is also the distinguished learner, and tells the other learners (section 2.3). */
   chosen: { ...both, value: isValue },
-});
+};
+
+export const isMessage = messageCheck(MESSAGES);
+
+export type Message = InferMessage<typeof MESSAGES>;
+export type Prepare = InferMessage<typeof MESSAGES, 'prepare'>;
+export type PromiseReply = InferMessage<typeof MESSAGES, 'promise'>;
+export type Accept = InferMessage<typeof MESSAGES, 'accept'>;
+export type Accepted = InferMessage<typeof MESSAGES, 'accepted'>;
+export type Reject = InferMessage<typeof MESSAGES, 'reject'>;
+export type Chosen = InferMessage<typeof MESSAGES, 'chosen'>;

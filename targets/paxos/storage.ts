@@ -132,8 +132,7 @@ export class Storage {
 function acceptanceIn(record: Json): [instance: string, Acceptance] {
   if (isJsonObject(record) && typeof record.instance === 'string' && natural(record.promised)) {
     const { instance, promised, accepted } = record;
-    if (accepted === null || isProposal(accepted))
-      return [instance, { promised: Number(promised), accepted }];
+    if (accepted === null || isProposal(accepted)) return [instance, { promised, accepted }];
   }
   throw new CorruptFileError(JOURNAL_FILE, `unknown record ${JSON.stringify(record).slice(0, 80)}`);
 }

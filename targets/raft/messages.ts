@@ -4,113 +4,44 @@
  * `offset`), so that the receiver recognises a late or duplicated reply.
  */
 import { isJsonObject, type Json } from '../../harness/base/json.ts';
-import { flag, messageCheck, natural, string } from '../lib/replicated-log/messages.ts';
+import {
+  flag,
+  messageCheck,
+  natural,
+  string,
+  list,
+  type InferMessage,
+} from '../lib/replicated-log/messages.ts';
 import { isCommand } from '../lib/replicated-log/state-machine.ts';
 import type { Entry } from './log.ts';
-import { isMembers, type Members } from './members.ts';
+import { isMembers } from './members.ts';
 
-/**
- * RequestVote (section 3.4). With `preVote` it only asks how the server would vote in that term (section
- * 9.6).
- */
-export type VoteRequest = {
-  readonly type: 'vote-request';
-  readonly term: number;
-  readonly preVote: boolean;
-  /** True if the leader asked for this election. Servers that hear from the leader then vote too. */
-  readonly transfer: boolean;
-  readonly lastIndex: number;
-  readonly lastTerm: number;
-};
+export const isEntries = list(isEntry);
 
-/** Answer to a VoteRequest. `term` is the voter's own term, or the requested one if it grants a pre-vote. */
-export type VoteReply = {
-  readonly type: 'vote-reply';
-  readonly term: number;
-  readonly preVote: boolean;
-  readonly granted: boolean;
-};
-
-/**
- * AppendEntries (section 3.5); without entries it is a heartbeat. `round` numbers the rounds of section 6.4.
- */
-export type AppendRequest = {
-  readonly type: 'append-request';
-  readonly term: number;
-  readonly previousIndex: number;
-  readonly previousTerm: number;
-  readonly entries: readonly Entry[];
-  readonly commitIndex: number;
-  readonly round: number;
-};
-
-/** The follower has the leader's log up to `matchIndex` on disk. */
-export type AppendReply = {
-  readonly type: 'append-reply';
-  readonly term: number;
-  readonly matchIndex: number;
-  readonly round: number;
-};
-
-/**
- * The consistency check failed. The reply has the hint described at the end of section 3.5: the follower's
- * first index of the conflicting term; or, with `conflictTerm` 0, the first index that its log lacks.
- */
-export type AppendReject = {
-  readonly type: 'append-reject';
-  readonly term: number;
-  readonly previousIndex: number;
-  readonly conflictIndex: number;
-  readonly conflictTerm: number;
-  readonly round: number;
-};
-
-/** InstallSnapshot (chapter 5): one chunk of the text. The last chunk is answered by an AppendReply. */
-export type SnapshotChunk = {
-  readonly type: 'snapshot-chunk';
-  readonly term: number;
-  readonly snapshotIndex: number;
-  readonly snapshotTerm: number;
-  readonly members: Members;
-  readonly offset: number;
-  readonly text: string;
-  readonly last: boolean;
-};
-
-/** The follower has the text up to `offset` and expects the next chunk. */
-export type SnapshotReply = {
-  readonly type: 'snapshot-reply';
-  readonly term: number;
-  readonly snapshotIndex: number;
-  readonly offset: number;
-};
-
-/** The leader asks its successor to start an election at once (section 3.10). */
-export type TimeoutNow = { readonly type: 'timeout-now'; readonly term: number };
-
-export type Message =
-  | VoteRequest
-  | VoteReply
-  | AppendRequest
-  | AppendReply
-  | AppendReject
-  | SnapshotChunk
-  | SnapshotReply
-  | TimeoutNow;
-
-export function isEntries(value: Json | undefined): value is readonly Entry[] {
-  return Array.isArray(value) && value.every(isEntry);
-}
-
-function isEntry(value: Json): boolean {
+function isEntry(value: Json | undefined): value is Entry {
   if (!isJsonObject(value) || !natural(value.term)) return false;
   if ('members' in value) return value.command === null && isMembers(value.members);
   return value.command === null || isCommand(value.command);
 }
 
-export const isMessage = messageCheck<Message>({
-  'vote-request': { term: natural, preVote: flag, transfer: flag, lastIndex: natural, lastTerm: natural },
+const MESSAGES = {
+  /**
+   * RequestVote (section 3.4). With `preVote` it only asks how the server would vote in that term (section
+   * 9.6).
+   */
+  'vote-request': {
+    term: natural,
+    preVote: flag,
+    /** True if the leader asked for this election. Servers that hear from the leader then vote too. */
+    transfer: flag,
+    lastIndex: natural,
+    lastTerm: natural,
+  },
+  /** Answer to a VoteRequest. `term` is the voter's own term, or the requested one if it grants a pre-vote. */
   'vote-reply': { term: natural, preVote: flag, granted: flag },
+  /**
+   * AppendEntries (section 3.5); without entries it is a heartbeat. `round` numbers the rounds of section 6.4.
+   */
   'append-request': {
     term: natural,
     previousIndex: natural,
@@ -119,7 +50,12 @@ export const isMessage = messageCheck<Message>({
     commitIndex: natural,
     round: natural,
   },
+  /** The follower has the leader's log up to `matchIndex` on disk. */
   'append-reply': { term: natural, matchIndex: natural, round: natural },
+  /**
+   * The consistency check failed. The reply has the hint described at the end of section 3.5: the follower's
+   * first index of the conflicting term; or, with `conflictTerm` 0, the first index that its log lacks.
+   */
   'append-reject': {
     term: natural,
     previousIndex: natural,
@@ -127,6 +63,7 @@ export const isMessage = messageCheck<Message>({
     conflictTerm: natural,
     round: natural,
   },
+  /** InstallSnapshot (chapter 5): one chunk of the text. The last chunk is answered by an AppendReply. */
   'snapshot-chunk': {
     term: natural,
     snapshotIndex: natural,
@@ -136,6 +73,20 @@ export const isMessage = messageCheck<Message>({
     text: string,
     last: flag,
   },
+  /** The follower has the text up to `offset` and expects the next chunk. */
   'snapshot-reply': { term: natural, snapshotIndex: natural, offset: natural },
+  /** The leader asks its successor to start an election at once (section 3.10). */
   'timeout-now': { term: natural },
-});
+};
+
+export const isMessage = messageCheck(MESSAGES);
+
+export type Message = InferMessage<typeof MESSAGES>;
+export type VoteRequest = InferMessage<typeof MESSAGES, 'vote-request'>;
+export type VoteReply = InferMessage<typeof MESSAGES, 'vote-reply'>;
+export type AppendRequest = InferMessage<typeof MESSAGES, 'append-request'>;
+export type AppendReply = InferMessage<typeof MESSAGES, 'append-reply'>;
+export type AppendReject = InferMessage<typeof MESSAGES, 'append-reject'>;
+export type SnapshotChunk = InferMessage<typeof MESSAGES, 'snapshot-chunk'>;
+export type SnapshotReply = InferMessage<typeof MESSAGES, 'snapshot-reply'>;
+export type TimeoutNow = InferMessage<typeof MESSAGES, 'timeout-now'>;

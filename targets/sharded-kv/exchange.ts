@@ -8,47 +8,40 @@
  */
 import type { Json } from '../../harness/base/json.ts';
 import type { NodeContext, NodeId } from '../../harness/node/program.ts';
-import { flag, messageCheck, natural, optional, string, type Check } from '../lib/replicated-log/messages.ts';
-import { isConfiguration, type Configuration } from './configuration.ts';
-import { isShardContent, type ShardPiece } from './shard.ts';
+import {
+  flag,
+  messageCheck,
+  natural,
+  optional,
+  string,
+  list,
+  nullable,
+  type Check,
+  type Fields,
+  type InferMessage,
+} from '../lib/replicated-log/messages.ts';
+import { isConfiguration } from './configuration.ts';
+import { isShardContent } from './shard.ts';
 
 /** The members of the configuration group, which all groups adopt. A later change has a higher number. */
 export type Roster = { readonly change: number; readonly nodes: readonly NodeId[] };
 
-/** A group's progress, as its leader reports it. */
-export type GroupState = {
-  readonly group: string;
-  readonly epoch: number;
-  /** Shards that the group owns in this epoch, but does not have yet. */
-  readonly awaits: readonly number[];
-  /** For each of these, the number of values that have arrived. */
-  readonly arrived: readonly number[];
-  /** The last roster change that this group has carried out; null while one is in progress. */
-  readonly change: number | null;
-};
+const number: Check<number> = (value) => typeof value === 'number';
 
-export type Notice =
-  | ({ readonly type: 'configuration'; readonly configuration: Configuration } & Roster)
-  | ({ readonly type: 'state' } & GroupState)
-  /** A piece of a frozen shard, for the leader of its new owner. */
-  | ({ readonly type: 'shard'; readonly epoch: number; readonly shard: number } & ShardPiece);
-
-const listOf =
-  (type: 'string' | 'number'): Check =>
-  (value) =>
-    Array.isArray(value) && value.every((item) => typeof item === type);
-
-const naturalOrNull: Check = (value) => value === null || natural(value);
-
-const isNotice = messageCheck<Notice>({
-  configuration: { configuration: isConfiguration, change: natural, nodes: listOf('string') },
+const NOTICES = {
+  configuration: { configuration: isConfiguration, change: natural, nodes: list(string) },
+  /** A group's progress, as its leader reports it. */
   state: {
     group: string,
     epoch: natural,
-    awaits: listOf('number'),
-    arrived: listOf('number'),
-    change: naturalOrNull,
+    /** Shards that the group owns in this epoch, but does not have yet. */
+    awaits: list(number),
+    /** For each of these, the number of values that have arrived. */
+    arrived: list(number),
+    /** The last roster change that this group has carried out; null while one is in progress. */
+    change: nullable(natural),
   },
+  /** A piece of a frozen shard, for the leader of its new owner. */
   shard: {
     epoch: natural,
     shard: natural,
@@ -56,7 +49,12 @@ const isNotice = messageCheck<Notice>({
     offset: optional(natural),
     more: optional(flag),
   },
-});
+};
+
+const isNotice = messageCheck(NOTICES);
+
+export type Notice = InferMessage<typeof NOTICES>;
+export type GroupState = Fields<typeof NOTICES.state>;
 
 type Listener = (from: NodeId, notice: Notice) => void;
 

@@ -10,7 +10,7 @@
 import { isJsonObject, type Json } from '../../../harness/base/json.ts';
 import type { NodeId } from '../../../harness/node/program.ts';
 import { bytesOf, PIECE_BYTES_MAX } from '../sizes.ts';
-import { flag, natural, string } from './messages.ts';
+import { flag, natural, string, type Fields } from './messages.ts';
 import type { LogOptions } from './options.ts';
 import { CorruptFileError } from '../storage/record.ts';
 
@@ -26,13 +26,7 @@ export type SnapshotPart = { readonly snapshotIndex: number; readonly offset: nu
 export const PART_FIELDS = { snapshotIndex: natural, offset: natural };
 
 /** Part of a snapshot, sent to a replica that asked for compacted slots. */
-export type SnapshotChunk = {
-  readonly type: 'snapshot-chunk';
-  readonly index: number;
-  readonly offset: number;
-  readonly text: string;
-  readonly last: boolean;
-};
+export type SnapshotChunk = { readonly type: 'snapshot-chunk' } & Fields<typeof CHUNK_FIELDS>;
 
 export const CHUNK_FIELDS = { index: natural, offset: natural, text: string, last: flag };
 
