@@ -13,10 +13,11 @@
  * faults, the operation `in-doubt` names participants that know no decision. A blocked transaction is no violation
  * while a fault lasts.
  */
+import { getOrInsert } from '../../harness/base/collections.ts';
 import type { Checker, LogEntry, Problem, Verdict } from '../../harness/history/checker.ts';
 import { weighed } from '../../harness/history/examined.ts';
 import { pairCalls, type History } from '../../harness/history/operation.ts';
-import { isJsonObject, type Json, type JsonObject } from '../../harness/base/json.ts';
+import { isJsonObject, asList, type Json, type JsonObject } from '../../harness/base/json.ts';
 import { listWords, plural } from '../../harness/base/words.ts';
 import { firstProblems, undecided as noVerdict } from '../common/findings.ts';
 import { CommitmentGrids, type Blamed, type Transition } from './commitment-grid.ts';
@@ -78,9 +79,7 @@ class Transactions {
   }
 
   #at(id: number): Transaction {
-    const known = this.#all.get(id) ?? new Transaction(id);
-    this.#all.set(id, known);
-    return known;
+    return getOrInsert(this.#all, id, () => new Transaction(id));
   }
 
   #read(node: string, log: readonly LogEntry[]): void {
@@ -134,7 +133,7 @@ class Transactions {
 }
 
 function numbersIn(value: Json | undefined): number[] {
-  return Array.isArray(value) ? (value as readonly Json[]).filter((item) => typeof item === 'number') : [];
+  return asList(value).filter((item) => typeof item === 'number');
 }
 
 function decisionIn({ event, ['decision']: decision }: LogEntry): Decision | undefined {

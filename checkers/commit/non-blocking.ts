@@ -13,6 +13,7 @@
  * `participants`, and `decided` with `inDoubtMs` by its monotonic clock, unless it crashed in between. It adds `why`
  * if it made the decision itself. A participant that never decides is left to the checker `atomic-commitment`.
  */
+import { getOrInsert } from '../../harness/base/collections.ts';
 import { formatDuration } from '../../harness/base/time.ts';
 import { plural } from '../../harness/base/words.ts';
 import type { CheckContext, Checker, Problem } from '../../harness/history/checker.ts';
@@ -55,8 +56,7 @@ function transactionsIn(logs: CheckContext['logs']): Transaction[] {
         running.clear();
       }
       if (typeof id !== 'number') continue;
-      const transaction = all.get(id) ?? { id, participants: 0, yesVotes: 0, doubts: [] };
-      all.set(id, transaction);
+      const transaction = getOrInsert(all, id, () => ({ id, participants: 0, yesVotes: 0, doubts: [] }));
       if (event === 'began') running.add(transaction);
       if (event === 'decided') running.delete(transaction);
       if (event === 'voted' && vote === 'yes' && Array.isArray(participants)) {

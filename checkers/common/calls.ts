@@ -33,3 +33,22 @@ export function leftOutOf(calls: readonly Call[], matters: (call: Call) => boole
     matters: own.some((call) => call.completion?.type !== 'fail' && matters(call)),
   }));
 }
+
+/**
+ * Returns a function that finds, among the items whose calls returned before a history index, the first with the
+ * greatest value. It sweeps over the items once, so the indices must not decrease.
+ */
+export function trackGreatest<Item extends { readonly call: Call }>(
+  items: readonly Item[],
+  value: (item: Item) => number,
+): (before: number) => Item | undefined {
+  const returned = ({ call }: Item): number => call.completion?.index ?? Infinity;
+  const byReturn = items.toSorted((a, b) => returned(a) - returned(b));
+  let next = 0;
+  let greatest: Item | undefined;
+  return (before) => {
+    for (; next < byReturn.length && returned(byReturn[next]) < before; next++)
+      if (greatest === undefined || value(byReturn[next]) > value(greatest)) greatest = byReturn[next];
+    return greatest;
+  };
+}

@@ -84,6 +84,12 @@ export function returnOf(call: Call | undefined): number {
   return call?.completion?.type === 'ok' ? call.completion.index : Infinity;
 }
 
+/** Index of the first success of a call that is not a read. Infinity if there is none. */
+export function firstChangeIndex(calls: readonly Call[]): number {
+  const changes = calls.filter(({ invoke }) => invoke.f !== 'read');
+  return changes.reduce((first, call) => Math.min(first, returnOf(call)), Infinity);
+}
+
 export class Elements<Kind extends Element> {
   readonly #make: new (value: Json) => Kind;
   readonly #values = new Values();

@@ -8,6 +8,7 @@ import { weighed } from '../../harness/history/examined.ts';
 import { pairCalls, type Call } from '../../harness/history/operation.ts';
 import { listWords } from '../../harness/base/words.ts';
 import { compareResponses } from './responses.ts';
+import { leftOutOf } from './calls.ts';
 
 export interface WorkloadChecker extends Checker {
   /**
@@ -41,11 +42,7 @@ export function workloadChecker(rules: Rules): WorkloadChecker {
       const { known = [], others = [] } = Object.groupBy(pairCalls(history), ({ invoke: { f } }) =>
         isKnown(f) ? 'known' : 'others',
       );
-      const leftOut = [...Map.groupBy(others, ({ invoke: { f } }) => f)].map(([f, calls]) => ({
-        f,
-        count: calls.length,
-        matters: !harmless.includes(f) && calls.some(({ completion }) => completion?.type !== 'fail'),
-      }));
+      const leftOut = leftOutOf(others, ({ invoke }) => !harmless.includes(invoke.f));
       const judged = others.length === 0 ? history : history.filter(({ f }) => isKnown(f));
       return weighed(without(compareResponses(judge(known, context), judged), leftOut, functions ?? []));
     },

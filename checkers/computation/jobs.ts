@@ -10,6 +10,7 @@
  *
  * Entries of these names with other fields are ignored. The events may begin in the middle of a job.
  */
+import { getOrInsert } from '../../harness/base/collections.ts';
 import type { LogEntry } from '../../harness/history/checker.ts';
 import { isJsonObject, type Json, type JsonObject } from '../../harness/base/json.ts';
 
@@ -189,9 +190,7 @@ function stageOf(job: Job, { stage: number, stageAttempt }: Record<'stage' | 'st
 }
 
 function taskOf({ number: stage, tasks }: Stage, number: number): Task {
-  const task = tasks.get(number) ?? { stage, number, attempts: [], committedTwice: false };
-  tasks.set(number, task);
-  return task;
+  return getOrInsert(tasks, number, () => ({ stage, number, attempts: [], committedTwice: false }));
 }
 
 function settle(stage: Stage, task: Task, attempt: Attempt): void {

@@ -16,7 +16,7 @@ import type { Checker, Verdict } from '../../harness/history/checker.ts';
 import { pairCalls, type Call, type History } from '../../harness/history/operation.ts';
 import { capitalized } from '../../harness/base/words.ts';
 import { show } from '../../harness/history/words.ts';
-import { answerOf, byKey, entriesOf, nameOf } from '../common/calls.ts';
+import { answerOf, byKey, entriesOf, nameOf, trackGreatest } from '../common/calls.ts';
 import { endOfLease, holdsOf, LOCK_FUNCTIONS, type Hold } from '../locks/holds.ts';
 import { holderLane } from '../locks/lock-figures.ts';
 import { lastTimeOf, reported, sketchCalls, type Labelled, type Sketch } from '../common/sketch.ts';
@@ -33,7 +33,6 @@ const WORDS: Vocabulary = {
 interface Observation {
   readonly call: Call;
   readonly invoked: number;
-  readonly returned: number;
   /** Null if there was no leader. */
   readonly token: number | null;
   readonly observed: boolean;
@@ -46,32 +45,21 @@ function observationsOf(calls: readonly Call[]): Observation[] {
     const { token = null } = answerOf(call);
     if (completion?.type !== 'ok' || !(observed || invoke.f === 'campaign')) return [];
     if (token !== null && typeof token !== 'number') return [];
-    return [{ call, invoked: invoke.index, returned: completion.index, token, observed }];
+    return [{ call, invoked: invoke.index, token, observed }];
   });
 }
-
-const greater = (one: Observation | undefined, other: Observation): Observation =>
-  one === undefined || (other.token ?? -1) > (one.token ?? -1) ? other : one;
 
 /** Observations and campaigns whose token went backwards, each with the earlier call that saw the greater token. */
 function goingBack(observations: readonly Observation[]): (readonly [Observation, Observation])[] {
   const found: (readonly [Observation, Observation])[] = [];
-  const returning = observations
-    .filter(({ token }) => token !== null)
-    .sort((a, b) => a.returned - b.returned);
-  let position = 0;
-  /** Of the calls that have returned, the one with the greatest token. `observed` is the same without campaigns. */
-  let any: Observation | undefined;
-  let observed: Observation | undefined;
+  const withToken = observations.filter(({ token }) => token !== null);
+  const withoutCampaigns = withToken.filter(({ observed }) => observed);
+  const greatest = trackGreatest(withToken, ({ token }) => token ?? -1);
+  const greatestObserved = trackGreatest(withoutCampaigns, ({ token }) => token ?? -1);
   for (const observation of observations.toSorted((a, b) => a.invoked - b.invoked)) {
-    for (; position < returning.length && returning[position].returned < observation.invoked; position++) {
-      const next = returning[position];
-      any = greater(any, next);
-      if (next.observed) observed = greater(observed, next);
-    }
     if (observation.token === null) continue;
     // fencing.ts checks that the tokens of campaigns increase.
-    const before = observation.observed ? any : observed;
+    const before = (observation.observed ? greatest : greatestObserved)(observation.invoked);
     const least = (before?.token ?? -1) + (observation.observed ? 0 : 1);
     if (before !== undefined && observation.token < least) found.push([before, observation]);
   }

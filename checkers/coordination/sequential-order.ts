@@ -15,7 +15,7 @@ import { isJsonObject } from '../../harness/base/json.ts';
 import type { Checker, Verdict } from '../../harness/history/checker.ts';
 import { pairCalls, type Call, type History, type Operation } from '../../harness/history/operation.ts';
 import { subjectOf } from '../../harness/history/words.ts';
-import { answerOf, byKey, entriesOf, nameOf } from '../common/calls.ts';
+import { answerOf, byKey, entriesOf, nameOf, trackGreatest } from '../common/calls.ts';
 import { reported, sketchCalls, type Sketch } from '../common/sketch.ts';
 import { earlierWords } from '../common/blame.ts';
 import { examinedBy, type Vocabulary } from '../common/vocabulary.ts';
@@ -80,16 +80,11 @@ function disorder(creations: readonly Creation[]): Sketch[] {
 
 /** Finds creations that began after another one had ended, but did not get a greater number. */
 function lateness(creations: readonly Creation[]): Sketch[] {
-  const returning = creations.toSorted((a, b) => a.returned - b.returned);
-  let position = 0;
-  let greatest: Creation | undefined;
+  const greatestBefore = trackGreatest(creations, ({ number }) => number);
   return creations
     .toSorted((a, b) => a.invoked - b.invoked)
     .flatMap((creation) => {
-      for (; position < returning.length && returning[position].returned < creation.invoked; position++) {
-        const next = returning[position];
-        if (greatest === undefined || next.number > greatest.number) greatest = next;
-      }
+      const greatest = greatestBefore(creation.invoked);
       if (greatest === undefined || !(greatest.number >= creation.number)) return [];
       return [orderProblem(greatest, creation, 'created', 'afterwards')];
     });

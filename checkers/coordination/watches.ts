@@ -24,7 +24,7 @@ import type { Checker, Verdict } from '../../harness/history/checker.ts';
 import { pairCalls, type Call, type History } from '../../harness/history/operation.ts';
 import { spanWords } from '../../harness/base/words.ts';
 import { subjectOf } from '../../harness/history/words.ts';
-import { answerOf, byKey, entriesOf, nameOf } from '../common/calls.ts';
+import { answerOf, byKey, entriesOf, nameOf, trackGreatest } from '../common/calls.ts';
 import { firstAndLast, reported, sketchCalls, type Labelled, type Sketch } from '../common/sketch.ts';
 import { earlierWords } from '../common/blame.ts';
 import { examinedBy, type Vocabulary } from '../common/vocabulary.ts';
@@ -151,19 +151,12 @@ function missedChanges({ told, known }: NodeHistory): Sketch[] {
   });
 }
 
-const returned = ({ call }: Change): number => call.completion?.index ?? Infinity;
-
 /** Watches that read an older state than one that was already known when they began. */
 function staleReads({ told, known }: NodeHistory): Sketch[] {
-  const returning = known.toSorted((a, b) => returned(a) - returned(b));
-  let position = 0;
-  let latest: Change | undefined;
+  const latestBefore = trackGreatest(known, ({ zxid }) => zxid);
   return told.flatMap(({ call, seen }) => {
     const { invoke } = call;
-    for (; position < returning.length && returned(returning[position]) < invoke.index; position++) {
-      const next = returning[position];
-      if (latest === undefined || next.zxid > latest.zxid) latest = next;
-    }
+    const latest = latestBefore(invoke.index);
     if (latest === undefined || latest.zxid <= seen.zxid) return [];
     const node = nameOf('node', invoke);
     return [

@@ -7,7 +7,7 @@ import type { Json } from '../../harness/base/json.ts';
 import { plural } from '../../harness/base/words.ts';
 import type { Verdict } from '../../harness/history/checker.ts';
 import type { Call } from '../../harness/history/operation.ts';
-import { Elements, returnOf } from '../common/elements.ts';
+import { Elements, firstChangeIndex } from '../common/elements.ts';
 import { finding, verdictOn } from '../common/findings.ts';
 import type { WorkloadChecker } from '../common/known-functions.ts';
 import { perKey } from '../common/per-key.ts';
@@ -16,10 +16,7 @@ import { explainRead, isRead, Value } from './values.ts';
 
 function judge(calls: readonly Call[]): Verdict {
   const values = new Elements(Value);
-  const firstChange = calls.reduce(
-    (first, call) => (call.invoke.f === 'read' ? first : Math.min(first, returnOf(call))),
-    Infinity,
-  );
+  const firstChange = firstChangeIndex(calls);
   const reads = calls.filter(isRead).filter(({ invoke }) => invoke.index > firstChange);
   const stale = reads.flatMap((read) => {
     const begun = calls.filter(({ invoke }) => invoke.index < read.completion.index);

@@ -6,6 +6,7 @@
  * is the last transaction which reads the key without writing it. It must begin after the last fault, and no
  * acknowledged write of the key may follow it. The checker `isolation` judges all other reads.
  */
+import { getOrInsert } from '../../harness/base/collections.ts';
 import { UsageError } from '../../harness/base/errors.ts';
 import type { Problem, Verdict } from '../../harness/history/checker.ts';
 import type { Call } from '../../harness/history/operation.ts';
@@ -81,8 +82,7 @@ function keysIn(calls: readonly Call[]): Key[] {
     const touched = stepsOf(entry).map(([f, name, value = null]) => {
       // Operations with different `key` fields use different objects, so their keys must not mix.
       const id = canonical([invoke.key ?? null, name]);
-      const key = keys.get(id) ?? { name, isList: false, writes: [] };
-      keys.set(id, key);
+      const key = getOrInsert(keys, id, () => ({ name, isList: false, writes: [] }));
       if (!READS.has(f)) addWrite(key, f, { call, value });
       key.latest = { call, value };
       return key;

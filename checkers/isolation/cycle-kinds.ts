@@ -3,6 +3,7 @@
  * is not searched for the kinds that this one implies. Within a kind, cycles without phantoms (phantoms.ts) come first,
  * because they rule out more levels.
  */
+import { getOrInsert } from '../../harness/base/collections.ts';
 import { cycleName, FORBIDDEN_BY, impliedBy, nameOf, type CycleKind, type CycleName } from './anomalies.ts';
 import { nodeOf } from './graph/components.ts';
 import type { CyclicParts } from './graph/cyclic-parts.ts';
@@ -101,8 +102,7 @@ class KnownKinds {
 
   add([{ from }]: Cycle, names: ReadonlySet<string>): void {
     const component = this.#componentOf[from];
-    const known = this.#names.get(component) ?? new Set<string>();
-    this.#names.set(component, known);
+    const known = getOrInsert(this.#names, component, () => new Set<string>());
     for (const name of names) known.add(name);
   }
 }

@@ -2,6 +2,7 @@
  * Anomalies that need no cycle to show them, such as a read of an aborted value or a lost update. A history may have a
  * million of these, so only the first few of each kind are put into words.
  */
+import { getOrInsert } from '../../harness/base/collections.ts';
 import type { Level } from './levels.ts';
 
 /** One anomaly with its evidence. The explanation calls the transactions T1, T2, … in their order here. */
@@ -31,8 +32,7 @@ export class Findings {
     explain: () => string,
   ): void {
     const id = `${name} ${excludes.join()}`;
-    const kind = this.#kinds.get(id) ?? { name, excludes, count: 0, examples: [] };
-    this.#kinds.set(id, kind);
+    const kind = getOrInsert(this.#kinds, id, () => ({ name, excludes, count: 0, examples: [] }));
     kind.count += 1;
     if (kind.examples.length < EXPLAINED) kind.examples.push({ transactions, explanation: explain() });
   }

@@ -5,7 +5,7 @@
 import type { Problem } from '../../harness/history/checker.ts';
 import { callMark, type LanesFigure, type RingFigure } from '../../harness/history/figure.ts';
 import type { Call, History } from '../../harness/history/operation.ts';
-import { equal, type Json } from '../../harness/base/json.ts';
+import { equal, asList } from '../../harness/base/json.ts';
 import { capitalized } from '../../harness/base/words.ts';
 import { nodeOf, showAround, showKey } from '../../harness/history/words.ts';
 import { callAt } from '../common/blame.ts';
@@ -85,23 +85,20 @@ export function pictureOf(
 /** The reads in which two transactions disagree, in words. Their other steps would bury the difference. */
 function forkedReads(calls: readonly Call[]): string[] {
   const [first, second = []] = calls.map(({ completion }) =>
-    listOf(completion?.value)
-      .map(listOf)
+    asList(completion?.value)
+      .map(asList)
       .filter(([f]) => f === 'r'),
   );
   const { key: part } = calls[0].invoke;
   for (const [, key, one] of first) {
     const name = showKey(part === undefined ? key : [part, key]);
     for (const [, , other] of second.filter((step) => equal(step[1], key))) {
-      const at = forkOf(listOf(one), listOf(other));
-      if (at >= 0) return [one, other].map((list) => `r ${name} → ${showAround(listOf(list), at)}`);
+      const at = forkOf(asList(one), asList(other));
+      if (at >= 0) return [one, other].map((list) => `r ${name} → ${showAround(asList(list), at)}`);
     }
   }
   return [];
 }
-
-const listOf = (value: Json | undefined): readonly Json[] =>
-  Array.isArray(value) ? (value as readonly Json[]) : [];
 
 function kindOf(name: string): string {
   const common = COMMON_NAMES[name] ?? (isCycle(name) ? 'cycle' : undefined);

@@ -1,4 +1,5 @@
 /** Collects the anomalies of a history, groups those of one kind, and explains the first of each. */
+import { getOrInsert } from '../../harness/base/collections.ts';
 import { nameOf, type CycleName } from './anomalies.ts';
 import type { Cycle, Dependency } from './graph/cycles.ts';
 import type { Evidence } from './decide.ts';
@@ -105,9 +106,7 @@ export class AnomalyReport {
     excludes: readonly Level[],
   ): Anomaly & { count: number; readonly examples: AnomalyExample[] } {
     const id = `${name} ${excludes.join()}`;
-    const known = this.#anomalies.get(id) ?? { name, excludes, count: 0, examples: [] };
-    this.#anomalies.set(id, known);
-    return known;
+    return getOrInsert(this.#anomalies, id, () => ({ name, excludes, count: 0, examples: [] }));
   }
 
   /** The named transactions, each cut down to the steps that these dependencies concern. */
@@ -164,9 +163,7 @@ const CASES_DEEP = 2;
 class Names {
   readonly all = new Map<number, string>();
   readonly of: Naming = (transaction) => {
-    const name = this.all.get(transaction) ?? `T${this.all.size + 1}`;
-    this.all.set(transaction, name);
-    return name;
+    return getOrInsert(this.all, transaction, () => `T${this.all.size + 1}`);
   };
 }
 

@@ -7,6 +7,7 @@
  * crashed, relaxed searches take part as well. A relaxed search does the same as an exact one until the first crashed
  * operation begins, so it starts only there.
  */
+import { getOrInsert } from '../../harness/base/collections.ts';
 import { guarded } from '../models/guard.ts';
 import { type Calls, NEVER } from './calls.ts';
 import { BreadthFirst } from './frontier/breadth-first.ts';
@@ -176,8 +177,7 @@ function race(makers: readonly Contender[], machine: StateMachine, limits: Decid
   };
   for (let slice = makers.length === 1 ? Infinity : FIRST_SLICE; ; slice *= SLICE_GROWTH) {
     for (const contender of running.filter((each) => isDue(each, searches))) {
-      const search = searches.get(contender) ?? contender.make();
-      searches.set(contender, search);
+      const search = getOrInsert(searches, contender, () => contender.make());
       if (limits.verdictOnly === true && search.isDoomed === true && limitPassed() === undefined)
         return found(search, 'not-linearizable');
       const [start, from] = [machine.stepsTaken, search.position];

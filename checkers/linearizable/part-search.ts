@@ -2,6 +2,7 @@
  * Checks one part of a history. The outcome is plain data, so that it can go from one thread to another: the
  * verdict, the algorithm that gave it, and the evidence.
  */
+import { getOrInsert } from '../../harness/base/collections.ts';
 import type { Json } from '../../harness/base/json.ts';
 import type { Validity } from '../../harness/history/checker.ts';
 import { ModelError } from '../models/guard.ts';
@@ -79,8 +80,7 @@ export function searchPart(
     const started = modelOfPart({ model: whole, init: settings.init }, { key, calls });
     const check = new PartCheck(calls, started, settings, remainingMs);
     const outcome = check.run(slice);
-    const sample = samples.get(settings) ?? new Sample();
-    samples.set(settings, sample);
+    const sample = getOrInsert(samples, settings, () => new Sample());
     const judged =
       outcome.valid === 'unknown' ? 0 : countObserving(started.model, started.init, calls, sample);
     return { ...outcome, judged, tookMs: performance.now() - begun };

@@ -10,7 +10,7 @@
  * `read` returns `{ value, version, effects }`. The value lists the ids, and each effect is `{ id, token, base,
  * version, holder }`, as the resource recorded it. So reads also show updates whose outcome is unknown.
  */
-import { canonical, isJsonObject, type Json } from '../../harness/base/json.ts';
+import { canonical, isJsonObject, asList, type Json } from '../../harness/base/json.ts';
 import { pairCalls, type Call, type History } from '../../harness/history/operation.ts';
 import { show } from '../../harness/history/words.ts';
 import { byKey } from '../common/calls.ts';
@@ -61,11 +61,11 @@ function resourceOf(calls: readonly Call[]): ResourceHistory {
   for (const call of done.filter(({ invoke: { f } }) => f === 'read')) {
     const found = call.completion?.value ?? null;
     if (!isJsonObject(found)) continue;
-    const items = listed(found['value']);
+    const items = asList(found['value']);
     const ids = new Set<string>();
     const [repeated] = items.filter((id) => ids.size === ids.add(canonical(id)).size);
     reads.push({ ids, repeated: items.length === ids.size ? undefined : show(repeated), call });
-    for (const effect of listed(found['effects']).flatMap((told) => effectOf(told, call))) {
+    for (const effect of asList(found['effects']).flatMap((told) => effectOf(told, call))) {
       const name = `${effect.version} ${effect.id}`;
       if (!effects.has(name)) effects.set(name, effect);
     }
@@ -79,10 +79,6 @@ function resourceOf(calls: readonly Call[]): ResourceHistory {
     reads,
     unsure,
   };
-}
-
-function listed(value: Json | undefined): readonly Json[] {
-  return Array.isArray(value) ? (value as readonly Json[]) : [];
 }
 
 /** The events at each resource, by the operations' keys. */

@@ -17,7 +17,7 @@ import type { Checker } from '../../harness/history/checker.ts';
 import { pairCalls, type Call, type History } from '../../harness/history/operation.ts';
 import type { Named } from '../../harness/history/tag.ts';
 import { resourcesOf, type Effect, type ResourceHistory } from './effects.ts';
-import { answerOf, byKey, entriesOf, nameOf } from '../common/calls.ts';
+import { answerOf, byKey, entriesOf, nameOf, trackGreatest } from '../common/calls.ts';
 import { ASKS, asksForLock, isShared, LOCK_FUNCTIONS } from './holds.ts';
 import { writesDrawer, type DrawWrites } from './lock-figures.ts';
 import { reported, sketchCalls, type Labelled, type Sketch } from '../common/sketch.ts';
@@ -47,19 +47,12 @@ function grantsOf(calls: readonly Call[]): Grant[] {
 /** Pairs of grants that share a token, or in which the later grant has the lower token. */
 function disorder(grants: readonly Grant[]): (readonly [Grant, Grant])[] {
   const found: (readonly [Grant, Grant])[] = [];
-  const returning = grants.toSorted((a, b) => a.returned - b.returned);
   const owners = new Map<number, Grant>();
-  let position = 0;
-  /** Of the grants that have returned, the one with the greatest token. `exclusive` is the same without readers. */
-  let greatest: Grant | undefined;
-  let exclusive: Grant | undefined;
+  const exclusive = grants.filter(({ shared }) => !shared);
+  const greatest = trackGreatest(grants, ({ token }) => token);
+  const greatestExclusive = trackGreatest(exclusive, ({ token }) => token);
   for (const grant of grants.toSorted((a, b) => a.invoked - b.invoked)) {
-    for (; position < returning.length && returning[position].returned < grant.invoked; position++) {
-      const next = returning[position];
-      greatest = greater(greatest, next);
-      if (!next.shared) exclusive = greater(exclusive, next);
-    }
-    const before = grant.shared ? exclusive : greatest;
+    const before = (grant.shared ? greatestExclusive : greatest)(grant.invoked);
     const twin = owners.get(grant.token);
     if (before !== undefined && before.token >= grant.token) found.push([before, grant]);
     else if (twin !== undefined && !(twin.shared && grant.shared)) found.push([twin, grant]);
@@ -67,9 +60,6 @@ function disorder(grants: readonly Grant[]): (readonly [Grant, Grant])[] {
   }
   return found;
 }
-
-const greater = (one: Grant | undefined, other: Grant): Grant =>
-  one === undefined || other.token > one.token ? other : one;
 
 function tokenProblem([earlier, later]: readonly [Grant, Grant]): Sketch {
   const lock = nameOf('lock', later.call.invoke);

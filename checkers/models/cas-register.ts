@@ -7,7 +7,7 @@
  */
 import { equal, type Json } from '../../harness/base/json.ts';
 import { registerAttempt, registerMonitor } from '../linearizable/monitors/register/monitor.ts';
-import { casAccess, changesNothing, missed, readAccess, writeAccess } from './cells.ts';
+import { casAccess, changesNothing, missed, readAccess, writeAccess } from './register.ts';
 import { show } from '../../harness/history/words.ts';
 import { defineModel, pairOf } from './model.ts';
 

@@ -28,6 +28,6 @@ export const counter = defineModel<Decimal>({
   key: (sum) => sum,
   pure: ({ f }) => f === 'read',
   commutes: (a, b) => a.f === 'add' && b.f === 'add',
-  monitors: [counterMonitor({ add: ['add'], read: ['read'] })],
+  monitors: [counterMonitor],
   describe: ({ f, argument, result }) => (f === 'read' ? `read → ${show(result)}` : `add ${show(argument)}`),
 });

@@ -39,7 +39,7 @@ export const fencedLock = defineModel<FencedLock>({
     if (operation.f === 'release') return held ? { held: false, token } : undefined;
     return held ? undefined : acquire(token, operation);
   },
-  monitors: [fencedLockMonitor({ acquire: ['acquire'], release: ['release'] })],
+  monitors: [fencedLockMonitor],
   describe({ f, result }) {
     if (result === undefined) return `${f} → ?`;
     return f === 'acquire' ? `acquire → ${show(result)}` : f;

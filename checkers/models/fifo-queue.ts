@@ -34,6 +34,6 @@ export const fifoQueue = defineModel<readonly Json[]>({
   pure: ({ f, result }) => f === 'peek' || (f === 'dequeue' && result === null),
   commutes: (a, b) => a.f !== b.f && (b.f === 'enqueue' ? passBy(b, a) : passBy(a, b)),
   concerns: elementOf,
-  monitors: [queueMonitor({ insert: ['enqueue'], remove: ['dequeue'], peek: ['peek'] })],
+  monitors: [queueMonitor],
   describe: (operation) => describeAccess(operation, 'enqueue'),
 });

@@ -8,7 +8,7 @@
 import { canonical, equal, isJsonObject, type Json, type JsonObject } from '../../harness/base/json.ts';
 import { textMonitor } from '../linearizable/monitors/register/texts.ts';
 import { registerMonitor } from '../linearizable/monitors/register/monitor.ts';
-import { casAccess, changesNothing, missed, readAccess, writeAccess } from './cells.ts';
+import { casAccess, changesNothing, missed, readAccess, writeAccess } from './register.ts';
 import { foreseeGrowth } from './growing.ts';
 import { show } from '../../harness/history/words.ts';
 import { defineModel, pairOf, type Foresight, type Model } from './model.ts';
@@ -100,7 +100,7 @@ const shared = {
 /** The first monitor handles a key without appends and deletes. The second handles a key that holds a string. */
 const MONITORS = [
   registerMonitor({ read: ['get', 'read'], write: ['put', 'write'], cas: ['cas'] }),
-  textMonitor({ read: ['get', 'read'], write: ['put', 'write'], append: ['append'] }),
+  textMonitor,
 ];
 
 const isBlind = ({ f }: ModelOperation): boolean => overwrites(f);

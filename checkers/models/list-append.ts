@@ -27,7 +27,7 @@ export const listAppend = defineModel<readonly Json[]>({
     return result === undefined || equal(result ?? [], list) ? list : undefined;
   },
   pure: ({ f }) => f === 'read',
-  monitors: [listMonitor({ append: ['append'], read: ['read'] })],
+  monitors: [listMonitor],
   foresee(operations) {
     const found = operations.flatMap(({ f, result }) =>
       f === 'read' && result !== undefined ? [result ?? []] : [],

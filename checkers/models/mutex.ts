@@ -24,7 +24,7 @@ export const mutex = defineModel<Lock>({
     return lock === 'locked' ? 'unlocked' : undefined;
   },
   key: (lock) => lock,
-  monitors: [lockMonitor({ acquire: ['acquire'], release: ['release'] })],
+  monitors: [lockMonitor],
   describe: ({ f, result }) => (result === undefined ? `${f} → ?` : f),
   describeState: (lock) => lock,
 });

@@ -47,7 +47,7 @@ export const priorityQueue = defineModel<readonly Decimal[]>({
   },
   pure: ({ f, result }) => f === 'peek' || (f === 'poll' && result === null),
   concerns: elementOf,
-  monitors: [priorityQueueMonitor({ insert: ['insert'], remove: ['poll'], peek: ['peek'] })],
+  monitors: [priorityQueueMonitor],
   commutes(a, b) {
     if (a.f === 'insert' && b.f === 'insert') return true;
     return b.f === 'insert' ? isBelow(b, a) : isBelow(a, b);

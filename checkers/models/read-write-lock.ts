@@ -2,12 +2,9 @@
  * A lock for many readers or one writer. Like the mutex, the model does not record the holders.
  */
 import { UsageError } from '../../harness/base/errors.ts';
-import { readWriteLockMonitor } from '../linearizable/monitors/lock/read-write.ts';
+import { readWriteLockMonitor, nextHolders, WRITER } from '../linearizable/monitors/lock/read-write.ts';
 import { show } from '../../harness/history/words.ts';
 import { defineModel } from './model.ts';
-
-/** The state while a writer holds the lock. Otherwise the state is the number of readers. */
-const WRITER = -1;
 
 /**
  * The model of a read-write lock. It starts `unlocked` unless `init` is `write-locked` or the number of readers
@@ -30,21 +27,9 @@ export const readWriteLock = defineModel<number>({
       `read-write-lock starts "unlocked", "write-locked" or with a number of readers, not ${show(value)}`,
     );
   },
-  step(holders, { f }) {
-    if (f === 'acquire-read') return holders >= 0 ? holders + 1 : undefined;
-    if (f === 'release-read') return holders > 0 ? holders - 1 : undefined;
-    if (f === 'acquire-write') return holders === 0 ? WRITER : undefined;
-    return holders === WRITER ? 0 : undefined;
-  },
+  step: (holders, { f }) => nextHolders(holders, f),
   key: (holders) => holders,
-  monitors: [
-    readWriteLockMonitor({
-      acquireRead: ['acquire-read'],
-      releaseRead: ['release-read'],
-      acquireWrite: ['acquire-write'],
-      releaseWrite: ['release-write'],
-    }),
-  ],
+  monitors: [readWriteLockMonitor],
   describe: ({ f, result }) => (result === undefined ? `${f} → ?` : f),
   describeState(holders) {
     if (holders === 0) return 'unlocked';

@@ -27,7 +27,7 @@ export const semaphore = defineModel<Permits>({
     return held > 0 ? { held: held - 1, total } : undefined;
   },
   key: ({ held }) => held,
-  monitors: [lockMonitor({ acquire: ['acquire'], release: ['release'] })],
+  monitors: [lockMonitor],
   describe: ({ f, result }) => (result === undefined ? `${f} → ?` : f),
   describeState: ({ held, total }) => `${held} of ${total} held`,
 });

@@ -82,9 +82,6 @@ export const set = defineModel<Elements>({
   pure: ({ f }) => f === 'read' || f === 'contains',
   commutes: (a, b) => a.f !== 'read' && b.f !== 'read' && !equal(a.argument, b.argument),
   partition: ({ f, argument }) => (f === 'read' ? undefined : argument),
-  monitors: [
-    setMonitor({ add: ['add'], remove: ['remove'], contains: ['contains'] }),
-    takingSets(growOnlySetMonitor({ add: ['add'], read: ['read'] })),
-  ],
+  monitors: [setMonitor, takingSets(growOnlySetMonitor)],
   describeState: (elements) => `{${elements.join(', ')}}`,
 });

@@ -24,6 +24,6 @@ export const stack = defineModel<readonly Json[]>({
   },
   pure: ({ f, result }) => f === 'peek' || (f === 'pop' && result === null),
   concerns: elementOf,
-  monitors: [stackMonitor({ insert: ['push'], remove: ['pop'], peek: ['peek'] })],
+  monitors: [stackMonitor],
   describe: (operation) => describeAccess(operation, 'push'),
 });

@@ -13,7 +13,7 @@
  */
 import type { Checker, LogEntry, Problem } from '../../harness/history/checker.ts';
 import { weighed } from '../../harness/history/examined.ts';
-import type { Json } from '../../harness/base/json.ts';
+import { asList, type Json } from '../../harness/base/json.ts';
 import type { Lane, Mark } from '../../harness/history/figure.ts';
 import { plural } from '../../harness/base/words.ts';
 import { firstProblems } from '../common/findings.ts';
@@ -144,7 +144,7 @@ export class Balancer {
 }
 
 function namesIn(value: Json): readonly string[] {
-  return Array.isArray(value) ? (value as readonly Json[]).filter((name) => typeof name === 'string') : [];
+  return asList(value).filter((name) => typeof name === 'string');
 }
 
 /**

@@ -13,7 +13,7 @@
  * The evidence for reads is in the history: a value that was read must have been requested earlier under the same
  * key. This check takes linear time, which linearizability does not, and it names the value.
  */
-import { canonical, type Json } from '../../harness/base/json.ts';
+import { canonical, asList, type Json } from '../../harness/base/json.ts';
 import type { Checker, LogEntry, Problem } from '../../harness/history/checker.ts';
 import { weighed } from '../../harness/history/examined.ts';
 import { isClient, type History, type Operation } from '../../harness/history/operation.ts';
@@ -85,7 +85,7 @@ interface Step {
 function stepsOf({ f, key = null, value }: Operation): readonly Step[] {
   if (f !== 'txn' || !Array.isArray(value)) return [{ f, key, value }];
   return (value as readonly Json[]).map((step) => {
-    const [name = null, of = null, what = null] = Array.isArray(step) ? (step as readonly Json[]) : [];
+    const [name = null, of = null, what = null] = asList(step);
     return { f: typeof name === 'string' ? name : '', key: of, value: what };
   });
 }

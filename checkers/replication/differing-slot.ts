@@ -6,7 +6,7 @@
  * Commands only explain, and digests decide. Logs can lack commands, so a slot that is shown is the first one that is
  * known to differ. If none is, the digests are shown.
  */
-import { isJsonObject, type Json, type JsonObject } from '../../harness/base/json.ts';
+import { isJsonObject, asList, type Json, type JsonObject } from '../../harness/base/json.ts';
 import type { Problem } from '../../harness/history/checker.ts';
 import type { Cell, Figure, Lane } from '../../harness/history/figure.ts';
 import { listWords } from '../../harness/base/words.ts';
@@ -57,7 +57,7 @@ export function firstDifference<T extends { readonly index: number }>(
 function commandsIn({ node, index, time, commands }: AppliedEntry): Content[] {
   if (!Array.isArray(commands)) return [];
   return (commands as readonly Json[]).flatMap((pair, position, { length }) => {
-    const [agoMs, text] = Array.isArray(pair) ? (pair as readonly Json[]) : [];
+    const [agoMs, text] = asList(pair);
     if (typeof agoMs !== 'number' || typeof text !== 'string') return [];
     return [{ node, index: index - length + 1 + position, time: time - agoMs, text }];
   });

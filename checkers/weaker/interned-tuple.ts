@@ -3,6 +3,7 @@
  * takes little memory, and changing one place takes a few look-ups. A tuple is a binary tree of interned pairs
  * (hash-consing): equal tuples have equal roots, and tuples share their common parts.
  */
+import { grown } from '../../harness/base/collections.ts';
 
 const EMPTY = -1;
 const INITIAL_SLOTS = 1 << 10;
@@ -43,15 +44,12 @@ export class Pairs {
   }
 
   #grow(): void {
-    const [left, right] = [this.#left, this.#right];
     this.#slots = new Int32Array(2 * this.#slots.length).fill(EMPTY);
-    this.#left = new Int32Array(2 * left.length);
-    this.#right = new Int32Array(2 * right.length);
-    this.#left.set(left);
-    this.#right.set(right);
+    this.#left = grown(this.#left);
+    this.#right = grown(this.#right);
     const last = this.#slots.length - 1;
     for (let id = 0; id < this.#size; id++) {
-      let slot = hashOf(left[id], right[id]) & last;
+      let slot = hashOf(this.#left[id], this.#right[id]) & last;
       while (this.#slots[slot] !== EMPTY) slot = (slot + 1) & last;
       this.#slots[slot] = id;
     }

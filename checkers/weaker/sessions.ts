@@ -23,6 +23,7 @@
  * saw a write to one key need not see an earlier write to another. Real time does not count either, except that no
  * read may return a value whose write began after the read returned.
  */
+import { getOrInsert } from '../../harness/base/collections.ts';
 import { worst, type Examined, type Validity } from '../../harness/history/checker.ts';
 import type { Json } from '../../harness/base/json.ts';
 import type { History } from '../../harness/history/operation.ts';
@@ -189,9 +190,7 @@ function constraintsOf(versions: readonly Version[]): ConstraintGraph<Reason> {
   const graph = new ConstraintGraph<Reason>(versions.length);
   const accesses = new Map<ClientCall, Access>();
   const accessOf = (call: ClientCall): Access => {
-    const known = accesses.get(call) ?? { call };
-    accesses.set(call, known);
-    return known;
+    return getOrInsert(accesses, call, () => ({ call }));
   };
   for (const [number, { write, reads }] of versions.entries()) {
     if (write !== undefined) accessOf(write).written = number;

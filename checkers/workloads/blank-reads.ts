@@ -4,7 +4,7 @@
  */
 import type { Verdict } from '../../harness/history/checker.ts';
 import type { Call } from '../../harness/history/operation.ts';
-import { answered, callsOf, hasAnswer, returnOf } from '../common/elements.ts';
+import { answered, callsOf, hasAnswer, returnOf, firstChangeIndex } from '../common/elements.ts';
 
 const REMEDY =
   'A last read succeeded with nil after a change, so the object may be gone. Record an empty object as [] or 0, ' +
@@ -17,10 +17,7 @@ const REMEDY =
 export function withBlankReads(calls: readonly Call[], verdict: Verdict): Verdict {
   const blank = callsOf(calls, 'read').filter((read) => returnOf(read) < Infinity && !hasAnswer(read));
   if (blank.length === 0 || verdict.examined === undefined) return verdict;
-  const changed = calls.reduce(
-    (first, call) => (call.invoke.f === 'read' ? first : Math.min(first, returnOf(call))),
-    Infinity,
-  );
+  const changed = firstChangeIndex(calls);
   const lastAnswered = answered(calls, 'read').at(-1)?.invoke.index ?? -1;
   const matters =
     verdict.valid === true &&

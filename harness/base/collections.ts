@@ -1,6 +1,26 @@
+/** Helpers for maps and typed arrays. Browser scripts and node programs use them, so they must not depend on Node. */
+
 /** Appends the item to the list of its key, for groups that grow one item at a time. */
 export function addTo<Key, Item>(lists: Map<Key, Item[]>, key: Key, item: Item): void {
   const list = lists.get(key);
   if (list === undefined) lists.set(key, [item]);
   else list.push(item);
+}
+
+/** The value of the key. If there is none, creates and inserts it. */
+export function getOrInsert<Key, Value>(
+  map: { get(key: Key): Value | undefined; set(key: Key, value: Value): unknown },
+  key: Key,
+  create: () => NoInfer<Value>,
+): Value {
+  let value = map.get(key);
+  if (value === undefined) map.set(key, (value = create()));
+  return value;
+}
+
+/** A copy with at least this length, padded with zeros. */
+export function grown(array: Int32Array, length = 2 * array.length): Int32Array<ArrayBuffer> {
+  const larger = new Int32Array(Math.max(length, array.length));
+  larger.set(array);
+  return larger;
 }

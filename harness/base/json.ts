@@ -16,6 +16,11 @@ export function isJsonObject(value: unknown): value is JsonObject {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
+/** The value if it is a list, otherwise an empty list. */
+export function asList(value: Json | undefined): readonly Json[] {
+  return Array.isArray(value) ? (value as readonly Json[]) : [];
+}
+
 /** The elements of a set, or undefined for any other value. */
 export function setElements(value: JsonObject): readonly Json[] | undefined {
   const elements = value['$set'];

@@ -4,6 +4,7 @@
  * start, while no fault is active, the test would tell us nothing about the target. Then the run stops early and names
  * the line to fix.
  */
+import { getOrInsert } from '../base/collections.ts';
 import { UsageError } from '../base/errors.ts';
 import { NANOS_PER_MS, type Time } from '../base/time.ts';
 
@@ -60,8 +61,7 @@ export class Mistakes {
       this.#suspicions.delete(f);
       return;
     }
-    const suspicion = this.#suspicions.get(f) ?? { since: time.now(), times: 0 };
-    this.#suspicions.set(f, suspicion);
+    const suspicion = getOrInsert(this.#suspicions, f, () => ({ since: time.now(), times: 0 }));
     suspicion.times++;
     if (suspicion.times < LEAST_TIMES || time.now() - suspicion.since < LEAST_MS * NANOS_PER_MS) return;
     this.#isFound = true;

@@ -10,6 +10,7 @@ import { fileURLToPath } from 'node:url';
 import type * as Esbuild from 'esbuild';
 import { readCached, writeCached } from '../../harness/base/loading/cache.ts';
 import { moduleBeside } from '../../harness/base/module-url.ts';
+import { getOrInsert } from '../../harness/base/collections.ts';
 
 interface Bundled {
   readonly script: string;
@@ -27,9 +28,7 @@ const changedMsOf = (file: string): number | undefined => statSync(file, { throw
  */
 export function bundledScript(url: string, path: string): string {
   const entry = fileURLToPath(moduleBeside(url, path));
-  const script = scripts.get(entry) ?? cachedScript(entry);
-  scripts.set(entry, script);
-  return script;
+  return getOrInsert(scripts, entry, () => cachedScript(entry));
 }
 
 function cachedScript(entry: string): string {

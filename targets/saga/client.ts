@@ -12,7 +12,7 @@ import {
   type Completion,
 } from '../../harness/client/client.ts';
 import { messageOf } from '../../harness/base/errors.ts';
-import { isJsonObject, type Json, type JsonObject } from '../../harness/base/json.ts';
+import { isJsonObject, asList, type Json, type JsonObject } from '../../harness/base/json.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import { callWhenUp } from '../lib/call-when-up.ts';
 import { ORCHESTRATOR, SERVICES } from './roles.ts';
@@ -93,7 +93,7 @@ async function ledgerOf(ask: Ask, node: NodeId, from: JsonObject = {}): Promise<
 async function waitForEnd(context: ClientContext, ask: Ask, until: number): Promise<readonly Json[]> {
   for (;;) {
     const lists = await Promise.all(context.nodes.map((node) => ask(node, 'unfinished')));
-    const unfinished = lists.flatMap((list) => (Array.isArray(list) ? (list as readonly Json[]) : []));
+    const unfinished = lists.flatMap((list) => asList(list));
     if (unfinished.length === 0 || context.now() + POLL_MS > until) return unfinished;
     await context.sleep(POLL_MS);
   }

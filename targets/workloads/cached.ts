@@ -9,7 +9,7 @@ import { caching, herd } from '../../checkers/caching/misses.ts';
 import { timeToLive } from '../../checkers/caching/time-to-live.ts';
 import { durability } from '../../checkers/durability/checker.ts';
 import { boundedStaleness } from '../../checkers/replication/bounded-staleness.ts';
-import { isJsonObject, type Json } from '../../harness/base/json.ts';
+import { isJsonObject, asList, type Json } from '../../harness/base/json.ts';
 import {
   delay,
   eachThread,
@@ -65,7 +65,7 @@ export const cached: Workload = {
 
 /** The time to live of a key such as `[{ ttlMs: 200 }, 7]`. It is part of the key, so that the history shows it. */
 export function ttlOf(key: Json): number | undefined {
-  const [first = null] = Array.isArray(key) ? (key as readonly Json[]) : [];
+  const [first = null] = asList(key);
   return isJsonObject(first) ? Number(first.ttlMs) : undefined;
 }
 

@@ -2,6 +2,7 @@
  * The subgraphs that are searched for cycles, one for each known order. Without real time, fewer transactions lie on
  * cycles, so each part is cut out of the next larger one. Components are cached once they are found.
  */
+import { getOrInsert } from '../../../harness/base/collections.ts';
 import { cyclicComponents } from './components.ts';
 import { CycleSearch, cyclicPart, type Cycle, type CyclicPart } from './cycles.ts';
 import { RW } from './graph.ts';
@@ -27,9 +28,7 @@ export class SearchedPart {
   /** The components that contain a cycle of this form. */
   componentsOf(pattern: PathPattern, order: KnownOrder): readonly Int32Array[] {
     const name = `${pattern} ${order}`;
-    const known = this.#found.get(name) ?? cyclicComponents(this.part, rulesOf(pattern, order));
-    this.#found.set(name, known);
-    return known;
+    return getOrInsert(this.#found, name, () => cyclicComponents(this.part, rulesOf(pattern, order)));
   }
 
   /** A cycle with exactly one anti-dependency. `unknown` if the search reached its limit. */

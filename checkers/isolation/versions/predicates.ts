@@ -8,7 +8,7 @@
  */
 import { UsageError } from '../../../harness/base/errors.ts';
 import type { Operation } from '../../../harness/history/operation.ts';
-import { canonical, isJsonObject, type Json } from '../../../harness/base/json.ts';
+import { canonical, isJsonObject, asList, type Json } from '../../../harness/base/json.ts';
 import { show } from '../../../harness/history/words.ts';
 import { readPredicate, type Predicate } from './predicate.ts';
 import { findPredicateVersions, type Search } from './predicate-versions.ts';
@@ -82,7 +82,7 @@ export class Predicates implements Contents {
   }
 
   #plain(index: number, step: Json): PlainStep {
-    const parts: readonly (Json | undefined)[] = Array.isArray(step) ? (step as readonly Json[]) : [];
+    const parts: readonly (Json | undefined)[] = asList(step);
     const [f, key, value = null] = parts;
     if (key !== undefined) {
       if (f === 'r' || f === 'read') return ['r', this.#keyOf(key), value];

@@ -3,6 +3,7 @@
  * return that no order gets past, and it drops configurations that another one dominates. So it is better than the
  * depth-first search if no order exists, or if many orders look promising for a long time.
  */
+import { grown } from '../../../harness/base/collections.ts';
 import type { Calls } from '../calls.ts';
 import { throttled, type Decision, type Search } from '../search.ts';
 import type { StateMachine } from '../state-machine.ts';
@@ -54,11 +55,8 @@ class TrailTree implements Trails {
   }
 
   #grow(): void {
-    const [before, via] = [this.#before, this.#via];
-    this.#before = new Int32Array(2 * before.length);
-    this.#via = new Int32Array(2 * via.length);
-    this.#before.set(before);
-    this.#via.set(via);
+    this.#before = grown(this.#before);
+    this.#via = grown(this.#via);
   }
 }
 

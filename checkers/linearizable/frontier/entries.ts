@@ -2,6 +2,7 @@
  * The configurations that a search has entered, in growing columns of integers. A search enters millions, and one
  * object for each would cost more than the search itself.
  */
+import { grown } from '../../../harness/base/collections.ts';
 import { type StepTable, UNASKED } from '../step-table.ts';
 import { storedWords, type Configuration } from './configuration.ts';
 import type { Via } from './moves.ts';
@@ -71,17 +72,11 @@ export class Entries {
   }
 
   #grow(): void {
-    this.words = doubled(this.words);
-    this.position = doubled(this.position);
-    this.parent = doubled(this.parent);
-    this.via = doubled(this.via);
-    this.last = doubled(this.last);
-    this.next = doubled(this.next);
+    this.words = grown(this.words);
+    this.position = grown(this.position);
+    this.parent = grown(this.parent);
+    this.via = grown(this.via);
+    this.last = grown(this.last);
+    this.next = grown(this.next);
   }
-}
-
-function doubled(array: Int32Array): Int32Array<ArrayBuffer> {
-  const grown = new Int32Array(2 * array.length);
-  grown.set(array);
-  return grown;
 }

@@ -3,6 +3,7 @@
  * open. So a set of open calls is a mask as wide as the peak of concurrency, however long the history is. Crashed
  * calls stay open for ever; they are counted by class, because equal ones need not be told apart.
  */
+import { grown } from '../../../harness/base/collections.ts';
 import { ILLEGAL, type StateMachine } from '../state-machine.ts';
 import { type LookAhead, ROUNDS } from './look-ahead.ts';
 
@@ -212,10 +213,4 @@ export function setBit(mask: Int32Array, slot: number): void {
 
 export function clearBit(mask: Int32Array, slot: number): void {
   mask[slot >>> 5] &= ~(1 << (slot & 31));
-}
-
-function grown(array: Int32Array<ArrayBuffer>, length: number): Int32Array<ArrayBuffer> {
-  const larger = new Int32Array(Math.max(length, array.length));
-  larger.set(array);
-  return larger;
 }

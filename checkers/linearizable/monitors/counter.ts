@@ -15,14 +15,9 @@
 import type { Json } from '../../../harness/base/json.ts';
 import { NEVER, type Calls } from '../calls.ts';
 import { DeadlineHeap } from '../../common/deadline-heap.ts';
-import type { Monitor, MonitorVerdict } from './monitor.ts';
+import { inapplicable, type Monitor, type MonitorVerdict } from './monitor.ts';
 import { orderBy } from './order.ts';
 import { plural } from '../../../harness/base/words.ts';
-
-export interface CounterFunctions {
-  readonly add: readonly string[];
-  readonly read: readonly string[];
-}
 
 /** Level of a call that is not a read, or of a read that crashed. */
 const NO_LEVEL = -1;
@@ -130,28 +125,26 @@ function pick({ calls, adds, levels }: Counting, some: readonly number[]): Count
 class CounterCheck {
   readonly #calls: Calls;
   readonly #initial: number;
-  readonly #kinds: readonly ('add' | 'read' | undefined)[];
+  readonly #isAdd: readonly boolean[];
 
-  constructor(calls: Calls, initial: number, { add, read }: CounterFunctions) {
+  constructor(calls: Calls, initial: number) {
     this.#calls = calls;
     this.#initial = initial;
-    this.#kinds = calls.functions.map((name) =>
-      add.includes(name) ? 'add' : read.includes(name) ? 'read' : undefined,
-    );
+    this.#isAdd = calls.functions.map((name) => name === 'add');
   }
 
   run(): MonitorVerdict {
     const { columns, functions } = this.#calls;
-    const unknown = columns.f.find((f) => this.#kinds[f] === undefined);
+    const unknown = columns.f.find((f) => !this.#isAdd[f] && functions[f] !== 'read');
     if (unknown !== undefined) {
-      return { valid: 'inapplicable', why: `${functions[unknown]} is neither an addition nor a read` };
+      return inapplicable(`${functions[unknown]} is neither an addition nor a read`);
     }
     const amount = this.#amount();
-    if (typeof amount === 'string') return { valid: 'inapplicable', why: amount };
+    if (typeof amount === 'string') return inapplicable(amount);
     const adds = new Uint8Array(this.#calls.length);
     const levels = new Int32Array(adds.length).fill(NO_LEVEL);
     for (let call = 0; call < adds.length; call++) {
-      if (this.#kinds[columns.f[call]] === 'add') adds[call] = 1;
+      if (this.#isAdd[columns.f[call]]) adds[call] = 1;
       if (adds[call] === 1 || this.#calls.hasCrashed(call)) continue;
       const level = this.#level(call, amount);
       if (level === undefined) return this.#impossible(call, amount);
@@ -165,7 +158,7 @@ class CounterCheck {
     const { f, argument } = this.#calls.columns;
     let first = -1;
     for (let call = 0; call < f.length; call++) {
-      if (this.#kinds[f[call]] !== 'add') continue;
+      if (!this.#isAdd[f[call]]) continue;
       if (first === -1) first = argument[call];
       else if (argument[call] !== first) return 'different amounts are added';
     }
@@ -188,7 +181,7 @@ class CounterCheck {
   }
 
   #impossible(call: number, amount: number): MonitorVerdict {
-    const result = JSON.stringify(this.#calls.values.at(this.#calls.columns.result[call]));
+    const result = this.#result(call);
     const reason = `the counter reads ${result}, which additions of ${amount} to ${this.#initial} cannot give`;
     return { valid: false, conflict: [call], reason };
   }
@@ -216,17 +209,13 @@ class CounterCheck {
 
 /**
  * A monitor for counters where every add adds the same whole number. The model's state is the counter's value.
- *
- * @example counterMonitor({ add: ['add'], read: ['read'] })
  */
-export function counterMonitor(functions: CounterFunctions): Monitor {
-  return {
-    name: 'counter-windows',
-    check(calls, initial) {
-      if (typeof initial !== 'number' || !Number.isSafeInteger(initial)) {
-        return { valid: 'inapplicable', why: 'the counter does not start with a whole number' };
-      }
-      return new CounterCheck(calls, initial, functions).run();
-    },
-  };
-}
+export const counterMonitor: Monitor = {
+  name: 'counter-windows',
+  check(calls, initial) {
+    if (typeof initial !== 'number' || !Number.isSafeInteger(initial)) {
+      return inapplicable('the counter does not start with a whole number');
+    }
+    return new CounterCheck(calls, initial).run();
+  },
+};

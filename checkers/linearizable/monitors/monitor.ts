@@ -34,3 +34,13 @@ export interface Monitor {
   /** Decides whether the calls are linearizable from the state `initial`. A verdict of true or false is exact. */
   check(calls: Calls, initial: unknown): MonitorVerdict;
 }
+
+export function inapplicable(why: string): MonitorVerdict {
+  return { valid: 'inapplicable', why };
+}
+
+/** The verdict that these calls conflict. Negative numbers stand for the initial state, and are left out. */
+export function invalid(conflict: Iterable<number>, reason: string): MonitorVerdict {
+  const calls = [...new Set(conflict)].filter((call) => call >= 0);
+  return { valid: false, conflict: calls.sort((a, b) => a - b), reason };
+}

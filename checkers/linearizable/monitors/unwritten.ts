@@ -5,7 +5,7 @@
 import { canonical, ownField, type Json, type JsonObject } from '../../../harness/base/json.ts';
 import type { ModelOperation } from '../../models/operation.ts';
 import type { Calls } from '../calls.ts';
-import type { Monitor, MonitorVerdict } from './monitor.ts';
+import { inapplicable, type Monitor, type MonitorVerdict } from './monitor.ts';
 
 /** One step of an operation on several registers. */
 export interface RegisterStep {
@@ -40,5 +40,5 @@ function decide(
       return { valid: false, conflict: [call], reason };
     }
   }
-  return { valid: 'inapplicable', why: 'every value that was read was written' };
+  return inapplicable('every value that was read was written');
 }

@@ -5,7 +5,12 @@
  */
 import { addTo } from '../../../harness/base/collections.ts';
 import type { Calls } from '../../linearizable/calls.ts';
-import type { Monitor, MonitorVerdict } from '../../linearizable/monitors/monitor.ts';
+import {
+  inapplicable,
+  invalid,
+  type Monitor,
+  type MonitorVerdict,
+} from '../../linearizable/monitors/monitor.ts';
 import { orderBy } from '../../linearizable/monitors/order.ts';
 import type { Foresight } from '../model.ts';
 import type { ModelOperation } from '../operation.ts';
@@ -85,32 +90,27 @@ function refute(calls: Calls): MonitorVerdict {
     const response = usesKeys(operation) ? responseOf(operation) : undefined;
     if (response === undefined) continue;
     const { revision } = response;
-    const against = (other: number, reason: string): MonitorVerdict => ({
-      valid: false,
-      conflict: [...new Set([other, call])].sort((a, b) => a - b),
-      reason,
-    });
     const high = highs.findLast((each) => returned[each.call] < invoked[call]);
     if (high !== undefined && high.revision > revision)
-      return against(high.call, `the revision went back from ${high.revision} to ${revision}`);
+      return invalid([high.call, call], `the revision went back from ${high.revision} to ${revision}`);
     if (revision > (highs.at(-1)?.revision ?? 0)) highs.push({ call, revision });
     if (actionsOf(requestOf(operation), response).some(({ does }) => does === 'put')) {
       const other = writers.get(revision);
-      if (other !== undefined) return against(other, `two writes made the revision ${revision}`);
+      if (other !== undefined) return invalid([other, call], `two writes made the revision ${revision}`);
       writers.set(revision, call);
     }
     for (const { key, value, modified } of changesIn(operation)) {
       const known = values.get(`${modified} ${key}`);
       if (known === undefined) values.set(`${modified} ${key}`, { call, value });
       else if (known.value !== value) {
-        return against(
-          known.call,
+        return invalid(
+          [known.call, call],
           `at revision ${modified}, ${key} was both ${known.value ?? 'absent'} and ${value ?? 'absent'}`,
         );
       }
     }
   }
-  return { valid: 'inapplicable', why: 'no two responses contradict each other' };
+  return inapplicable('no two responses contradict each other');
 }
 
 export const revisionMonitor: Monitor = { name: 'etcd-revisions', check: refute };

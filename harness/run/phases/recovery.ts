@@ -10,6 +10,7 @@
  * Clients go on with their workload all the time. No timer is involved: every decision follows from the history, so a
  * simulated run repeats. A "function" here is the `f` of an operation, such as `read`.
  */
+import { getOrInsert } from '../../base/collections.ts';
 import type { Thread } from '../../generator/generator.ts';
 import { type Operation, isClient } from '../../history/operation.ts';
 import type { Wait } from '../../history/recovery.ts';
@@ -223,8 +224,7 @@ export class Recovery {
 }
 
 function count(tallies: Tallies, entry: Operation): void {
-  const tally = tallies.get(entry.f) ?? { ok: 0, errors: 0 };
-  tallies.set(entry.f, tally);
+  const tally = getOrInsert(tallies, entry.f, () => ({ ok: 0, errors: 0 }));
   if (entry.type === 'ok') tally.ok++;
   else if (isError(entry)) tally.errors++;
 }

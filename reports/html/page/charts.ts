@@ -3,6 +3,7 @@
  * margins, so a moment has the same position in all three. Buckets begin at round times, so the lines do not shimmer
  * while the view moves.
  */
+import { getOrInsert } from '../../../harness/base/collections.ts';
 import uPlot from 'uplot';
 import { OUTCOMES } from './call-table.ts';
 import { lowerBound } from '../../../harness/base/searching.ts';
@@ -101,9 +102,7 @@ export class Charts {
     this.#buckets = Array.from({ length: count }, (_, place) => {
       const start = from + place * length;
       const period = `${start}+${length}`;
-      const bucket = this.#known.get(period) ?? bucketOf(this.#completed, start, start + length);
-      this.#known.set(period, bucket);
-      return bucket;
+      return getOrInsert(this.#known, period, () => bucketOf(this.#completed, start, start + length));
     });
     for (const redraw of this.#redraws) redraw();
   }

@@ -2,6 +2,7 @@
  * A canvas that is sharp on every screen. All canvases have a margin of the same width for labels, so a moment has the
  * same horizontal position in every picture of the page.
  */
+import { getOrInsert } from '../../../harness/base/collections.ts';
 import type { FaultRecord } from '../../../harness/store/results.ts';
 import type { MarkedWindow } from './data.ts';
 import { formatMoment, timeTicks, type TimeView } from './view.ts';
@@ -134,11 +135,9 @@ const colours = new Map<ColourName, string>();
 
 /** Value of a colour in the current theme. */
 export function colour(name: ColourName): string {
-  const known = colours.get(name);
-  if (known !== undefined) return known;
-  const value = getComputedStyle(document.documentElement).getPropertyValue(`--${name}`).trim();
-  colours.set(name, value);
-  return value;
+  return getOrInsert(colours, name, () =>
+    getComputedStyle(document.documentElement).getPropertyValue(`--${name}`).trim(),
+  );
 }
 
 /** Call it after each change of the theme. */

@@ -16,7 +16,7 @@ import type {
   Invocation,
 } from '../../../harness/client/client.ts';
 import type { Reply } from '../../../harness/cluster/cluster.ts';
-import { canonical, isJsonObject, type Json, type JsonObject } from '../../../harness/base/json.ts';
+import { canonical, isJsonObject, asList, type Json, type JsonObject } from '../../../harness/base/json.ts';
 import type { NodeId } from '../../../harness/node/program.ts';
 import { TTL_MS, type Grant, type LockService, type NotDone } from './lock-service.ts';
 import { resourceOf } from './roles.ts';
@@ -188,7 +188,7 @@ function foundIn(reply: Reply): Found | undefined {
   if (reply.kind !== 'answer' || !isJsonObject(reply.body)) return undefined;
   const { value = null, version } = reply.body;
   if (typeof version !== 'number') return undefined;
-  return { ids: Array.isArray(value) ? (value as readonly Json[]) : [], version };
+  return { ids: asList(value), version };
 }
 
 function errorOf(reply: Reply): string {

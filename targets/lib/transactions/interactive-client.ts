@@ -4,7 +4,7 @@
  *
  * Nothing takes effect without a commit. So the outcome is unknown only if the answer to the commit is lost.
  */
-import type { Json, JsonObject } from '../../../harness/base/json.ts';
+import { asList, type Json, type JsonObject } from '../../../harness/base/json.ts';
 import { completionOf, type ClientContext, type Completion } from '../../../harness/client/client.ts';
 import { callWhenUp } from '../call-when-up.ts';
 import { coordinatorOf } from './roles.ts';
@@ -19,7 +19,7 @@ type Script = readonly [readonly ['begin'], ...Step[], End];
 type Ask = (path: string, body?: JsonObject) => Promise<Completion>;
 
 export function isScript(value: Json): value is Script {
-  const [first] = Array.isArray(value) ? (value as readonly Json[]) : [];
+  const [first] = asList(value);
   return Array.isArray(first) && first[0] === 'begin';
 }
 

@@ -8,7 +8,7 @@
  * depend on the kind of object.
  */
 import { ABSENT, type Calls } from '../../calls.ts';
-import type { Monitor, MonitorVerdict } from '../monitor.ts';
+import { inapplicable, type Monitor, type MonitorVerdict } from '../monitor.ts';
 import { conflictOf, type Contradicts, type Core } from './conflict.ts';
 import type { Contents } from './contents.ts';
 import { pickContents } from './picking.ts';
@@ -21,7 +21,7 @@ export type Decision =
   | { readonly undecided: string };
 
 /** What differs between the kinds of objects. */
-export interface Container {
+export interface Container extends ContainerNames {
   readonly name: string;
   /** Why the object cannot hold these elements; undefined if it can. */
   refuses?(contents: Contents): string | undefined;
@@ -33,14 +33,14 @@ export interface Container {
   order(contents: Contents): readonly number[];
 }
 
-export function monitorOf(kind: Container, names: ContainerNames): Monitor {
+export function containerMonitor(kind: Container): Monitor {
   return {
     name: kind.name,
     check(calls: Calls, initial: unknown): MonitorVerdict {
-      const contents = readContents(calls, initial, names);
+      const contents = readContents(calls, initial, kind);
       if ('valid' in contents) return contents;
       const refused = kind.refuses?.(contents);
-      if (refused !== undefined) return { valid: 'inapplicable', why: refused };
+      if (refused !== undefined) return inapplicable(refused);
       return verdictOf(kind, contents);
     },
   };
@@ -48,7 +48,7 @@ export function monitorOf(kind: Container, names: ContainerNames): Monitor {
 
 function verdictOf(kind: Container, contents: Contents): MonitorVerdict {
   const decision = decide(kind, contents);
-  if ('undecided' in decision) return { valid: 'inapplicable', why: decision.undecided };
+  if ('undecided' in decision) return inapplicable(decision.undecided);
   if ('fits' in decision) return { valid: true, order: () => kind.order(decision.fits) };
   return { valid: false, ...conflictOf(contents, decision.core, decision.contradicts) };
 }

@@ -11,17 +11,16 @@ import type { Json } from '../../../../harness/base/json.ts';
 import { show } from '../../../../harness/history/words.ts';
 import { ABSENT, NEVER, type Calls } from '../../calls.ts';
 import { NIL } from '../../../common/values.ts';
-import type { MonitorVerdict } from '../monitor.ts';
+import { inapplicable, invalid, type MonitorVerdict } from '../monitor.ts';
 import { nameOf } from './conflict.ts';
 import { newElements, newSightings, type Contents, type Elements, type Takers } from './contents.ts';
 import { momentsOf, type Moments } from './moments.ts';
 
+/** Every container also has `peek`, which returns the element that a remove would return. */
 export interface ContainerNames {
-  readonly insert: readonly string[];
+  readonly insert: string;
   /** Returns the element that it removed, or nil if there was none. */
-  readonly remove: readonly string[];
-  /** Returns the element that a remove would return, or nil if there is none. */
-  readonly peek?: readonly string[];
+  readonly remove: string;
 }
 
 const INSERT = 1;
@@ -42,11 +41,6 @@ const FIRST_ELEMENT = 2;
  */
 let knowledge = new Int32Array(0);
 
-/** The initial state as a list of elements; undefined if it is not a list. */
-function elementsOf(initial: unknown): readonly Json[] | undefined {
-  return Array.isArray(initial) ? (initial as readonly Json[]) : undefined;
-}
-
 /** The contents, or a verdict if the calls already contradict each other or the monitors do not apply. */
 export function readContents(
   calls: Calls,
@@ -54,8 +48,8 @@ export function readContents(
   names: ContainerNames,
 ): Contents | MonitorVerdict {
   const roles = rolesOf(calls.functions, names);
-  const first = elementsOf(initial)?.map((element) => calls.values.idOf(element));
-  if (first === undefined) return { valid: 'inapplicable', why: 'the first state is no list of elements' };
+  if (!Array.isArray(initial)) return inapplicable('the first state is no list of elements');
+  const first = initial.map((element: Json) => calls.values.idOf(element));
   if (knowledge.length < calls.values.size) knowledge = new Int32Array(2 * calls.values.size);
   try {
     return new Reading(calls, roles, first).read();
@@ -69,11 +63,11 @@ export function readContents(
   }
 }
 
-function rolesOf(functions: readonly string[], { insert, remove, peek = [] }: ContainerNames): Uint8Array {
+function rolesOf(functions: readonly string[], { insert, remove }: ContainerNames): Uint8Array {
   return Uint8Array.from(functions, (f) => {
-    if (insert.includes(f)) return INSERT;
-    if (remove.includes(f)) return REMOVE;
-    return peek.includes(f) ? PEEK : UNKNOWN;
+    if (f === insert) return INSERT;
+    if (f === remove) return REMOVE;
+    return f === 'peek' ? PEEK : UNKNOWN;
   });
 }
 
@@ -206,17 +200,8 @@ function resultOf({ values, columns }: Calls, call: number): string {
   return show(values.at(columns.result[call]));
 }
 
-function inapplicable(why: string): MonitorVerdict {
-  return { valid: 'inapplicable', why };
-}
-
-function contradiction(conflict: readonly number[], reason: string): MonitorVerdict {
-  const calls = conflict.filter((call) => call !== ABSENT).sort((a, b) => a - b);
-  return { valid: false, conflict: calls, reason };
-}
-
 function outOfNowhere(calls: Calls, call: number): MonitorVerdict {
-  return contradiction(
+  return invalid(
     [call],
     `${nameOf({ calls }, call)} gave ${resultOf(calls, call)}, which was never inserted`,
   );
@@ -229,12 +214,12 @@ function removedTwice(
   call: number,
 ): MonitorVerdict {
   const conflict = [insert[element], remove[element], call];
-  return contradiction(conflict, `${resultOf(calls, call)} was inserted once and removed twice`);
+  return invalid(conflict, `${resultOf(calls, call)} was inserted once and removed twice`);
 }
 
 function tooEarly(calls: Calls, { insert }: Elements, element: number, call: number): MonitorVerdict {
   const reason = `${nameOf({ calls }, call)} gave ${resultOf(calls, call)} before it was inserted`;
-  return contradiction([insert[element], call], reason);
+  return invalid([insert[element], call], reason);
 }
 
 /** A peek that returned an element before its insert began, or after its remove had ended. */
@@ -248,7 +233,7 @@ function wrongSighting({ calls, elements, sightings }: Contents): MonitorVerdict
     }
     if (sightings.first[sighting] > elements.removeLast[element]) {
       const conflict = [elements.insert[element], elements.remove[element], call];
-      return contradiction(
+      return invalid(
         conflict,
         `${nameOf({ calls }, call)} gave ${resultOf(calls, call)} after it was removed`,
       );

@@ -9,14 +9,8 @@ import { equal, type Json } from '../../../../harness/base/json.ts';
 import { show } from '../../../../harness/history/words.ts';
 import { type Calls, NEVER } from '../../calls.ts';
 import { findInversion, orderByRank, type Ranks, UNRANKED } from './ranks.ts';
-import type { Monitor, MonitorVerdict } from '../monitor.ts';
+import { inapplicable, invalid, type Monitor, type MonitorVerdict } from '../monitor.ts';
 import { SmallNumbers } from '../register/numbers.ts';
-
-export interface ListFunctions {
-  readonly append: readonly string[];
-  /** Returns the whole list. Nil is the empty list. */
-  readonly read: readonly string[];
-}
 
 type List = readonly Json[];
 
@@ -30,21 +24,13 @@ const NONE = -1;
 const INITIAL = -2;
 
 /** A monitor for models whose state is the list. */
-export function listMonitor(names: ListFunctions): Monitor {
-  return {
-    name: 'list-prefixes',
-    check(calls, initial) {
-      if (!Array.isArray(initial)) return { valid: 'inapplicable', why: 'the state is no list' };
-      return new ListCheck(calls, initial as List).check(names);
-    },
-  };
-}
-
-const invalid = (reason: string, ...conflict: readonly number[]): MonitorVerdict => ({
-  valid: false,
-  conflict: [...new Set(conflict.filter((call) => call >= 0))].sort((a, b) => a - b),
-  reason,
-});
+export const listMonitor: Monitor = {
+  name: 'list-prefixes',
+  check(calls, initial) {
+    if (!Array.isArray(initial)) return inapplicable('the state is no list');
+    return new ListCheck(calls, initial as List).check();
+  },
+};
 
 class ListCheck {
   readonly #calls: Calls;
@@ -63,17 +49,17 @@ class ListCheck {
     this.#rank = new Int32Array(calls.length).fill(UNRANKED);
   }
 
-  check(names: ListFunctions): MonitorVerdict {
-    const why = this.#collect(names);
-    if (why !== undefined) return { valid: 'inapplicable', why };
+  check(): MonitorVerdict {
+    const why = this.#collect();
+    if (why !== undefined) return inapplicable(why);
     return this.#compareReads() ?? this.#findAppends() ?? this.#decide();
   }
 
   /** Separates appends and reads. Returns a reason if there are other calls. */
-  #collect({ append, read }: ListFunctions): string | undefined {
+  #collect(): string | undefined {
     const { functions, values, columns } = this.#calls;
-    const appends = functions.map((f) => append.includes(f));
-    const reads = functions.map((f) => read.includes(f));
+    const appends = functions.map((f) => f === 'append');
+    const reads = functions.map((f) => f === 'read');
     for (let call = 0; call < this.#calls.length; call++) {
       const f = columns.f[call];
       if (appends[f]) {
@@ -95,13 +81,13 @@ class ListCheck {
     const longest = this.#longest;
     const wrongStart = firstDifference(this.#initial, longest.list);
     if (wrongStart !== undefined) {
-      return invalid(`a read does not begin with ${show(this.#initial)}, as the list did`, longest.call);
+      return invalid([longest.call], `a read does not begin with ${show(this.#initial)}, as the list did`);
     }
     const compared = new Set<List>([longest.list]);
     for (const { call, list } of this.#reads) {
       this.#rank[call] = 2 * list.length + 1;
       if (list.length < this.#initial.length) {
-        return invalid(`a read does not begin with ${show(this.#initial)}, as the list did`, call);
+        return invalid([call], `a read does not begin with ${show(this.#initial)}, as the list did`);
       }
       // Equal values are the same object, so this skips repeated results.
       if (compared.has(list)) continue;
@@ -113,10 +99,8 @@ class ListCheck {
         [here, there].some((item) => equal(item, this.#element(append))),
       );
       return invalid(
+        [call, longest.call, ...appends.slice(0, 2)],
         `at place ${place} one read has ${show(here)} and another has ${show(there)}`,
-        call,
-        longest.call,
-        ...appends.slice(0, 2),
       );
     }
     return undefined;
@@ -157,13 +141,12 @@ class ListCheck {
       const item = show(list[place]);
       const append = appendOf[element];
       const initial = place < this.#initial.length;
-      if (repeated[element] === 1)
-        return { valid: 'inapplicable', why: `${item} is appended more than once` };
+      if (repeated[element] === 1) return inapplicable(`${item} is appended more than once`);
       if (initial ? append !== NONE : append === INITIAL)
-        return { valid: 'inapplicable', why: `${item} is in the list from the start and comes again` };
-      if (!initial && append === NONE) return invalid(`${item} was read, but nothing appended it`, call);
+        return inapplicable(`${item} is in the list from the start and comes again`);
+      if (!initial && append === NONE) return invalid([call], `${item} was read, but nothing appended it`);
       if (!initial && placed.has(append))
-        return invalid(`${item} was read twice, but appended once`, append, call);
+        return invalid([append, call], `${item} was read twice, but appended once`);
       appendOf[element] = initial ? INITIAL : append;
       this.#appendAt.push(initial ? INITIAL : append);
       if (initial) continue;
@@ -193,16 +176,14 @@ class ListCheck {
       if (this.#isRead(late)) {
         const lost = this.#appendAt[this.#lengthRead(late)];
         return invalid(
+          [early, late, lost],
           `the read lacks ${show(this.#element(lost))}, which an earlier read had`,
-          early,
-          late,
-          lost,
         );
       }
-      return invalid(`${show(this.#element(late))} was read before its append began`, early, late);
+      return invalid([early, late], `${show(this.#element(late))} was read before its append began`);
     }
     if (this.#isRead(late))
-      return invalid(`the read lacks ${element}, which was appended before it began`, early, late);
+      return invalid([early, late], `the read lacks ${element}, which was appended before it began`);
     // The shortest read that proves the order: it shows `early` after `late`, or shows `late` without `early`.
     const needed = this.#rank[late] / 2;
     const full = this.#rank[early] / 2;
@@ -210,10 +191,8 @@ class ListCheck {
     const witness = this.#reads.filter(({ list }) => list.length >= shown);
     const shortest = witness.reduce((a, b) => (b.list.length < a.list.length ? b : a), this.#longest);
     return invalid(
+      [early, late, shortest.call],
       `${show(this.#element(late))} was read without ${element} before it, whose append had ended when its own began`,
-      early,
-      late,
-      shortest.call,
     );
   }
 

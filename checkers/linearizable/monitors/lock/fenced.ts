@@ -7,9 +7,9 @@
  */
 import { isJsonObject, type Json } from '../../../../harness/base/json.ts';
 import type { Calls } from '../../calls.ts';
-import { acquiresOf, type LockFunctions } from './monitor.ts';
-import { contradiction, type Permits, scheduleLock } from './schedule.ts';
-import type { Monitor, MonitorVerdict } from '../monitor.ts';
+import { acquiresOf } from './monitor.ts';
+import { contradiction, scheduleLock, type Permits, type LockOperations } from './schedule.ts';
+import { inapplicable, invalid, type Monitor, type MonitorVerdict } from '../monitor.ts';
 
 interface FirstState {
   readonly permits: Permits;
@@ -48,12 +48,6 @@ function tokensOf(calls: Calls, acquires: Uint8Array): Tokens | undefined {
   };
 }
 
-const invalid = (conflict: number[], reason: string): MonitorVerdict => ({
-  valid: false,
-  conflict: conflict.sort((a, b) => a - b),
-  reason,
-});
-
 /** Finds tokens that are wrong regardless of timing: one that is not above the initial token, or one given twice. */
 function repeated({ byToken, tokens }: Tokens, last: number): MonitorVerdict | undefined {
   const lowest = byToken.at(0);
@@ -69,12 +63,9 @@ function repeated({ byToken, tokens }: Tokens, last: number): MonitorVerdict | u
 }
 
 /** The operations for the schedule: completed acquires by token, with their narrower bounds; then all others. */
-interface Bounded {
+interface Bounded extends LockOperations {
   /** The call that each operation stands for. */
   readonly calls: Int32Array;
-  readonly acquires: Uint8Array;
-  readonly earliest: Int32Array;
-  readonly latest: Int32Array;
 }
 
 function bounded(calls: Calls, acquires: Uint8Array, byToken: Int32Array): Bounded {
@@ -120,14 +111,13 @@ function outOfOrder(
   );
 }
 
-function check(calls: Calls, initial: unknown, functions: LockFunctions): MonitorVerdict {
+function check(calls: Calls, initial: unknown): MonitorVerdict {
   const first = firstState(initial);
-  if (first === undefined)
-    return { valid: 'inapplicable', why: 'the first state is not that of a fenced lock' };
-  const acquires = acquiresOf(calls, functions);
-  if (typeof acquires === 'string') return { valid: 'inapplicable', why: `${acquires} is not a lock's` };
+  if (first === undefined) return inapplicable('the first state is not that of a fenced lock');
+  const acquires = acquiresOf(calls);
+  if (typeof acquires === 'string') return inapplicable(`${acquires} is not a lock's`);
   const tokens = tokensOf(calls, acquires);
-  if (tokens === undefined) return { valid: 'inapplicable', why: 'a token is not a number' };
+  if (tokens === undefined) return inapplicable('a token is not a number');
   const operations = bounded(calls, acquires, tokens.byToken);
   const misplaced = repeated(tokens, first.token) ?? outOfOrder(calls, tokens, operations);
   if (misplaced !== undefined) return misplaced;
@@ -139,9 +129,5 @@ function check(calls: Calls, initial: unknown, functions: LockFunctions): Monito
 
 /**
  * A monitor for locks whose acquires return fencing tokens. It always applies if the tokens are numbers.
- *
- * @example fencedLockMonitor({ acquire: ['acquire'], release: ['release'] })
  */
-export function fencedLockMonitor(functions: LockFunctions): Monitor {
-  return { name: 'fenced-lock-deadlines', check: (calls, initial) => check(calls, initial, functions) };
-}
+export const fencedLockMonitor: Monitor = { name: 'fenced-lock-deadlines', check };

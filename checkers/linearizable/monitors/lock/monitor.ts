@@ -5,19 +5,12 @@
 import { isJsonObject } from '../../../../harness/base/json.ts';
 import type { Calls } from '../../calls.ts';
 import { contradiction, type LockOperations, type Permits, scheduleLock } from './schedule.ts';
-import type { Monitor, MonitorVerdict } from '../monitor.ts';
-
-export interface LockFunctions {
-  readonly acquire: readonly string[];
-  readonly release: readonly string[];
-}
+import { inapplicable, type Monitor, type MonitorVerdict } from '../monitor.ts';
 
 /** 1 for each acquire and 0 for each release; or the name of a function that is neither. */
-export function acquiresOf(calls: Calls, { acquire, release }: LockFunctions): Uint8Array | string {
+export function acquiresOf(calls: Calls): Uint8Array | string {
   const acquires = new Uint8Array(calls.length);
-  const kinds = calls.functions.map((name) =>
-    acquire.includes(name) ? 1 : release.includes(name) ? 0 : undefined,
-  );
+  const kinds = calls.functions.map((name) => (name === 'acquire' ? 1 : name === 'release' ? 0 : undefined));
   for (let call = 0; call < calls.length; call++) {
     const f = calls.columns.f[call];
     const kind = kinds[f];
@@ -37,11 +30,11 @@ function permitsOf(state: unknown): Permits | undefined {
   return 0 <= held && held <= total && total >= 1 ? { held, total } : undefined;
 }
 
-function check(calls: Calls, initial: unknown, functions: LockFunctions): MonitorVerdict {
+function check(calls: Calls, initial: unknown): MonitorVerdict {
   const permits = permitsOf(initial);
-  if (permits === undefined) return { valid: 'inapplicable', why: 'the first state is not that of a lock' };
-  const acquires = acquiresOf(calls, functions);
-  if (typeof acquires === 'string') return { valid: 'inapplicable', why: `${acquires} is not a lock's` };
+  if (permits === undefined) return inapplicable('the first state is not that of a lock');
+  const acquires = acquiresOf(calls);
+  if (typeof acquires === 'string') return inapplicable(`${acquires} is not a lock's`);
   const { invoked, returned } = calls.columns;
   const operations: LockOperations = { acquires, earliest: invoked, latest: returned };
   const { done, stuck } = scheduleLock(operations, permits);
@@ -52,9 +45,5 @@ function check(calls: Calls, initial: unknown, functions: LockFunctions): Monito
 /**
  * A monitor for locks with one or more permits. The model's state is `unlocked`, `locked`, or an object with the
  * numbers of permits `held` and in `total`. It always applies.
- *
- * @example lockMonitor({ acquire: ['acquire'], release: ['release'] })
  */
-export function lockMonitor(functions: LockFunctions): Monitor {
-  return { name: 'lock-deadlines', check: (calls, initial) => check(calls, initial, functions) };
-}
+export const lockMonitor: Monitor = { name: 'lock-deadlines', check };

@@ -14,47 +14,38 @@
  * If a process releases what it does not hold, this argument fails and the general search decides.
  */
 import { NEVER, type Calls } from '../../calls.ts';
-import type { Monitor, MonitorVerdict } from '../monitor.ts';
+import { inapplicable, invalid, type Monitor, type MonitorVerdict } from '../monitor.ts';
 import { orderBy } from '../order.ts';
 
-export interface ReadWriteLockFunctions {
-  readonly acquireRead: readonly string[];
-  readonly releaseRead: readonly string[];
-  readonly acquireWrite: readonly string[];
-  readonly releaseWrite: readonly string[];
-}
-
-type Kind = keyof ReadWriteLockFunctions | 'other';
+const FUNCTIONS = ['acquire-read', 'release-read', 'acquire-write', 'release-write'];
 
 /** The state while a writer holds the lock. Otherwise the state is the number of readers. */
-const WRITER = -1;
+export const WRITER = -1;
 
-const isAcquire = (kind: Kind): boolean => kind === 'acquireRead' || kind === 'acquireWrite';
+const isAcquire = (kind: string): boolean => kind === 'acquire-read' || kind === 'acquire-write';
 
 /** The state after the operation; undefined if the lock refuses it. */
-function step(holders: number, kind: Kind): number | undefined {
-  if (kind === 'acquireRead') return holders >= 0 ? holders + 1 : undefined;
-  if (kind === 'releaseRead') return holders > 0 ? holders - 1 : undefined;
-  if (kind === 'acquireWrite') return holders === 0 ? WRITER : undefined;
+export function nextHolders(holders: number, kind: string): number | undefined {
+  if (kind === 'acquire-read') return holders >= 0 ? holders + 1 : undefined;
+  if (kind === 'release-read') return holders > 0 ? holders - 1 : undefined;
+  if (kind === 'acquire-write') return holders === 0 ? WRITER : undefined;
   return holders === WRITER ? 0 : undefined;
 }
 
 class ReadWriteLockCheck {
   readonly #calls: Calls;
-  readonly #kinds: readonly Kind[];
   readonly #initial: number;
 
-  constructor(calls: Calls, kinds: readonly Kind[], initial: number) {
+  constructor(calls: Calls, initial: number) {
     this.#calls = calls;
-    this.#kinds = kinds;
     this.#initial = initial;
   }
 
   run(): MonitorVerdict {
     const { columns, functions } = this.#calls;
-    const unknown = columns.f.find((f) => this.#kinds[f] === 'other');
+    const unknown = columns.f.find((f) => !FUNCTIONS.includes(functions[f]));
     if (unknown !== undefined) {
-      return { valid: 'inapplicable', why: `${functions[unknown]} is not a read-write lock's` };
+      return inapplicable(`${functions[unknown]} is not a read-write lock's`);
     }
     const moments = new Int32Array(this.#calls.length);
     for (let call = 0; call < moments.length; call++) moments[call] = this.#moment(call);
@@ -62,7 +53,7 @@ class ReadWriteLockCheck {
     let holders = this.#initial;
     for (const call of orderBy(moments)) {
       if (moments[call] === NEVER) break;
-      const next = step(holders, this.#kind(call));
+      const next = nextHolders(holders, this.#kind(call));
       if (next === undefined) {
         // A crashed release may be left out.
         if (this.#calls.hasCrashed(call)) continue;
@@ -74,8 +65,8 @@ class ReadWriteLockCheck {
     return { valid: true, order: () => order };
   }
 
-  #kind(call: number): Kind {
-    return this.#kinds[this.#calls.columns.f[call]];
+  #kind(call: number): string {
+    return this.#calls.functions[this.#calls.columns.f[call]];
   }
 
   #moment(call: number): number {
@@ -87,22 +78,24 @@ class ReadWriteLockCheck {
    * The verdict if the lock refuses `call` at `moment`. Inapplicable if a process had released what it did not hold.
    */
   #refused(call: number, moment: number): MonitorVerdict {
-    if (this.#initial !== 0) return { valid: 'inapplicable', why: 'the lock is held from the start' };
+    if (this.#initial !== 0) return inapplicable('the lock is held from the start');
     if (!isAcquire(this.#kind(call))) {
-      return { valid: 'inapplicable', why: 'there is a release of what was not held' };
+      return inapplicable('there is a release of what was not held');
     }
-    const wantsWrite = this.#kind(call) === 'acquireWrite';
-    const excludes = (held: number): boolean => wantsWrite || this.#kind(held) === 'acquireWrite';
+    const wantsWrite = this.#kind(call) === 'acquire-write';
+    const excludes = (held: number): boolean => wantsWrite || this.#kind(held) === 'acquire-write';
     const holder = this.#holdingAt(moment)?.find(excludes);
     if (holder === undefined) {
-      return { valid: 'inapplicable', why: 'a process released what it did not hold' };
+      return inapplicable('a process released what it did not hold');
     }
     const { process } = this.#calls.columns;
-    const [wants, holds] = [call, holder].map((of) => (this.#kind(of) === 'acquireWrite' ? 'write' : 'read'));
+    const [wants, holds] = [call, holder].map((of) =>
+      this.#kind(of) === 'acquire-write' ? 'write' : 'read',
+    );
     const reason =
       `process ${process[call]} was let in to ${wants} while process ${process[holder]}, let in to ${holds}, ` +
       'had not begun to release';
-    return { valid: false, conflict: [holder, call].sort((a, b) => a - b), reason };
+    return invalid([holder, call], reason);
   }
 
   /** The acquires that certainly hold the lock at the moment; undefined if a process released what it did not hold. */
@@ -118,7 +111,7 @@ class ReadWriteLockCheck {
         if (returned[call] < moment) held.push(call);
         continue;
       }
-      const own = kind === 'releaseRead' ? 'acquireRead' : 'acquireWrite';
+      const own = kind === 'release-read' ? 'acquire-read' : 'acquire-write';
       const released = held.findLastIndex((acquire) => this.#kind(acquire) === own);
       if (released === -1) return undefined;
       held.splice(released, 1);
@@ -130,23 +123,13 @@ class ReadWriteLockCheck {
 /**
  * A monitor for read-write locks. The model's state is the number of readers, or -1 while a writer holds the lock.
  * It always decides if the lock starts free and processes release only what they acquired.
- *
- * @example
- * readWriteLockMonitor({
- *   acquireRead: ['acquire-read'], releaseRead: ['release-read'],
- *   acquireWrite: ['acquire-write'], releaseWrite: ['release-write'],
- * })
  */
-export function readWriteLockMonitor(names: ReadWriteLockFunctions): Monitor {
-  const kinds = Object.keys(names) as (keyof ReadWriteLockFunctions)[];
-  return {
-    name: 'read-write-lock-holds',
-    check(calls, initial) {
-      if (typeof initial !== 'number' || !Number.isInteger(initial)) {
-        return { valid: 'inapplicable', why: 'the first state is not that of a read-write lock' };
-      }
-      const kindOf = (name: string): Kind => kinds.find((kind) => names[kind].includes(name)) ?? 'other';
-      return new ReadWriteLockCheck(calls, calls.functions.map(kindOf), initial).run();
-    },
-  };
-}
+export const readWriteLockMonitor: Monitor = {
+  name: 'read-write-lock-holds',
+  check(calls, initial) {
+    if (typeof initial !== 'number' || !Number.isInteger(initial)) {
+      return inapplicable('the first state is not that of a read-write lock');
+    }
+    return new ReadWriteLockCheck(calls, initial).run();
+  },
+};

@@ -21,7 +21,7 @@
  */
 import { type Calls, NEVER } from '../../calls.ts';
 import { DeadlineHeap } from '../../../common/deadline-heap.ts';
-import type { MonitorVerdict } from '../monitor.ts';
+import { invalid, type MonitorVerdict } from '../monitor.ts';
 import { orderBy } from '../order.ts';
 
 /** The operations, by number, with the positions between which each takes effect. */
@@ -138,7 +138,7 @@ export function contradiction(
   };
   takeFrom(0);
   takeFrom(1);
-  return { valid: false, conflict: conflict.sort((a, b) => a - b), reason: reason(isAcquire, held, total) };
+  return invalid(conflict, reason(isAcquire, held, total));
 }
 
 function reason(isAcquire: boolean, held: number, total: number): string {

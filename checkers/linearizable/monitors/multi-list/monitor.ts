@@ -12,7 +12,7 @@
  */
 import type { Json, JsonObject } from '../../../../harness/base/json.ts';
 import { type Calls, NEVER } from '../../calls.ts';
-import type { Monitor, MonitorVerdict } from '../monitor.ts';
+import { invalid, type Monitor, type MonitorVerdict } from '../monitor.ts';
 import { findCycle, type Precedence } from './precedence.ts';
 import { type ListSteps, type ListTouches, touchesOf, Wrong } from './touches.ts';
 
@@ -49,11 +49,9 @@ function decide(
   const witnesses = lists
     .filter(({ touches }) => touches.some(({ call }) => cycle.includes(call)))
     .map(({ longest }) => longest.call);
-  return {
-    valid: false,
-    conflict: [...new Set([...cycle, ...witnesses])].filter((call) => call >= 0).sort((a, b) => a - b),
-    reason: 'each of these transactions must come before the next, and the last of them before the first',
-  };
+  const reason =
+    'each of these transactions must come before the next, and the last of them before the first';
+  return invalid([...cycle, ...witnesses], reason);
 }
 
 /** The dependencies between transactions on one list. */

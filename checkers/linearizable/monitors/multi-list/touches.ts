@@ -6,7 +6,7 @@
 import { canonical, equal, ownField, type Json, type JsonObject } from '../../../../harness/base/json.ts';
 import { addTo } from '../../../../harness/base/collections.ts';
 import { show } from '../../../../harness/history/words.ts';
-import type { MonitorVerdict } from '../monitor.ts';
+import { inapplicable, invalid, type MonitorVerdict } from '../monitor.ts';
 
 /** One step of a transaction. The value is undefined for a read of a crashed transaction. */
 export interface ListSteps {
@@ -39,11 +39,7 @@ export class Wrong extends Error {
 
   constructor(reason: string, ...conflict: readonly number[]) {
     super(reason);
-    const calls = [...new Set(conflict)].filter((call) => call >= 0).sort((a, b) => a - b);
-    this.verdict =
-      conflict.length === 0
-        ? { valid: 'inapplicable', why: reason }
-        : { valid: false, conflict: calls, reason };
+    this.verdict = conflict.length === 0 ? inapplicable(reason) : invalid(conflict, reason);
   }
 }
 

@@ -13,24 +13,20 @@ import { SightingsByElement, windowsOf, type Contents, type Windows } from '../c
 import { takeByDeadline, type Blocking } from '../container/deadlines.ts';
 import { Stays, wrongEmptiness } from '../container/stays.ts';
 import { FreeMoments } from '../container/free-moments.ts';
-import { monitorOf } from '../container/outline.ts';
-import type { ContainerNames } from '../container/reading.ts';
+import { containerMonitor } from '../container/outline.ts';
 import type { Monitor } from '../monitor.ts';
 import { greatestFirst, notANumber, priorityQueueOrder } from './order.ts';
 
 /** A monitor for priority queues of numbers. The model's state is the list of the elements. */
-export function priorityQueueMonitor(names: ContainerNames): Monitor {
-  return monitorOf(
-    {
-      name: 'priority-queue-sweep',
-      refuses: notANumber,
-      contradicts,
-      withTakers: (contents) => takeByDeadline(contents, contradicts, blockingOf),
-      order: priorityQueueOrder,
-    },
-    names,
-  );
-}
+export const priorityQueueMonitor: Monitor = containerMonitor({
+  name: 'priority-queue-sweep',
+  insert: 'insert',
+  remove: 'poll',
+  refuses: notANumber,
+  contradicts,
+  withTakers: (contents) => takeByDeadline(contents, contradicts, blockingOf),
+  order: priorityQueueOrder,
+});
 
 /** Greater elements block smaller ones, and any element blocks a call from finding the queue empty. */
 function blockingOf(contents: Contents): Blocking {

@@ -21,25 +21,21 @@ import { ABSENT } from '../../calls.ts';
 import { namesOf, type Core } from '../container/conflict.ts';
 import { windowsOf, type Contents, type Windows } from '../container/contents.ts';
 import { Stays, wrongEmptiness } from '../container/stays.ts';
-import { monitorOf } from '../container/outline.ts';
-import type { ContainerNames } from '../container/reading.ts';
+import { containerMonitor } from '../container/outline.ts';
 import type { Monitor } from '../monitor.ts';
 import { Firsts } from './firsts.ts';
 import { queueOrder } from './order.ts';
 import { withTakers } from './takers.ts';
 
 /** A monitor for FIFO queues. The model's state is the list of the elements, the head first. */
-export function queueMonitor(names: ContainerNames): Monitor {
-  return monitorOf(
-    {
-      name: 'queue-pairs',
-      contradicts,
-      withTakers: (contents) => withTakers(contents, contradicts),
-      order: queueOrder,
-    },
-    names,
-  );
-}
+export const queueMonitor: Monitor = containerMonitor({
+  name: 'queue-pairs',
+  insert: 'enqueue',
+  remove: 'dequeue',
+  contradicts,
+  withTakers: (contents) => withTakers(contents, contradicts),
+  order: queueOrder,
+});
 
 function contradicts(contents: Contents): Core | undefined {
   const windows = windowsOf(contents);

@@ -8,7 +8,7 @@
  */
 import { show } from '../../../../harness/history/words.ts';
 import { NEVER } from '../../calls.ts';
-import type { MonitorVerdict } from '../monitor.ts';
+import { inapplicable, type MonitorVerdict } from '../monitor.ts';
 import { MISS, NOTHING, OBSERVE, SET, SWAP, type Steps } from './steps.ts';
 
 /** The attempt may look at this many calls. Each longer order earns it some more, up to that number. */
@@ -23,7 +23,7 @@ export function attemptRegister(steps: Steps): MonitorVerdict {
   while (attempt.missing > 0) {
     if (attempt.move()) continue;
     const stuck = steps.calls.columns.returned.indexOf(attempt.furthest);
-    return refuteStale(steps, stuck) ?? { valid: 'inapplicable', why: 'no order was found quickly' };
+    return refuteStale(steps, stuck) ?? inapplicable('no order was found quickly');
   }
   return { valid: true, order: () => [...attempt.order] };
 }

@@ -9,7 +9,7 @@
 import { assert } from '../../../common/assert.ts';
 import { show } from '../../../../harness/history/words.ts';
 import { NEVER } from '../../calls.ts';
-import type { MonitorVerdict } from '../monitor.ts';
+import { invalid, type MonitorVerdict } from '../monitor.ts';
 import { type Blocks, NONE } from './periods.ts';
 import { OBSERVE, SWAP } from './steps.ts';
 
@@ -220,7 +220,7 @@ class Evidence {
   }
 
   verdict(reason: string): MonitorVerdict {
-    return { valid: false, conflict: [...this.#calls].sort((a, b) => a - b), reason };
+    return invalid([...this.#calls], reason);
   }
 }
 

@@ -4,7 +4,7 @@
  * the blocks and derives the order of the calls. Calls that did not match are placed last (misses.ts).
  */
 import { show } from '../../../../harness/history/words.ts';
-import type { MonitorVerdict } from '../monitor.ts';
+import { inapplicable, type MonitorVerdict } from '../monitor.ts';
 import { contradictBlocks } from './conflict.ts';
 import { findBlocks } from './linking.ts';
 import { placeMisses, refuteMisses } from './misses.ts';
@@ -15,7 +15,7 @@ export function decideRegister(steps: Steps): MonitorVerdict {
   const periods = findPeriods(steps);
   if ('ambiguous' in periods) {
     const value = show(steps.valueAt(periods.ambiguous));
-    return { valid: 'inapplicable', why: `the value ${value} may come from more than one call` };
+    return inapplicable(`the value ${value} may come from more than one call`);
   }
   const blocks = findBlocks(steps, periods);
   if ('valid' in blocks) return blocks;
@@ -27,10 +27,7 @@ export function decideRegister(steps: Steps): MonitorVerdict {
   if (refuted !== undefined) return refuted;
   const witness = placeMisses(blocks, orderCalls(blocks, order));
   if (witness !== undefined) return { valid: true, order: () => [...witness] };
-  return {
-    valid: 'inapplicable',
-    why: `a ${steps.swapName} that did not match finds no place in the order of the others`,
-  };
+  return inapplicable(`a ${steps.swapName} that did not match finds no place in the order of the others`);
 }
 
 /** The calls by block and period: first the period's producer, then the others by invocation. Without misses. */

@@ -4,7 +4,7 @@
  */
 import type { Json } from '../../../../harness/base/json.ts';
 import { ABSENT, type Calls, NEVER } from '../../calls.ts';
-import type { Monitor, MonitorVerdict } from '../monitor.ts';
+import { inapplicable, type Monitor, type MonitorVerdict } from '../monitor.ts';
 import { attemptRegister } from './attempt.ts';
 import { decideRegister } from './decide.ts';
 import { SmallNumbers } from './numbers.ts';
@@ -36,15 +36,13 @@ export function registerAttempt(names: RegisterFunctions, lengthMin = ATTEMPTED_
   return {
     name: 'register-attempt',
     check: (calls, initial) =>
-      calls.length < lengthMin
-        ? { valid: 'inapplicable', why: 'the history is short' }
-        : check(calls, initial),
+      calls.length < lengthMin ? inapplicable('the history is short') : check(calls, initial),
   };
 }
 
 function checkOfSteps(names: RegisterFunctions, decide: (steps: Steps) => MonitorVerdict): Monitor['check'] {
   return (calls, initial) => {
-    if (!isJson(initial)) return { valid: 'inapplicable', why: 'the state is no JSON value' };
+    if (!isJson(initial)) return inapplicable('the state is no JSON value');
     const steps = new RegisterReader(calls, names).read(initial);
     return 'valid' in steps ? steps : decide(steps);
   };
@@ -87,7 +85,7 @@ class RegisterReader {
     try {
       this.#numbers.ofValue(initial);
       const wrong = this.#readCalls();
-      if (wrong !== undefined) return { valid: 'inapplicable', why: wrong };
+      if (wrong !== undefined) return inapplicable(wrong);
     } finally {
       this.#numbers.release();
     }

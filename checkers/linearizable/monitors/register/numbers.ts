@@ -3,6 +3,7 @@
  * millions, while a part may have a hundred calls. With these small numbers a monitor can keep an array with an entry
  * for each value.
  */
+import { grown } from '../../../../harness/base/collections.ts';
 import type { Json } from '../../../../harness/base/json.ts';
 import type { Values } from '../../../common/values.ts';
 
@@ -30,10 +31,10 @@ export class SmallNumbers {
 
   /** The small number of a value, given its id in the shared table. */
   of(id: number): number {
-    if (id >= scratch.length) scratch = extended(scratch, 2 ** Math.ceil(Math.log2(id + 1)));
+    if (id >= scratch.length) scratch = grown(scratch, 2 ** Math.ceil(Math.log2(id + 1)));
     const known = scratch[id];
     if (known !== 0) return known - 1;
-    if (this.#count === this.#ids.length) this.#ids = extended(this.#ids, 2 * this.#count);
+    if (this.#count === this.#ids.length) this.#ids = grown(this.#ids, 2 * this.#count);
     this.#ids[this.#count++] = id;
     scratch[id] = this.#count;
     return this.#count - 1;
@@ -52,10 +53,4 @@ export class SmallNumbers {
   release(): void {
     for (let small = 0; small < this.#count; small++) scratch[this.#ids[small]] = 0;
   }
-}
-
-function extended(numbers: Int32Array, length: number): Int32Array<ArrayBuffer> {
-  const longer = new Int32Array(length);
-  longer.set(numbers);
-  return longer;
 }

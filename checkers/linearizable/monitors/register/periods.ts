@@ -10,6 +10,7 @@
  *
  * A value that no call found may be produced several times, and each time has its own period.
  */
+import { grown } from '../../../../harness/base/collections.ts';
 import { NEVER } from '../../calls.ts';
 import { MISS, NOTHING, OBSERVE, SET, type Steps, SWAP } from './steps.ts';
 
@@ -101,11 +102,7 @@ class PeriodBuilder {
     this.#steps = steps;
     this.#found = found;
     const most = steps.values + further;
-    this.#producer = producer;
-    if (further > 0) {
-      this.#producer = new Int32Array(most);
-      this.#producer.set(producer);
-    }
+    this.#producer = further > 0 ? grown(producer, most) : producer;
     this.#first = new Int32Array(most).fill(NEVER);
     this.#last = new Int32Array(most).fill(BEFORE_ALL);
     this.#first[0] = BEFORE_ALL;

@@ -10,18 +10,9 @@
 import type { Json } from '../../../../harness/base/json.ts';
 import { show } from '../../../../harness/history/words.ts';
 import { type Calls, NEVER } from '../../calls.ts';
-import type { Monitor, MonitorVerdict } from '../monitor.ts';
+import { inapplicable, invalid, type Monitor, type MonitorVerdict } from '../monitor.ts';
 import { decideRegister } from './decide.ts';
 import { OBSERVE, SET, type Steps, SWAP } from './steps.ts';
-
-export interface TextFunctions {
-  /** Returns the whole text. */
-  readonly read: readonly string[];
-  /** Replaces the text. */
-  readonly write: readonly string[];
-  /** Adds to the end of the text. Nil counts as an empty text. */
-  readonly append: readonly string[];
-}
 
 /** A text as a linked list of its pieces: the last piece follows the text `after`. */
 interface Node {
@@ -44,19 +35,17 @@ interface Piece {
 /** Limit on the number of distinct lengths of pieces, because `TextReader` tries each length at every offset. */
 const LENGTHS_MAX = 16;
 
-/** A monitor for models whose state is the text, or nil. */
-export function textMonitor(names: TextFunctions): Monitor {
-  return {
-    name: 'text-zones',
-    check(calls, initial) {
-      if (initial !== null && typeof initial !== 'string') {
-        return { valid: 'inapplicable', why: 'the state is no text' };
-      }
-      const steps = new TextReader(calls, initial).read(names);
-      return 'valid' in steps ? steps : decideRegister(steps);
-    },
-  };
-}
+/** A monitor for models whose state is the text, or nil. It knows the functions of the model `kv`. */
+export const textMonitor: Monitor = {
+  name: 'text-zones',
+  check(calls, initial) {
+    if (initial !== null && typeof initial !== 'string') {
+      return inapplicable('the state is no text');
+    }
+    const steps = new TextReader(calls, initial).read();
+    return 'valid' in steps ? steps : decideRegister(steps);
+  },
+};
 
 /** Translates calls to the steps of a register. */
 class TextReader {
@@ -81,9 +70,9 @@ class TextReader {
   }
 
   /** The steps; or a verdict if a read is impossible or ambiguous. */
-  read(names: TextFunctions): Steps | MonitorVerdict {
-    const why = this.#collect(names);
-    if (why !== undefined) return { valid: 'inapplicable', why };
+  read(): Steps | MonitorVerdict {
+    const why = this.#collect();
+    if (why !== undefined) return inapplicable(why);
     const nodes = new Map<number, Node>();
     for (const read of this.#reads) {
       const result = this.#calls.columns.result[read];
@@ -96,17 +85,17 @@ class TextReader {
   }
 
   /** Separates pieces and reads. Returns a reason if there are other calls. */
-  #collect({ read, write, append }: TextFunctions): string | undefined {
+  #collect(): string | undefined {
     const { functions, columns, values } = this.#calls;
     const lengths = new Set<number>();
     for (let call = 0; call < this.#calls.length; call++) {
       const f = functions[columns.f[call]];
-      if (read.includes(f)) {
+      if (f === 'get' || f === 'read') {
         if (columns.returned[call] !== NEVER) this.#reads.push(call);
         continue;
       }
-      const appended = append.includes(f);
-      if (!appended && !write.includes(f)) return `a text does not know ${f}`;
+      const appended = f === 'append';
+      if (!appended && f !== 'put' && f !== 'write') return `a text does not know ${f}`;
       const text = values.at(columns.argument[call]);
       if (typeof text !== 'string' || text === '') return `${f} of ${show(text)}, which is no piece of text`;
       lengths.add(text.length);
@@ -190,17 +179,15 @@ class TextReader {
   /** A read shows the piece after the text `after`. It is a contradiction if another read shows it elsewhere. */
   #place(piece: Piece, after: Node | undefined, read: number): Node | MonitorVerdict {
     const { text, call, repeated, shown } = piece;
-    if (repeated)
-      return { valid: 'inapplicable', why: `the piece ${show(text)} comes from more than one call` };
+    if (repeated) return inapplicable(`the piece ${show(text)} comes from more than one call`);
     if (shown === undefined) {
       piece.shown = { node: this.#newNode(textOf(after) + text, after), read };
       return piece.shown.node;
     }
     if (shown.node.after === after) return shown.node;
-    const conflict = [...new Set([call, shown.read, read])].sort((a, b) => a - b);
     const did = piece.appended ? 'appended' : 'put';
     const reason = `the piece ${show(text)} was ${did} once, but reads show it in two places`;
-    return { valid: false, conflict, reason };
+    return invalid([call, shown.read, read], reason);
   }
 
   #steps(): Steps {
@@ -243,5 +230,5 @@ function fromNowhere(text: Json, read: number): MonitorVerdict {
 }
 
 function ambiguous(text: string): MonitorVerdict {
-  return { valid: 'inapplicable', why: `the text ${show(text)} may have been made in several ways` };
+  return inapplicable(`the text ${show(text)} may have been made in several ways`);
 }

@@ -13,32 +13,24 @@ import type { Json } from '../../../../harness/base/json.ts';
 import { show } from '../../../../harness/history/words.ts';
 import { type Calls, NEVER } from '../../calls.ts';
 import { findInversion, orderByRank, type Ranks, UNRANKED } from '../list/ranks.ts';
-import type { Monitor, MonitorVerdict } from '../monitor.ts';
+import { inapplicable, invalid, type Monitor, type MonitorVerdict } from '../monitor.ts';
 import { SmallNumbers } from '../register/numbers.ts';
-
-export interface GrowOnlySetFunctions {
-  readonly add: readonly string[];
-  /** Returns a list of all elements, in any order. */
-  readonly read: readonly string[];
-}
 
 const NONE = -1;
 
 /** A monitor for models whose state is the list of the elements in canonical form. */
-export function growOnlySetMonitor(names: GrowOnlySetFunctions): Monitor {
-  return {
-    name: 'set-inclusions',
-    check(calls, initial) {
-      if (!isTexts(initial)) return { valid: 'inapplicable', why: 'the state is no list of elements' };
-      const numbers = new SmallNumbers(calls.values, calls.length);
-      try {
-        return new SetCheck(calls, numbers).check(names, initial);
-      } finally {
-        numbers.release();
-      }
-    },
-  };
-}
+export const growOnlySetMonitor: Monitor = {
+  name: 'set-inclusions',
+  check(calls, initial) {
+    if (!isTexts(initial)) return inapplicable('the state is no list of elements');
+    const numbers = new SmallNumbers(calls.values, calls.length);
+    try {
+      return new SetCheck(calls, numbers).check(initial);
+    } finally {
+      numbers.release();
+    }
+  },
+};
 
 function isTexts(value: unknown): value is readonly string[] {
   return Array.isArray(value) && value.every((item) => typeof item === 'string');
@@ -77,9 +69,9 @@ class SetCheck {
     this.#floats = new Uint8Array(calls.length);
   }
 
-  check(names: GrowOnlySetFunctions, initial: readonly string[]): MonitorVerdict {
-    const why = this.#collect(names);
-    if (why !== undefined) return { valid: 'inapplicable', why };
+  check(initial: readonly string[]): MonitorVerdict {
+    const why = this.#collect();
+    if (why !== undefined) return inapplicable(why);
     const started = initial.map((text) => this.#numbers.ofValue(JSON.parse(text) as Json));
     const wrong = this.#findLevels(started, this.#numberReadings());
     if (wrong !== undefined) return wrong;
@@ -96,10 +88,10 @@ class SetCheck {
   }
 
   /** Separates adds and reads. Returns a reason if there are other calls. */
-  #collect({ add, read }: GrowOnlySetFunctions): string | undefined {
+  #collect(): string | undefined {
     const { functions, values, columns } = this.#calls;
-    const adds = functions.map((f) => add.includes(f));
-    const reads = functions.map((f) => read.includes(f));
+    const adds = functions.map((f) => f === 'add');
+    const reads = functions.map((f) => f === 'read');
     for (let call = 0; call < this.#calls.length; call++) {
       const f = columns.f[call];
       if (adds[f]) {
@@ -146,7 +138,7 @@ class SetCheck {
       const level = this.#readings.length - 1;
       for (const element of fresh) {
         if (this.#firstAdd[element] === NONE) {
-          return invalid(`${this.#show(element)} was read, but nothing added it`, reading.call);
+          return invalid([reading.call], `${this.#show(element)} was read, but nothing added it`);
         }
         this.#levelOf[element] = level;
       }
@@ -180,15 +172,12 @@ class SetCheck {
       (element) => this.#levelOf[element] !== NONE && !has.has(element),
     );
     if (this.#levelOf[lost] === 0)
-      return invalid(`a read lacks ${this.#show(lost)}, which was there from the start`, reading.call);
+      return invalid([reading.call], `a read lacks ${this.#show(lost)}, which was there from the start`);
     const smaller = this.#readings.at(-1);
     const gained = fresh[0];
     return invalid(
+      [reading.call, smaller?.call ?? NONE, this.#firstAdd[lost], this.#firstAdd[gained]],
       `one read has ${this.#show(lost)} without ${this.#show(gained)}, another has it the other way round`,
-      reading.call,
-      smaller?.call ?? NONE,
-      this.#firstAdd[lost],
-      this.#firstAdd[gained],
     );
   }
 
@@ -211,25 +200,22 @@ class SetCheck {
     if (this.#isRead(late)) {
       if (!this.#isRead(early)) {
         return invalid(
+          [early, late],
           `the read lacks ${this.#element(early)}, which was added before it began`,
-          early,
-          late,
         );
       }
       const [seen, lacking] = [this.#readings[this.#level(early)], this.#readings[this.#level(late)]];
       const has = new Set(lacking?.elements);
       const lost = seen?.elements.find((element) => !has.has(element)) ?? NONE;
       const add = this.#firstAdd[lost];
-      return invalid(`the read lacks ${this.#show(lost)}, which an earlier read had`, early, late, add);
+      return invalid([early, late, add], `the read lacks ${this.#show(lost)}, which an earlier read had`);
     }
     if (this.#isRead(early)) {
-      return invalid(`${this.#element(late)} was read before its addition began`, early, late);
+      return invalid([early, late], `${this.#element(late)} was read before its addition began`);
     }
     return invalid(
+      [early, late, this.#readings[this.#level(late)]?.call ?? NONE],
       `${this.#element(late)} was read without ${this.#element(early)}, whose addition had ended when its own began`,
-      early,
-      late,
-      this.#readings[this.#level(late)]?.call ?? NONE,
     );
   }
 
@@ -263,10 +249,4 @@ function bySize(readings: readonly Reading[], count: number): Reading[] {
     return { call, elements: elements.subarray(0, kept) };
   });
   return distinct.sort((a, b) => a.elements.length - b.elements.length);
-}
-
-/** A contradiction between these calls. NONE stands for the initial set, and is left out. */
-function invalid(reason: string, ...conflict: readonly number[]): MonitorVerdict {
-  const calls = new Set(conflict.filter((call) => call !== NONE));
-  return { valid: false, conflict: [...calls].sort((a, b) => a - b), reason };
 }

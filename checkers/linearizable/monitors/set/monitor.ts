@@ -9,13 +9,7 @@ import type { Calls } from '../../calls.ts';
 import { smallestConflict } from './conflict.ts';
 import type { ElementCalls } from './configurations.ts';
 import { decidePhases } from './phases.ts';
-import type { Monitor, MonitorVerdict } from '../monitor.ts';
-
-export interface SetFunctions {
-  readonly add: readonly string[];
-  readonly remove: readonly string[];
-  readonly contains: readonly string[];
-}
+import { inapplicable, type Monitor, type MonitorVerdict } from '../monitor.ts';
 
 const KINDS = ['add', 'remove', 'contains'] as const;
 
@@ -25,9 +19,9 @@ class SetCheck {
   readonly #calls: Calls;
   readonly #kinds: readonly (Kind | undefined)[];
 
-  constructor(calls: Calls, kinds: ReadonlyMap<string, Kind>) {
+  constructor(calls: Calls) {
     this.#calls = calls;
-    this.#kinds = calls.functions.map((name) => kinds.get(name));
+    this.#kinds = calls.functions.map((name) => KINDS.find((kind) => kind === name));
   }
 
   run(initial: readonly unknown[]): MonitorVerdict {
@@ -39,9 +33,9 @@ class SetCheck {
     for (let call = 0; call < length; call++) {
       const kind = this.#kinds[f[call]];
       if (kind === undefined) {
-        return { valid: 'inapplicable', why: `${this.#name(call)} is not about a single element` };
+        return inapplicable(`${this.#name(call)} is not about a single element`);
       }
-      if (argument[call] !== argument[0]) return { valid: 'inapplicable', why: 'there are several elements' };
+      if (argument[call] !== argument[0]) return inapplicable('there are several elements');
       required[call] = this.#calls.hasCrashed(call) ? 0 : 1;
       if (kind !== 'contains') {
         writes[call] = 1;
@@ -86,17 +80,11 @@ class SetCheck {
 /**
  * A monitor for a single element of a set, for histories that are split by element. The model's state is the list of
  * the elements in canonical form.
- *
- * @example setMonitor({ add: ['add'], remove: ['remove'], contains: ['contains'] })
  */
-export function setMonitor(functions: SetFunctions): Monitor {
-  const kinds = new Map(KINDS.flatMap((kind) => functions[kind].map((name) => [name, kind] as const)));
-  return {
-    name: 'set-phases',
-    check(calls, initial) {
-      if (!Array.isArray(initial))
-        return { valid: 'inapplicable', why: 'the first state is not a list of elements' };
-      return new SetCheck(calls, kinds).run(initial);
-    },
-  };
-}
+export const setMonitor: Monitor = {
+  name: 'set-phases',
+  check(calls, initial) {
+    if (!Array.isArray(initial)) return inapplicable('the first state is not a list of elements');
+    return new SetCheck(calls).run(initial);
+  },
+};

@@ -8,25 +8,21 @@ import { ABSENT } from '../../calls.ts';
 import { type Core, namesOf } from '../container/conflict.ts';
 import { type Contents, type Windows, windowsOf } from '../container/contents.ts';
 import { takeByDeadline, type Blocking } from '../container/deadlines.ts';
-import { monitorOf } from '../container/outline.ts';
-import type { ContainerNames } from '../container/reading.ts';
+import { containerMonitor } from '../container/outline.ts';
 import { Stays, wrongEmptiness } from '../container/stays.ts';
 import type { Monitor } from '../monitor.ts';
 import { stackOrder } from './order.ts';
 import { Peeling } from './peeling.ts';
 
 /** A monitor for stacks. The model's state is the list of the elements, the top last. */
-export function stackMonitor(names: ContainerNames): Monitor {
-  return monitorOf(
-    {
-      name: 'stack-peeling',
-      contradicts,
-      withTakers: (contents) => takeByDeadline(contents, contradicts, blockingOf),
-      order: stackOrder,
-    },
-    names,
-  );
-}
+export const stackMonitor: Monitor = containerMonitor({
+  name: 'stack-peeling',
+  insert: 'push',
+  remove: 'pop',
+  contradicts,
+  withTakers: (contents) => takeByDeadline(contents, contradicts, blockingOf),
+  order: stackOrder,
+});
 
 /** An element blocks a call from returning one below it, that is, one certainly pushed before it. */
 function blockingOf({ elements }: Contents, { insertLast }: Windows): Blocking {

@@ -5,6 +5,7 @@
  *
  * Thousands of arrows would hide everything. Then each lane shows a histogram of the messages sent and lost instead.
  */
+import { getOrInsert } from '../../../../harness/base/collections.ts';
 import type { FaultRecord } from '../../../../harness/store/results.ts';
 import type { MarkedWindow } from '../data.ts';
 import { drawFaultRows, FAULT_ROW, faultRows, labelFaultRows } from '../fault-rows.ts';
@@ -252,8 +253,7 @@ export class Diagram {
     for (const item of items) {
       if (item.kind !== 'message') continue;
       const key = `${this.#place(item.node)}/${Math.floor((this.surface.x(item.time) - MARGIN_LEFT) / COLUMN)}`;
-      const column = columns.get(key) ?? { sent: 0, lost: 0 };
-      columns.set(key, column);
+      const column = getOrInsert(columns, key, () => ({ sent: 0, lost: 0 }));
       column.sent++;
       if (isLost(item)) column.lost++;
       most = Math.max(most, column.sent);

@@ -17,7 +17,6 @@ import { set } from '../../../../../checkers/models/set.ts';
 import type { Attempt, Subject } from './clients.ts';
 
 const only = (f: string): Attempt => ({ f, argument: null, results: [null] });
-const names = { acquire: ['acquire'], release: ['release'] };
 
 /** Acquires and releases in turn, and now and then twice the same. */
 function lockClient(random: Random, before: readonly Attempt[], acquire = only('acquire')): Attempt {
@@ -50,14 +49,14 @@ function elementClient(random: Random, rates: { readonly add: number; readonly r
 
 const setSubject = (rates: { readonly add: number; readonly remove: number }): Subject => ({
   model: set,
-  monitor: setMonitor({ add: ['add'], remove: ['remove'], contains: ['contains'] }),
+  monitor: setMonitor,
   init: (random) => random.pick([[], ['d', 'e']]),
   next: (random) => elementClient(random, rates),
 });
 
 const counterSubject = (amount: number, adds: number): Subject => ({
   model: counter,
-  monitor: counterMonitor({ add: ['add'], read: ['read'] }),
+  monitor: counterMonitor,
   init: (random) => random.int(3),
   next(random) {
     if (random.chance(adds)) return { f: 'add', argument: amount, results: [null] };
@@ -73,30 +72,25 @@ const counterSubject = (amount: number, adds: number): Subject => ({
 export const subjects = {
   mutex: {
     model: mutex,
-    monitor: lockMonitor(names),
+    monitor: lockMonitor,
     init: (random) => random.pick(['unlocked', 'unlocked', 'locked']),
     next: (random, before) => lockClient(random, before),
   },
   semaphore: {
     model: semaphore,
-    monitor: lockMonitor(names),
+    monitor: lockMonitor,
     init: (random) => 1 + random.int(3),
     next: (random, before) => lockClient(random, before),
   },
   'fenced lock': {
     model: fencedLock,
-    monitor: fencedLockMonitor(names),
+    monitor: fencedLockMonitor,
     init: (random) => random.pick([null, 0, 1]),
     next: fencedClient,
   },
   'read-write lock': {
     model: readWriteLock,
-    monitor: readWriteLockMonitor({
-      acquireRead: ['acquire-read'],
-      releaseRead: ['release-read'],
-      acquireWrite: ['acquire-write'],
-      releaseWrite: ['release-write'],
-    }),
+    monitor: readWriteLockMonitor,
     init: (random) => random.pick(['unlocked', 'unlocked', 'unlocked', 'unlocked', 'write-locked', 2]),
     next: readWriteClient,
   },

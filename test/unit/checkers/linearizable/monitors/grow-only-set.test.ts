@@ -10,7 +10,7 @@ import { alone, type Entry } from '../../histories.ts';
 import { Asserted, fuzz, requireFrequent } from './held.ts';
 import { useSpecimen, type Specimen } from './specimens.ts';
 
-const monitor = growOnlySetMonitor({ add: ['add'], read: ['read'] });
+const monitor = growOnlySetMonitor;
 const asserted = new Asserted(monitor, []);
 
 /**

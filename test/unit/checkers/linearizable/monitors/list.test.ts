@@ -10,7 +10,7 @@ import { alone, type Entry } from '../../histories.ts';
 import { Asserted, fuzz, requireFrequent } from './held.ts';
 import { useSpecimen, type Specimen } from './specimens.ts';
 
-const monitor = listMonitor({ append: ['append'], read: ['read'] });
+const monitor = listMonitor;
 const asserted = new Asserted(monitor, []);
 
 /**

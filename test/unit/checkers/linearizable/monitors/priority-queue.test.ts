@@ -11,7 +11,7 @@ import { held } from './held.ts';
 
 const kind: Kind = {
   model: priorityQueue,
-  monitor: priorityQueueMonitor({ insert: ['insert'], remove: ['poll'], peek: ['peek'] }),
+  monitor: priorityQueueMonitor,
   insert: 'insert',
   remove: 'poll',
   peek: 'peek',

@@ -11,7 +11,7 @@ import { held } from './held.ts';
 
 const kind: Kind = {
   model: fifoQueue,
-  monitor: queueMonitor({ insert: ['enqueue'], remove: ['dequeue'], peek: ['peek'] }),
+  monitor: queueMonitor,
   insert: 'enqueue',
   remove: 'dequeue',
   peek: 'peek',

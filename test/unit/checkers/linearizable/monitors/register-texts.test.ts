@@ -11,7 +11,7 @@ import { alone, type Entry } from '../../histories.ts';
 import { Asserted, fuzz, requireFrequent } from './held.ts';
 import { useSpecimen, type Specimen } from './specimens.ts';
 
-const monitor = textMonitor({ read: ['get'], write: ['put'], append: ['append'] });
+const monitor = textMonitor;
 const asserted = new Asserted(monitor, '');
 
 /** The text of one key, made of pieces `a.`, `b.`, … Most pieces are new. */

@@ -11,7 +11,7 @@ import { held } from './held.ts';
 
 const kind: Kind = {
   model: stack,
-  monitor: stackMonitor({ insert: ['push'], remove: ['pop'], peek: ['peek'] }),
+  monitor: stackMonitor,
   insert: 'push',
   remove: 'pop',
   peek: 'peek',
