@@ -2,6 +2,7 @@
  * The wording that all reports share: the verdict, the setup, the counts of operations and faults, and the order of
  * claims and problems. Reports differ only in form, so two of them never contradict each other.
  */
+import type { OutcomeCounts } from '../harness/history/operation.ts';
 import { formatCount, plural } from '../harness/base/words.ts';
 import type { Problem, Validity } from '../harness/history/checker.ts';
 import {
@@ -61,12 +62,7 @@ export function stoppedWords({ time, why }: EarlyStop): string {
 }
 
 /** Operations by outcome, summed over all functions. */
-export function totalsOf(counts: RunResults['counts']): {
-  ok: number;
-  fail: number;
-  info: number;
-  all: number;
-} {
+export function totalsOf(counts: RunResults['counts']): OutcomeCounts & { readonly all: number } {
   const totals = { ok: 0, fail: 0, info: 0, all: 0 };
   for (const { ok, fail, info } of Object.values(counts)) {
     totals.ok += ok;

@@ -10,13 +10,13 @@ import { StreamContext } from './context.ts';
 import { type Draws, labelled } from './draws.ts';
 import type { Generator, GeneratorContext, OperationStep, PlannedOperation, Step } from './generator.ts';
 import { isOperation } from './step.ts';
-import { Wrapper } from './wrapper.ts';
+import { Wrapper, fromSteps, OnNextOperation, intercept } from './wrapper.ts';
 
 /** After this many rejections in a row, a filter is assumed to reject everything. */
 const REJECTIONS_MAX = 10_000;
 
 /** The generator without operations. */
-export const nothing: Generator = { next: () => undefined, update: () => nothing };
+export const nothing: Generator = fromSteps(() => undefined);
 
 /**
  * A value, or a function that draws one. The function must be pure except for draws from `random`: it can be called
@@ -40,54 +40,17 @@ function invokeNow(
   return { operation, next };
 }
 
-class Single implements Generator {
-  readonly #f: string;
-  readonly #value: ValueSource;
-
-  constructor(f: string, value: ValueSource) {
-    this.#f = f;
-    this.#value = value;
-  }
-
-  next(context: GeneratorContext): Step {
-    if (context.free.length === 0) return 'pending';
-    const value = typeof this.#value === 'function' ? this.#value(context.random, context) : this.#value;
-    return invokeNow(context, { f: this.#f, value }, nothing);
-  }
-
-  update(): Generator {
-    return this;
-  }
-}
-
 /**
  * One operation, now, on any idle thread. The value is fixed, or drawn when the operation is invoked. Default: null.
  *
  * @example op('cas', (random) => [random.int(5), random.int(5)])
  */
 export function op(f: string, value: ValueSource = null): Generator {
-  return new Single(f, value);
-}
-
-class FromFunction implements Generator {
-  readonly #answer: (index: number, context: GeneratorContext) => FunctionAnswer;
-  readonly #index: number;
-
-  constructor(answer: (index: number, context: GeneratorContext) => FunctionAnswer, index: number) {
-    this.#answer = answer;
-    this.#index = index;
-  }
-
-  next(context: GeneratorContext): Step {
+  return fromSteps((context) => {
     if (context.free.length === 0) return 'pending';
-    const answer = this.#answer(this.#index, context);
-    if (answer === undefined || answer === 'pending') return answer;
-    return invokeNow(context, answer, new FromFunction(this.#answer, this.#index + 1));
-  }
-
-  update(): Generator {
-    return this;
-  }
+    const argument = typeof value === 'function' ? value(context.random, context) : value;
+    return invokeNow(context, { f, value: argument }, nothing);
+  });
 }
 
 /**
@@ -100,27 +63,14 @@ class FromFunction implements Generator {
 export function fromFunction(
   answer: (index: number, context: GeneratorContext) => FunctionAnswer,
 ): Generator {
-  return new FromFunction(answer, 0);
-}
-
-class Limit extends Wrapper {
-  readonly #left: number;
-
-  constructor(inner: Generator, left: number) {
-    super(inner);
-    this.#left = left;
-  }
-
-  next(context: GeneratorContext): Step {
-    if (this.#left === 0) return undefined;
-    const step = this.inner.next(context);
-    if (!isOperation(step)) return this.rewrap(step);
-    return { operation: step.operation, next: new Limit(step.next, this.#left - 1) };
-  }
-
-  protected around(inner: Generator): Generator {
-    return new Limit(inner, this.#left);
-  }
+  const startAt = (index: number): Generator =>
+    fromSteps((context) => {
+      if (context.free.length === 0) return 'pending';
+      const invocation = answer(index, context);
+      if (invocation === undefined || invocation === 'pending') return invocation;
+      return invokeNow(context, invocation, startAt(index + 1));
+    });
+  return startAt(0);
 }
 
 /**
@@ -131,7 +81,11 @@ class Limit extends Wrapper {
  */
 export function limit(operations: number, generator: Generator): Generator {
   requireCount('The limit of operations', operations, 0);
-  return new Limit(generator, operations);
+  if (operations === 0) return nothing;
+  return new OnNextOperation(generator, ({ operation, next }) => ({
+    operation,
+    next: limit(operations - 1, next),
+  }));
 }
 
 /**
@@ -178,61 +132,18 @@ export function repeat(generator: Generator, times?: number): Generator {
   return times === undefined ? repeated : limit(times, repeated);
 }
 
-class Mapped extends Wrapper {
-  readonly #change: (operation: PlannedOperation) => Invocation;
-
-  constructor(inner: Generator, change: (operation: PlannedOperation) => Invocation) {
-    super(inner);
-    this.#change = change;
-  }
-
-  next(context: GeneratorContext): Step {
-    const step = this.inner.next(context);
-    if (!isOperation(step)) return this.rewrap(step);
-    const { time, thread } = step.operation;
-    const { f, value, key } = this.#change(step.operation);
-    const operation = key === undefined ? { f, value, time, thread } : { f, value, key, time, thread };
-    return { operation, next: this.around(step.next) };
-  }
-
-  protected around(inner: Generator): Generator {
-    return new Mapped(inner, this.#change);
-  }
-}
-
 /**
  * Changes the function, value and key of every operation with a pure function. Time and thread stay the same.
  *
  * @example map((operation) => ({ ...operation, key: 'x' }), repeat(op('read')))
  */
 export function map(change: (operation: PlannedOperation) => Invocation, generator: Generator): Generator {
-  return new Mapped(generator, change);
-}
-
-class Filtered extends Wrapper {
-  readonly #accepts: (operation: PlannedOperation) => boolean;
-
-  constructor(inner: Generator, accepts: (operation: PlannedOperation) => boolean) {
-    super(inner);
-    this.#accepts = accepts;
-  }
-
-  next(context: GeneratorContext): Step {
-    let generator = this.inner;
-    for (let rejected = 0; rejected < REJECTIONS_MAX; rejected++) {
-      const step = generator.next(context);
-      if (!isOperation(step) || this.#accepts(step.operation)) return this.rewrap(step);
-      generator = step.next;
-    }
-    throw new UsageError(
-      `A generator's filter rejected ${REJECTIONS_MAX} operations in a row: ` +
-        'let it accept some, or limit what it filters.',
-    );
-  }
-
-  protected around(inner: Generator): Generator {
-    return new Filtered(inner, this.#accepts);
-  }
+  return new OnNextOperation(generator, (step) => {
+    const { time, thread } = step.operation;
+    const { f, value, key } = change(step.operation);
+    const operation = key === undefined ? { f, value, time, thread } : { f, value, key, time, thread };
+    return { operation, next: map(change, step.next) };
+  });
 }
 
 /**
@@ -242,5 +153,16 @@ class Filtered extends Wrapper {
  * @example filter((operation) => operation.f === 'read', mix(repeat(op('read')), repeat(op('write', 1))))
  */
 export function filter(accepts: (operation: PlannedOperation) => boolean, generator: Generator): Generator {
-  return new Filtered(generator, accepts);
+  return intercept(generator, (inner, context) => {
+    let rest = inner;
+    for (let rejected = 0; rejected < REJECTIONS_MAX; rejected++) {
+      const step = rest.next(context);
+      if (!isOperation(step) || accepts(step.operation)) return step;
+      rest = step.next;
+    }
+    throw new UsageError(
+      `A generator's filter rejected ${REJECTIONS_MAX} operations in a row: ` +
+        'let it accept some, or limit what it filters.',
+    );
+  });
 }

@@ -7,7 +7,7 @@ import { requireAmount } from './arguments.ts';
 import { defer } from './defer.ts';
 import type { Generator, GeneratorContext, PlannedOperation, Step } from './generator.ts';
 import { isChange, isOperation, timeOf } from './step.ts';
-import { Wrapper } from './wrapper.ts';
+import { Wrapper, fromSteps, OnNextOperation, intercept } from './wrapper.ts';
 
 function nanos(ms: number): number {
   return Math.round(ms * NANOS_PER_MS);
@@ -70,28 +70,6 @@ export function rate(perSecond: number, generator: Generator): Generator {
   return stagger(1000 / perSecond, generator);
 }
 
-class Delay extends Wrapper {
-  readonly #gapNs: number;
-  readonly #earliest: number;
-
-  constructor(inner: Generator, gapNs: number, earliest: number) {
-    super(inner);
-    this.#gapNs = gapNs;
-    this.#earliest = earliest;
-  }
-
-  next(context: GeneratorContext): Step {
-    const step = this.inner.next(context);
-    if (!isOperation(step)) return this.rewrap(step);
-    const operation = noEarlierThan(step.operation, this.#earliest);
-    return { operation, next: new Delay(step.next, this.#gapNs, operation.time + this.#gapNs) };
-  }
-
-  protected around(inner: Generator): Generator {
-    return new Delay(inner, this.#gapNs, this.#earliest);
-  }
-}
-
 /**
  * Keeps operations at least this far apart, over all threads together. The first one comes at once. Unlike `stagger`,
  * it has no schedule to catch up with.
@@ -100,23 +78,12 @@ class Delay extends Wrapper {
  */
 export function delay(gapMs: number, generator: Generator): Generator {
   requireAmount('The delay, in milliseconds,', gapMs, 'zero allowed');
-  return new Delay(generator, nanos(gapMs), 0);
-}
-
-class Sleep implements Generator {
-  readonly #until: number;
-
-  constructor(until: number) {
-    this.#until = until;
-  }
-
-  next(context: GeneratorContext): Step {
-    return context.time >= this.#until ? undefined : { until: this.#until };
-  }
-
-  update(): Generator {
-    return this;
-  }
+  const notBefore = (earliest: number, inner: Generator): Generator =>
+    new OnNextOperation(inner, (step) => {
+      const operation = noEarlierThan(step.operation, earliest);
+      return { operation, next: notBefore(operation.time + nanos(gapMs), step.next) };
+    });
+  return notBefore(0, generator);
 }
 
 /**
@@ -127,31 +94,26 @@ class Sleep implements Generator {
  */
 export function sleep(ms: number): Generator {
   requireAmount('The sleep, in milliseconds,', ms, 'zero allowed');
-  return defer(({ time }) => new Sleep(time + nanos(ms)));
+  return defer((start) => {
+    const until = start.time + nanos(ms);
+    return fromSteps(({ time }) => (time >= until ? undefined : { until }));
+  });
 }
 
-export class TimeLimit extends Wrapper {
-  readonly #endOf: (context: GeneratorContext) => number;
-
-  /** @param endOf returns the end, in nanoseconds since the start of the test. Stalls can prolong a run. */
-  constructor(inner: Generator, endOf: (context: GeneratorContext) => number) {
-    super(inner);
-    this.#endOf = endOf;
-  }
-
-  next(context: GeneratorContext): Step {
-    const end = this.#endOf(context);
+/** Stops the generator at the deadline, in nanoseconds since the start of the test. Stalls can move it. */
+export function withDeadline(
+  generator: Generator,
+  deadline: (context: GeneratorContext) => number,
+): Generator {
+  return intercept(generator, (inner, context) => {
+    const end = deadline(context);
     if (context.time >= end) return undefined;
-    const step = this.inner.next(context);
-    if (step === undefined || isChange(step)) return this.rewrap(step);
+    const step = inner.next(context);
+    if (step === undefined || isChange(step)) return step;
     // An operation beyond the limit may still be replaced by an earlier one, when a thread becomes idle.
     if (step === 'pending' || timeOf(step) >= end) return { until: end };
-    return this.rewrap(step);
-  }
-
-  protected around(inner: Generator): Generator {
-    return new TimeLimit(inner, this.#endOf);
-  }
+    return step;
+  });
 }
 
 /**
@@ -162,5 +124,5 @@ export class TimeLimit extends Wrapper {
  */
 export function timeLimit(ms: number, generator: Generator): Generator {
   requireAmount('The time limit, in milliseconds,', ms, 'zero allowed');
-  return defer(({ time }) => new TimeLimit(generator, () => time + nanos(ms)));
+  return defer(({ time }) => withDeadline(generator, () => time + nanos(ms)));
 }

@@ -1,9 +1,10 @@
 /**
  * The base class of combinators that wrap a single generator. Events go to the inner generator. If an event leaves it
- * unchanged, the combinator returns itself, so most events cost nothing.
+ * unchanged, the combinator returns itself, so most events cost nothing. Combinators with little or no state need
+ * no class of their own: they use `fromSteps`, `intercept` or `OnNextOperation`.
  */
 import type { Operation } from '../history/operation.ts';
-import type { Generator, GeneratorContext, Step, Thread } from './generator.ts';
+import type { Generator, GeneratorContext, OperationStep, Step, Thread } from './generator.ts';
 import { isChange, isOperation } from './step.ts';
 
 /** Base class for a combinator around one generator. Subclasses implement `next` and `around`. */
@@ -32,5 +33,54 @@ export abstract class Wrapper implements Generator {
 
   protected replaceInner(inner: Generator): Generator {
     return inner === this.inner ? this : this.around(inner);
+  }
+}
+
+/** A generator without an inner one. It ignores events, and its steps come from this pure function. */
+export function fromSteps(next: (context: GeneratorContext) => Step): Generator {
+  const generator: Generator = { next, update: () => generator };
+  return generator;
+}
+
+type Interceptor = (inner: Generator, context: GeneratorContext) => Step;
+
+class Intercepted extends Wrapper {
+  readonly #next: Interceptor;
+
+  constructor(inner: Generator, next: Interceptor) {
+    super(inner);
+    this.#next = next;
+  }
+
+  next(context: GeneratorContext): Step {
+    return this.rewrap(this.#next(this.inner, context));
+  }
+
+  protected around(inner: Generator): Generator {
+    return new Intercepted(inner, this.#next);
+  }
+}
+
+/** A combinator without state. For every step, `next` is called with what remains of the generator. */
+export function intercept(generator: Generator, next: Interceptor): Generator {
+  return new Intercepted(generator, next);
+}
+
+/** Replaces the next step of `inner` that has an operation. The new step's `next` says how the generator continues. */
+export class OnNextOperation extends Wrapper {
+  readonly #replace: (step: OperationStep) => OperationStep;
+
+  constructor(inner: Generator, replace: (step: OperationStep) => OperationStep) {
+    super(inner);
+    this.#replace = replace;
+  }
+
+  next(context: GeneratorContext): Step {
+    const step = this.inner.next(context);
+    return isOperation(step) ? this.#replace(step) : this.rewrap(step);
+  }
+
+  protected around(inner: Generator): Generator {
+    return new OnNextOperation(inner, this.#replace);
   }
 }

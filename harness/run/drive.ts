@@ -13,14 +13,14 @@ import { reporting } from '../outside/client.ts';
 import { signaturesOf } from './define-workload.ts';
 import { ClientWorker } from '../client/worker.ts';
 import type { Abilities, Cluster } from '../cluster/cluster.ts';
-import type { FaultFamily, FaultLedger } from '../cluster/fault.ts';
+import type { FaultLedger } from '../cluster/fault.ts';
 import { createLedger } from '../cluster/ledger.ts';
 import { messageOf, UsageError } from '../base/errors.ts';
 import { Workers } from '../generator/context.ts';
 import { clients, clientsAndNemesis, rate, timeLimit } from '../generator/index.ts';
 import type { Generator } from '../generator/generator.ts';
 import { withHabits } from '../generator/habits.ts';
-import { TimeLimit } from '../generator/time.ts';
+import { withDeadline } from '../generator/time.ts';
 import { ASSERTIONS, type Broken } from '../history/assertions.ts';
 import type { Problem } from '../history/checker.ts';
 import { type Operation, isClient } from '../history/operation.ts';
@@ -39,12 +39,11 @@ import type { NemesisPart } from './faults/nemesis-spec.ts';
 import { foundWords, stopsAtAssertions } from './checks/online-checks.ts';
 import { flawAfterFaults, watchRuntime } from './cluster-health.ts';
 import { FinalPhase } from './phases/final.ts';
-import { type ProgressPlan, planProgress, statusesOf } from './phases/progress.ts';
+import { planProgress, statusesOf, type ProgressPlan, type ProgressRequest } from './phases/progress.ts';
 import { Recovery } from './phases/recovery.ts';
-import type { EarlyStop, FaultRecord, TestPlan } from '../store/results.ts';
-import { type GivenFault, type ScheduledFault, scheduleGenerator } from './faults/schedule.ts';
+import type { EarlyStop, FaultRecord } from '../store/results.ts';
+import { type GivenFault, scheduleGenerator } from './faults/schedule.ts';
 import { type ScheduledOperation, generatorOf, scriptGenerator } from './operations.ts';
-import type { Target, Workload } from './target.ts';
 import { Triggers } from './faults/triggers.ts';
 
 /** Time that a change of members gets to finish after all faults are healed. */
@@ -69,16 +68,17 @@ export interface RunObserver {
   live(read: () => LiveCounts): void;
 }
 
-export interface DriveRequest {
-  readonly plan: TestPlan;
-  readonly target: Target;
-  readonly workload: Workload;
+export interface RunSetup extends ProgressRequest {
+  /** The fault families of the schedule. */
   readonly nemesis: readonly NemesisPart[];
-  readonly schedule: readonly ScheduledFault[];
-  /** All families that the runtime supports. One of them removes the minority in the progress phase. */
-  readonly families?: readonly FaultFamily[];
   /** Exactly these client operations, in place of what the workload would generate. */
   readonly operations?: readonly ScheduledOperation[];
+  /** Ends the test early; what was recorded is kept. */
+  readonly signal: AbortSignal;
+  readonly observer: RunObserver;
+}
+
+export interface DriveRequest extends RunSetup {
   /** Whether the workload's final operations follow; they do unless this is false. */
   readonly final?: boolean;
   /** The runtime's abilities, each native or emulated. Each fault record says which. */
@@ -91,8 +91,6 @@ export interface DriveRequest {
   readonly note?: (facts: RunFacts) => void;
   /** Called when the clients' work has ended, before healing and the final operations. */
   readonly worked?: () => void;
-  readonly signal: AbortSignal;
-  readonly observer: RunObserver;
 }
 
 /** Everything that a test produces besides its history. */
@@ -332,7 +330,7 @@ class Drive {
     const over = new Bell();
     const watched = this.#triggers.watch(over);
     try {
-      await this.#interpret(new TimeLimit(everything, ({ time, free }) => recovery.until(time, free)));
+      await this.#interpret(withDeadline(everything, ({ time, free }) => recovery.until(time, free)));
     } finally {
       this.#impatience?.end();
       over.ring();

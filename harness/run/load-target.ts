@@ -44,12 +44,9 @@ export function targetModuleOf(reference: string, registered: Readonly<Record<st
 
 /** The target that this module exports as its default. Throws a UsageError when it exports none. */
 export async function loadTarget(url: string): Promise<Target> {
-  let module: Readonly<Record<string, unknown>>;
-  try {
-    module = await importUserModule(url);
-  } catch (error) {
+  const module = await importUserModule(url).catch((error: unknown) => {
     throw unloadable(url, error);
-  }
+  });
   return targetIn(module, url);
 }
 

@@ -4,11 +4,12 @@
  * Users write workloads. A function that makes no generator, and a generator that throws or gives something that is no
  * operation, are reported as mistakes in the target, with the line.
  */
+import type { Invocation } from '../client/client.ts';
+import { fromSteps } from '../generator/wrapper.ts';
 import { HarnessError, UsageError } from '../base/errors.ts';
-import type { Generator, GeneratorContext, Step } from '../generator/generator.ts';
+import type { Generator } from '../generator/generator.ts';
 import { isGenerator, validate } from '../generator/validate.ts';
 import { type History, isClient } from '../history/operation.ts';
-import type { Json } from '../base/json.ts';
 import { atFunction, givenWords, thrownWords } from '../base/mistake.ts';
 import { NANOS_PER_MS } from '../base/time.ts';
 import type { Workload, WorkloadOptions } from './target.ts';
@@ -17,15 +18,10 @@ type Options = Parameters<NonNullable<Workload['finalGenerator']>>[0];
 
 /** The generator that this function of the workload makes; undefined when the workload lacks the function. */
 export function generatorOf(workload: Workload, part: 'generator', options: WorkloadOptions): Generator;
-export function generatorOf(
+export function generatorOf<Part extends 'progressGenerator' | 'finalGenerator'>(
   workload: Workload,
-  part: 'progressGenerator',
-  options: WorkloadOptions,
-): Generator | undefined;
-export function generatorOf(
-  workload: Workload,
-  part: 'finalGenerator',
-  options: Options,
+  part: Part,
+  options: WorkloadOptions & Parameters<NonNullable<Workload[Part]>>[0],
 ): Generator | undefined;
 export function generatorOf(
   workload: Workload,
@@ -56,14 +52,11 @@ export function generatorOf(
   );
 }
 
-export interface ScheduledOperation {
+export interface ScheduledOperation extends Invocation {
   /** Milliseconds since the start of the test. */
   readonly at: number;
   /** The client thread that performs it, from 0. */
   readonly thread: number;
-  readonly f: string;
-  readonly value: Json;
-  readonly key?: Json;
 }
 
 /** The operations of a history that were invoked before that time (in nanoseconds), each with its client thread. */
@@ -84,39 +77,22 @@ export function operationsOf(history: History, concurrency: number, before: numb
 export function scriptGenerator(operations: readonly ScheduledOperation[]): Generator {
   const inOrder = operations.toSorted((a, b) => a.at - b.at);
   const byThread = Map.groupBy(inOrder, ({ thread }) => thread);
-  return new Script(byThread, new Map());
-}
-
-class Script implements Generator {
-  readonly #operations: ReadonlyMap<number, readonly ScheduledOperation[]>;
-  /** Number of operations that each thread has taken. */
-  readonly #taken: ReadonlyMap<number, number>;
-
-  constructor(
-    operations: ReadonlyMap<number, readonly ScheduledOperation[]>,
-    taken: ReadonlyMap<number, number>,
-  ) {
-    this.#operations = operations;
-    this.#taken = taken;
-  }
-
-  next({ free }: GeneratorContext): Step {
-    let soonest: ScheduledOperation | undefined;
-    let left = false;
-    for (const [thread, own] of this.#operations) {
-      const next = own.at(this.#taken.get(thread) ?? 0);
-      if (next === undefined) continue;
-      left = true;
-      if (free.includes(thread) && (soonest === undefined || next.at < soonest.at)) soonest = next;
-    }
-    if (soonest === undefined) return left ? 'pending' : undefined;
-    const { at, thread, ...operation } = soonest;
-    const taken = new Map(this.#taken).set(thread, (this.#taken.get(thread) ?? 0) + 1);
-    const time = Math.round(at * NANOS_PER_MS);
-    return { operation: { ...operation, time, thread }, next: new Script(this.#operations, taken) };
-  }
-
-  update(): Generator {
-    return this;
-  }
+  /** @param taken the number of operations that each thread has taken */
+  const resume = (taken: ReadonlyMap<number, number>): Generator =>
+    fromSteps(({ free }) => {
+      let soonest: ScheduledOperation | undefined;
+      let left = false;
+      for (const [thread, own] of byThread) {
+        const next = own.at(taken.get(thread) ?? 0);
+        if (next === undefined) continue;
+        left = true;
+        if (free.includes(thread) && (soonest === undefined || next.at < soonest.at)) soonest = next;
+      }
+      if (soonest === undefined) return left ? 'pending' : undefined;
+      const { at, thread, ...operation } = soonest;
+      const takenAfter = new Map(taken).set(thread, (taken.get(thread) ?? 0) + 1);
+      const time = Math.round(at * NANOS_PER_MS);
+      return { operation: { ...operation, time, thread }, next: resume(takenAfter) };
+    });
+  return resume(new Map());
 }

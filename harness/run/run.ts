@@ -15,7 +15,6 @@ import { randomInt } from 'node:crypto';
 import { rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import type { Cluster, Runtime } from '../cluster/cluster.ts';
-import type { FaultFamily } from '../cluster/fault.ts';
 import { ownMark } from '../engine/owner.ts';
 import { HarnessError, messageOf } from '../base/errors.ts';
 import { reproIn } from './repro/run-repro.ts';
@@ -39,44 +38,28 @@ import { withPlaces } from './checks/places.ts';
 import { advised } from '../history/time-up.ts';
 import { requireWhole } from './cluster-health.ts';
 import { clusterNodes } from './cluster-nodes.ts';
-import { type DriveOutcome, type RunObserver, drive } from './drive.ts';
+import { drive, type DriveOutcome, type RunSetup } from './drive.ts';
 import { type Follower, followInThread, followHere } from './checks/follow.ts';
 import { type NemesisPart, abilitiesOf } from './faults/nemesis-spec.ts';
 import { deciding, isPrefixClosed } from './checks/online-checks.ts';
-import type { ScheduledOperation } from './operations.ts';
 import type { Reporter, RunRecord } from '../store/reporter.ts';
-import type { CheckResult, Gap, TestPlan } from '../store/results.ts';
+import type { CheckResult, Gap } from '../store/results.ts';
 import { RunLog } from './run-log.ts';
-import type { ScheduledFault } from './faults/schedule.ts';
 import { scheduleText } from './faults/schedule-file.ts';
-import type { Target, Workload } from './target.ts';
 import { resultsOf } from './checks/verdicts.ts';
 
 const LOGS_LOST = 'Logs could not be collected';
 
-export interface TestRequest {
-  readonly plan: TestPlan;
+export interface TestRequest extends RunSetup {
   readonly directory: string;
-  readonly target: Target;
   /** URL of the module whose default export is the target; the checkers' thread loads it again. */
   readonly targetModule: string;
-  readonly workload: Workload;
   readonly runtime: Runtime;
-  /** The families of the schedule. */
-  readonly nemesis: readonly NemesisPart[];
-  readonly schedule: readonly ScheduledFault[];
-  /** The clients' operations one by one; absent: the workload generates them. */
-  readonly operations?: readonly ScheduledOperation[];
   /** Whether the workload's final operations follow. */
   readonly final: boolean;
-  /** All families that the runtime supports. One of them removes the minority in the progress phase. */
-  readonly families?: readonly FaultFamily[];
   /** URL of the module that exports `standardCheckers`. */
   readonly standardModule: string;
   readonly reporters: readonly Reporter[];
-  /** Ends the test early; what was recorded is kept. */
-  readonly signal: AbortSignal;
-  readonly observer: RunObserver;
   readonly trace?: TraceSink;
 }
 

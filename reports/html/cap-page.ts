@@ -19,8 +19,9 @@ import {
   type Kept,
 } from '../cap.ts';
 import { verdictWords } from '../words.ts';
-import { markup, numberCells, scrolling, tableHead, type Markup } from './markup.ts';
+import { markup, numberCells, scrolling, tableHead, scrollingTable, type Markup } from './markup.ts';
 import { framedPage } from './frame.ts';
+import { verdictClass } from './sections.ts';
 
 const OWN_STYLE = `
 .kept { color: var(--good); } .broken { color: var(--bad); } .unknown, .not-tested { color: var(--doubt); }
@@ -57,7 +58,6 @@ export function capPage(report: CapReport): string {
 function banner(report: CapReport): Markup {
   const { valid } = report;
   const { word, exitCode } = verdictWords(valid);
-  const style = valid === true ? 'is-pass' : valid === false ? 'is-fail' : 'is-unknown';
   const meaning =
     valid === true
       ? 'Every promise that was tested was kept.'
@@ -65,7 +65,7 @@ function banner(report: CapReport): Markup {
         ? 'A target broke a promise.'
         : 'Some promises were not decided or not tested, which is not a pass.';
   return markup`
-    <div class="verdict ${style}" role="status">
+    <div class="verdict ${verdictClass(valid)}" role="status">
       <span class="word">${word}</span>
       <h1>Consistency against availability</h1>
       <p>${meaning} Exit code ${exitCode}. ${headWords(report)}.</p>
@@ -264,9 +264,7 @@ function claimTable(cells: readonly CapCell[]): Markup {
         }</td></tr>`,
     ),
   );
-  const table = markup`<table>
-    ${tableHead('Faults', 'Claim', 'Checker', 'Verdict')}<tbody>${rows}</tbody></table>`;
-  return scrolling('Claims', table);
+  return scrollingTable('Claims', ['Faults', 'Claim', 'Checker', 'Verdict'], rows);
 }
 
 function runTable(cells: readonly CapCell[], phases: CapReport['phases']): Markup {
@@ -277,8 +275,6 @@ function runTable(cells: readonly CapCell[], phases: CapReport['phases']): Marku
         ${numberCells(percent(run.served), recovery(run, phases))}</tr>`,
     ),
   );
-  const table = markup`<table>
-    ${tableHead('Faults', 'Seed', 'What happened', 'What was seen of it', '#Served', '#Back after')}
-    <tbody>${rows}</tbody></table>`;
-  return scrolling('Runs', table);
+  const columns = ['Faults', 'Seed', 'What happened', 'What was seen of it', '#Served', '#Back after'];
+  return scrollingTable('Runs', columns, rows);
 }

@@ -7,7 +7,7 @@ import { formatDuration } from '../../harness/base/time.ts';
 import { quantileOf, type Collisions, type Decisions, type RoundKind } from '../decisions.ts';
 import { formatCount, plural } from '../../harness/base/words.ts';
 import { distributionChart, percent, type Row } from './distribution.ts';
-import { markup, numberCells, scrolling, tableHead, type Markup } from './markup.ts';
+import { markup, numberCells, scrollingTable, type Markup } from './markup.ts';
 
 const SERIES: Partial<Record<string, string>> = { fast: 'series-1', classic: 'series-2' };
 const OTHER_SERIES = 'series-3';
@@ -80,10 +80,7 @@ function table(kinds: readonly RoundKind[], clock: string): Markup {
         ${numberCells(percent(own / commands), formatDuration(meanMs))}</tr>`,
     ),
   );
-  const table = markup`<table>
-      <caption>The time runs from the arrival of the request at the node, ${clock}.</caption>
-      ${tableHead('Round', '#Message delays', '#Commands', '#Share of the kind', '#Mean time')}
-      <tbody>${rows}</tbody>
-    </table>`;
-  return scrolling('Commands by message delays', table);
+  const columns = ['Round', '#Message delays', '#Commands', '#Share of the kind', '#Mean time'];
+  const caption = `The time runs from the arrival of the request at the node, ${clock}.`;
+  return scrollingTable('Commands by message delays', columns, rows, caption);
 }

@@ -22,7 +22,7 @@ import {
   totalsOf,
   verdictWords,
 } from '../words.ts';
-import { markup, numberCells, scrolling, tableHead, type Markup } from './markup.ts';
+import { markup, numberCells, scrollingTable, type Markup } from './markup.ts';
 
 const DETAILS_MAX = 20_000;
 
@@ -90,13 +90,7 @@ export function claimsSection({ plan, results }: RunRecord): Markup {
     const head = markup`<td>${badge(valid, decides, word)}</td><th scope="row">${property}</th>`;
     return markup`<tr>${head}<td>${checker}</td><td>${note}</td></tr>`;
   });
-  const table = scrolling(
-    'Table of claims',
-    markup`<table>
-      ${tableHead('Verdict', 'Claim', 'Checked by', 'Note')}
-      <tbody>${rows}</tbody>
-    </table>`,
-  );
+  const table = scrollingTable('Table of claims', ['Verdict', 'Claim', 'Checked by', 'Note'], rows);
   return markup`
     <section id="claims" aria-labelledby="claims-title">
       <h2 id="claims-title">What ${plan.targetName} promises</h2>
@@ -118,17 +112,11 @@ export function checksSection({ results }: RunRecord): Markup {
       <td class="wide">${check.summary}${aside}${details}</td>
       ${numberCells(formatDuration(check.tookMs))}</tr>`;
   });
+  const caption = "Each check searches the recorded history, or the nodes' logs, for one kind of error.";
   return markup`
     <section id="checks" aria-labelledby="checks-title">
       <h2 id="checks-title">Checks</h2>
-      ${scrolling(
-        'Table of checks',
-        markup`<table>
-        <caption>Each check searches the recorded history, or the nodes' logs, for one kind of error.</caption>
-        ${tableHead('Verdict', 'Check', 'Result', '#Took')}
-        <tbody>${rows}</tbody>
-      </table>`,
-      )}
+      ${scrollingTable('Table of checks', ['Verdict', 'Check', 'Result', '#Took'], rows, caption)}
     </section>`;
 }
 
@@ -139,14 +127,12 @@ function detailsText(details: JsonObject): string {
 }
 
 export function faultsSection({ results }: RunRecord): Markup {
-  const table = scrolling(
+  const table = scrollingTable(
     'Table of faults',
-    markup`<table>
-      <caption>A fault counts only if a probe saw its effect. It is masked if other faults had stopped every node that
-        could have seen it. A fault that is neither seen nor masked leaves the run without a verdict.</caption>
-      ${tableHead('Fault', 'What was done', 'How', '#From', '#To', 'Seen by a probe', 'Healed', '')}
-      <tbody>${results.faults.map((fault) => faultRow(fault, results.durationNs))}</tbody>
-    </table>`,
+    ['Fault', 'What was done', 'How', '#From', '#To', 'Seen by a probe', 'Healed', ''],
+    results.faults.map((fault) => faultRow(fault, results.durationNs)),
+    'A fault counts only if a probe saw its effect. It is masked if other faults had stopped every node that ' +
+      'could have seen it. A fault that is neither seen nor masked leaves the run without a verdict.',
   );
   return markup`
     <section id="faults" aria-labelledby="faults-title">

@@ -6,7 +6,7 @@ import type { Operation, OutcomeCounts } from '../../harness/history/operation.t
 import { show } from '../../harness/history/words.ts';
 import type { FaultRecord } from '../../harness/store/results.ts';
 import { NANOS_PER_MS, formatDuration } from '../../harness/base/time.ts';
-import { markup, scrolling, tableHead, type Markup } from '../html/markup.ts';
+import { markup, scrollingTable, type Markup } from '../html/markup.ts';
 import { shortened } from '../html/page/calls.ts';
 import { formatCount, plural } from '../../harness/base/words.ts';
 import { fileLink, reportLink, serverLink, type SuiteRun } from './runs.ts';
@@ -110,10 +110,7 @@ function faultsTable(faults: readonly FaultRecord[]): Markup {
       return markup`<tr><td class="number">${timeWords(start)}</td><td class="number">${until}</td>
         <td>${family}: ${description}</td></tr>`;
     });
-  return scrolling(
-    'Faults',
-    markup`<table>${tableHead('#From', '#Until', 'Fault')}<tbody>${rows}</tbody></table>`,
-  );
+  return scrollingTable('Faults', ['#From', '#Until', 'Fault'], rows);
 }
 
 function operationsTable(latest: readonly Operation[]): Markup {
@@ -122,8 +119,7 @@ function operationsTable(latest: readonly Operation[]): Markup {
     const cells = [node, f, key === undefined ? '' : show(key), `${type} ${short}`];
     return markup`<tr><td class="number">${timeWords(time)}</td>${cells.map((cell) => markup`<td>${cell}</td>`)}</tr>`;
   });
-  const head = tableHead('#Time', 'Node', 'Function', 'Key', 'Result');
-  return scrolling('Operations', markup`<table>${head}<tbody>${rows}</tbody></table>`);
+  return scrollingTable('Operations', ['#Time', 'Node', 'Function', 'Key', 'Result'], rows);
 }
 
 /** Shows no file sizes during a run. Changing sizes would replace the links while the reader tries to click them. */

@@ -4,7 +4,15 @@
  */
 import { placeWords } from '../../harness/history/code-place.ts';
 import { ENTRY_STATES } from '../../harness/suite/gate.ts';
-import { markup, pageJson, scrolling, tableHead, trusted, type Markup } from '../html/markup.ts';
+import {
+  markup,
+  pageJson,
+  scrolling,
+  tableHead,
+  trusted,
+  scrollingTable,
+  type Markup,
+} from '../html/markup.ts';
 import { plural } from '../../harness/base/words.ts';
 import { entryWords } from './gate-words.ts';
 import {
@@ -52,10 +60,7 @@ function entriesSection({ entries, problems, notes }: NonNullable<Suite['gate']>
       return markup`<tr><td><span class="badge is-${style}">${word}</span></td><th scope="row">${entry.name}</th>
         <td>${entryWords(entry)}${command}</td></tr>`;
     });
-    return scrolling(
-      label,
-      markup`<table>${tableHead('Verdict', 'Entry', 'Why')}<tbody>${rows}</tbody></table>`,
-    );
+    return scrollingTable(label, ['Verdict', 'Entry', 'Why'], rows);
   };
   const fine = entries.filter(({ state }) => state === 'passed' || state === 'caught');
   const others = entries.filter((entry) => !fine.includes(entry));

@@ -3,6 +3,7 @@
  * drawn half as often as the one before it, so that clients meet on a few. A key that has had its last write makes room
  * for a new one, so that logs and lists stay short.
  */
+import { fromSteps } from '../../harness/generator/wrapper.ts';
 import { z } from 'zod';
 import type { Random } from '../../harness/base/random.ts';
 import type { Invocation } from '../../harness/client/client.ts';
@@ -38,28 +39,24 @@ export function onKeyPool(
   make: (draws: Draws) => Invocation,
 ): Generator {
   function from(pool: Pool): Generator {
-    const generator: Generator = {
-      update: () => generator,
-      next(context) {
-        const { random } = context;
-        const places = new Map(pool.places);
-        let { nextKey } = pool;
-        const draw = (): { place: number; key: number; nth: number } => {
-          const place = Math.floor(-Math.log2(1 - random.next())) % keyCount;
-          return { place, key: place, nth: 0, ...places.get(place) };
-        };
-        const write: Draws['write'] = () => {
-          const { place, key, nth } = draw();
-          const written = nth < maxWritesPerKey ? { key, nth: nth + 1 } : { key: nextKey++, nth: 1 };
-          places.set(place, written);
-          return written;
-        };
-        const draws = { random, index: pool.index, read: () => draw().key, write };
-        const step = fromFunction(() => make(draws)).next(context);
-        return isOperation(step) ? { ...step, next: from({ index: pool.index + 1, nextKey, places }) } : step;
-      },
-    };
-    return generator;
+    return fromSteps((context) => {
+      const { random } = context;
+      const places = new Map(pool.places);
+      let { nextKey } = pool;
+      const draw = (): { place: number; key: number; nth: number } => {
+        const place = Math.floor(-Math.log2(1 - random.next())) % keyCount;
+        return { place, key: place, nth: 0, ...places.get(place) };
+      };
+      const write: Draws['write'] = () => {
+        const { place, key, nth } = draw();
+        const written = nth < maxWritesPerKey ? { key, nth: nth + 1 } : { key: nextKey++, nth: 1 };
+        places.set(place, written);
+        return written;
+      };
+      const draws = { random, index: pool.index, read: () => draw().key, write };
+      const step = fromFunction(() => make(draws)).next(context);
+      return isOperation(step) ? { ...step, next: from({ index: pool.index + 1, nextKey, places }) } : step;
+    });
   }
   return from({ index: 0, nextKey: keyCount, places: new Map() });
 }

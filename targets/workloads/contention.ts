@@ -3,13 +3,21 @@
  * time that a holder thinks, and repeated attempts.
  */
 import {
-  type Generator,
   concurrentKeys,
   delay,
   limit,
   processLimit,
   repeat,
   untilOk,
+  defer,
+  eachThread,
+  once,
+  op,
+  reserve,
+  sequence,
+  stagger,
+  weightedMix,
+  type Generator,
 } from '../../harness/generator/index.ts';
 import type { JsonObject } from '../../harness/base/json.ts';
 import type { Random } from '../../harness/base/random.ts';
@@ -67,4 +75,24 @@ export function byContenders(
  */
 export function attempts(generator: Generator, gapMs = ATTEMPT_GAP_MS): Generator {
   return untilOk(delay(gapMs, repeat(generator)));
+}
+
+/** One turn of a holder: acquires the lock, works, and usually releases it. */
+export function holdLock(acquire: Generator, work: Generator): Generator {
+  return sequence(
+    untilOk(repeat(acquire)),
+    work,
+    once(weightedMix([3, work], [2, op('renew')])),
+    once(weightedMix([5, op('release')], [1, work])),
+  );
+}
+
+/** Mean time between two queries of an observer. */
+const OBSERVER_GAP_MS = 60;
+
+/** One client repeats the query, unless it is the only one. Each of the others runs its own copy of `work`. */
+export function withObserver(query: Generator, work: Generator): Generator {
+  return defer(({ threads }) =>
+    threads.length === 1 ? work : reserve([[1, stagger(OBSERVER_GAP_MS, repeat(query))]], eachThread(work)),
+  );
 }

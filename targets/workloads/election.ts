@@ -15,25 +15,19 @@ import {
   type Generator,
   concurrentKeys,
   cycle,
-  defer,
-  eachThread,
   once,
   onKey,
   op,
   repeat,
-  reserve,
   sequence,
-  stagger,
   untilOk,
   weightedMix,
 } from '../../harness/generator/index.ts';
 import type { Workload } from '../../harness/run/target.ts';
-import { attempts, byContenders, RELEASED_WITHIN_MS, thought } from './contention.ts';
+import { attempts, byContenders, RELEASED_WITHIN_MS, thought, withObserver } from './contention.ts';
 
 /** The candidates of one election, and one observer. */
 const CONTENDERS = 4;
-/** Mean time between two questions of the observer, in milliseconds. */
-const LOOK_GAP_MS = 60;
 
 const update = op('update', thought);
 const look = op('leader');
@@ -46,11 +40,6 @@ const leading: Generator = cycle(
     once(weightedMix([3, update], [2, op('renew')], [2, look])),
     once(weightedMix([5, op('resign')], [1, update])),
   ),
-);
-
-/** All clients of one election. */
-const standing: Generator = defer(({ threads }) =>
-  threads.length === 1 ? leading : reserve([[1, stagger(LOOK_GAP_MS, repeat(look))]], eachThread(leading)),
 );
 
 /**
@@ -82,7 +71,7 @@ export const election: Workload = {
     leader: '{ key } returns { leader, token }, both null if there is no leader',
     read: '{ key } returns the resource: { value, version, effects }',
   },
-  generator: (options) => byContenders(options, standing, CONTENDERS),
+  generator: (options) => byContenders(options, withObserver(look, leading), CONTENDERS),
   progressGenerator: () => onKey('progress', attempts(op('campaign'))),
   finalGenerator: ({ keys }) => concurrentKeys(1, keys, () => lastly),
   checkers: [mutualExclusion, leaderObservations, fencing, lostUpdate, eventualRelease(RELEASED_WITHIN_MS)],

@@ -20,18 +20,15 @@ import {
   concurrentKeys,
   cycle,
   eachThread,
-  once,
   onKey,
   op,
   repeat,
   sequence,
   stagger,
-  untilOk,
-  weightedMix,
 } from '../../harness/generator/index.ts';
 import type { Json } from '../../harness/base/json.ts';
 import type { Workload } from '../../harness/run/target.ts';
-import { attempts, byContenders, RELEASED_WITHIN_MS, thought } from './contention.ts';
+import { attempts, byContenders, RELEASED_WITHIN_MS, thought, holdLock } from './contention.ts';
 
 /**
  * Mean time between two updates without a lock, in milliseconds. A resource that is down refuses at once, so without
@@ -45,17 +42,7 @@ const GAP_MS = 10;
  */
 const PROGRESS_GAP_MS = 1000;
 
-const update = op('update', thought);
-
-/** One holder: acquires the lock, works, and usually releases it. */
-const holding: Generator = cycle(
-  sequence(
-    untilOk(repeat(op('acquire'))),
-    update,
-    once(weightedMix([3, update], [2, op('renew')])),
-    once(weightedMix([5, op('release')], [1, update])),
-  ),
-);
+const holding = cycle(holdLock(op('acquire'), op('update', thought)));
 
 /**
  * After the faults are healed, one client completes every step under each lock, in case the faults left no

@@ -18,33 +18,18 @@ import {
   concurrentKeys,
   cycle,
   eachThread,
-  once,
   onKey,
   op,
-  repeat,
   sequence,
-  untilOk,
-  weightedMix,
 } from '../../harness/generator/index.ts';
 import type { Workload } from '../../harness/run/target.ts';
-import { attempts, byContenders, RELEASED_WITHIN_MS, thought } from './contention.ts';
+import { attempts, byContenders, RELEASED_WITHIN_MS, thought, holdLock } from './contention.ts';
 
 /** Clients that compete for a lock: two readers, a waiting writer, and one more. */
 const CONTENDERS = 4;
 
-/** One holder in this mode: acquires the lock, works, and usually releases it. */
-function holding(mode: 'read' | 'write', work: string): Generator {
-  const working = op(work, thought);
-  return sequence(
-    untilOk(repeat(op('acquire', { mode }))),
-    working,
-    once(weightedMix([3, working], [2, op('renew')])),
-    once(weightedMix([5, op('release')], [1, working])),
-  );
-}
-
-const reading = holding('read', 'examine');
-const writing = holding('write', 'update');
+const reading = holdLock(op('acquire', { mode: 'read' }), op('examine', thought));
+const writing = holdLock(op('acquire', { mode: 'write' }), op('update', thought));
 
 /**
  * After the faults are healed, one client completes every step in both modes, in case the faults left no time

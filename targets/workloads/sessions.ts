@@ -8,15 +8,11 @@ import {
   type Generator,
   concurrentKeys,
   cycle,
-  defer,
-  eachThread,
   once,
   op,
   repeat,
-  reserve,
   sequence,
   sleep,
-  stagger,
   weightedMix,
 } from '../../harness/generator/index.ts';
 import type { JsonObject } from '../../harness/base/json.ts';
@@ -24,12 +20,10 @@ import type { Random } from '../../harness/base/random.ts';
 import type { Workload } from '../../harness/run/target.ts';
 import { TTL_MS } from '../lib/guarded-resource/lock-service.ts';
 import { updateAndRead } from './keys.ts';
-import { attempts, byContenders, RELEASED_WITHIN_MS } from './contention.ts';
+import { attempts, byContenders, RELEASED_WITHIN_MS, withObserver } from './contention.ts';
 
 /** The clients that register under one key, and one observer. */
 const CONTENDERS = 4;
-/** Mean time between two questions of the observer, in milliseconds. */
-const LOOK_GAP_MS = 60;
 const NAMES = ['a', 'b', 'c', 'd'] as const;
 /** Share of sleeps that last longer than a session. */
 const TOO_LONG_SHARE = 0.35;
@@ -57,11 +51,6 @@ const living: Generator = cycle(
   ),
 );
 
-/** All clients under one key. */
-const together: Generator = defer(({ threads }) =>
-  threads.length === 1 ? living : reserve([[1, stagger(LOOK_GAP_MS, repeat(list))]], eachThread(living)),
-);
-
 export const sessions: Workload = {
   name: 'sessions',
   summary: 'register names for the length of a session; some clients sleep past its end, others close it',
@@ -78,7 +67,7 @@ export const sessions: Workload = {
       'untilMs }, without untilMs if the session is over',
     list: '{ key } returns the registered names: [{ name, session }, …]',
   },
-  generator: (options) => byContenders(options, together, CONTENDERS),
+  generator: (options) => byContenders(options, withObserver(list, living), CONTENDERS),
   progressGenerator: () => updateAndRead(repeat(op('register', { name: 'progress' })), repeat(op('list'))),
   // After this silence every session must be over, and its nodes deleted.
   finalGenerator: ({ keys }) =>

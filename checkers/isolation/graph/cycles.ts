@@ -20,7 +20,6 @@ export interface CyclicPart extends Graph {
   /** For each node, its number in the whole graph. */
   readonly original: Int32Array;
   readonly component: Int32Array;
-  readonly components: number;
   /** Original nodes from this number on are junctions. */
   readonly transactions: number;
 }
@@ -67,7 +66,6 @@ export function cyclicPart(
     edges: edges.values,
     original,
     component,
-    components: components.length,
     transactions,
   };
 }
@@ -75,7 +73,7 @@ export function cyclicPart(
 /** The whole graph, for histories in which a cycle may be hidden anywhere. */
 export function wholePart(graph: Graph, transactions: number): CyclicPart {
   const original = counting(graph.nodes);
-  return { ...graph, original, component: new Int32Array(graph.nodes), components: 1, transactions };
+  return { ...graph, original, component: new Int32Array(graph.nodes), transactions };
 }
 
 /** A reusable search for cycles, with one limit on the work of all its uses. */

@@ -3,7 +3,7 @@ import { type Json, canonical } from '../../base/json.ts';
 import { NANOS_PER_MS } from '../../base/time.ts';
 import type { Generator } from '../../generator/generator.ts';
 import { clients } from '../../generator/index.ts';
-import { TimeLimit } from '../../generator/time.ts';
+import { withDeadline } from '../../generator/time.ts';
 import type { Operation } from '../../history/operation.ts';
 import type { TestPlan } from '../../store/results.ts';
 import { generatorOf } from '../operations.ts';
@@ -52,6 +52,6 @@ export class FinalPhase {
     const endNs = nowNs + Math.round(Math.max(usualLimitMs, TRIES * finalTimeoutMs) * NANOS_PER_MS);
     // A long run has more keys than any fixed time allows for, so the reads go on while they reach further keys.
     const graceNs = Math.round((this.timeoutMs ?? operationTimeoutMs) * NANOS_PER_MS);
-    return new TimeLimit(clients(final), () => Math.max(endNs, this.#lastReadNs + graceNs));
+    return withDeadline(clients(final), () => Math.max(endNs, this.#lastReadNs + graceNs));
   }
 }
