@@ -14,7 +14,7 @@ import { logLines } from './html/payload.ts';
 import { tracePart, type TracePart } from './html/trace-part.ts';
 import { sceneOf } from './scene.ts';
 import { sentenceOf } from '../harness/history/problem-kind.ts';
-import { problemsOf } from './words.ts';
+import { listProblems } from './words.ts';
 import { withSystemKeys } from './system-keys.ts';
 
 /** A run counts as short up to this many entries of history and logs. */
@@ -125,7 +125,7 @@ function periods(record: RunRecord): TraceEvent[] {
     window: [start, end],
     args,
   }));
-  const problems = problemsOf(results).flatMap(({ problem }) => {
+  const problems = listProblems(results).flatMap(({ problem }) => {
     const window = sceneOf(problem, record).period;
     const args = { title: problem.title, explanation: problem.explanation };
     return window === undefined

@@ -15,7 +15,7 @@ const COUNTING = ['stats', 'errors'];
 const ERRORS = { named: 3, length: 60 };
 
 /** `4,149 reads by linearizable; 12 terms by election-safety`. Empty if no check says what it examined. */
-export function examinedWords(results: RunResults): string {
+export function describeExamined(results: RunResults): string {
   const counted = results.checks.filter((check) => check.valid === true && isDecisive(check, results));
   return counted
     .flatMap(({ checker, examined }) => {
@@ -41,7 +41,7 @@ export function frequentErrors({ checks }: RunResults): string {
 }
 
 /** `9,000 operations succeeded during faults, 2,000 between them and 139 after`. Empty for runs of older versions. */
-export function servedWords({ service }: RunResults): string {
+export function describeService({ service }: RunResults): string {
   if (service === undefined) return '';
   const { successes, stalledNs, prolongedNs } = service;
   const [before, during, between, after] = [
@@ -65,7 +65,7 @@ export function servedWords({ service }: RunResults): string {
  * Lists the claims that have this label. `brief` only names them. `whole` adds the reasons: `"a", "b" (needs --workload
  * kv); "c" (no data moved)`.
  */
-export function openClaimWords(
+export function listOpenClaims(
   { claims }: RunResults,
   word: 'NOT TESTED' | 'NOT CLAIMED',
 ): { readonly whole: string; readonly brief: string } {

@@ -8,14 +8,14 @@ import { sentenceOf } from '../harness/history/problem-kind.ts';
 import { callWords, nodeOf, showKey } from '../harness/history/words.ts';
 import type { Reporter, RunRecord } from '../harness/store/reporter.ts';
 import {
-  brokenClaim,
+  describeBrokenClaim,
   causeTitle,
   certainOf,
   isDebuggable,
   placedOf,
   problemGroups,
   reasonsToBelieve,
-  repeatOf,
+  buildRepeatCommand,
   storyOf,
   type Story,
 } from './story.ts';
@@ -37,7 +37,7 @@ export const markdown: Reporter = {
 function render(record: RunRecord): string {
   const { plan, results } = record;
   const story = storyOf(record);
-  const { command, caveats } = repeatOf(record);
+  const { command, caveats } = buildRepeatCommand(record);
   const claims = claimsInOrder(results).map((claim) => {
     const { word, note } = claimWords(claim);
     return [word, claim.property, note];
@@ -50,7 +50,7 @@ function render(record: RunRecord): string {
           .slice(1);
   const blocks = [
     `## ${verdictWords(results.valid).word}: ${escaped(targetWords(plan))}`,
-    escaped(results.valid === false && story !== undefined ? brokenClaim(record) : results.summary),
+    escaped(results.valid === false && story !== undefined ? describeBrokenClaim(record) : results.summary),
     ...(story === undefined ? [] : storyBlocks(story)),
     paragraph(
       'Other problems',

@@ -1,6 +1,6 @@
 /**
  * The story of a run that did not pass: one sentence, the cause, where else it was seen, why to believe it, and how to
- * repeat it. The page, the terminal and the Markdown summary all tell it from here, so they say the same.
+ * repeat it. The page, the terminal and the Markdown summary all take it from here, so they agree.
  */
 import { mismatchWords, type Problem, type Validity } from '../harness/history/checker.ts';
 import type { Lane } from '../harness/history/figure.ts';
@@ -8,12 +8,17 @@ import { countOf, kindOf, sentenceOf } from '../harness/history/problem-kind.ts'
 import { listWords, plural } from '../harness/base/words.ts';
 import { canonical } from '../harness/base/json.ts';
 import type { RunRecord } from '../harness/store/reporter.ts';
-import { brokenWords, type Diagnosis, type FaultRecord, type RunResults } from '../harness/store/results.ts';
+import {
+  describeViolations,
+  type Diagnosis,
+  type FaultRecord,
+  type RunResults,
+} from '../harness/store/results.ts';
 import { needsWords, shrunkWords, suspectWords, suspectsOf } from './cause.ts';
 import { certainWords } from './certain.ts';
-import { examinedWords, frequentErrors, openClaimWords, servedWords } from './evidence.ts';
+import { describeExamined, frequentErrors, listOpenClaims, describeService } from './evidence.ts';
 import { sceneOf, type Scene } from './scene.ts';
-import { isDecisive, placedProblem, problemsOf } from './words.ts';
+import { isDecisive, findLocatedProblem, listProblems } from './words.ts';
 
 /** Equal problems of one check. The first stands for all. */
 export interface ProblemGroup {
@@ -51,9 +56,12 @@ export interface Reason {
   readonly words: string;
 }
 
-/** In the order of `problemsOf`, so the first group is the reason for the verdict. */
+/** In the order of `listProblems`, so the first group is the reason for the verdict. */
 export function problemGroups(results: RunResults): ProblemGroup[] {
-  const groups = Map.groupBy(problemsOf(results), ({ foundBy, problem }) => `${foundBy}\n${kindOf(problem)}`);
+  const groups = Map.groupBy(
+    listProblems(results),
+    ({ foundBy, problem }) => `${foundBy}\n${kindOf(problem)}`,
+  );
   return [...groups.values()].map((found) => {
     const [{ foundBy, problem }] = found;
     const check = results.checks.find(({ checker }) => checker === foundBy);
@@ -72,10 +80,10 @@ export function storyOf(record: RunRecord): Story | undefined {
   const { results, repro } = record;
   const group = problemGroups(results).find(({ decides, valid }) => decides && valid === results.valid);
   if (group === undefined) return undefined;
-  const story = groupStory(group, record);
+  const story = buildGroupStory(group, record);
   // Shrinking in the simulator may find another failure than that of a real run.
   if (results.valid === false && results.diagnosis?.checker === group.foundBy)
-    return smallStory(results.diagnosis, story);
+    return buildShrunkStory(results.diagnosis, story);
   if (repro?.shrunk === undefined) return story;
   const { finished, faults } = repro.shrunk;
   const isProved = finished || faults.length === 0;
@@ -83,11 +91,11 @@ export function storyOf(record: RunRecord): Story | undefined {
   return { ...story, cause, isProved, ...(faults.length === 0 && { suspects: [] }) };
 }
 
-function smallStory(diagnosis: Diagnosis, { group, also, run: whole }: Story): Story {
+function buildShrunkStory(diagnosis: Diagnosis, { group, also, run: whole }: Story): Story {
   const { problem, history, faults, startedMs, concurrency, operations, nodes } = diagnosis;
   const plan = { ...whole.plan, concurrency };
   const run = { plan, results: { ...whole.results, faults, startedMs }, history, logs: {} };
-  const story = groupStory({ ...group, problems: [problem] }, run);
+  const story = buildGroupStory({ ...group, problems: [problem] }, run);
   const needs = needsWords(diagnosis);
   const where = plan.runtime === 'sim' ? '' : ' in the simulator';
   const size = `Shrunk${where} to ${plural(operations, 'operation')} on ${plural(nodes, 'node')}.`;
@@ -107,7 +115,7 @@ export function certainOf(story: Story | undefined): string[] {
 
 /** The problem whose line of code goes with the story: its own, or else another one of the run. */
 export function placedOf({ problem, run }: Story): Problem | undefined {
-  return problem.place === undefined ? placedProblem(run.results) : problem;
+  return problem.place === undefined ? findLocatedProblem(run.results) : problem;
 }
 
 /** Whether `replay --debug` and `--trace` apply: the run failed, and its nodes can be simulated. */
@@ -115,9 +123,9 @@ export function isDebuggable({ plan, results }: Pick<RunRecord, 'plan' | 'result
   return results.valid === false && (plan.runtime === 'sim' || results.canSimulate === true);
 }
 
-export function groupStory(group: ProblemGroup, record: RunRecord): Story {
+export function buildGroupStory(group: ProblemGroup, record: RunRecord): Story {
   const [problem] = group.problems;
-  const scene = withClients(sceneOf(problem, record), record.plan.concurrency);
+  const scene = labelClientLanes(sceneOf(problem, record), record.plan.concurrency);
   const suspects = suspectsOf(scene, record);
   return {
     group,
@@ -129,7 +137,7 @@ export function groupStory(group: ProblemGroup, record: RunRecord): Story {
     cause: suspectWords(scene, suspects, record),
     isProved: false,
     run: record,
-    also: alsoWords(scene, group, record),
+    also: describeOtherOccurrences(scene, group, record),
   };
 }
 
@@ -137,7 +145,7 @@ export function groupStory(group: ProblemGroup, record: RunRecord): Story {
  * Checkers name processes, but the timeline and a repro name clients. A client takes a new process number after each
  * unknown outcome, so a lane has both numbers where they differ.
  */
-function withClients(scene: Scene, clients: number): Scene {
+function labelClientLanes(scene: Scene, clients: number): Scene {
   const named = (lane: Lane): Lane => {
     const process = Number(/^process (\d+)$/.exec(lane.name)?.[1]);
     return clients > 0 && process >= clients
@@ -150,7 +158,11 @@ function withClients(scene: Scene, clients: number): Scene {
   return { ...scene, figures };
 }
 
-function alsoWords({ key }: Scene, { problems }: ProblemGroup, record: RunRecord): string | undefined {
+function describeOtherOccurrences(
+  { key }: Scene,
+  { problems }: ProblemGroup,
+  record: RunRecord,
+): string | undefined {
   const more = countOf(problems) - 1;
   if (more === 0) return undefined;
   const keys = new Set(problems.map((one) => canonical(one.key ?? sceneOf(one, record).key ?? key ?? null)));
@@ -161,8 +173,8 @@ function alsoWords({ key }: Scene, { problems }: ProblemGroup, record: RunRecord
 }
 
 /** `raft broke its promise "linearizable".` */
-export function brokenClaim({ plan, results }: RunRecord): string {
-  return `${plan.targetName} ${brokenWords(results)}.`;
+export function describeBrokenClaim({ plan, results }: RunRecord): string {
+  return `${plan.targetName} ${describeViolations(results)}.`;
 }
 
 function failedChecks(results: RunResults): string[] {
@@ -172,30 +184,31 @@ function failedChecks(results: RunResults): string[] {
 
 /** What supports the verdict, and what is missing. */
 export function reasonsToBelieve({ results }: RunRecord, story: Story | undefined): Reason[] {
-  if (results.valid !== false) return [...evidenceOf(results), probes(results), ...openClaims(results)];
-  if (story === undefined) return [probes(results)];
-  return [probes(story.run.results), secondOpinion(story, results), replay(results)];
+  if (results.valid !== false)
+    return [...describeEvidence(results), describeProbes(results), ...describeOpenClaims(results)];
+  if (story === undefined) return [describeProbes(results)];
+  return [describeProbes(story.run.results), describeSecondOpinion(story, results), describeReplays(results)];
 }
 
-function evidenceOf(results: RunResults): Reason[] {
-  const told = {
-    Judged: examinedWords(results),
-    Served: servedWords(results),
+function describeEvidence(results: RunResults): Reason[] {
+  const sections = {
+    Judged: describeExamined(results),
+    Served: describeService(results),
     Errors: frequentErrors(results),
   };
-  return Object.entries(told).flatMap(([label, words]) =>
+  return Object.entries(sections).flatMap(([label, words]) =>
     words === '' ? [] : [{ holds: results.valid, words: `${label}: ${words}.` }],
   );
 }
 
-function openClaims(results: RunResults): Reason[] {
+function describeOpenClaims(results: RunResults): Reason[] {
   return (['NOT TESTED', 'NOT CLAIMED'] as const).flatMap((label) => {
-    const { whole } = openClaimWords(results, label);
+    const { whole } = listOpenClaims(results, label);
     return whole === '' ? [] : [{ holds: 'unknown', words: `${label}: ${whole}.` }];
   });
 }
 
-function probes({ faults }: RunResults): Reason {
+function describeProbes({ faults }: RunResults): Reason {
   if (faults.length === 0) return { holds: 'unknown', words: 'No fault was injected.' };
   const confirmed = faults.filter((fault) => fault.confirmed).length;
   const masked = faults.filter((fault) => !fault.confirmed && fault.masked === true).length;
@@ -206,7 +219,7 @@ function probes({ faults }: RunResults): Reason {
   };
 }
 
-function secondOpinion({ problem, group }: Story, results: RunResults): Reason {
+function describeSecondOpinion({ problem, group }: Story, results: RunResults): Reason {
   if (problem.secondOpinion !== undefined) {
     const { algorithm, valid } = problem.secondOpinion;
     const says = {
@@ -227,7 +240,7 @@ function secondOpinion({ problem, group }: Story, results: RunResults): Reason {
   };
 }
 
-function replay({ replays }: RunResults): Reason {
+function describeReplays({ replays }: RunResults): Reason {
   if (replays === undefined) return { holds: 'unknown', words: 'The run has not been replayed.' };
   const { runs, same } = replays;
   if (runs > 1) return { holds: same > 0, words: `${same} of ${runs} replays gave the same result.` };
@@ -235,7 +248,7 @@ function replay({ replays }: RunResults): Reason {
 }
 
 /** One command that repeats the run from a checkout, and what may keep it from giving the same result. */
-export function repeatOf({ plan, repro }: RunRecord): {
+export function buildRepeatCommand({ plan, repro }: RunRecord): {
   readonly command: string;
   readonly caveats: readonly string[];
 } {

@@ -13,11 +13,11 @@ import { isJsonObject } from '../harness/base/json.ts';
 import { formatDuration } from '../harness/base/time.ts';
 import { fromHere, quoted } from '../harness/base/shell.ts';
 import { changeWords } from './certain.ts';
-import { examinedWords, frequentErrors, openClaimWords, servedWords } from './evidence.ts';
+import { describeExamined, frequentErrors, listOpenClaims, describeService } from './evidence.ts';
 import {
-  brokenClaim,
+  describeBrokenClaim,
   certainOf,
-  groupStory,
+  buildGroupStory,
   isDebuggable,
   placedOf,
   problemGroups,
@@ -126,7 +126,7 @@ export function terminalSummary(stored: RunRecord, options: TerminalOptions): st
   // After a failure, the story needs the space. The claims that do not count are then listed only on the page.
   const hasFailed = results.valid === false;
   const open = (label: 'NOT TESTED' | 'NOT CLAIMED'): Part => {
-    const { whole, brief } = hasFailed ? { whole: '', brief: '' } : openClaimWords(results, label);
+    const { whole, brief } = hasFailed ? { whole: '', brief: '' } : listOpenClaims(results, label);
     const lines = (most: number): string[] =>
       wrap(wrap(whole, room, Infinity).length > most ? brief : whole, room, most);
     return { label, lines, size: [8, 2] };
@@ -140,7 +140,7 @@ export function terminalSummary(stored: RunRecord, options: TerminalOptions): st
   const run = `${targetWords(plan)}: ${setupWords(plan)}`;
   const head = headLines(
     results.valid,
-    wrap(failure === undefined ? run : brokenClaim(record), room, 2),
+    wrap(failure === undefined ? run : describeBrokenClaim(record), room, 2),
     options.colour,
   );
   const parts: Part[] = [
@@ -159,8 +159,8 @@ export function terminalSummary(stored: RunRecord, options: TerminalOptions): st
     },
     open('NOT TESTED'),
     open('NOT CLAIMED'),
-    text('Judged', results.valid === true ? examinedWords(results) : '', 3, 1),
-    text('Served', hasFailed ? '' : servedWords(results), 2, 2),
+    text('Judged', results.valid === true ? describeExamined(results) : '', 3, 1),
+    text('Served', hasFailed ? '' : describeService(results), 2, 2),
     { label: 'Operations', lines: (most) => operationLines(results, room, most), size: [5, 1] },
     text('Errors', hasFailed ? '' : frequentErrors(results), 2, 1),
     text('Stopped', stopped === undefined || isStopTold ? '' : stoppedWords(stopped), 2, 1),
@@ -299,7 +299,7 @@ function faultWords(results: RunResults): string {
 function problemLines(record: RunRecord, lead: string, room: number, linesMax: number): string[] {
   const group = problemGroups(record.results).at(0);
   if (group === undefined) return [];
-  const { problem, also } = groupStory(group, record);
+  const { problem, also } = buildGroupStory(group, record);
   const unpromised = record.results.valid === true && group.valid === false ? 'Breaks no promise: ' : '';
   const head = wrap(
     `${lead}${unpromised}${problem.title}, found by ${group.foundBy}.${also === undefined ? '' : ` ${also}.`}`,

@@ -124,7 +124,7 @@ export interface FoundProblem {
  * All problems. Those of checks that count for the verdict come first, failed before unknown. The harness's problems
  * follow, and then those of the other checks.
  */
-export function problemsOf(results: RunResults): FoundProblem[] {
+export function listProblems(results: RunResults): FoundProblem[] {
   const of = (checks: readonly CheckResult[]): FoundProblem[] =>
     checks.flatMap((check) => check.problems.map((problem) => ({ foundBy: check.checker, problem })));
   const ofHarness = results.harnessProblems.map((problem) => ({ foundBy: 'harness', problem }));
@@ -144,7 +144,7 @@ export function problemsOf(results: RunResults): FoundProblem[] {
  * The first problem of a failed run that has a place in the code. It may not be the one that decides the verdict, but a
  * crash or a broken invariant often explains that one.
  */
-export function placedProblem(results: RunResults): Problem | undefined {
+export function findLocatedProblem(results: RunResults): Problem | undefined {
   const failed = results.checks.filter((check) => check.valid === false && isDecisive(check, results));
   return failed.flatMap(({ problems }) => problems).find(({ place }) => place !== undefined);
 }

@@ -21,7 +21,7 @@ interface Suspicion {
   times: number;
 }
 
-export interface MistakeWatch {
+export interface TargetBugWatch {
   readonly time: Pick<Time, 'now'>;
   /** Whether no fault is active. */
   readonly isCalm: () => boolean;
@@ -30,15 +30,15 @@ export interface MistakeWatch {
 }
 
 /** Tracks the outcomes of the target's operations, by their `f`. */
-export class Mistakes {
-  readonly #watch: MistakeWatch;
+export class TargetBugDetector {
+  readonly #watch: TargetBugWatch;
   /** Each `f` that has succeeded at least once, and each that has ended at least once without a mistake. */
   readonly #succeeded = new Set<string>();
   readonly #ended = new Set<string>();
   readonly #suspicions = new Map<string, Suspicion>();
   #isFound = false;
 
-  constructor(watch: MistakeWatch) {
+  constructor(watch: TargetBugWatch) {
     this.#watch = watch;
   }
 

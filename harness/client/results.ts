@@ -15,7 +15,7 @@ import type { Json } from '../base/json.ts';
 import { atFunction } from '../base/mistake.ts';
 import { NANOS_PER_MS } from '../base/time.ts';
 import type { Invocation } from './client.ts';
-import { LEAST_MS, LEAST_TIMES, type MistakeWatch } from './mistakes.ts';
+import { LEAST_MS, LEAST_TIMES, type TargetBugWatch } from './mistakes.ts';
 import type { Shape, Signatures } from './signature.ts';
 
 /** Fewer doubtful results get no note, unless a violation has ended the run. */
@@ -32,13 +32,13 @@ interface Suspicion {
 
 export class Results {
   readonly #signatures: Signatures;
-  readonly #watch: MistakeWatch;
+  readonly #watch: TargetBugWatch;
   readonly #proven = new Set<string>();
   /** Each function with the truth of a result: `cas false`. */
   readonly #truths = new Set<string>();
   readonly #suspicions = new Map<string, Suspicion>();
 
-  constructor(signatures: Signatures, watch: MistakeWatch) {
+  constructor(signatures: Signatures, watch: TargetBugWatch) {
     this.#signatures = signatures;
     this.#watch = watch;
   }

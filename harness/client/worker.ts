@@ -13,16 +13,16 @@ import type { Random } from '../base/random.ts';
 import { Bell, NANOS_PER_MS } from '../base/time.ts';
 import type { Client, ClientFactory, Completion, Invocation } from './client.ts';
 import type { Disturbance, Impatience } from './impatience.ts';
-import type { Mistakes } from './mistakes.ts';
+import type { TargetBugDetector } from './mistakes.ts';
 
 /** How long the worker waits for a client beyond the client's own timeout. */
 const GRACE_MS = 250;
 /** Pause after a client threw or found its node down. Without it, failing clients would run in a tight loop. */
 const PAUSE_MS = 50;
 /** How long a thread stays away from its own node, at least. */
-const AWAY_MS = 1000;
+const AWAY_MS_MIN = 1000;
 /** One thread in this number stays away from a crowded node, because some bugs show only from another node. */
-const APART = 4;
+const UNCROWDED_EVERY = 4;
 
 export interface WorkerOptions {
   readonly cluster: Cluster;
@@ -35,26 +35,26 @@ export interface WorkerOptions {
    * Whether the nodes `beside` and `node` reach each other. Present if each thread is located beside one node for the
    * whole run. A client prefers the nodes that it can reach.
    */
-  readonly reaches?: (beside: NodeId, node: NodeId) => boolean;
+  readonly reaches?: ((beside: NodeId, node: NodeId) => boolean) | undefined;
   /** The current members of the cluster. Default: the nodes that it started with. */
   readonly nodes?: () => readonly NodeId[];
   /** The node that most threads prefer first. */
   readonly crowded?: NodeId | undefined;
   /**
-   * Whether a thread that errors have driven away may go back to its own node now. Otherwise no client would ever ask
-   * a node again that only one fault has struck. Default: never.
+   * Whether a thread that errors have driven away may go back to its own node now. Otherwise no client would use
+   * a node again after a single fault on it. Default: never.
    */
   readonly mayReturn?: (() => boolean) | undefined;
   readonly impatience?: Impatience | undefined;
-  /** Receives every outcome, to find mistakes in the target. */
-  readonly mistakes?: Pick<Mistakes, 'clear' | 'suspect'>;
+  /** Receives every outcome, to find bugs in the target. */
+  readonly mistakes?: Pick<TargetBugDetector, 'clear' | 'suspect'>;
 }
 
-interface Opened {
+interface OpenClient {
   readonly client: Client;
   /** Whether no process was listening on its node. The next client then uses another node. */
   nodeGone: boolean;
-  /** A mistake in the node program that a node reported during this operation. */
+  /** A bug in the node program that a node reported during this operation. */
   mistake: string | undefined;
 }
 
@@ -63,12 +63,12 @@ export class ClientWorker {
   readonly #thread: number;
   #process: number;
   /** Number of clients that this thread has closed. Each new client prefers the next node. */
-  #closed = 0;
+  #closedCount = 0;
   /** The value of `#closed` when the thread was last at its own node. */
-  #closedAtHome = 0;
+  #closedCountAtHome = 0;
   #reopenedNs = 0;
   #key: Invocation['key'];
-  #opened: Opened | undefined;
+  #opened: OpenClient | undefined;
   /** What happens to the requests of the latest operation. */
   #disturbance: Disturbance | undefined;
   readonly #onClose: (() => void)[] = [];
@@ -90,9 +90,9 @@ export class ClientWorker {
     const { f } = invocation;
     this.#disturbance = this.#options.impatience?.of(invocation);
     try {
-      this.#returnBefore(invocation);
+      this.#returnHomeIfDue(invocation);
       const opened = (this.#opened ??= this.#open());
-      const completion = requireCompletion(await this.#bounded(opened.client, invocation, timeoutMs));
+      const completion = parseCompletion(await this.#invokeWithTimeout(opened.client, invocation, timeoutMs));
       const { mistake } = opened;
       opened.mistake = undefined;
       if (mistake === undefined || completion.type === 'ok') mistakes?.clear(f, completion.type === 'ok');
@@ -106,7 +106,7 @@ export class ClientWorker {
       return completion;
     } catch (error) {
       const called: unknown = Reflect.get(this.#opened?.client ?? {}, 'invoke') ?? factory;
-      mistakes?.suspect(f, isSlip(error), () => clientWords(error, called));
+      mistakes?.suspect(f, isSlip(error), () => describeClientError(error, called));
       await time.sleep(PAUSE_MS);
       return { type: 'info', error: `client threw: ${messageOf(error)}` };
     }
@@ -126,24 +126,24 @@ export class ClientWorker {
   #reopen(): void {
     this.close();
     this.#opened = undefined;
-    this.#closed++;
+    this.#closedCount++;
     this.#reopenedNs = this.#options.cluster.time.now();
   }
 
   /** Only between two keys: a lock or a delivery may last as long as its connection. */
-  #returnBefore({ key }: Invocation): void {
+  #returnHomeIfDue({ key }: Invocation): void {
     const { cluster, mayReturn } = this.#options;
     if (mayReturn === undefined) return;
     const isOtherKey = !isDeepStrictEqual(key, this.#key);
     this.#key = key;
-    const isAway = this.#closed > this.#closedAtHome;
-    if (!isOtherKey || !isAway || cluster.time.now() - this.#reopenedNs < AWAY_MS * NANOS_PER_MS) return;
+    const isAway = this.#closedCount > this.#closedCountAtHome;
+    if (!isOtherKey || !isAway || cluster.time.now() - this.#reopenedNs < AWAY_MS_MIN * NANOS_PER_MS) return;
     if (!mayReturn()) return;
     this.#reopen();
-    this.#closedAtHome = this.#closed;
+    this.#closedCountAtHome = this.#closedCount;
   }
 
-  #open(): Opened {
+  #open(): OpenClient {
     const { cluster, factory, random } = this.#options;
     const call: NonNullable<WorkerOptions['call']> =
       this.#options.call ?? ((node, path, body, timeoutMs) => cluster.call(node, path, body, timeoutMs));
@@ -154,12 +154,12 @@ export class ClientWorker {
     const beside = reaches === undefined ? undefined : cluster.nodes[this.#thread % cluster.nodes.length];
     const isNear = (node: NodeId): boolean => beside === undefined || reaches?.(beside, node) !== false;
     const near = (): readonly NodeId[] => {
-      const within = members().filter(isNear);
-      return within.length === 0 ? members() : within;
+      const reachable = members().filter(isNear);
+      return reachable.length === 0 ? members() : reachable;
     };
-    const preferred = this.#preferred(members(), near());
-    const session = `${this.#process}.${this.#closed}`;
-    const seen: Omit<Opened, 'client'> = { nodeGone: false, mistake: undefined };
+    const preferred = this.#pickNode(members(), near());
+    const session = `${this.#process}.${this.#closedCount}`;
+    const seen: Omit<OpenClient, 'client'> = { nodeGone: false, mistake: undefined };
     const client = factory({
       process: this.#process,
       session,
@@ -189,22 +189,23 @@ export class ClientWorker {
         },
       }),
     });
-    requireClient(client);
+    assertClient(client);
     return Object.assign(seen, { client });
   }
 
   /** The node for the next client. Clients go round the reachable members, starting at the thread's own node. */
-  #preferred(members: readonly NodeId[], near: readonly NodeId[]): NodeId {
+  #pickNode(members: readonly NodeId[], near: readonly NodeId[]): NodeId {
     const crowded = members.findIndex((node) => node === this.#options.crowded);
-    const first = crowded >= 0 && (this.#thread + 1) % APART > 0 ? crowded : this.#thread % members.length;
-    const inTurn = [...members.slice(first), ...members.slice(0, first)].filter((node) =>
+    const first =
+      crowded >= 0 && (this.#thread + 1) % UNCROWDED_EVERY > 0 ? crowded : this.#thread % members.length;
+    const rotated = [...members.slice(first), ...members.slice(0, first)].filter((node) =>
       near.includes(node),
     );
-    return inTurn[(this.#closed - this.#closedAtHome) % inTurn.length];
+    return rotated[(this.#closedCount - this.#closedCountAtHome) % rotated.length];
   }
 
-  /** The client's answer, or `info` after the timeout. */
-  async #bounded(client: Client, invocation: Invocation, timeoutMs: number): Promise<Completion> {
+  /** The client's result, or `info` after the timeout. */
+  async #invokeWithTimeout(client: Client, invocation: Invocation, timeoutMs: number): Promise<Completion> {
     const { cluster } = this.#options;
     const finished = new Bell();
     // Not `Promise.race`: its loser resolves the race a second time, and Node.js takes microseconds to report that.
@@ -222,27 +223,27 @@ export class ClientWorker {
 }
 
 /** The message about a client that threw. Unless the error is a plain bug, it says what to return instead. */
-function clientWords(error: unknown, called: unknown): string {
-  const words = `the client threw: ${thrownWords(error, called)}`;
+function describeClientError(error: unknown, called: unknown): string {
+  const message = `the client threw: ${thrownWords(error, called)}`;
   return isSlip(error)
-    ? words
-    : `${words}; it should answer { type: 'fail', error } or { type: 'info', error }`;
+    ? message
+    : `${message}; it should answer { type: 'fail', error } or { type: 'info', error }`;
 }
 
 /** Users write factories, so the result may have any type. */
-function requireClient(client: unknown): asserts client is Client {
+function assertClient(client: unknown): asserts client is Client {
   if (typeof (client as Partial<Client> | null | undefined)?.invoke === 'function') return;
   throw new TypeError(`the target's client() gave ${givenWords(client)}, and no client: return { invoke }`);
 }
 
-/** Users write clients, so the answer may have any type. Throws a TypeError if it is not a completion. */
-function requireCompletion(answer: unknown): Completion {
-  const fields: Readonly<Record<string, unknown>> = isJsonObject(answer) ? answer : {};
+/** Users write clients, so the result may have any type. Throws a TypeError if it is not a completion. */
+function parseCompletion(result: unknown): Completion {
+  const fields: Readonly<Record<string, unknown>> = isJsonObject(result) ? result : {};
   const { type, value, error } = fields;
-  const told = type === 'ok' ? value : type === 'fail' || type === 'info' ? error : undefined;
-  if (told !== undefined) return answer as Completion;
+  const payload = type === 'ok' ? value : type === 'fail' || type === 'info' ? error : undefined;
+  if (payload !== undefined) return result as Completion;
   throw new TypeError(
     `expected { type: 'ok', value } or { type: 'fail' | 'info', error } of it, ` +
-      `which completionOf(reply, node) makes of a node's reply; got ${JSON.stringify(answer)}`,
+      `which completionOf(reply, node) makes of a node's reply; got ${JSON.stringify(result)}`,
   );
 }

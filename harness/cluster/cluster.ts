@@ -23,7 +23,7 @@ export type Ability =
   | 'kill'
   /** Crashes that leave torn writes on the disk. */
   | 'power'
-  /** Crashes at a named point in the program, or at a moment such as just after an answer. */
+  /** Crashes at a named point in the program, or at a moment such as just after a response. */
   | 'crash-point'
   /** Crashes from running out of memory. */
   | 'memory'
@@ -41,7 +41,7 @@ export type Ability =
   | 'corrupt'
   | 'slow-close'
   | 'names'
-  /** Proxies between the clients of an outside system and its nodes. */
+  /** Proxies between the clients of an external system and its nodes. */
   | 'client-proxy'
   /** Wrong wall clocks. Monotonic clocks stay correct. */
   | 'clock'
@@ -56,7 +56,7 @@ export type Ability =
   /** Disks restored from an earlier copy. */
   | 'rollback'
   | 'slow-node'
-  /** Less processor time than a node needs. */
+  /** Less CPU time than a node needs. */
   | 'cpu'
   /** No new files or connections. */
   | 'descriptors'
@@ -103,7 +103,7 @@ export function allLinks(nodes: readonly NodeId[]): Link[] {
 export interface LinkShape {
   /** Milliseconds added to each message. */
   readonly delayMs?: number;
-  /** Maximum of a further delay, drawn for each message. */
+  /** Maximum of a further delay, picked at random for each message. */
   readonly jitterMs?: number;
   /** Maximum bytes per second. */
   readonly rate?: number;
@@ -213,7 +213,7 @@ export interface Inspection {
 /**
  * The core of the contract. Call `start` first. `stop` is always safe, also twice and after a failed start.
  *
- * Cuts, link shapes, disk faults and other lasting faults stay in force when a node restarts.
+ * Cuts, link shapes, disk faults and other lasting faults stay active when a node restarts.
  */
 export interface Cluster extends Partial<Parts> {
   readonly runtime: string;
@@ -226,11 +226,11 @@ export interface Cluster extends Partial<Parts> {
   readonly time: ClusterTime;
   /** Present if clients reach the nodes by the system's own protocol (harness/outside). */
   readonly system?: SystemAccess;
-  /** Whether the network holds messages back for seconds, or loses many, even while no fault is in force. */
+  /** Whether the network holds messages back for seconds, or loses many, even while no fault is active. */
   readonly hasBadNetwork?: boolean;
   /** Observations that the reports of the run should show, a sentence each. */
   readonly notes?: readonly string[];
-  /** Starts all nodes. Resolves when each answers on its client port. */
+  /** Starts all nodes. Resolves when each responds on its client port. */
   start(): Promise<void>;
   /**
    * Waits until all nodes serve clients, which may be later than their health check passes. If a node does not, returns
@@ -250,7 +250,7 @@ export interface Cluster extends Partial<Parts> {
   /** Ends the node at once, as SIGKILL does, even if it is paused. Its unsynced writes are lost. */
   kill(node: NodeId): Promise<void>;
   /**
-   * Starts a node that is down, on its old disk. Resolves when it answers. With a `version` of the plan, the node runs
+   * Starts a node that is down, on its old disk. Resolves when it responds. With a `version` of the plan, the node runs
    * that version from now on.
    */
   restart(node: NodeId, version?: string): Promise<void>;
@@ -306,11 +306,11 @@ export interface Parts {
   };
   readonly processors: {
     /**
-     * Adds `busyMs` milliseconds to each message, timer, request and disk answer that the node's program handles. Other
+     * Adds `busyMs` milliseconds to each message, timer, request and disk result that the node's program handles. Other
      * events wait meanwhile. 0 ends it.
      */
     slow?(node: NodeId, busyMs: number): Promise<void>;
-    /** Limits the node to this share of a processor. 1 ends the limit. */
+    /** Limits the node to this share of a CPU. 1 ends the limit. */
     throttle?(node: NodeId, share: number): Promise<void>;
   };
   readonly descriptors: {

@@ -11,7 +11,7 @@ import type { FaultLedger } from './ledger.ts';
 
 export type { FaultLedger };
 
-/** A fault as drawn from the seed, independent of any cluster. The history records it as the value of the operation. */
+/** A fault as generated from the seed, independent of any cluster. The history records it as the value of the operation. */
 export interface FaultPlan {
   readonly family: string;
   /** A kind of the family: `halves`, `one`, `leader`, … */
@@ -59,15 +59,15 @@ export interface Fault {
    * substring of the log entry, such as the code of a system error. An empty string matches any error.
    */
   readonly errors?: readonly string[];
-  /** Groups of nodes that cannot reach each other while the fault is in force. */
+  /** Groups of nodes that cannot reach each other while the fault is active. */
   readonly sides?: readonly (readonly NodeId[])[];
-  /** If this rejects, the fault may be partly in force and must be healed as well. */
+  /** If this rejects, the fault may be partly active and must be healed as well. */
   inject(): Promise<void>;
   /** Probes whether the fault has its effect. */
   confirm(): Promise<Confirmation>;
   /**
-   * Present if the fault strikes at a time that the nodes choose. The nemesis then does not wait for `confirm`, and
-   * calls this before it heals. It tells what the probes have seen, and which nodes were struck.
+   * Present if the fault occurs at a time that the nodes choose. The nemesis then does not wait for `confirm`, and
+   * calls this before it heals. It returns what the probes have seen, and which nodes were affected.
    */
   conclude?(): Promise<Confirmation & { readonly nodes?: readonly NodeId[] }>;
   /** Ends the fault and probes that it has ended. Can be repeated if it rejects. */
@@ -110,7 +110,7 @@ export function wayOf(
   return { means: ways.some(({ means }) => means === 'emulated') ? 'emulated' : 'native', how };
 }
 
-/** The kinds that are drawn on a runtime with these abilities, unless the user names some. */
+/** The kinds that are picked on a runtime with these abilities, unless the user names some. */
 export function ableKinds(family: FaultFamily, abilities: Abilities): string[] {
   return Object.keys(family.kinds)
     .filter((kind) => family.onRequest?.(abilities).includes(kind) !== true)
@@ -167,16 +167,16 @@ export interface FaultFamily {
    * probes take seconds would leave no time for the others.
    */
   readonly intervalMsMin?: number;
-  /** Kinds that are drawn twice as often as the others. */
+  /** Kinds that are picked twice as often as the others. */
   readonly favourites?: readonly string[];
-  /** The kinds that a runtime with these abilities draws only if the user names them. */
+  /** The kinds that a runtime with these abilities picks only if the user names them. */
   readonly onRequest?: (abilities: Abilities) => readonly string[];
   /**
    * Says where parameters of this kind are wrong, as in `.nodes.0: expected a string`. Undefined if they are right.
-   * Without this function, parameters that users write need only have the form of drawn ones.
+   * Without this function, parameters that users write need only have the form of generated ones.
    */
   parametersProblem?(kind: string, parameters: Json): string | undefined;
-  /** Draws one fault of this kind, and its nodes unless the user gives them as `aim`. Pure except for the draws. */
+  /** Plans a random fault of this kind, on random nodes unless the user gives `aim`. Pure except for `random`. */
   plan(kind: string, nodes: readonly NodeId[], random: Random, aim?: string): FaultPlan;
   /** Plans a fault that separates exactly these nodes from the others. harness/run/phases/progress.ts uses it. */
   takeAway?(nodes: readonly NodeId[], others: readonly NodeId[]): FaultPlan;

@@ -23,9 +23,9 @@ const WATCH_FAILURES_MAX = 3;
  * yet, so a slow link belongs to the network: links that short probes find silent are probed again with more time.
  */
 export async function requireWhole(cluster: Cluster): Promise<void> {
-  const isWhole = (await flawOf(cluster)) === undefined;
-  const flaw = isWhole ? undefined : await flawOf(cluster, cluster.nodes, CARRY_MS);
-  if (flaw !== undefined) throw new HarnessError(`before the test began ${flaw}; see the nodes' logs`);
+  const isHealthy = (await findHealthProblem(cluster)) === undefined;
+  const problem = isHealthy ? undefined : await findHealthProblem(cluster, cluster.nodes, CARRY_MS);
+  if (problem !== undefined) throw new HarnessError(`before the test began ${problem}; see the nodes' logs`);
 }
 
 /**
@@ -34,22 +34,24 @@ export async function requireWhole(cluster: Cluster): Promise<void> {
  * @param nodes default: the nodes that the cluster started with
  * @param roundMs a link counts as silent when a probe takes longer than this
  */
-export async function flawOf(
+export async function findHealthProblem(
   cluster: Cluster,
   nodes: readonly NodeId[] = cluster.nodes,
   roundMs?: number,
 ): Promise<string | undefined> {
-  const mute = await muteOf(cluster, nodes);
-  return mute.length > 0 ? muteWords(mute) : flawOfLinks(cluster, nodes, roundMs);
+  const unresponsive = await findUnresponsiveNodes(cluster, nodes);
+  return unresponsive.length > 0
+    ? describeUnresponsive(unresponsive)
+    : findLinkProblem(cluster, nodes, roundMs);
 }
 
 /** Why a cluster is not whole after the faults. */
-export interface Flaw {
+export interface HealthProblem {
   readonly why: string;
   /** The nodes that do not answer. */
   readonly nodes: readonly NodeId[];
   /** Whether the system is to blame, and not the harness. */
-  readonly isOwn: boolean;
+  readonly blamesSystem: boolean;
 }
 
 export interface Healing {
@@ -64,38 +66,42 @@ export interface Healing {
  * Blames the system for a running node that does not answer, and for a node that is down or not ready although all
  * faults were healed. Blames the harness for silent links.
  */
-export async function flawAfterFaults(
+export async function findProblemAfterHealing(
   cluster: Cluster,
   nodes: readonly NodeId[],
   { isHealed, limitMs, signal }: Healing,
-): Promise<Flaw | undefined> {
+): Promise<HealthProblem | undefined> {
   const deadline = cluster.time.now() + limitMs * NANOS_PER_MS;
   const unready = cluster.awaitReady === undefined ? undefined : await cluster.awaitReady(signal);
-  if (unready !== undefined) return { why: unready, nodes: [], isOwn: isHealed && !signal.aborted };
+  if (unready !== undefined) return { why: unready, nodes: [], blamesSystem: isHealed && !signal.aborted };
   for (;;) {
-    const mute = await muteOf(cluster, nodes);
-    if (mute.length === 0) break;
-    const states = await Promise.all(mute.map((node) => cluster.state(node).catch(() => undefined)));
-    const isOwn = states.every((state) => state === 'running' || (state === 'down' && isHealed));
-    const mayAnswer = isOwn && !states.includes('down') && cluster.time.now() < deadline;
+    const unresponsive = await findUnresponsiveNodes(cluster, nodes);
+    if (unresponsive.length === 0) break;
+    const states = await Promise.all(unresponsive.map((node) => cluster.state(node).catch(() => undefined)));
+    const blamesSystem = states.every((state) => state === 'running' || (state === 'down' && isHealed));
+    const mayAnswer = blamesSystem && !states.includes('down') && cluster.time.now() < deadline;
     if (!mayAnswer || signal.aborted)
-      return { why: muteWords(mute), nodes: mute, isOwn: isOwn && !signal.aborted };
+      return {
+        why: describeUnresponsive(unresponsive),
+        nodes: unresponsive,
+        blamesSystem: blamesSystem && !signal.aborted,
+      };
     await cluster.time.sleep(WATCH_INTERVAL_MS, signal);
   }
-  const why = await flawOfLinks(cluster, nodes);
-  return why === undefined ? undefined : { why, nodes: [], isOwn: false };
+  const why = await findLinkProblem(cluster, nodes);
+  return why === undefined ? undefined : { why, nodes: [], blamesSystem: false };
 }
 
-async function muteOf(cluster: Cluster, nodes: readonly NodeId[]): Promise<NodeId[]> {
+async function findUnresponsiveNodes(cluster: Cluster, nodes: readonly NodeId[]): Promise<NodeId[]> {
   const health = await Promise.all(nodes.map((node) => probeHealth(cluster, node, ANSWER_MS)));
   return nodes.filter((_, index) => !health[index]);
 }
 
-function muteWords(mute: readonly NodeId[]): string {
-  return `${mute.join(', ')} did not answer within ${ANSWER_MS} ms`;
+function describeUnresponsive(unresponsive: readonly NodeId[]): string {
+  return `${unresponsive.join(', ')} did not answer within ${ANSWER_MS} ms`;
 }
 
-async function flawOfLinks(
+async function findLinkProblem(
   cluster: Cluster,
   nodes: readonly NodeId[],
   roundMs?: number,

@@ -55,7 +55,7 @@ export function defineWorkload<
 }
 
 /** Undefined unless `defineWorkload` has made both the generator and the checkers of the workload. */
-export function signaturesOf(workload: Workload): Signatures | undefined {
+export function getSignatures(workload: Workload): Signatures | undefined {
   const declared = declarations.get(workload.checkers);
   if (declared === undefined) return undefined;
   return declared.generator === workload.generator ? declared.signatures : undefined;

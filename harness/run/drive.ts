@@ -1,16 +1,16 @@
 /**
  * Drives a running cluster through a test: `run` has the phases in order. Clients and nemesis work on the cluster, with
- * pauses in which it recovers (phases/); all faults are healed; if the plan asks for it, a majority is left alone
- * and must make progress; then the workload's final operations read everything that was used. A violation that is found
+ * pauses in which it recovers (phases/); all faults are healed; if the plan asks for it, a minority is removed and
+ * the rest must make progress; then the workload's final operations read everything that was used. A violation that is found
  * on the way ends the clients' work, and only healing follows. Failures of the harness itself become problems of the
  * run, and the history is kept in any case.
  */
 import { plainClient } from '../client/client.ts';
 import { Impatience } from '../client/impatience.ts';
-import { type MistakeWatch, Mistakes } from '../client/mistakes.ts';
+import { type TargetBugWatch, TargetBugDetector } from '../client/mistakes.ts';
 import { Results } from '../client/results.ts';
 import { reporting } from '../outside/client.ts';
-import { signaturesOf } from './define-workload.ts';
+import { getSignatures } from './define-workload.ts';
 import { ClientWorker } from '../client/worker.ts';
 import type { Abilities, Cluster } from '../cluster/cluster.ts';
 import type { FaultLedger } from '../cluster/fault.ts';
@@ -27,7 +27,7 @@ import { type Operation, isClient } from '../history/operation.ts';
 import { PROGRESS_START, PROGRESS_STOP } from '../history/progress.ts';
 import type { Recorder } from '../history/recorder.ts';
 import { RECOVERY, UNHEALTHY } from '../history/recovery.ts';
-import { type JsonObject, isJsonObject } from '../base/json.ts';
+import { isJsonObject, defined, type JsonObject } from '../base/json.ts';
 import { createRandom } from '../base/random.ts';
 import type { RunFacts } from '../store/running.ts';
 import { Bell, NANOS_PER_MS, type Time, fromNow } from '../base/time.ts';
@@ -36,10 +36,10 @@ import { type OperationSink, interpret } from './interpreter.ts';
 import { watchInvariants } from './invariants.ts';
 import { Nemesis } from './faults/nemesis.ts';
 import type { NemesisPart } from './faults/nemesis-spec.ts';
-import { foundWords, stopsAtAssertions } from './checks/online-checks.ts';
-import { flawAfterFaults, watchRuntime } from './cluster-health.ts';
+import { describeViolation, stopsAtAssertions } from './checks/online-checks.ts';
+import { findProblemAfterHealing, watchRuntime } from './cluster-health.ts';
 import { FinalPhase } from './phases/final.ts';
-import { planProgress, statusesOf, type ProgressPlan, type ProgressRequest } from './phases/progress.ts';
+import { planProgress, fetchStatuses, type ProgressPlan, type ProgressRequest } from './phases/progress.ts';
 import { Recovery } from './phases/recovery.ts';
 import type { EarlyStop, FaultRecord } from '../store/results.ts';
 import { type GivenFault, scheduleGenerator } from './faults/schedule.ts';
@@ -57,7 +57,7 @@ export interface LiveCounts {
   /** Operations that ended `ok`, and those that did not. */
   readonly succeeded: number;
   readonly failed: number;
-  /** Faults in force, in words. */
+  /** Descriptions of the active faults. */
   readonly faults: readonly string[];
 }
 
@@ -86,7 +86,7 @@ export interface DriveRequest extends RunSetup {
   /** Whether a probe of a node costs no real time, so that triggers can poll more often. */
   readonly simulated?: boolean;
   /** Sees each entry, and ends the clients' work when it finds a violation. */
-  readonly follower?: Follower;
+  readonly follower?: Follower | undefined;
   /** Receives parts of the outcome as soon as they are known, in case the test is killed. */
   readonly note?: (facts: RunFacts) => void;
   /** Called when the clients' work has ended, before healing and the final operations. */
@@ -110,7 +110,7 @@ export interface DriveOutcome {
 }
 
 /**
- * Drives a whole cluster through the test. Rejects with a HarnessError when the test cannot go on, for example because
+ * Drives a healthy cluster through the test. Rejects with a HarnessError when the test cannot go on, for example because
  * the disk is full, and with a UsageError that names the line when the target itself is wrong.
  */
 export async function drive(
@@ -143,15 +143,15 @@ class Drive {
   /** Aborts when the test must end: the user interrupted it, or the runtime went away. */
   readonly #stopped: AbortSignal;
   /** Aborts when clients must stop: also at a violation, after which all faults are healed and no operation follows. */
-  readonly #over: AbortSignal;
-  #early: EarlyStop | undefined;
+  readonly #clientsStopped: AbortSignal;
+  #earlyStop: EarlyStop | undefined;
   #watched: readonly string[] | undefined;
-  /** The mistake in the target that keeps it from being tested. */
-  #mistake: UsageError | undefined;
+  /** The bug in the target that keeps it from being tested. */
+  #targetError: UsageError | undefined;
   readonly #results: Results;
   readonly #finalPhase: FinalPhase;
-  /** Whether the cluster was whole, with settled members, when the faults were last healed. */
-  #isWhole = true;
+  /** Whether the cluster was healthy, with settled members, when the faults were last healed. */
+  #isHealthy = true;
   #succeeded = 0;
   #failed = 0;
 
@@ -159,13 +159,13 @@ class Drive {
     const { plan, target, nemesis, schedule, follower, abilities = new Map() } = request;
     this.#request = request;
     this.#stopped = AbortSignal.any([request.signal, this.#stop.signal]);
-    this.#over = AbortSignal.any([this.#stopped, this.#violated.signal]);
+    this.#clientsStopped = AbortSignal.any([this.#stopped, this.#violated.signal]);
     this.#cluster = cluster;
     this.#time = fromNow(cluster.time);
     this.#startedMs = cluster.time.wall();
     this.#sink = {
       record: (entry) => {
-        const operation = this.#counted(recorder.record(entry));
+        const operation = this.#countOperation(recorder.record(entry));
         this.#recovery.add(operation);
         follower?.add(operation);
         return operation;
@@ -173,11 +173,11 @@ class Drive {
     };
     this.#finalPhase = new FinalPhase(plan, request.workload, cluster.system !== undefined);
     this.#progress = planProgress(request);
-    const more = this.#progress === undefined ? [] : [this.#progress];
+    const extra = this.#progress === undefined ? [] : [this.#progress];
     this.#ledger = createLedger(cluster, target.membership);
     this.#nemesis = new Nemesis({
-      families: [...nemesis, ...more].map(({ family }) => family),
-      schedule: [...schedule, ...more.map(({ fault }) => fault)],
+      families: [...nemesis, ...extra].map(({ family }) => family),
+      schedule: [...schedule, ...extra.map(({ fault }) => fault)],
       ledger: this.#ledger,
       time: this.#time,
       abilities,
@@ -190,10 +190,10 @@ class Drive {
       nemesis: this.#nemesis,
       // If a start fails, `#heal` tries again and reports it.
       startMembers: () => this.#ledger.settleMembers(0).catch(() => undefined),
-      record: (wait) => this.#mark(RECOVERY, wait),
-      say: (line) => {
+      record: (wait) => this.#recordMarker(RECOVERY, wait),
+      report: (line) => {
         request.observer.phase(line);
-        request.observer.live(() => this.#counts());
+        request.observer.live(() => this.#liveCounts());
       },
     });
     const pollMs = request.simulated === true ? POLL_MS.simulated : POLL_MS.real;
@@ -207,14 +207,14 @@ class Drive {
     const { habits } = plan;
     this.#impatience =
       habits && new Impatience(habits, this.#time, createRandom(plan.seed).fork('impatience'));
-    const watch: MistakeWatch = {
+    const watch: TargetBugWatch = {
       time: this.#time,
       isCalm: () => this.#nemesis.inForce.length === 0,
-      found: (mistake) => this.#refuse(mistake),
+      found: (targetError) => this.#abortForTargetError(targetError),
     };
-    const signatures = signaturesOf(request.workload);
+    const signatures = getSignatures(request.workload);
     this.#results = new Results(signatures ?? {}, watch);
-    const working = {
+    const workerOptions = {
       impatience: this.#impatience,
       crowded: habits?.crowd?.node,
       // A workload without signatures may keep a session across keys.
@@ -224,13 +224,13 @@ class Drive {
       timeoutMs: plan.operationTimeoutMs,
       random: createRandom(plan.seed).fork('clients'),
       call: this.#ledger.callAsClient.bind(this.#ledger),
-      ...(plan.localClients === true ? { reaches: this.#ledger.reaches.bind(this.#ledger) } : {}),
+      reaches: plan.localClients === true ? this.#ledger.reaches.bind(this.#ledger) : undefined,
       nodes: () => this.#ledger.members(),
-      mistakes: new Mistakes(watch),
+      mistakes: new TargetBugDetector(watch),
     };
     this.#clients = Array.from(
       { length: plan.concurrency },
-      (_, thread) => new ClientWorker(thread, working),
+      (_, thread) => new ClientWorker(thread, workerOptions),
     );
   }
 
@@ -241,10 +241,10 @@ class Drive {
     const stopEarly = (): void => {
       if (follower?.found === undefined) return;
       const { index, ...found } = follower.found;
-      this.#stopEarly({ ...found, operation: index, why: foundWords(follower.found, keyPrefix) });
+      this.#stopEarly({ ...found, operation: index, why: describeViolation(follower.found, keyPrefix) });
     };
     follower?.signal.addEventListener('abort', stopEarly);
-    const lookLast = watchInvariants({
+    const checkInvariantsAtEnd = watchInvariants({
       cluster: this.#cluster,
       target: this.#request.target,
       watched: (names) => {
@@ -252,28 +252,28 @@ class Drive {
         note?.({ watched: names });
       },
       goesOn: this.#request.plan.known !== undefined,
-      broken: (value) => this.#assertionFailed(value),
-      mistake: (mistake) => this.#refuse(mistake),
+      broken: (value) => this.#onAssertionFailed(value),
+      mistake: (targetError) => this.#abortForTargetError(targetError),
       signal: this.#stopped,
     });
     const watched = watchRuntime(this.#cluster, this.#stopped, (error) => {
       const refused = error instanceof UsageError;
       const title = refused ? 'The test cannot go on' : "The cluster's runtime went away during the test";
-      this.#problem(title, messageOf(error));
+      this.#addProblem(title, messageOf(error));
       this.#stop.abort();
     });
-    const doubts: string[] = [];
+    const clientWarnings: string[] = [];
     try {
-      await this.#main();
+      await this.#runMainPhase();
       this.#request.worked?.();
       await this.#heal();
-      if (!this.#over.aborted) await this.#leaveAlone();
-      if (!this.#over.aborted && this.#request.final !== false) await this.#final();
-      await lookLast();
-      if (this.#mistake !== undefined) throw this.#mistake;
-      if (!signal.aborted) doubts.push(...this.#results.conclude(this.#early !== undefined));
+      if (!this.#clientsStopped.aborted) await this.#runProgressPhase();
+      if (!this.#clientsStopped.aborted && this.#request.final !== false) await this.#runFinalPhase();
+      await checkInvariantsAtEnd();
+      if (this.#targetError !== undefined) throw this.#targetError;
+      if (!signal.aborted) clientWarnings.push(...this.#results.conclude(this.#earlyStop !== undefined));
     } catch (error) {
-      // Some faults strike repeatedly until they are healed, so heal them before the cluster stops.
+      // Some faults recur until they are healed, so heal them before the cluster stops.
       for (const { f, id } of this.#nemesis.healing) await this.#nemesis.perform(f, id);
       throw error;
     } finally {
@@ -282,31 +282,30 @@ class Drive {
       follower?.signal.removeEventListener('abort', stopEarly);
       await watched;
     }
-    if (signal.aborted) this.#problem('Interrupted', 'The run was stopped before its time was over.');
-    for (const failure of this.#nemesis.failures) this.#problem('A fault operation failed', failure);
+    if (signal.aborted) this.#addProblem('Interrupted', 'The run was stopped before its time was over.');
+    for (const failure of this.#nemesis.failures) this.#addProblem('A fault operation failed', failure);
     return {
       startedMs: this.#startedMs,
-      ...(this.#watched === undefined ? {} : { watched: this.#watched }),
       faults: this.#nemesis.records,
       happened: this.#nemesis.happened,
       problems: this.#problems,
-      notes: [...doubts, ...(this.#cluster.notes ?? [])],
+      notes: [...clientWarnings, ...(this.#cluster.notes ?? [])],
       keyPrefix,
-      ...(this.#early === undefined ? {} : { stopped: this.#early }),
+      ...defined({ watched: this.#watched, stopped: this.#earlyStop }),
     };
   }
 
-  /** A violation was found: no more operations begin, and those under way still end. */
+  /** A violation was found: no more operations begin, and those in flight still end. */
   #stopEarly(violation: Omit<EarlyStop, 'time'>): void {
-    if (this.#early !== undefined) return;
-    this.#early = { ...violation, time: this.#time.now() };
+    if (this.#earlyStop !== undefined) return;
+    this.#earlyStop = { ...violation, time: this.#time.now() };
     this.#request.observer.phase(`stopping: ${violation.why}`);
     this.#violated.abort();
   }
 
-  #assertionFailed(value: Broken): void {
+  #onAssertionFailed(value: Broken): void {
     const { target, plan } = this.#request;
-    const { index } = this.#mark(ASSERTIONS, value);
+    const { index } = this.#recordMarker(ASSERTIONS, value);
     if (value.unconfirmed !== true && stopsAtAssertions(target, plan))
       this.#stopEarly({
         checker: ASSERTIONS,
@@ -315,32 +314,32 @@ class Drive {
       });
   }
 
-  #refuse(mistake: UsageError): void {
-    this.#mistake = mistake;
+  #abortForTargetError(targetError: UsageError): void {
+    this.#targetError = targetError;
     this.#stop.abort();
   }
 
   /** Clients at their rate and the nemesis by its schedule, until the time limit. */
-  async #main(): Promise<void> {
+  async #runMainPhase(): Promise<void> {
     const { schedule, observer } = this.#request;
     const recovery = this.#recovery;
     const faults = scheduleGenerator(schedule, this.#triggers, recovery, this.#nemesis);
-    const everything = clientsAndNemesis(this.#work(), faults);
-    observer.live(() => this.#counts());
-    const over = new Bell();
-    const watched = this.#triggers.watch(over);
+    const everything = clientsAndNemesis(this.#createClientGenerator(), faults);
+    observer.live(() => this.#liveCounts());
+    const finished = new Bell();
+    const watched = this.#triggers.watch(finished);
     try {
       await this.#interpret(withDeadline(everything, ({ time, free }) => recovery.until(time, free)));
     } finally {
       this.#impatience?.end();
-      over.ring();
+      finished.ring();
       await watched;
       await recovery.starting;
     }
   }
 
   /** The given operations, or the workload's at its rate. */
-  #work(): Generator {
+  #createClientGenerator(): Generator {
     const { plan, workload, operations } = this.#request;
     if (operations !== undefined) return scriptGenerator(operations);
     const { concurrency, timeLimitMs, habits } = plan;
@@ -350,59 +349,60 @@ class Drive {
     return habits === undefined ? paced : withHabits(habits, paced);
   }
 
-  /** Heals all faults in force, and requires that the cluster is whole afterwards. */
+  /** Heals all active faults, and requires that the cluster is healthy afterwards. */
   async #heal(): Promise<void> {
     this.#request.observer.phase('healing all faults');
-    for (const { f, id } of this.#nemesis.healing) await this.#act(f, id, {});
+    for (const { f, id } of this.#nemesis.healing) await this.#performNemesisOperation(f, id, {});
     if (this.#stopped.aborted) return;
     const view = await this.#ledger.settleMembers(SETTLE_LIMIT_MS);
-    const flaw = await flawAfterFaults(this.#cluster, this.#ledger.members(), {
+    const unhealthy = await findProblemAfterHealing(this.#cluster, this.#ledger.members(), {
       isHealed: this.#nemesis.inForce.length === 0,
       limitMs: this.#request.plan.recoveryLimitMs ?? 0,
       signal: this.#stopped,
     });
-    this.#isWhole = flaw === undefined && view?.pending !== true;
-    if (flaw === undefined) this.#nemesis.sawAllGone();
-    else if (flaw.isOwn) this.#mark(UNHEALTHY, { nodes: flaw.nodes, why: flaw.why });
+    this.#isHealthy = unhealthy === undefined && view?.pending !== true;
+    if (unhealthy === undefined) this.#nemesis.confirmAllHealed();
+    else if (unhealthy.blamesSystem)
+      this.#recordMarker(UNHEALTHY, { nodes: unhealthy.nodes, why: unhealthy.why });
     else
-      this.#problem(
+      this.#addProblem(
         'The cluster was not whole after all faults were healed',
-        `${flaw.why}; see the nodes' logs.`,
+        `${unhealthy.why}; see the nodes' logs.`,
       );
   }
 
-  /** Leaves a majority alone until it has made progress, or the time is over; then the other nodes come back. */
-  async #leaveAlone(): Promise<void> {
-    // Progress is promised only for a majority of a whole cluster.
-    if (this.#progress === undefined || !this.#isWhole || this.#problems.length > 0) return;
-    // Skip the phase if the members have changed: the majority was drawn from the original nodes.
+  /** Removes a minority until the other nodes have made progress or the time is up, and then restores it. */
+  async #runProgressPhase(): Promise<void> {
+    // Progress is claimed only for a majority of a healthy cluster.
+    if (this.#progress === undefined || !this.#isHealthy || this.#problems.length > 0) return;
+    // Skip the phase if the members have changed: the majority was picked from the original nodes.
     if (this.#ledger.members().toSorted().join() !== this.#cluster.nodes.toSorted().join()) return;
     const { start, generator } = this.#progress;
     const { id } = this.#progress.fault;
     this.#request.observer.phase(`leaving ${start.alone.join(' ')} alone to see that they get on`);
-    await this.#act(PROGRESS_START, id, start);
+    await this.#performNemesisOperation(PROGRESS_START, id, start);
     await this.#interpret(timeLimit(start.limitMs, clients(generator)));
-    if (!this.#over.aborted) {
-      const nodes = await statusesOf(this.#cluster, this.#request.target);
+    if (!this.#clientsStopped.aborted) {
+      const nodes = await fetchStatuses(this.#cluster, this.#request.target);
       const confirmed = start.away.length === 0 || this.#nemesis.isConfirmed(id);
-      await this.#act(PROGRESS_STOP, id, { confirmed, nodes });
+      await this.#performNemesisOperation(PROGRESS_STOP, id, { confirmed, nodes });
     }
     await this.#heal();
   }
 
   /** Performs an operation of the nemesis that no generator asked for, and records it like any other. */
-  async #act(f: string, id: number, more: JsonObject): Promise<void> {
+  async #performNemesisOperation(f: string, id: number, extra: JsonObject): Promise<void> {
     const base = { process: 'nemesis', type: 'info', f } as const;
-    this.#sink.record({ ...base, time: this.#time.now(), value: { id, ...more } });
+    this.#sink.record({ ...base, time: this.#time.now(), value: { id, ...extra } });
     const outcome = await this.#nemesis.perform(f, id);
     this.#sink.record({ ...base, time: this.#time.now(), ...outcome });
   }
 
-  #mark(f: string, value: JsonObject): Operation {
+  #recordMarker(f: string, value: JsonObject): Operation {
     return this.#sink.record({ process: 'nemesis', type: 'info', f, time: this.#time.now(), value });
   }
 
-  async #final(): Promise<void> {
+  async #runFinalPhase(): Promise<void> {
     const final = this.#finalPhase.begin(this.#ledger.members(), this.#time.now());
     if (final === undefined) return;
     this.#request.observer.phase('final operations on the healed cluster');
@@ -425,12 +425,12 @@ class Drive {
         this.#nemesis.listen(wake);
         return this.#triggers.listen(wake);
       },
-      signal: this.#over,
+      signal: this.#clientsStopped,
     });
-    if (this.#mistake !== undefined) throw this.#mistake;
+    if (this.#targetError !== undefined) throw this.#targetError;
   }
 
-  #counted(operation: Operation): Operation {
+  #countOperation(operation: Operation): Operation {
     if (!isClient(operation)) return operation;
     this.#finalPhase.add(operation);
     if (operation.type === 'invoke') return operation;
@@ -440,7 +440,7 @@ class Drive {
     return operation;
   }
 
-  #counts(): LiveCounts {
+  #liveCounts(): LiveCounts {
     return {
       elapsedMs: this.#time.now() / NANOS_PER_MS,
       limitMs: this.#recovery.endNs / NANOS_PER_MS,
@@ -450,7 +450,7 @@ class Drive {
     };
   }
 
-  #problem(title: string, explanation: string): void {
+  #addProblem(title: string, explanation: string): void {
     this.#request.observer.phase(`${title}: ${explanation}`);
     this.#problems.push({ title, explanation });
   }

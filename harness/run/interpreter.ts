@@ -22,7 +22,7 @@ export interface NemesisWorker {
   perform(f: string, value: Json): Promise<{ readonly value: Json; readonly error?: Json }>;
 }
 
-export interface Interpretation {
+export interface InterpreterOptions {
   readonly generator: Generator;
   /** The threads and their processes; they live on from one interpretation to the next. */
   readonly workers: Workers;
@@ -37,12 +37,12 @@ export interface Interpretation {
    * unsubscribe.
    */
   readonly listen?: (wake: () => void) => () => void;
-  /** Ends the interpretation: no more operations begin, and those under way still end. */
+  /** Ends the interpretation: no more operations begin, and those in flight still end. */
   readonly signal: AbortSignal;
 }
 
 /**
- * Clients that answer at once would starve timers, sockets and the nemesis, so the interpreter yields to the event loop
+ * Clients that respond at once would starve timers, sockets and the nemesis, so the interpreter yields to the event loop
  * at intervals. It does not yield after each operation, because operations that end meanwhile would seem to end at the
  * same time.
  */
@@ -52,7 +52,7 @@ const WAITS_BETWEEN_YIELDS = 100;
 type Outcome = Pick<Operation, 'type' | 'error' | 'node'> & { readonly value?: Json };
 
 /** An operation that has ended and is not yet recorded. */
-interface Finished {
+interface FinishedOperation {
   readonly operation: PlannedOperation;
   readonly outcome: Outcome;
   /** The operation's promise in the set of running operations. */
@@ -60,28 +60,28 @@ interface Finished {
 }
 
 /** Passes an outcome on, one microtask later. Stored repros depend on the order of continuations. */
-const same = (outcome: Outcome): Outcome => outcome;
+const identity = (outcome: Outcome): Outcome => outcome;
 
 /**
  * Runs the generator to its end. Resolves when the generator is exhausted or the signal aborts; rejects when an entry
  * cannot be recorded or the generator is stuck. Either way, every operation has ended.
  */
-export async function interpret(options: Interpretation): Promise<void> {
+export async function interpret(options: InterpreterOptions): Promise<void> {
   await new Interpreter(options).run();
 }
 
 class Interpreter {
-  readonly #options: Interpretation;
+  readonly #options: InterpreterOptions;
   readonly #workers: Workers;
-  readonly #finished: Finished[] = [];
-  readonly #underWay = new Set<Promise<void>>();
+  readonly #finished: FinishedOperation[] = [];
+  readonly #inFlight = new Set<Promise<void>>();
   #generator: Generator;
   /** Caches `signal.aborted`, which is slow to read compared with a fast operation. */
   #stopped = false;
   #waits = 0;
   #wake = new Bell();
 
-  constructor(options: Interpretation) {
+  constructor(options: InterpreterOptions) {
     this.#options = options;
     this.#generator = options.generator;
     this.#workers = options.workers;
@@ -96,26 +96,26 @@ class Interpreter {
     };
     if (signal.aborted) stop();
     signal.addEventListener('abort', stop);
-    const deaf = this.#options.listen?.(wake);
+    const unsubscribe = this.#options.listen?.(wake);
     try {
       await this.#interpret();
     } finally {
-      deaf?.();
+      unsubscribe?.();
       signal.removeEventListener('abort', stop);
-      await Promise.all(this.#underWay);
+      await Promise.all(this.#inFlight);
     }
   }
 
   async #interpret(): Promise<void> {
     for (;;) {
       this.#recordFinished();
-      const step = this.#ask();
+      const step = this.#nextStep();
       if (isOperation(step) && this.#isDue(step)) {
         this.#generator = step.next;
-        this.#begin(step.operation);
+        this.#invoke(step.operation);
       } else if (typeof step === 'object') {
         await this.#wait((timeOf(step) - this.#options.time.now()) / NANOS_PER_MS);
-      } else if (this.#underWay.size > 0) {
+      } else if (this.#inFlight.size > 0) {
         await this.#wait(Infinity);
       } else if (step === 'pending') {
         throw new HarnessError('the generator waits for something to happen, and nothing is under way');
@@ -123,7 +123,7 @@ class Interpreter {
     }
   }
 
-  #ask(): Settled['step'] {
+  #nextStep(): Settled['step'] {
     if (this.#stopped) return undefined;
     const { generator, step } = settle(this.#generator, this.#workers.at(this.#options.time.now()));
     this.#generator = generator;
@@ -143,7 +143,7 @@ class Interpreter {
     if (++this.#waits % WAITS_BETWEEN_YIELDS === 0) await time.sleep(0);
   }
 
-  #begin(operation: PlannedOperation): void {
+  #invoke(operation: PlannedOperation): void {
     const { clients, nemesis, timeoutMs } = this.#options;
     const { f, value, key, thread } = operation;
     this.#workers.occupy(thread);
@@ -151,19 +151,21 @@ class Interpreter {
     const performed: Promise<Outcome> =
       thread === 'nemesis'
         ? nemesis.perform(f, value).then((result): Outcome => ({ type: 'info', ...result }))
-        : clients[thread].perform(key === undefined ? { f, value } : { f, value, key }, timeoutMs).then(same);
+        : clients[thread]
+            .perform(key === undefined ? { f, value } : { f, value, key }, timeoutMs)
+            .then(identity);
     const ended = performed.then((outcome) => {
       this.#finished.push({ operation, outcome, ended });
       this.#wake.ring();
     });
-    this.#underWay.add(ended);
+    this.#inFlight.add(ended);
   }
 
   #recordFinished(): void {
     if (this.#finished.length === 0) return;
     for (const { operation, outcome, ended } of this.#finished.splice(0)) {
       const { thread } = operation;
-      this.#underWay.delete(ended);
+      this.#inFlight.delete(ended);
       this.#workers.release(thread);
       this.#record(operation, outcome);
       if (outcome.type !== 'info' || thread === 'nemesis') continue;

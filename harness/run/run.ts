@@ -1,8 +1,8 @@
 /**
  * One test, from a plan to a verdict. `runTest` is the table of contents:
  *
- * - the plan and the fault schedule are written down (faults/schedule.ts draws the faults, before anything starts);
- * - the cluster starts, and must be whole (cluster-health.ts);
+ * - the plan and the fault schedule are written down (faults/schedule.ts has generated the faults);
+ * - the cluster starts, and must be healthy (cluster-health.ts);
  * - clients work on it while the nemesis injects faults; then everything is healed (drive.ts);
  * - logs and disks are collected, and the cluster goes down whatever happened;
  * - checkers read the history, and their verdicts and the claims give the verdict of the run (checks/);
@@ -24,7 +24,7 @@ import { writeRunFile } from '../base/run-file.ts';
 import { RUN_FILES, createRunDirectory, linkLatest, writeRunJson } from '../store/directory.ts';
 import { traceIn } from '../store/load.ts';
 import { areWhole, readNodeLogs } from '../store/node-logs.ts';
-import { releaseRoom, reserveRoom } from '../store/running.ts';
+import { releaseRoom, reserveDiskSpace } from '../store/running.ts';
 import { saveRun, saveWarnings } from '../store/save.ts';
 import {
   ALL_CHECKERS,
@@ -45,8 +45,9 @@ import { deciding, isPrefixClosed } from './checks/online-checks.ts';
 import type { Reporter, RunRecord } from '../store/reporter.ts';
 import type { CheckResult, Gap } from '../store/results.ts';
 import { RunLog } from './run-log.ts';
-import { scheduleText } from './faults/schedule-file.ts';
+import { formatSchedule } from './faults/schedule-file.ts';
 import { resultsOf } from './checks/verdicts.ts';
+import { defined } from '../base/json.ts';
 
 const LOGS_LOST = 'Logs could not be collected';
 
@@ -105,7 +106,7 @@ export function createRun(store: string, targetName: string, seed: string): NewR
 export async function runTest(request: TestRequest): Promise<RunRecord> {
   const { directory, target, schedule, operations, final, signal } = request;
   const log = new RunLog(directory, request.observer);
-  const plan = { ...request.plan, schedule, ...(operations === undefined ? {} : { operations }), final };
+  const plan = { ...request.plan, schedule, ...defined({ operations }), final };
   log.note({ owner: ownMark() });
   writeRunJson(directory, RUN_FILES.plan, plan);
 
@@ -130,8 +131,8 @@ export async function runTest(request: TestRequest): Promise<RunRecord> {
     { ...recorded, gaps },
   );
   if (results.valid === true) discardDisks(directory, plan.nodes);
-  const more = { ...traceIn(directory), ...reproIn(directory, { plan, results, history }) };
-  const record = await save({ plan: request.plan, results, history, logs, ...more }, request, log);
+  const artifacts = { ...traceIn(directory), ...reproIn(directory, { plan, results, history }) };
+  const record = await save({ plan: request.plan, results, history, logs, ...artifacts }, request, log);
   if (error !== undefined && results.valid !== false) throw new UnfinishedRun(error, directory);
   return record;
 }
@@ -149,13 +150,13 @@ async function recordHistory(request: TestRequest, log: RunLog): Promise<Recorde
   const { directory } = request;
   const recorder = openRecorder(join(directory, RUN_FILES.history));
   const history = recorder.operations;
-  const follower = await follow(request, history);
-  reserveRoom(directory);
+  const follower = await startOnlineChecks(request, history);
+  reserveDiskSpace(directory);
   try {
     // The end of the history may need the reserved disk space. Free it once the nodes are gone and cannot fill it.
     const outcome = await withCluster(request, recorder, follower, log).finally(() => releaseRoom(directory));
     await log.attempt('The faults that happened could not be written', () =>
-      writeRunFile(directory, RUN_FILES.faults, scheduleText(outcome.happened)),
+      writeRunFile(directory, RUN_FILES.faults, formatSchedule(outcome.happened)),
     );
     // The follower adds its last note when it is closed.
     await follower?.close();
@@ -177,16 +178,16 @@ async function recordHistory(request: TestRequest, log: RunLog): Promise<Recorde
 }
 
 /** With --fail-fast: the checks that follow the run, and notes on those that cannot. */
-async function follow(
+async function startOnlineChecks(
   { plan, target, targetModule, workload, runtime, observer }: TestRequest,
   history: History,
 ): Promise<Follower | undefined> {
   if (plan.failFast !== true || plan.known !== undefined) return undefined;
   const checkers = deciding(target, workload, plan);
-  const say = (note: string): void => observer.phase(note);
-  if (runtime.simulates === true || !checkers.some(isPrefixClosed)) return followHere(checkers, say);
+  const report = (note: string): void => observer.phase(note);
+  if (runtime.simulates === true || !checkers.some(isPrefixClosed)) return followHere(checkers, report);
   const names = checkers.map(({ name }) => name);
-  return followInThread({ targetModule, workload: workload.name, checkers: names }, history, say);
+  return followInThread({ targetModule, workload: workload.name, checkers: names }, history, report);
 }
 
 /** Starts the cluster, drives the test, and takes the cluster down whatever happens. */
@@ -199,22 +200,32 @@ async function withCluster(
   const { plan, directory, runtime, trace } = request;
   const cluster = runtime.create({
     runId: plan.runId,
-    ...clusterNodes(plan, request.target, abilitiesOf([...request.nemesis, ...takersOf(request)])),
+    ...clusterNodes(
+      plan,
+      request.target,
+      abilitiesOf([...request.nemesis, ...familiesThatRemoveNodes(request)]),
+    ),
     seed: plan.seed,
-    ...(plan.settings === undefined ? {} : { settings: plan.settings }),
+    ...defined({ settings: plan.settings }),
     directory,
     progress: (line) => log.phase(line),
   });
   try {
     log.phase(`starting ${plan.nodes.join(' ')} on ${plan.runtime}`);
-    await startOrStop(cluster, request.signal);
-    // For people who want to ask a node themselves, with curl or a browser.
+    await startUnlessAborted(cluster, request.signal);
+    // For people who want to query a node themselves, with curl or a browser.
     log.phase(`they answer at ${plan.nodes.map((node) => cluster.endpoint(node)).join(' ')}`);
     await requireWhole(cluster);
     trace?.begin(cluster.time.now());
     const { abilities, simulates = false } = runtime;
-    const driven = { ...request, observer: log, note: log.note.bind(log), abilities, simulated: simulates };
-    return await drive(follower === undefined ? driven : { ...driven, follower }, cluster, recorder);
+    const driveRequest = {
+      ...request,
+      observer: log,
+      note: log.note.bind(log),
+      abilities,
+      simulated: simulates,
+    };
+    return await drive({ ...driveRequest, follower }, cluster, recorder);
   } finally {
     log.phase('collecting logs, stopping the cluster');
     await log.attempt(LOGS_LOST, () => cluster.collect({ disks: true }));
@@ -225,23 +236,23 @@ async function withCluster(
 }
 
 /** The families that may remove the minority in the progress phase. The runtime has to prepare for them too. */
-function takersOf({ plan, families = [] }: TestRequest): NemesisPart[] {
-  const takers = families.filter((family) => 'takeAway' in family && (plan.progressLimitMs ?? 0) > 0);
-  return takers.map((family) => ({ family, kinds: Object.keys(family.kinds) }));
+function familiesThatRemoveNodes({ plan, families = [] }: TestRequest): NemesisPart[] {
+  const removing = families.filter((family) => 'takeAway' in family && (plan.progressLimitMs ?? 0) > 0);
+  return removing.map((family) => ({ family, kinds: Object.keys(family.kinds) }));
 }
 
 /** Starts the cluster. An interruption does not wait until it has started. */
-async function startOrStop(cluster: Cluster, signal: AbortSignal): Promise<void> {
+async function startUnlessAborted(cluster: Cluster, signal: AbortSignal): Promise<void> {
   if (signal.aborted) throw new HarnessError('interrupted before the cluster was started');
-  const over = new AbortController();
+  const settled = new AbortController();
   const interrupted = new Promise<never>((_, reject) => {
-    const give = (): void => reject(new HarnessError('interrupted while the cluster was starting'));
-    signal.addEventListener('abort', give, { once: true, signal: over.signal });
+    const onAbort = (): void => reject(new HarnessError('interrupted while the cluster was starting'));
+    signal.addEventListener('abort', onAbort, { once: true, signal: settled.signal });
   });
   try {
     await Promise.race([cluster.start(), interrupted]);
   } finally {
-    over.abort();
+    settled.abort();
   }
 }
 

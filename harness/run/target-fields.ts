@@ -4,7 +4,7 @@ import { checkFields, listFields, warnOnce } from '../base/loading/unknown-field
 import type { Signature } from '../client/signature.ts';
 import type { Membership } from '../cluster/membership.ts';
 import type { Checker } from '../history/checker.ts';
-import { signaturesOf } from './define-workload.ts';
+import { getSignatures } from './define-workload.ts';
 import type { Claim, Need, Target, Variant, Workload } from './target.ts';
 
 // prettier-ignore
@@ -58,7 +58,7 @@ export function checkTargetFields(target: Partial<Target>, file: string): void {
   checkOptionNames(target, target.options, `${file}: searchOptions`);
   for (const [at, workload] of listParts<Workload>(target.workloads)) {
     checkEach(workload.checkers, CHECKER, `workloads.${at}.checkers`);
-    checkEach(signaturesOf(workload), SIGNATURE, `workloads.${at}.operations`);
+    checkEach(getSignatures(workload), SIGNATURE, `workloads.${at}.operations`);
     checkOptionNames(workload, target.options, `${file}: workloads.${at}.searchOptions`);
   }
 }

@@ -319,7 +319,7 @@ export function promised({ claims }: Pick<RunResults, 'claims'>, valid: boolean)
 }
 
 /** `broke its promise "linearizable"`, or the failed checks by name when no claim rests on them. */
-export function brokenWords(results: Omit<RunResults, 'summary'>): string {
+export function describeViolations(results: Omit<RunResults, 'summary'>): string {
   const named = (noun: string, names: readonly string[]): string =>
     `${noun}${names.length === 1 ? '' : 's'} ${names.map((name) => `"${name}"`).join(' and ')}`;
   const properties = promised(results, false);

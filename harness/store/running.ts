@@ -38,7 +38,7 @@ export function noteFacts(directory: string, facts: RunFacts): void {
   }
 }
 
-export function reserveRoom(directory: string): void {
+export function reserveDiskSpace(directory: string): void {
   for (const kib of RESERVES_KIB) {
     try {
       // Zeros would take no room on a file system that compresses.

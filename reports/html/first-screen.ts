@@ -6,14 +6,14 @@ import { sentenceOf } from '../../harness/history/problem-kind.ts';
 import { capitalized, plural } from '../../harness/base/words.ts';
 import type { RunRecord, RunRepro } from '../../harness/store/reporter.ts';
 import {
-  brokenClaim,
+  describeBrokenClaim,
   causeTitle,
   certainOf,
   isDebuggable,
   placedOf,
   problemGroups,
   reasonsToBelieve,
-  repeatOf,
+  buildRepeatCommand,
   storyOf,
   type Story,
 } from '../story.ts';
@@ -42,7 +42,7 @@ export function firstScreen(record: RunRecord): Markup {
       <div class="verdict" id="verdict" role="status" aria-live="polite">
         <span class="word">${word}</span>
         <h1>${cut(headline, SENTENCE_MAX)}</h1>
-        <p><strong>${hasFailed ? brokenClaim(record) : meaning}</strong>
+        <p><strong>${hasFailed ? describeBrokenClaim(record) : meaning}</strong>
           ${capitalized(`${variant}${setupWords(plan)}`)}. Exit code ${exitCode}.</p>
       </div>
       ${caution(record)}
@@ -93,7 +93,7 @@ function belief(story: Story | undefined, record: RunRecord): Child {
 }
 
 function repeat(record: RunRecord): Markup {
-  const { command, caveats } = repeatOf(record);
+  const { command, caveats } = buildRepeatCommand(record);
   // The spans keep the browser from breaking a line at the hyphens of an option.
   const words = command
     .split(/( )/)

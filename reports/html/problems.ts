@@ -7,7 +7,7 @@ import { showKey } from '../../harness/history/words.ts';
 import type { RunRecord } from '../../harness/store/reporter.ts';
 import { periodOf, sceneOf, timesOf, type Scene } from '../scene.ts';
 import { countOf, sentenceOf } from '../../harness/history/problem-kind.ts';
-import { groupStory, problemGroups, storyOf, type Story } from '../story.ts';
+import { buildGroupStory, problemGroups, storyOf, type Story } from '../story.ts';
 import { plural } from '../../harness/base/words.ts';
 import { codeFrame } from './code-frame.ts';
 import { drawFigure } from './figures.ts';
@@ -23,7 +23,7 @@ export function problemsSection(record: RunRecord): Markup {
   const failures = groups.length === 0 ? [] : failedCalls(record.history);
   const cards = groups
     .slice(0, CARDS_MAX)
-    .map((group, place) => card(groupStory(group, record), place + 1, failures, record));
+    .map((group, place) => card(buildGroupStory(group, record), place + 1, failures, record));
   const rest = groups.length - cards.length;
   return markup`
     <section id="problems" aria-labelledby="problems-title">

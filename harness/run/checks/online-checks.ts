@@ -59,7 +59,7 @@ export function isPrefixClosed(checker: Checker): boolean {
 }
 
 /** The violation in words: `key 7 fails the check "linearizable" up to index 412`. */
-export function foundWords({ checker, key, index }: Found, keyPrefix = ''): string {
+export function describeViolation({ checker, key, index }: Found, keyPrefix = ''): string {
   const what = key === undefined ? 'the history' : `key ${keyPrefix}${keyText(key)}`;
   return `${what} fails the check "${checker}" up to index ${index}`;
 }

@@ -130,7 +130,7 @@ export function runRequirements(plan: FaultOptions): readonly Requirement[] {
 }
 
 /** The faults that a probe confirmed, and why others were skipped or had no effect. */
-export function faultsShown(history: History, faults: readonly FaultRecord[]): Shown {
+export function collectFaultEvidence(history: History, faults: readonly FaultRecord[]): Shown {
   const obstacles: Record<Requirement, string> = {};
   let starting: FaultPlan | undefined;
   for (const { process, f, value } of history) {
@@ -162,7 +162,7 @@ type CheckedRun = Pick<RunResults, 'checks' | 'claims' | 'counts'> & {
 };
 
 /** Everything that happened in a run. A checklist decides whether it counts. */
-export function runShown(
+export function collectRunEvidence(
   faults: Shown,
   { checks, claims, counts, workload, doubt, unread }: CheckedRun,
 ): Shown {

@@ -38,7 +38,7 @@ export function judgeService(run: ServiceRequest): { readonly service: Service; 
     stalledNs: Math.max(...stalled.values()),
     prolongedNs: Math.round(endNs - limitNs),
   };
-  const thin = tooLongStalled(stalls, plan, endNs);
+  const thin = findExcessiveStall(stalls, plan, endNs);
   if (thin !== undefined) {
     const [f = 'operation', stalledNs] = thin;
     const [lost, whole] = [stalledNs, endNs].map((ns) => formatDuration(ns / NANOS_PER_MS));
@@ -52,7 +52,7 @@ export function judgeService(run: ServiceRequest): { readonly service: Service; 
 }
 
 /** A function that makes the run too thin if it ends at `endNs`, and how long that function has stalled. */
-export function tooLongStalled(
+export function findExcessiveStall(
   stalls: Stalls,
   plan: ServiceRequest['plan'],
   endNs: number,

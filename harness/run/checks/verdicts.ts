@@ -5,13 +5,14 @@
  *
  * - a checker judged nothing, or left out too much (history/examined.ts has made its verdict `unknown` already);
  * - no claim was tested (claims.ts), or no check of the workload decides;
- * - the system hardly worked while it was attacked (service.ts);
+ * - the system hardly worked under faults (service.ts);
  * - a fault was injected, and no probe confirmed it;
  * - the run has not shown what its plan requires (requirements.ts);
  * - the harness had a problem.
  *
  * The summary says all this in a sentence.
  */
+import { defined } from '../../base/json.ts';
 import { ASSERTIONS } from '../../history/assertions.ts';
 import { type CheckContext, type Problem, type Validity, worst } from '../../history/checker.ts';
 import { countOutcomes, type History } from '../../history/operation.ts';
@@ -21,9 +22,15 @@ import { formatDuration, NANOS_PER_MS } from '../../base/time.ts';
 import { checkersOfRun } from './checkers.ts';
 import { type ClaimsRequest, NONE_SUCCEEDED, judgeClaims } from './claims.ts';
 import { hasOnlyKnown } from './known-failures.ts';
-import { Checklist, describeMissing, faultsShown, runRequirements, runShown } from './requirements.ts';
 import {
-  brokenWords,
+  Checklist,
+  describeMissing,
+  collectFaultEvidence,
+  runRequirements,
+  collectRunEvidence,
+} from './requirements.ts';
+import {
+  describeViolations,
   decides,
   promised,
   decisive,
@@ -68,7 +75,7 @@ export interface Judgement {
   readonly claims: readonly ClaimResult[];
   /** Failures of the harness, and a violation that the final check did not confirm. */
   readonly problems: readonly Problem[];
-  /** Reasons why the run is no pass although no check failed: one clause each, without a full stop. */
+  /** Reasons why the run does not pass although no check failed: one clause each, without a full stop. */
   readonly doubts: readonly string[];
   readonly service: Service;
   readonly shown: Shown;
@@ -81,19 +88,19 @@ export function judgeRun(evidence: Evidence): Judgement {
   const checks = hadFinalReads ? evidence.checks.map(requireReadBack) : evidence.checks;
   const workload = target.workloads.find(({ name }) => name === plan.workload);
   const claims = judgeClaims({ ...evidence, checks, faults: faults.filter(({ confirmed }) => confirmed) });
-  const { service, doubt: thin } = judgeService({ plan, history, faults, mayFail: workload?.mayFail });
-  const own = checkersOfRun(target, workload ?? { checkers: [] }).map(({ name }) => name);
-  const unproven = unconfirmed(stopped, checks);
+  const { service, doubt: poorService } = judgeService({ plan, history, faults, mayFail: workload?.mayFail });
+  const targetCheckers = checkersOfRun(target, workload ?? { checkers: [] }).map(({ name }) => name);
+  const unproven = findUnconfirmedStop(stopped, checks);
   const isKnown = evidence.problems.some(({ title }) => title === unproven?.title);
   const problems = unproven === undefined || isKnown ? evidence.problems : [...evidence.problems, unproven];
-  const occurred = faultsShown(history, faults);
+  const occurred = collectFaultEvidence(history, faults);
   const { missing } = new Checklist(runRequirements(plan), []).add(occurred);
   const doubts = [
-    ...doubtsOf(faults),
-    missing.length === 0 ? undefined : describeMissing(missing, remedyFor(plan)),
-    noneTested(evidence, claims, own),
-    thin,
-    notRecovered(checks, claims),
+    ...describeUnconfirmedFaults(faults),
+    missing.length === 0 ? undefined : describeMissing(missing, suggestFaultRemedy(plan)),
+    explainNothingTested(evidence, claims, targetCheckers),
+    poorService,
+    explainNoRecovery(checks, claims),
   ].filter((doubt) => doubt !== undefined);
   const deciding = checks.filter((check) => decides(check.checker, claims));
   const doubt =
@@ -102,7 +109,7 @@ export function judgeRun(evidence: Evidence): Judgement {
   // Only a system that serves again can be asked for its data.
   const isServing = checks.every(({ checker, valid }) => checker !== RECOVERY || valid === true);
   const unread = deciding.find((check) => check.valid !== false && check.examined?.unread !== undefined);
-  const shown = runShown(occurred, {
+  const shown = collectRunEvidence(occurred, {
     checks,
     claims,
     counts: countOutcomes(history),
@@ -138,7 +145,7 @@ function requireReadBack(check: CheckResult): CheckResult {
   return { ...check, valid: 'unknown', summary, problems: [problem] };
 }
 
-function remedyFor({ scheduleFile }: Evidence['plan']): string {
+function suggestFaultRemedy({ scheduleFile }: Evidence['plan']): string {
   return scheduleFile === undefined
     ? 'raise --time-limit, or name other faults in --nemesis'
     : `change the faults in ${scheduleFile}`;
@@ -161,10 +168,9 @@ export function resultsOf(
     counts: countOutcomes(history),
     service,
     shown,
-    ...(startedMs === undefined ? {} : { startedMs }),
-    ...(watched === undefined ? {} : { watched }),
+    ...defined({ startedMs, watched }),
     durationNs: history.at(-1)?.time ?? 0,
-    ...(stopped === undefined ? {} : { stopped }),
+    ...defined({ stopped }),
     ...(notes.length === 0 ? {} : { notes }),
     ...(gaps.length === 0 ? {} : { gaps }),
     ...(keyPrefix === '' ? {} : { keyPrefix }),
@@ -179,17 +185,18 @@ export function resultsOf(
  * under the run's faults. It also needs a deciding check of the target or its workload, because the standard checks
  * only show that the nodes were alive.
  *
- * @param own the names of the checks of the target and its workload
+ * @param targetCheckers the names of the checks of the target and its workload
  */
-function noneTested(
+function explainNothingTested(
   { plan, checks }: Evidence,
   claims: readonly ClaimResult[],
-  own: readonly string[],
+  targetCheckers: readonly string[],
 ): string | undefined {
   const hasClaim =
     claims.length === 0 || claims.some(({ claimed, untested }) => claimed === 'yes' && !untested);
-  const ran = checks.filter(({ checker }) => own.includes(checker));
-  if (hasClaim && (own.length === 0 || ran.some(({ checker }) => decides(checker, claims)))) return undefined;
+  const ran = checks.filter(({ checker }) => targetCheckers.includes(checker));
+  if (hasClaim && (targetCheckers.length === 0 || ran.some(({ checker }) => decides(checker, claims))))
+    return undefined;
   if (claims.some(({ why }) => why === NONE_SUCCEEDED)) return `${NONE_SUCCEEDED}, so no claim was tested`;
   const none = hasClaim ? "no check of the system's answers counts" : 'no claim was tested';
   if (claims.some(({ claimed, untested }) => claimed === 'no' && !untested)) {
@@ -201,8 +208,11 @@ function noneTested(
   return `${none}; "${untested.property}": ${untested.why}`;
 }
 
-/** A target that does not promise to recover breaks no promise by staying down, but it does not pass either. */
-function notRecovered(checks: readonly CheckResult[], claims: readonly ClaimResult[]): string | undefined {
+/** A target that does not claim to recover violates no claim by staying down, but it does not pass either. */
+function explainNoRecovery(
+  checks: readonly CheckResult[],
+  claims: readonly ClaimResult[],
+): string | undefined {
   if (decides(RECOVERY, claims)) return undefined;
   const hasFailed = checks.some(({ checker, valid }) => checker === RECOVERY && valid === false);
   return hasFailed ? 'the system did not recover, which it does not promise under these faults' : undefined;
@@ -212,7 +222,7 @@ function notRecovered(checks: readonly CheckResult[], claims: readonly ClaimResu
  * One clause for each fault that no probe confirmed, since it may have done nothing, and for each whose healing no
  * probe saw, since it may have gone on. The fault of the progress phase is left to the progress checker.
  */
-function doubtsOf(faults: readonly FaultRecord[]): string[] {
+function describeUnconfirmedFaults(faults: readonly FaultRecord[]): string[] {
   return faults.flatMap(({ family, kind, start, end, confirmed, masked, evidence, healed, healEvidence }) => {
     const which = `the fault ${family}:${kind} at ${formatDuration(start / NANOS_PER_MS)}`;
     if (!confirmed && masked !== true && family !== PROGRESS)
@@ -227,7 +237,10 @@ function doubtsOf(faults: readonly FaultRecord[]): string[] {
  * The problem when a run was stopped at a violation that the check of the whole history does not find. One of the two
  * checks is wrong, and a run that was cut short proves nothing.
  */
-function unconfirmed(stopped: EarlyStop | undefined, checks: readonly CheckResult[]): Problem | undefined {
+function findUnconfirmedStop(
+  stopped: EarlyStop | undefined,
+  checks: readonly CheckResult[],
+): Problem | undefined {
   const check = checks.find(({ checker }) => checker === stopped?.checker);
   if (stopped === undefined || check?.valid === false) return undefined;
   const found = check === undefined ? 'was not made.' : `says: ${check.summary}`;
@@ -242,7 +255,7 @@ function unconfirmed(stopped: EarlyStop | undefined, checks: readonly CheckResul
 }
 
 /**
- * The verdict in one or two sentences, the first line of every report: what was tested, which promise was kept or
+ * The verdict in one or two sentences, the first line of every report: what was tested, which claim was kept or
  * broken, and under how many faults.
  */
 export function summarize(
@@ -254,22 +267,22 @@ export function summarize(
     plan.variant === undefined ? plan.targetName : `${plan.targetName} (broken variant ${plan.variant})`;
   switch (results.valid) {
     case true:
-      return kept(name, plan.variant !== undefined, results);
+      return summarizePass(name, plan.variant !== undefined, results);
     case false:
       return [
-        `${name} ${brokenWords(results)} ${through(results)}${early(results)}.`,
+        `${name} ${describeViolations(results)} ${describeFaultCount(results)}${describeEarlyStop(results)}.`,
         decisive(results, false)?.summary,
       ]
         .join(' ')
         .trimEnd();
     case 'unknown':
-      return `No verdict on ${name}: ${whyUnknown(results, doubts)}`;
+      return `No verdict on ${name}: ${explainUnknown(results, doubts)}`;
   }
 }
 
-/** The summary of a pass. For a broken variant it suggests other seeds, because the mistake is still there. */
-function kept(name: string, isBroken: boolean, results: Omit<RunResults, 'summary'>): string {
-  const sentence = `${name} kept its promises${inBrackets(promised(results, true))} ${through(results)}.`;
+/** The summary of a pass. For a broken variant it suggests other seeds, because the bug is still there. */
+function summarizePass(name: string, isBroken: boolean, results: Omit<RunResults, 'summary'>): string {
+  const sentence = `${name} kept its promises${inBrackets(promised(results, true))} ${describeFaultCount(results)}.`;
   if (!isBroken) return sentence;
   return `The mistake did not show; other seeds may show it (--test-count 10 --fail-fast). ${sentence}`;
 }
@@ -278,21 +291,21 @@ function inBrackets(properties: readonly string[]): string {
   return properties.length === 0 ? '' : ` (${properties.join(', ')})`;
 }
 
-function through({ faults }: Pick<RunResults, 'faults'>): string {
+function describeFaultCount({ faults }: Pick<RunResults, 'faults'>): string {
   const confirmed = faults.filter((fault) => fault.confirmed).length;
   if (faults.length === 0) return 'with nothing broken on purpose';
   return `under ${confirmed} confirmed ${confirmed === 1 ? 'fault' : 'faults'}`;
 }
 
-function early({ stopped }: Pick<RunResults, 'stopped'>): string {
+function describeEarlyStop({ stopped }: Pick<RunResults, 'stopped'>): string {
   return stopped === undefined ? '' : ` and was stopped after ${formatDuration(stopped.time / NANOS_PER_MS)}`;
 }
 
-function whyUnknown(results: Omit<RunResults, 'summary'>, doubts: readonly string[]): string {
+function explainUnknown(results: Omit<RunResults, 'summary'>, doubts: readonly string[]): string {
   const problem = results.harnessProblems.at(0);
   if (problem !== undefined) return `${problem.title}: ${problem.explanation}`;
-  const undecided = decisive(results, 'unknown')?.summary;
-  if (undecided !== undefined) return undecided;
+  const unknownSummary = decisive(results, 'unknown')?.summary;
+  if (unknownSummary !== undefined) return unknownSummary;
   const more = doubts.length > 1 ? ` (and ${doubts.length - 1} more)` : '';
   return `${doubts.at(0) ?? 'the checks do not say why'}${more}.`;
 }

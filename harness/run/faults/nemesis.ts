@@ -1,12 +1,12 @@
 /**
  * The nemesis: injects and heals the faults of the schedule, and keeps a record of each. A fault counts only once a
  * probe from the nodes' side has seen that it holds, and is over only once a probe has seen its end. A fault without
- * such a confirmation leaves the run without a verdict. A fault that other faults hide, because no node is left that
+ * such a confirmation makes the verdict `unknown`. A fault that other faults hide, because no node is left that
  * could see it, is *masked* and counts for nothing.
  *
  * The nemesis injects and heals one fault at a time. With `probesAside`, it goes on while a probe confirms a fault.
  */
-import { defined } from '../../base/json.ts';
+import { defined, type Json } from '../../base/json.ts';
 import type { Abilities } from '../../cluster/cluster.ts';
 import {
   plannedAim,
@@ -19,7 +19,6 @@ import {
 } from '../../cluster/fault.ts';
 import { messageOf } from '../../base/errors.ts';
 import { PROGRESS } from '../../history/progress.ts';
-import type { Json } from '../../base/json.ts';
 import { NANOS_PER_MS, type Time } from '../../base/time.ts';
 import type { FaultRecord } from '../../store/results.ts';
 import type { GivenFault, ScheduledFault } from './schedule.ts';
@@ -32,17 +31,17 @@ export interface NemesisOutcome {
 }
 
 /** The part of a family that the nemesis uses. */
-export type Aimed = Pick<FaultFamily, 'name' | 'aim'> &
+export type NemesisFamily = Pick<FaultFamily, 'name' | 'aim'> &
   Partial<Pick<FaultFamily, 'needs' | 'explicit' | 'aimed'>>;
 /**
  * The part of a scheduled fault that the nemesis uses. The schedule's generator decides when a fault begins and ends.
  */
-export type Planned = Pick<ScheduledFault, 'id' | 'plan'> &
+export type PlannedFault = Pick<ScheduledFault, 'id' | 'plan'> &
   Partial<Pick<ScheduledFault, 'start' | 'end' | 'trigger'>>;
 
 type MutableRecord = { -readonly [Field in keyof FaultRecord]: FaultRecord[Field] };
 
-interface InForce {
+interface ActiveFault {
   readonly fault: Fault;
   readonly record: MutableRecord;
   /** Present if the fault is confirmed while the nemesis goes on. Never rejects. */
@@ -50,8 +49,8 @@ interface InForce {
 }
 
 export interface NemesisOptions {
-  readonly families: readonly Aimed[];
-  readonly schedule: readonly Planned[];
+  readonly families: readonly NemesisFamily[];
+  readonly schedule: readonly PlannedFault[];
   readonly ledger: FaultLedger;
   /** The test's clock. */
   readonly time: Time;
@@ -59,17 +58,17 @@ export interface NemesisOptions {
   readonly abilities: Abilities;
   /** Whether the nemesis goes on with other families while a probe confirms a fault; default: it waits. */
   readonly probesAside?: boolean | undefined;
-  /** Called when a record is new or has changed, with its place in `records`. */
-  readonly changed?: (place: number, record: FaultRecord) => void;
+  /** Called when a record is new or has changed, with its index in `records`. */
+  readonly changed?: (index: number, record: FaultRecord) => void;
 }
 
 export class Nemesis {
-  readonly #families: ReadonlyMap<string, Aimed>;
-  readonly #schedule: ReadonlyMap<number, Planned>;
+  readonly #families: ReadonlyMap<string, NemesisFamily>;
+  readonly #schedule: ReadonlyMap<number, PlannedFault>;
   readonly #options: NemesisOptions;
-  readonly #inForce = new Map<number, InForce>();
+  readonly #active = new Map<number, ActiveFault>();
   readonly #records: MutableRecord[] = [];
-  /** The plan of each record, with the nodes that the fault really struck. */
+  /** The plan of each record, with the nodes that the fault really affected. */
   readonly #plans: FaultPlan[] = [];
   readonly #failures: string[] = [];
   #probing: readonly string[] = [];
@@ -88,14 +87,14 @@ export class Nemesis {
     return this.#records;
   }
 
-  /** The same faults as a schedule, with the nodes that they struck and the times at which they happened. */
+  /** The same faults as a schedule, with the nodes that they affected and the times at which they happened. */
   get happened(): readonly GivenFault[] {
     return this.#records.flatMap(({ start, end }, index) => {
       const plan = this.#plans.at(index);
-      // The fault that leaves a majority alone afterwards does not belong to the schedule.
+      // The fault of the progress phase does not belong to the schedule.
       if (plan === undefined || plan.family === PROGRESS) return [];
-      const until = end === undefined ? {} : { end: msOf(end) };
-      return [{ ...plan, start: msOf(start), ...until }];
+      const until = end === undefined ? {} : { end: toMs(end) };
+      return [{ ...plan, start: toMs(start), ...until }];
     });
   }
 
@@ -104,12 +103,12 @@ export class Nemesis {
     return this.#failures;
   }
 
-  /** The faults in force now, in words. */
+  /** Descriptions of the active faults. */
   get inForce(): string[] {
-    return [...this.#inForce.values()].map(({ fault }) => fault.description);
+    return [...this.#active.values()].map(({ fault }) => fault.description);
   }
 
-  /** The families whose latest fault is being confirmed aside. Each change gives a new array. */
+  /** The families whose latest fault is being confirmed in the background. Each change gives a new array. */
   get probing(): readonly string[] {
     return this.#probing;
   }
@@ -119,19 +118,19 @@ export class Nemesis {
     this.#wake = wake;
   }
 
-  /** Whether the fault with this id is in force, confirmed by a probe. */
+  /** Whether the fault with this id is active, confirmed by a probe. */
   isConfirmed(id: number): boolean {
-    return this.#inForce.get(id)?.record.confirmed === true;
+    return this.#active.get(id)?.record.confirmed === true;
   }
 
-  /** The operations that heal the faults in force, the newest first. */
+  /** The operations that heal the active faults, the newest first. */
   get healing(): { readonly f: string; readonly id: number }[] {
-    return [...this.#inForce].map(([id, { record }]) => ({ f: `stop-${record.family}`, id })).reverse();
+    return [...this.#active].map(([id, { record }]) => ({ f: `stop-${record.family}`, id })).reverse();
   }
 
   /** Performs `start-…` or `stop-…` of the scheduled fault with this id. Never rejects. */
   async perform(f: string, id: number): Promise<NemesisOutcome> {
-    const probed = this.#inForce.get(id)?.probed;
+    const probed = this.#active.get(id)?.probed;
     if (probed !== undefined) await probed;
     this.#steps++;
     try {
@@ -144,13 +143,13 @@ export class Nemesis {
     }
   }
 
-  /** Call when the cluster is whole. Confirms the end of every healed fault, even if no probe saw it at the time. */
-  sawAllGone(): void {
+  /** Call when the cluster is healthy. Confirms the end of every healed fault, even if no probe saw it at the time. */
+  confirmAllHealed(): void {
     for (const record of this.#records) {
       if (record.healed || record.end === undefined) continue;
       record.healed = true;
       record.healEvidence += '; at the end of the test every node answered and every link carried';
-      this.#tell(record);
+      this.#notifyChanged(record);
     }
   }
 
@@ -162,40 +161,44 @@ export class Nemesis {
     const { ledger, time, probesAside } = this.#options;
     const fault = await family.aim(scheduled.plan, ledger);
     if (typeof fault === 'string') return { value: `skipped: ${fault}` };
-    const record = this.#recordOf(scheduled, family, fault);
-    // Recorded before it is injected: a fault that fails half-way is partly in force, and must be healed.
-    const held: InForce = { fault, record };
-    this.#inForce.set(id, held);
+    const record = this.#createRecord(scheduled, family, fault);
+    // Recorded before it is injected: a fault that fails half-way is partly active, and must be healed.
+    const active: ActiveFault = { fault, record };
+    this.#active.set(id, active);
     this.#records.push(record);
     this.#plans.push(fault.named ?? scheduled.plan);
-    this.#tell(record);
+    this.#notifyChanged(record);
     const upheavals = ledger.upheavals();
     await fault.inject();
     if (fault.conclude !== undefined) {
       Object.assign(record, { masked: true, evidence: 'it has not struck yet' });
-      this.#tell(record);
+      this.#notifyChanged(record);
       return { value: `${fault.description} (armed)` };
     }
     const lasts =
       (scheduled.end ?? Infinity) - (scheduled.trigger === undefined ? 0 : (scheduled.start ?? 0));
-    const over = (scheduled.trigger === undefined ? 0 : record.start) + lasts * NANOS_PER_MS;
-    const probe = confirmTwice(fault, () => time.now() < over);
+    const endNs = (scheduled.trigger === undefined ? 0 : record.start) + lasts * NANOS_PER_MS;
+    const probe = confirmTwice(fault, () => time.now() < endNs);
     if (probesAside === true && family.name !== PROGRESS) {
-      held.probed = this.#awaitAside(held, probe, upheavals);
+      active.probed = this.#confirmInBackground(active, probe, upheavals);
       return { value: `${fault.description} (injected)` };
     }
-    this.#note(held, await probe, upheavals, false);
-    return { value: `${fault.description} (${told(record)})` };
+    this.#recordProbe(active, await probe, upheavals, false);
+    return { value: `${fault.description} (${describeConfirmation(record)})` };
   }
 
-  async #awaitAside(held: InForce, probe: Promise<Confirmation>, upheavals: number): Promise<void> {
-    const { family } = held.record;
+  async #confirmInBackground(
+    active: ActiveFault,
+    probe: Promise<Confirmation>,
+    upheavals: number,
+  ): Promise<void> {
+    const { family } = active.record;
     // The end of this fault's own start is one more step.
     const steps = this.#steps + 1;
     this.#probing = [...this.#probing, family];
     try {
       const seen = await probe;
-      this.#note(held, seen, upheavals, this.#steps > steps);
+      this.#recordProbe(active, seen, upheavals, this.#steps > steps);
     } catch (error) {
       this.#failures.push(`start-${family} failed: ${messageOf(error)}`);
     }
@@ -209,23 +212,28 @@ export class Nemesis {
    * @param upheavals the ledger's count before the fault began
    * @param wasOvertaken whether the nemesis has injected or healed other faults meanwhile
    */
-  #note({ fault, record }: InForce, seen: Confirmation, upheavals: number, wasOvertaken: boolean): void {
+  #recordProbe(
+    { fault, record }: ActiveFault,
+    seen: Confirmation,
+    upheavals: number,
+    wasOvertaken: boolean,
+  ): void {
     // Some faults crash nodes in the background. A fault that stops nodes itself cannot blame them.
-    const wasShaken = fault.effect?.stops !== true && this.#options.ledger.upheavals() > upheavals;
-    const isSpoilt = (wasShaken || wasOvertaken) && !seen.confirmed && seen.masked !== true;
-    const what = wasShaken ? 'crashed nodes' : 'began or ended';
-    const { confirmed, masked, evidence } = isSpoilt
+    const hadOtherCrashes = fault.effect?.stops !== true && this.#options.ledger.upheavals() > upheavals;
+    const isInconclusive = (hadOtherCrashes || wasOvertaken) && !seen.confirmed && seen.masked !== true;
+    const what = hadOtherCrashes ? 'crashed nodes' : 'began or ended';
+    const { confirmed, masked, evidence } = isInconclusive
       ? { ...seen, masked: true, evidence: `${seen.evidence}, while another fault ${what}` }
       : seen;
-    Object.assign(record, { confirmed, evidence, ...(masked === true ? { masked } : {}) });
-    this.#tell(record);
+    Object.assign(record, { confirmed, evidence }, masked === true && { masked });
+    this.#notifyChanged(record);
   }
 
-  #tell(record: MutableRecord): void {
+  #notifyChanged(record: MutableRecord): void {
     this.#options.changed?.(this.#records.lastIndexOf(record), record);
   }
 
-  #recordOf({ plan, trigger }: Planned, family: Aimed, fault: Fault): MutableRecord {
+  #createRecord({ plan, trigger }: PlannedFault, family: NemesisFamily, fault: Fault): MutableRecord {
     const { description, nodes, effect, errors, sides } = fault;
     const { needs = [], explicit } = family;
     const way = wayOf({ needs, ...defined({ explicit }) }, plan.kind, this.#options.abilities);
@@ -234,9 +242,14 @@ export class Nemesis {
       kind: plan.kind,
       description,
       nodes,
-      ...defined({ aim: plannedAim(plan), effect, way }),
-      ...(trigger === undefined ? {} : { trigger: triggerWords(trigger) }),
-      ...defined({ errors, sides }),
+      ...defined({
+        aim: plannedAim(plan),
+        effect,
+        way,
+        trigger: trigger && triggerWords(trigger),
+        errors,
+        sides,
+      }),
       start: this.#options.time.now(),
       confirmed: false,
       evidence: 'not probed',
@@ -246,20 +259,26 @@ export class Nemesis {
   }
 
   async #stop(id: number): Promise<NemesisOutcome> {
-    const held = this.#inForce.get(id);
-    if (held === undefined) return { value: 'nothing to heal' };
-    const wasArmed = held.fault.conclude !== undefined;
-    if (!held.record.confirmed) await (wasArmed ? conclude(held) : this.#lookOnce(held));
-    const { confirmed, evidence } = await healTwice(held.fault);
-    Object.assign(held.record, { end: this.#options.time.now(), healed: confirmed, healEvidence: evidence });
-    this.#inForce.delete(id);
-    this.#tell(held.record);
-    const before = wasArmed || held.probed !== undefined ? `; before that, ${held.record.evidence}` : '';
-    return { value: `healed: ${held.fault.description} (${told({ confirmed, evidence })}${before})` };
+    const active = this.#active.get(id);
+    if (active === undefined) return { value: 'nothing to heal' };
+    const wasArmed = active.fault.conclude !== undefined;
+    if (!active.record.confirmed) await (wasArmed ? conclude(active) : this.#probeBeforeHealing(active));
+    const { confirmed, evidence } = await healTwice(active.fault);
+    Object.assign(active.record, {
+      end: this.#options.time.now(),
+      healed: confirmed,
+      healEvidence: evidence,
+    });
+    this.#active.delete(id);
+    this.#notifyChanged(active.record);
+    const before = wasArmed || active.probed !== undefined ? `; before that, ${active.record.evidence}` : '';
+    return {
+      value: `healed: ${active.fault.description} (${describeConfirmation({ confirmed, evidence })}${before})`,
+    };
   }
 
-  /** Probes once more before healing: some faults take time to show, and a node that could not answer may do so now. */
-  async #lookOnce({ fault, record }: InForce): Promise<void> {
+  /** Probes once more before healing: some faults take time to show, and a node that could not respond may do so now. */
+  async #probeBeforeHealing({ fault, record }: ActiveFault): Promise<void> {
     const { confirmed, evidence } = await fault
       .confirm()
       .catch((error: unknown): Confirmation => ({ confirmed: false, evidence: messageOf(error) }));
@@ -273,7 +292,7 @@ export class Nemesis {
 }
 
 /** Records what an armed fault has done. Never rejects, because the fault must still be healed. */
-async function conclude({ fault, record }: InForce): Promise<void> {
+async function conclude({ fault, record }: ActiveFault): Promise<void> {
   try {
     const { confirmed, masked, evidence, nodes = [] } = (await fault.conclude?.()) ?? record;
     if (masked !== true) delete record.masked;
@@ -306,7 +325,7 @@ export async function confirmTwice(fault: Fault, lasts: () => boolean): Promise<
   return { ...second, evidence: `${second.evidence}, at the second look, after: ${first.evidence}` };
 }
 
-const msOf = (ns: number): number => Math.round(ns / NANOS_PER_MS);
+const toMs = (ns: number): number => Math.round(ns / NANOS_PER_MS);
 
-const told = ({ confirmed, masked, evidence }: Confirmation): string =>
+const describeConfirmation = ({ confirmed, masked, evidence }: Confirmation): string =>
   `${confirmed ? 'confirmed' : masked === true ? 'masked' : 'NOT confirmed'}: ${evidence}`;

@@ -18,7 +18,7 @@ import {
   type FaultEnvironment,
   type NemesisPart,
 } from './nemesis-spec.ts';
-import { merged, type GivenFault } from './schedule.ts';
+import { mergeParameters, type GivenFault } from './schedule.ts';
 import { triggerShape } from './triggers.ts';
 
 const ms = z
@@ -118,7 +118,7 @@ function requireParameters(
     if (kindOf(value) !== kindOf(usual))
       throw new UsageError(`${where}.${name}: expected ${kindOf(usual)}, got ${kindOf(value)}; ${form}`);
   }
-  const problem = family.parametersProblem?.(kind, merged(drawn, parameters));
+  const problem = family.parametersProblem?.(kind, mergeParameters(drawn, parameters));
   if (problem !== undefined) throw new UsageError(`${where}${problem}; ${form}`);
 }
 
@@ -136,7 +136,7 @@ export function partsOf(faults: readonly GivenFault[], families: readonly FaultF
 }
 
 /** The text of a schedule file, one fault per line. */
-export function scheduleText(faults: readonly GivenFault[]): string {
+export function formatSchedule(faults: readonly GivenFault[]): string {
   return faults.length === 0
     ? '[]\n'
     : `[\n${faults.map((given) => `  ${JSON.stringify(given)}`).join(',\n')}\n]\n`;

@@ -1,15 +1,15 @@
 /**
- * The fault schedule: which fault begins and ends when. It is drawn from the seed before anything starts, so that the
+ * The fault schedule: which fault begins and ends when. It is generated from the seed up front, so that the
  * same seed gives the same faults at the same offsets on a machine of any speed. A user may give the faults instead;
  * then the seed decides only what is left open. The current leader is looked up when a fault begins.
  *
- * Each family draws from a stream of its own. Faults of different families overlap, faults of one family do not. Kinds
- * are dealt like cards rather than drawn one by one: with independent draws, a run of half a minute often meets no
+ * Each family has its own random stream. Faults of different families overlap, faults of one family do not. Kinds
+ * are dealt like cards from a shuffled deck: with independent choices, a run of half a minute often has no
  * restart of all nodes at once, and a Raft that forgets its votes passes.
  */
 import { splitKind, type FaultFamily, type FaultPlan } from '../../cluster/fault.ts';
 import type { Generator, GeneratorContext, OperationStep, Step } from '../../generator/generator.ts';
-import { isJsonObject, type Json, type JsonObject } from '../../base/json.ts';
+import { isJsonObject, defined, type Json, type JsonObject } from '../../base/json.ts';
 import { formatCount } from '../../base/words.ts';
 import { LIMITS, within } from '../../base/limits.ts';
 import type { NodeId } from '../../node/program.ts';
@@ -40,9 +40,9 @@ export interface GivenFault {
   readonly family: string;
   /** A kind as after `family:` in `--nemesis`, without `@…`. */
   readonly kind: string;
-  /** The nodes to strike, for families that can be aimed. */
+  /** The nodes to affect, for families that can be aimed. */
   readonly aim?: string;
-  /** Parameters that are not to be drawn. */
+  /** Fixed parameters. The others are picked at random. */
   readonly parameters?: Json;
   /** When the fault begins, or from when on it waits for its trigger; 0 unless given. */
   readonly start?: number;
@@ -55,11 +55,11 @@ export interface GivenFault {
 export interface ScheduleRequest {
   readonly plan: Pick<TestPlan, 'nodes' | 'seed' | 'timeLimitMs' | 'intervalMs'>;
   readonly nemesis: readonly NemesisPart[];
-  /** Exactly these faults, in place of drawn ones. */
+  /** Exactly these faults, instead of random ones. */
   readonly faults?: readonly GivenFault[] | undefined;
 }
 
-/** The faults that the plan's seed gives, or the given ones with the rest of their parameters drawn. */
+/** The faults that the plan's seed gives, or the given ones with the rest of their parameters picked at random. */
 export function scheduleFor({ plan, nemesis, faults }: ScheduleRequest): ScheduledFault[] {
   const { nodes, timeLimitMs, intervalMs } = plan;
   const random = createRandom(plan.seed).fork('nemesis');
@@ -68,7 +68,7 @@ export function scheduleFor({ plan, nemesis, faults }: ScheduleRequest): Schedul
   return scheduleOf(faults, families, nodes, random, timeLimitMs);
 }
 
-/** These faults as a schedule of a run. Parameters that they leave open are drawn. */
+/** Turns a user's faults into a schedule. Missing parameters are picked at random. */
 export function scheduleOf(
   faults: readonly GivenFault[],
   families: readonly FaultFamily[],
@@ -79,31 +79,34 @@ export function scheduleOf(
   return faults.map((given, id) => {
     const { kind, aim, parameters, start = 0, trigger, end, lastsMs } = given;
     const family = findFamily('the schedule', given.family, { families });
-    const drawn = family.plan(kind, nodes, random.fork(`given/${id}`), aim);
+    const generated = family.plan(kind, nodes, random.fork(`given/${id}`), aim);
     const until = end ?? (lastsMs === undefined ? Math.max(timeLimitMs, start) : start + lastsMs);
     return {
       id,
       start,
       end: until,
-      ...(trigger === undefined ? {} : { trigger }),
-      plan: parameters === undefined ? drawn : { ...drawn, parameters: merged(drawn.parameters, parameters) },
+      ...defined({ trigger }),
+      plan:
+        parameters === undefined
+          ? generated
+          : { ...generated, parameters: mergeParameters(generated.parameters, parameters) },
     };
   });
 }
 
-export function merged(drawn: Json, given: Json): Json {
-  return isJsonObject(drawn) && isJsonObject(given) ? { ...drawn, ...given } : given;
+export function mergeParameters(generated: Json, given: Json): Json {
+  return isJsonObject(generated) && isJsonObject(given) ? { ...generated, ...given } : given;
 }
 
 /** The pause between two faults of a family, as a share of the interval. It lets clients get work done. */
-const GAP = { least: 0.2, most: 0.8 };
+const GAP = { min: 0.2, max: 0.8 };
 /**
  * The share of faults that are followed by the next one of their family without a gap. A minority that fell behind can
  * then become part of a majority before it has caught up.
  */
-const HANDOVER = 0.3;
+const NO_GAP_SHARE = 0.3;
 /** The length of a fault, as a share of the interval. Short and long faults find different bugs. */
-const LENGTH = { least: 0.1, most: 0.9 };
+const LENGTH = { min: 0.1, max: 0.9 };
 
 interface ScheduleTimes {
   readonly limitMs: number;
@@ -111,7 +114,7 @@ interface ScheduleTimes {
   readonly intervalMs: number;
 }
 
-/** All faults are drawn before the run begins. Throws a UsageError if they would be too many. */
+/** All faults are generated before the run begins. Throws a UsageError if there would be too many. */
 export function requireDrawable(parts: readonly NemesisPart[], times: ScheduleTimes): void {
   const count = parts.length === 0 ? 0 : Math.round((parts.length * times.limitMs) / times.intervalMs);
   within(
@@ -122,7 +125,7 @@ export function requireDrawable(parts: readonly NemesisPart[], times: ScheduleTi
   );
 }
 
-/** Draws the faults of all families until the time limit. */
+/** Generates random faults of all families until the time limit. */
 export function drawSchedule(
   parts: readonly NemesisPart[],
   nodes: readonly NodeId[],
@@ -130,30 +133,27 @@ export function drawSchedule(
   times: ScheduleTimes,
 ): ScheduledFault[] {
   requireDrawable(parts, times);
-  const drawn: Omit<ScheduledFault, 'id'>[] = [];
+  const generated: Omit<ScheduledFault, 'id'>[] = [];
   for (const { family, kinds } of parts) {
     const stream = random.fork(family.name);
     const favourites = kinds.filter((kind) => family.favourites?.includes(kind));
-    const nextKind = dealer([...kinds, ...favourites], stream.fork('kinds'));
-    let clock = stream.between(GAP.least, GAP.most) * times.intervalMs;
+    const nextKind = createDealer([...kinds, ...favourites], stream.fork('kinds'));
+    let clock = stream.between(GAP.min, GAP.max) * times.intervalMs;
     while (clock < times.limitMs) {
       const { kind, aim } = splitKind(nextKind());
       const plan = family.plan(kind, nodes, stream, aim);
-      const end = Math.min(
-        times.limitMs,
-        clock + stream.between(LENGTH.least, LENGTH.most) * times.intervalMs,
-      );
-      drawn.push({ start: Math.round(clock), end: Math.round(end), plan });
-      const gap = stream.between(GAP.least, GAP.most) * times.intervalMs;
-      clock = stream.chance(HANDOVER) ? end : end + gap;
+      const end = Math.min(times.limitMs, clock + stream.between(LENGTH.min, LENGTH.max) * times.intervalMs);
+      generated.push({ start: Math.round(clock), end: Math.round(end), plan });
+      const gap = stream.between(GAP.min, GAP.max) * times.intervalMs;
+      clock = stream.chance(NO_GAP_SHARE) ? end : end + gap;
     }
   }
-  drawn.sort((a, b) => a.start - b.start);
-  return drawn.map((fault, id) => ({ id, ...fault }));
+  generated.sort((a, b) => a.start - b.start);
+  return generated.map((fault, id) => ({ id, ...fault }));
 }
 
-/** Deals kinds in a drawn order: each comes up once before any comes up again, so that a short test meets them all. */
-function dealer(deck: readonly string[], random: Random): () => string {
+/** Deals kinds in random order: each comes up once before any comes up again, so that a short test meets them all. */
+function createDealer(deck: readonly string[], random: Random): () => string {
   let left: string[] = [];
   return () => {
     if (left.length === 0) left = random.shuffle(deck);
@@ -183,143 +183,143 @@ export function partsIn(
 export function scheduleGenerator(
   schedule: readonly ScheduledFault[],
   triggers?: Timing['triggers'],
-  recovery: Timing['recovery'] = { isWaiting: false, delayNs: 0, peaceNs: 0 },
+  recovery: Timing['recovery'] = { isWaiting: false, delayNs: 0, quietUntilNs: 0 },
   nemesis: Timing['nemesis'] = { probing: [] },
 ): Generator {
-  return new Scheduled(linesOf(schedule), [], { triggers, recovery, nemesis, lagsNs: new Map() });
+  return new ScheduleGenerator(buildQueues(schedule), [], { triggers, recovery, nemesis, lagsNs: new Map() });
 }
 
-/** A waiting fault, and those that cannot begin before it. */
-interface Line {
+/** A linked list: a waiting fault, and those that cannot begin before it. */
+interface FaultQueue {
   readonly fault: ScheduledFault;
   /** The fault's position in the schedule, which breaks ties. */
-  readonly place: number;
+  readonly position: number;
   /** The planned start. Undefined if the fault waits for a trigger. */
   readonly startNs: number | undefined;
   readonly family: string;
-  readonly rest: Line | undefined;
+  readonly rest: FaultQueue | undefined;
 }
 
 /**
- * Sorts the faults into lines, so that a step looks at a few faults instead of hundreds. The faults of a family move
- * together, so they share a line as long as their starts ascend. A fault with a trigger has a line of its own.
+ * Sorts the faults into queues, so that a step looks at a few faults instead of hundreds. The faults of a family move
+ * together, so they share a queue as long as their starts ascend. A fault with a trigger has a queue of its own.
  */
-function linesOf(schedule: readonly ScheduledFault[]): Line[] {
-  const lines: Line[] = [];
-  for (let place = schedule.length - 1; place >= 0; place--) {
-    const fault = schedule[place];
+function buildQueues(schedule: readonly ScheduledFault[]): FaultQueue[] {
+  const queues: FaultQueue[] = [];
+  for (let position = schedule.length - 1; position >= 0; position--) {
+    const fault = schedule[position];
     const { family } = fault.plan;
     const startNs = fault.trigger === undefined ? Math.round(fault.start * NANOS_PER_MS) : undefined;
-    const at = lines.findIndex(
-      (line) =>
-        line.family === family &&
+    const at = queues.findIndex(
+      (queue) =>
+        queue.family === family &&
         startNs !== undefined &&
-        line.startNs !== undefined &&
-        startNs <= line.startNs,
+        queue.startNs !== undefined &&
+        startNs <= queue.startNs,
     );
-    if (at === -1) lines.push({ fault, place, startNs, family, rest: undefined });
-    else lines[at] = { fault, place, startNs, family, rest: lines[at] };
+    if (at === -1) queues.push({ fault, position, startNs, family, rest: undefined });
+    else queues[at] = { fault, position, startNs, family, rest: queues[at] };
   }
-  return lines;
+  return queues;
 }
 
 /** What moves faults away from their planned times. */
 interface Timing {
   readonly triggers: Pick<Triggers, 'due'> | undefined;
-  readonly recovery: { readonly isWaiting: boolean; readonly delayNs: number; readonly peaceNs: number };
+  readonly recovery: { readonly isWaiting: boolean; readonly delayNs: number; readonly quietUntilNs: number };
   readonly nemesis: { readonly probing: readonly string[] };
   /** How far each family is behind its plan; see `ScheduledFault.keepsLength`. */
   readonly lagsNs: ReadonlyMap<string, number>;
 }
 
 /** A fault that has begun, and its end in nanoseconds. */
-interface Begun {
+interface ActiveFault {
   readonly fault: ScheduledFault;
   readonly end: number;
 }
 
 /** The next operation of the nemesis. */
-interface Due extends Begun {
+interface DueOperation extends ActiveFault {
   readonly at: number;
   readonly begins: boolean;
 }
 
-class Scheduled implements Generator {
-  readonly #waiting: readonly Line[];
-  readonly #begun: readonly Begun[];
+class ScheduleGenerator implements Generator {
+  readonly #waiting: readonly FaultQueue[];
+  readonly #active: readonly ActiveFault[];
   readonly #timing: Timing;
   /** Caches the next step unless it depends on a trigger: the interpreter asks thousands of times before taking it. */
-  #answer: { readonly step: Step; readonly delayNs: number; readonly probing: readonly string[] } | undefined;
+  #cached: { readonly step: Step; readonly delayNs: number; readonly probing: readonly string[] } | undefined;
 
-  constructor(waiting: readonly Line[], begun: readonly Begun[], timing: Timing) {
+  constructor(waiting: readonly FaultQueue[], active: readonly ActiveFault[], timing: Timing) {
     this.#waiting = waiting;
-    this.#begun = begun;
+    this.#active = active;
     this.#timing = timing;
   }
 
   next(context: GeneratorContext): Step {
-    if (this.#waiting.length === 0 && this.#begun.length === 0) return undefined;
+    if (this.#waiting.length === 0 && this.#active.length === 0) return undefined;
     if (!context.free.includes('nemesis')) return 'pending';
     const { isWaiting, delayNs } = this.#timing.recovery;
     if (isWaiting) {
-      const newest = this.#begun.at(-1);
+      const newest = this.#active.at(-1);
       return newest === undefined
         ? 'pending'
         : this.#stepTo({ ...newest, at: context.time, begins: false }, context.time);
     }
     const { probing } = this.#timing.nemesis;
-    if (this.#answer?.delayNs === delayNs && this.#answer.probing === probing) return this.#answer.step;
-    const next = this.#next();
+    if (this.#cached?.delayNs === delayNs && this.#cached.probing === probing) return this.#cached.step;
+    const next = this.#findNextDue();
     const step = next === undefined ? 'pending' : this.#stepTo(next, context.time);
     if (this.#waiting.every(({ startNs }) => startNs !== undefined))
-      this.#answer = { step, delayNs, probing };
+      this.#cached = { step, delayNs, probing };
     return step;
   }
 
-  #stepTo(due: Due, now: number): OperationStep {
+  #stepTo(due: DueOperation, now: number): OperationStep {
     const { at, begins, fault } = due;
     const { id, plan, trigger } = fault;
     const waited = trigger === undefined ? {} : { trigger: trigger as unknown as JsonObject };
     const value = begins ? { id, kind: plan.kind, parameters: plan.parameters, ...waited } : { id };
     const f = `${begins ? 'start' : 'stop'}-${plan.family}`;
     const rest = begins
-      ? this.#afterBeginning(due, now)
-      : new Scheduled(
+      ? this.#afterStart(due, now)
+      : new ScheduleGenerator(
           this.#waiting,
-          this.#begun.filter((other) => other.fault !== fault),
+          this.#active.filter((other) => other.fault !== fault),
           this.#timing,
         );
     return { operation: { f, value, time: at, thread: 'nemesis' }, next: rest };
   }
 
-  #afterBeginning({ at, fault, end }: Due, now: number): Scheduled {
+  #afterStart({ at, fault, end }: DueOperation, now: number): ScheduleGenerator {
     const waiting = this.#waiting
-      .map((line) => (line.fault === fault ? line.rest : line))
-      .filter((line) => line !== undefined);
+      .map((queue) => (queue.fault === fault ? queue.rest : queue))
+      .filter((queue) => queue !== undefined);
     if (fault.keepsLength !== true || fault.trigger !== undefined)
-      return new Scheduled(waiting, [...this.#begun, { fault, end }], this.#timing);
+      return new ScheduleGenerator(waiting, [...this.#active, { fault, end }], this.#timing);
     const { recovery, lagsNs } = this.#timing;
     const lagNs = Math.max(at, now) - Math.round(fault.start * NANOS_PER_MS) - recovery.delayNs;
     const timing = { ...this.#timing, lagsNs: new Map(lagsNs).set(fault.plan.family, lagNs) };
-    return new Scheduled(waiting, [...this.#begun, { fault, end: end + lagNs }], timing);
+    return new ScheduleGenerator(waiting, [...this.#active, { fault, end: end + lagNs }], timing);
   }
 
   /** The earliest operation. On a tie, one fault starts before another ends, so that no gap lies between them. */
-  #next(): Due | undefined {
+  #findNextDue(): DueOperation | undefined {
     const { triggers, recovery, nemesis, lagsNs } = this.#timing;
-    const { delayNs, peaceNs } = recovery;
-    let first: Due | undefined;
-    let firstPlace = 0;
-    for (const { fault, place, startNs, family } of this.#waiting) {
+    const { delayNs, quietUntilNs } = recovery;
+    let first: DueOperation | undefined;
+    let firstPosition = 0;
+    for (const { fault, position, startNs, family } of this.#waiting) {
       const start = startNs ?? triggers?.due(fault.id);
       if (start === undefined || nemesis.probing.includes(family)) continue;
       const lagNs = startNs === undefined ? 0 : (lagsNs.get(family) ?? 0);
-      const at = Math.max(start + delayNs + lagNs, peaceNs);
-      if (first !== undefined && (at > first.at || (at === first.at && place > firstPlace))) continue;
-      first = { at, begins: true, fault, end: endOf(fault, start) + delayNs };
-      firstPlace = place;
+      const at = Math.max(start + delayNs + lagNs, quietUntilNs);
+      if (first !== undefined && (at > first.at || (at === first.at && position > firstPosition))) continue;
+      first = { at, begins: true, fault, end: computeEndNs(fault, start) + delayNs };
+      firstPosition = position;
     }
-    for (const { fault, end } of this.#begun)
+    for (const { fault, end } of this.#active)
       if ((first === undefined || end < first.at) && !nemesis.probing.includes(fault.plan.family))
         first = { at: end, begins: false, fault, end };
     return first;
@@ -330,6 +330,6 @@ class Scheduled implements Generator {
   }
 }
 
-function endOf({ start, end, trigger }: ScheduledFault, at: number): number {
+function computeEndNs({ start, end, trigger }: ScheduledFault, at: number): number {
   return Math.round(trigger === undefined ? end * NANOS_PER_MS : at + (end - start) * NANOS_PER_MS);
 }

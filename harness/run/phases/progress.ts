@@ -15,7 +15,7 @@ import { PROGRESS, type ProgressStart } from '../../history/progress.ts';
 import { isJsonObject, type Json } from '../../base/json.ts';
 import type { NodeId } from '../../node/program.ts';
 import { createRandom, type Random } from '../../base/random.ts';
-import type { Aimed, Planned } from '../faults/nemesis.ts';
+import type { NemesisFamily, PlannedFault } from '../faults/nemesis.ts';
 import type { TestPlan } from '../../store/results.ts';
 import type { ScheduledFault } from '../faults/schedule.ts';
 import type { Target, Workload } from '../target.ts';
@@ -36,8 +36,8 @@ export interface ProgressRequest {
 export interface ProgressPlan {
   readonly start: ProgressStart;
   /** The fault that removes the minority. Its own family sets its record apart from scheduled faults. */
-  readonly family: Aimed;
-  readonly fault: Planned;
+  readonly family: NemesisFamily;
+  readonly fault: PlannedFault;
   readonly generator: Generator;
 }
 
@@ -105,7 +105,7 @@ function leavingAlone(
   alone: readonly NodeId[],
   away: readonly NodeId[],
   taker: FaultFamily | undefined,
-): Aimed {
+): NemesisFamily {
   const plan = taker?.takeAway?.(away, alone);
   return {
     name: PROGRESS,
@@ -129,7 +129,7 @@ function leavingAlone(
 }
 
 /** Each node's status as the history records it; null for a node that does not answer. */
-export async function statusesOf(
+export async function fetchStatuses(
   cluster: Cluster,
   { unrecorded = [] }: Target,
 ): Promise<Record<NodeId, Json>> {

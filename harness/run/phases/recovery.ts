@@ -1,8 +1,8 @@
 /**
- * Keeps the system working while it is attacked. Faults overlap, so a system that needs some seconds to recover may
+ * Keeps the system working under faults. Faults overlap, so a system that needs some seconds to recover may
  * never serve again, and further faults test nothing. So when the clients stall (history/stalls.ts), the nemesis heals
  * everything and waits until they are served again. The rest of the schedule and the time limit then move by the time
- * that was lost. Faults that struck during the stall are not repeated, so the system gets that time without faults.
+ * that was lost. Faults injected during the stall are not repeated, so the system gets that time without faults.
  *
  * The same wait follows the time limit, so that every run shows whether the system recovers from its last faults. If
  * too little has succeeded by then for a verdict, the run goes on with the rest of its schedule (`TestPlan.overtimes`).
@@ -16,7 +16,7 @@ import { type Operation, isClient } from '../../history/operation.ts';
 import type { Wait } from '../../history/recovery.ts';
 import { Stalls, type Streak, isError, stallMsOf } from '../../history/stalls.ts';
 import { NANOS_PER_MS, formatDuration } from '../../base/time.ts';
-import { tooLongStalled } from '../checks/service.ts';
+import { findExcessiveStall } from '../checks/service.ts';
 import type { Nemesis } from '../faults/nemesis.ts';
 import type { TestPlan } from '../../store/results.ts';
 
@@ -27,7 +27,7 @@ const OVERTIME = 0.5;
 /** The share of the recovery limit to wait for a function that has never succeeded, or mostly ends in errors. */
 const SHORT_SHARE = 0.25;
 /** A function with mostly errors is healthy again after this many successes, if they are at least twice its errors. */
-const SAMPLE = 20;
+const SUCCESSES_MIN = 20;
 /** A wait is checked after every event, and at least this often. */
 const POLL_NS = 1000 * NANOS_PER_MS;
 
@@ -43,7 +43,7 @@ export interface RecoveryOptions {
   /** Starts the members that healed faults have left down. Never rejects. */
   readonly startMembers: () => Promise<unknown>;
   readonly record: (wait: Wait) => void;
-  readonly say: (line: string) => void;
+  readonly report: (line: string) => void;
 }
 
 type Tallies = Map<string, { ok: number; errors: number }>;
@@ -51,7 +51,7 @@ type Tallies = Map<string, { ok: number; errors: number }>;
 interface Waiting {
   /** The beginning of the stall. Undefined for the wait after the time limit. */
   readonly stalled: number | undefined;
-  /** Undefined while a fault is in force. */
+  /** Undefined while a fault is active. */
   healed?: number;
   /** When members were last started in this wait. */
   started?: number;
@@ -63,7 +63,7 @@ export class Recovery {
   /** Time by which the waits so far have moved the schedule. */
   delayNs = 0;
   /** No fault begins before this time, not even one that is overdue. */
-  peaceNs = 0;
+  quietUntilNs = 0;
   /** Present while members are being started. No wait ends meanwhile. */
   starting: Promise<unknown> | undefined;
   readonly #options: RecoveryOptions;
@@ -72,11 +72,11 @@ export class Recovery {
   readonly #limitNs: number;
   readonly #tallies: Tallies = new Map();
   /** When each function was last invoked. The key `undefined` has the last invocation of any function. */
-  readonly #tried = new Map<string | undefined, number>();
+  readonly #lastInvokedNs = new Map<string | undefined, number>();
   /** Functions that have never succeeded, not even in a wait. The run cannot pass, but may still fail. */
-  readonly #hopeless = new Set<string | undefined>();
+  readonly #neverSucceeded = new Set<string | undefined>();
   #waiting: Waiting | undefined;
-  #resumed = 0;
+  #resumedNs = 0;
   #overtimes = 0;
   #overtimeEndNs = 0;
   #isOver = false;
@@ -108,12 +108,12 @@ export class Recovery {
     if (this.#limitNs === 0 || !isClient(entry)) return;
     const invoked = this.#stalls.add(entry);
     if (invoked === undefined) {
-      this.#tried.set(entry.f, entry.time).set(undefined, entry.time);
+      this.#lastInvokedNs.set(entry.f, entry.time).set(undefined, entry.time);
       return;
     }
-    count(this.#tallies, entry);
+    countOutcome(this.#tallies, entry);
     if (this.#waiting?.healed !== undefined && invoked >= this.#waiting.healed)
-      count(this.#waiting.tallies, entry);
+      countOutcome(this.#waiting.tallies, entry);
   }
 
   /** The time until which clients work, as far as it is known now. */
@@ -121,39 +121,39 @@ export class Recovery {
     // A fault that could not be healed may be the reason why nothing succeeds.
     if (this.#limitNs === 0 || this.#options.nemesis.failures.length > 0) this.#waiting = undefined;
     else {
-      if (this.#waiting === undefined && !this.#isOver) this.#beginIfDue(now);
-      if (this.#waiting !== undefined) this.#look(this.#waiting, now, idle.includes('nemesis'));
+      if (this.#waiting === undefined && !this.#isOver) this.#beginWaitIfDue(now);
+      if (this.#waiting !== undefined) this.#checkWait(this.#waiting, now, idle.includes('nemesis'));
     }
     return this.#isOver ? now : this.isWaiting ? now + POLL_NS : this.endNs;
   }
 
-  #beginIfDue(now: number): void {
-    const { plan, nemesis, say } = this.#options;
+  #beginWaitIfDue(now: number): void {
+    const { plan, nemesis, report } = this.#options;
     const isLast = now >= this.endNs;
     if (!isLast && plan.stallMs === undefined) return;
-    const stall = this.#present(now).at(0);
+    const stall = this.#currentStalls(now).at(0);
     if (stall === undefined && !(isLast && (nemesis.records.length > 0 || this.#needsOvertime()))) return;
-    const stalled = isLast || stall === undefined ? undefined : Math.max(stall.since, this.#resumed);
+    const stalled = isLast || stall === undefined ? undefined : Math.max(stall.since, this.#resumedNs);
     this.#waiting = { stalled, tallies: new Map() };
-    say(
-      `${stall === undefined ? 'time is up' : stallWords(stall)}: healing, and waiting for the system to recover`,
+    report(
+      `${stall === undefined ? 'time is up' : describeStall(stall)}: healing, and waiting for the system to recover`,
     );
   }
 
-  #look(waiting: Waiting, now: number, isNemesisIdle: boolean): void {
+  #checkWait(waiting: Waiting, now: number, isNemesisIdle: boolean): void {
     if (isNemesisIdle && this.#options.nemesis.inForce.length === 0) waiting.healed ??= now;
     const { healed } = waiting;
     if (healed === undefined || this.starting !== undefined) return;
     const isShortOver = now - healed >= SHORT_SHARE * this.#limitNs;
     if (isShortOver)
-      for (const { f } of this.#present(now))
-        if (f !== undefined && this.#tallies.get(f)?.ok === 0) this.#hopeless.add(f);
-    const stuck = this.#stuck(waiting, now, healed);
+      for (const { f } of this.#currentStalls(now))
+        if (f !== undefined && this.#tallies.get(f)?.ok === 0) this.#neverSucceeded.add(f);
+    const stuck = this.#findStuckFunctions(waiting, now, healed);
     if (stuck === undefined) {
       if (waiting.stalled !== undefined || isShortOver || !this.#hasSuspect(waiting, now))
-        this.#end(waiting, now, { healed });
+        this.#endWait(waiting, now, { healed });
     } else if (now - healed >= this.#limitNs || (isShortOver && !this.#stalls.hasSucceeded))
-      this.#end(waiting, now, { healed, stuck });
+      this.#endWait(waiting, now, { healed, stuck });
     else if (now - (waiting.started ?? healed) >= this.#stallNs) this.#startMembers(waiting, now);
   }
 
@@ -167,51 +167,53 @@ export class Recovery {
   }
 
   /** The current stalls of functions that clients still invoke and that are not `#hopeless`. */
-  #present(now: number): Streak[] {
-    return this.#stalls.present.filter(({ f }) => this.#isTried(f, now) && !this.#hopeless.has(f));
+  #currentStalls(now: number): Streak[] {
+    return this.#stalls.present.filter(
+      ({ f }) => this.#wasInvokedRecently(f, now) && !this.#neverSucceeded.has(f),
+    );
   }
 
   /** The functions that are still stalled; empty if nothing succeeds. Undefined if recovered, or if clients idle. */
-  #stuck({ tallies }: Waiting, now: number, healed: number): string[] | undefined {
+  #findStuckFunctions({ tallies }: Waiting, now: number, healed: number): string[] | undefined {
     const hasServed = [...tallies.values()].some(({ ok }) => ok > 0);
     if (!hasServed) {
       if (now - healed < this.#stallNs) return [];
-      return this.#isTried(undefined, now) && this.#stalls.open.length > 0 ? [] : undefined;
+      return this.#wasInvokedRecently(undefined, now) && this.#stalls.open.length > 0 ? [] : undefined;
     }
-    const stuck = this.#present(now).flatMap(({ f }) => f ?? []);
+    const stuck = this.#currentStalls(now).flatMap(({ f }) => f ?? []);
     return stuck.length > 0 ? stuck : undefined;
   }
 
   /** Whether a function keeps failing or mostly ends in errors. Only waiting shows whether the faults caused that. */
   #hasSuspect({ tallies }: Waiting, now: number): boolean {
     return [...this.#tallies].some(([f, whole]) => {
-      if (!this.#isTried(f, now) || this.#hopeless.has(f)) return false;
+      if (!this.#wasInvokedRecently(f, now) || this.#neverSucceeded.has(f)) return false;
       const { ok = 0, errors = 0 } = tallies.get(f) ?? {};
       if (whole.ok === 0 || (ok === 0 && this.#stalls.isFailing(f))) return true;
-      return whole.errors >= Math.max(SAMPLE, whole.ok) && ok < Math.max(SAMPLE, 2 * errors);
+      return whole.errors >= Math.max(SUCCESSES_MIN, whole.ok) && ok < Math.max(SUCCESSES_MIN, 2 * errors);
     });
   }
 
-  #isTried(f: string | undefined, now: number): boolean {
-    return now - (this.#tried.get(f) ?? -Infinity) < this.#stallNs;
+  #wasInvokedRecently(f: string | undefined, now: number): boolean {
+    return now - (this.#lastInvokedNs.get(f) ?? -Infinity) < this.#stallNs;
   }
 
   /** Whether the run would get no verdict if it ended now, and more time may change that. */
   #needsOvertime(): boolean {
     const { plan } = this.#options;
-    if (this.#overtimes >= (plan.overtimes ?? 0) || this.#hopeless.size > 0) return false;
+    if (this.#overtimes >= (plan.overtimes ?? 0) || this.#neverSucceeded.size > 0) return false;
     const isUntested = [...this.#tallies.values()].some(({ ok }) => ok === 0);
-    return isUntested || tooLongStalled(this.#stalls, plan, this.endNs) !== undefined;
+    return isUntested || findExcessiveStall(this.#stalls, plan, this.endNs) !== undefined;
   }
 
-  #end({ stalled }: Waiting, now: number, wait: Omit<Wait, 'limit'>): void {
-    const { plan, record, say } = this.#options;
-    const goesOn = stalled !== undefined && wait.stuck === undefined;
-    if (goesOn) this.delayNs += now - stalled;
+  #endWait({ stalled }: Waiting, now: number, wait: Omit<Wait, 'limit'>): void {
+    const { plan, record, report } = this.#options;
+    const continues = stalled !== undefined && wait.stuck === undefined;
+    if (continues) this.delayNs += now - stalled;
     this.#waiting = undefined;
-    this.#resumed = now;
-    this.peaceNs = now + this.#stallNs;
-    this.#isOver = !goesOn || now >= this.endNs;
+    this.#resumedNs = now;
+    this.quietUntilNs = now + this.#stallNs;
+    this.#isOver = !continues || now >= this.endNs;
     if (this.#isOver && wait.stuck === undefined && this.#needsOvertime()) {
       this.#isOver = false;
       this.#overtimes++;
@@ -219,16 +221,16 @@ export class Recovery {
     }
     record({ ...wait, limit: this.endNs });
     if (!this.#isOver)
-      say(`going on until ${formatDuration(this.endNs / NANOS_PER_MS)}, to make up for the stall`);
+      report(`going on until ${formatDuration(this.endNs / NANOS_PER_MS)}, to make up for the stall`);
   }
 }
 
-function count(tallies: Tallies, entry: Operation): void {
+function countOutcome(tallies: Tallies, entry: Operation): void {
   const tally = getOrInsert(tallies, entry.f, () => ({ ok: 0, errors: 0 }));
   if (entry.type === 'ok') tally.ok++;
   else if (isError(entry)) tally.errors++;
 }
 
-function stallWords({ f = 'operation', since, until }: Streak): string {
+function describeStall({ f = 'operation', since, until }: Streak): string {
   return `no ${f} has succeeded for ${formatDuration((until - since) / NANOS_PER_MS)}`;
 }

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { marked } from 'marked';
 import { firstScreen } from '../../../reports/html/first-screen.ts';
 import { markdown } from '../../../reports/markdown.ts';
-import { problemGroups, reasonsToBelieve, repeatOf, storyOf } from '../../../reports/story.ts';
+import { problemGroups, reasonsToBelieve, buildRepeatCommand, storyOf } from '../../../reports/story.ts';
 import { fold } from '../../../harness/cli/check/words.ts';
 import { terminalSummary } from '../../../reports/terminal.ts';
 import { sampleRecord } from '../../support/run-record.ts';
@@ -165,7 +165,7 @@ describe('story of a run', () => {
 
   it('should repeat by the repro if the command of the run needs a file', () => {
     const commandOf = (command) =>
-      repeatOf(run({ plan: { command }, repro: { command: 'by repro' } })).command;
+      buildRepeatCommand(run({ plan: { command }, repro: { command: 'by repro' } })).command;
     assert.equal(commandOf('npx splitbrain replay store/latest'), 'by repro');
     assert.equal(commandOf('npx splitbrain test raft'), 'npx splitbrain test raft');
   });
@@ -179,7 +179,7 @@ describe('story of a run', () => {
 
   it('should check out the commit first, if it is one', () => {
     const at = (commit, dirty) =>
-      repeatOf(run({ plan: { command: 'go', runtime: 'sim', checkout: { commit, dirty } } }));
+      buildRepeatCommand(run({ plan: { command: 'go', runtime: 'sim', checkout: { commit, dirty } } }));
     assert.deepEqual(at('ab'.repeat(20), false), { command: 'git checkout abababababab && go', caveats: [] });
     assert.equal(at('$(date)', false).command, 'go');
     assert.match(at('ab'.repeat(20), true).caveats[0], /not committed/);

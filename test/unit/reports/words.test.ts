@@ -1,12 +1,12 @@
 /** What decides a run, and in which order its problems are told. */
 import assert from 'node:assert/strict';
-import { isDecisive, problemsOf, totalsOf } from '../../../reports/words.ts';
+import { isDecisive, listProblems, totalsOf } from '../../../reports/words.ts';
 import { sampleRecord } from '../../support/run-record.ts';
 
 describe('words of the reports', () => {
   it('should put problems that decide first, then the harness, then those that do not', () => {
     const { results } = sampleRecord({ valid: false });
-    const found = problemsOf({ ...results, harnessProblems: [{ title: 'engine gone', explanation: '' }] });
+    const found = listProblems({ ...results, harnessProblems: [{ title: 'engine gone', explanation: '' }] });
     assert.deepEqual(
       found.map(({ foundBy }) => foundBy),
       ['linearizable', 'linearizable', 'harness', 'availability'],

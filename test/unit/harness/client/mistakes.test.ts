@@ -2,20 +2,24 @@
  * When a mistake in the target ends the test, and when it does not.
  */
 import assert from 'node:assert/strict';
-import { Mistakes } from '../../../../harness/client/mistakes.ts';
+import { TargetBugDetector } from '../../../../harness/client/mistakes.ts';
 import { NANOS_PER_MS } from '../../../../harness/base/time.ts';
 
 /** A watch with a manual clock, and the mistakes that it found. */
-function watched(): { mistakes: Mistakes; found: string[]; at: (ms: number, isCalm?: boolean) => Mistakes } {
+function watched(): {
+  mistakes: TargetBugDetector;
+  found: string[];
+  at: (ms: number, isCalm?: boolean) => TargetBugDetector;
+} {
   const found: string[] = [];
   let now = 0;
   let calm = true;
-  const mistakes = new Mistakes({
+  const mistakes = new TargetBugDetector({
     time: { now: () => now },
     isCalm: () => calm,
     found: ({ message }) => found.push(message),
   });
-  const at = (ms: number, isCalm = true): Mistakes => {
+  const at = (ms: number, isCalm = true): TargetBugDetector => {
     now = ms * NANOS_PER_MS;
     calm = isCalm;
     return mistakes;

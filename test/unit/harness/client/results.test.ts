@@ -1,12 +1,12 @@
 /** A client that always returns the wrong type is the user's mistake. Garbage after right results is the system's. */
 import assert from 'node:assert/strict';
 import { Results } from '../../../../harness/client/results.ts';
-import { signaturesOf } from '../../../../harness/run/define-workload.ts';
+import { getSignatures } from '../../../../harness/run/define-workload.ts';
 import { append, bank, counter, listAppend, register } from '../../../../targets/workloads/index.ts';
 
 function watching(workload, f, value = null) {
   const state = { ms: 0, isCalm: true, found: [] };
-  const results = new Results(signaturesOf(workload), {
+  const results = new Results(getSignatures(workload), {
     time: { now: () => state.ms * 1e6 },
     isCalm: () => state.isCalm,
     found: (mistake) => state.found.push(mistake),
@@ -96,8 +96,8 @@ describe("results of an outside system's client", () => {
   });
 
   it('should know the types of a copy of a workload only while it has its generator and checkers', () => {
-    assert.equal(signaturesOf({ ...register, name: 'other' }), signaturesOf(register));
-    assert.equal(signaturesOf({ ...register, generator: counter.generator }), undefined);
-    assert.equal(signaturesOf({ ...register, checkers: [] }), undefined);
+    assert.equal(getSignatures({ ...register, name: 'other' }), getSignatures(register));
+    assert.equal(getSignatures({ ...register, generator: counter.generator }), undefined);
+    assert.equal(getSignatures({ ...register, checkers: [] }), undefined);
   });
 });

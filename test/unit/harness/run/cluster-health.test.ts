@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { SimCluster } from '../../../../harness/runtimes/sim/cluster.ts';
 import { moduleBeside } from '../../../../harness/base/module-url.ts';
-import { flawOf, requireWhole } from '../../../../harness/run/cluster-health.ts';
+import { findHealthProblem, requireWhole } from '../../../../harness/run/cluster-health.ts';
 import { FakeCluster } from '../../../support/fake-cluster.ts';
 
 const THERE = { from: 'n1', to: 'n2' };
@@ -19,7 +19,7 @@ async function simulated(): Promise<SimCluster> {
 describe('a healthy cluster', () => {
   it('should have nodes that answer and hear each other', async () => {
     const cluster = new FakeCluster(['n1', 'n2', 'n3']);
-    assert.equal(await flawOf(cluster), undefined);
+    assert.equal(await findHealthProblem(cluster), undefined);
     await requireWhole(cluster);
   });
 
@@ -27,7 +27,7 @@ describe('a healthy cluster', () => {
     const cluster = new FakeCluster(['n1', 'n2', 'n3']);
     cluster.states.set('n1', 'down');
     cluster.states.set('n3', 'paused');
-    assert.match((await flawOf(cluster)) ?? '', /^n1, n3 did not answer/);
+    assert.match((await findHealthProblem(cluster)) ?? '', /^n1, n3 did not answer/);
     await assert.rejects(requireWhole(cluster), {
       name: 'HarnessError',
       message: /before the test began n1/,
@@ -38,7 +38,7 @@ describe('a healthy cluster', () => {
     const cluster = await simulated();
     await cluster.links.cut([THERE, BACK]);
     const healed = cluster.time.sleep(300).then(() => cluster.links.heal([THERE]));
-    assert.match((await flawOf(cluster)) ?? '', /^no message came through on n2>n1 within/);
+    assert.match((await findHealthProblem(cluster)) ?? '', /^no message came through on n2>n1 within/);
     await healed;
     await cluster.stop();
   });
@@ -47,7 +47,7 @@ describe('a healthy cluster', () => {
     const cluster = await simulated();
     await cluster.links.shape([THERE], { delayMs: 2000 });
     await requireWhole(cluster);
-    assert.match((await flawOf(cluster)) ?? '', /^no message came through on n1>n2 within/);
+    assert.match((await findHealthProblem(cluster)) ?? '', /^no message came through on n1>n2 within/);
     await cluster.links.cut([THERE]);
     await assert.rejects(requireWhole(cluster), /before the test began no message came through on n1>n2/);
     await cluster.stop();

@@ -7,7 +7,7 @@ import { writeRunFile } from '../../../../harness/base/run-file.ts';
 import { writeRunJson } from '../../../../harness/store/directory.ts';
 import { withRepro } from '../../../../harness/run/repro/run-repro.ts';
 import { isRunning, loadOutline, loadRun } from '../../../../harness/store/load.ts';
-import { noteFacts, reserveRoom } from '../../../../harness/store/running.ts';
+import { noteFacts, reserveDiskSpace } from '../../../../harness/store/running.ts';
 import { saveRun, writeReports } from '../../../../harness/store/save.ts';
 import { html } from '../../../../reports/html/report.ts';
 import { temporaryDirectory } from '../../../support/e2e/cli.ts';
@@ -34,7 +34,7 @@ describe('saving a run', () => {
     assert.equal(isRunning(directory), false);
     appendFileSync(join(directory, 'running.jsonl'), '\n{"torn');
     noteFacts(directory, { owner: ownMark() });
-    reserveRoom(directory);
+    reserveDiskSpace(directory);
     assert.deepEqual([isRunning(directory), loadOutline(directory).results], [true, undefined]);
     await saveRun(directory, record, [{ ...html, wanted: () => false }]);
     assert.deepEqual([isRunning(directory), loadOutline(directory).results], [false, record.results]);

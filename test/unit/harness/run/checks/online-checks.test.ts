@@ -4,7 +4,7 @@ import type { Operation } from '../../../../../harness/history/operation.ts';
 import {
   deciding,
   type Found,
-  foundWords,
+  describeViolation,
   OnlineChecks,
 } from '../../../../../harness/run/checks/online-checks.ts';
 import target, { following, WRONG_FROM } from '../../../../fixtures/targets/followed-target.ts';
@@ -73,13 +73,13 @@ describe('online checks', () => {
   });
 
   it('should describe a violation in words', () => {
-    assert.equal(foundWords(violation), `key 7 fails the check "strict" up to index ${WRONG_FROM}`);
+    assert.equal(describeViolation(violation), `key 7 fails the check "strict" up to index ${WRONG_FROM}`);
     assert.equal(
-      foundWords({ checker: 'strict', index: 3, key: 'x' }),
+      describeViolation({ checker: 'strict', index: 3, key: 'x' }),
       'key x fails the check "strict" up to index 3',
     );
     assert.equal(
-      foundWords({ checker: 'strict', index: 3 }),
+      describeViolation({ checker: 'strict', index: 3 }),
       'the history fails the check "strict" up to index 3',
     );
   });

@@ -3,7 +3,7 @@
  */
 import assert from 'node:assert/strict';
 import { createLedger } from '../../../../../harness/cluster/ledger.ts';
-import { type Aimed, Nemesis, type Planned } from '../../../../../harness/run/faults/nemesis.ts';
+import { type NemesisFamily, Nemesis, type PlannedFault } from '../../../../../harness/run/faults/nemesis.ts';
 import type { FaultRecord } from '../../../../../harness/store/results.ts';
 import type { Confirmation, Fault, FaultLedger } from '../../../../../harness/cluster/fault.ts';
 import type { ScheduledFault } from '../../../../../harness/run/faults/schedule.ts';
@@ -34,8 +34,8 @@ describe('nemesis', () => {
   });
 
   function nemesisFor(
-    schedule: readonly Planned[],
-    families: readonly Aimed[] = faults,
+    schedule: readonly PlannedFault[],
+    families: readonly NemesisFamily[] = faults,
     probesAside = false,
   ): Nemesis {
     const ledger = createLedger(cluster);
@@ -77,7 +77,7 @@ describe('nemesis', () => {
 
   /** The record of a fault with these methods, after its start and its end. */
   async function recordOf(methods: (ledger: FaultLedger) => Partial<Fault>): Promise<FaultRecord> {
-    const aim: Aimed['aim'] = (_, ledger) =>
+    const aim: NemesisFamily['aim'] = (_, ledger) =>
       Promise.resolve({
         description: 'something',
         nodes: NODES,
@@ -197,7 +197,7 @@ describe('nemesis', () => {
       nemesis.records.map(({ healed }) => healed),
       [false, false],
     );
-    nemesis.sawAllGone();
+    nemesis.confirmAllHealed();
     assert.deepEqual(
       nemesis.records.map(({ healed }) => healed),
       [true, false],
@@ -213,7 +213,10 @@ describe('nemesis', () => {
 
   describe('repeated probes', () => {
     /** A family whose fault shows only at the `nth` probe. */
-    const shy = (nth: number, masked?: true): { readonly family: Aimed; readonly looks: () => number } => {
+    const shy = (
+      nth: number,
+      masked?: true,
+    ): { readonly family: NemesisFamily; readonly looks: () => number } => {
       let looks = 0;
       const fault: Fault = {
         description: 'shy',
@@ -227,7 +230,7 @@ describe('nemesis', () => {
       };
       return { family: { name: 'shy', aim: () => Promise.resolve(fault) }, looks: () => looks };
     };
-    const planned = (end: number): Planned => ({
+    const planned = (end: number): PlannedFault => ({
       id: 0,
       start: 0,
       end,
@@ -272,7 +275,7 @@ describe('nemesis', () => {
         heal: () => Promise.resolve({ confirmed: ++looks >= nth, evidence: `look ${looks}` }),
       };
       const plan = { family: 'clinging', kind: 'x', parameters: null };
-      const family: Aimed = { name: 'clinging', aim: () => Promise.resolve(fault) };
+      const family: NemesisFamily = { name: 'clinging', aim: () => Promise.resolve(fault) };
       nemesis = nemesisFor([{ id: 0, start: 0, end: 60_000, plan }], [family]);
       await nemesis.perform('start-clinging', 0);
       await nemesis.perform('stop-clinging', 0);

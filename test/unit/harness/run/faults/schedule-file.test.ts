@@ -6,7 +6,7 @@ import { UsageError } from '../../../../../harness/base/errors.ts';
 import type { Json } from '../../../../../harness/base/json.ts';
 import { createRandom } from '../../../../../harness/base/random.ts';
 import { scheduleOf } from '../../../../../harness/run/faults/schedule.ts';
-import { partsOf, readSchedule, scheduleText } from '../../../../../harness/run/faults/schedule-file.ts';
+import { partsOf, readSchedule, formatSchedule } from '../../../../../harness/run/faults/schedule-file.ts';
 import { faults } from '../../../../../nemesis/index.ts';
 import { temporaryDirectory } from '../../../../support/e2e/cli.ts';
 import { abilitiesNamed } from '../../../../support/fake-cluster.ts';
@@ -68,8 +68,8 @@ describe('faults from a file', () => {
       { family: 'kill', kind: 'n1', parameters: ['n1'], start: 12, end: 80 },
       { family: 'partition', kind: 'one', parameters: [{ from: 'n1', to: 'n2' }], start: 90 },
     ];
-    assert.deepEqual(read(scheduleText(happened)), happened);
-    assert.deepEqual(read(scheduleText([])), []);
+    assert.deepEqual(read(formatSchedule(happened)), happened);
+    assert.deepEqual(read(formatSchedule([])), []);
   });
 
   const start = 0;

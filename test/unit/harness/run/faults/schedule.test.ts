@@ -25,7 +25,7 @@ describe('scheduleGenerator', () => {
     const timesOf = (keepsLength: boolean): number[] => {
       const plan = { family: 'kill', kind: 'one', parameters: ['n1'] };
       const schedule = [100, 500].map((start, id) => ({ id, start, end: start + 200, keepsLength, plan }));
-      const recovery = { isWaiting: false, delayNs: 0, peaceNs: 1000 * NANOS_PER_MS };
+      const recovery = { isWaiting: false, delayNs: 0, quietUntilNs: 1000 * NANOS_PER_MS };
       return simulate(scheduleGenerator(schedule, undefined, recovery), quickOutcomes)
         .filter((_, index) => index % 2 === 0)
         .map(({ time }) => Math.round(time / NANOS_PER_MS));
@@ -49,7 +49,7 @@ describe('scheduleGenerator', () => {
       plan: { family, kind: 'one', parameters: [] },
     }));
     const orderAfter = (peaceMs: number): unknown[] => {
-      const recovery = { isWaiting: false, delayNs: 0, peaceNs: peaceMs * NANOS_PER_MS };
+      const recovery = { isWaiting: false, delayNs: 0, quietUntilNs: peaceMs * NANOS_PER_MS };
       return simulate(scheduleGenerator(schedule, undefined, recovery), quickOutcomes)
         .filter(({ f }, index) => index % 2 === 0 && f.startsWith('start-'))
         .map(({ value }) => (value as { id: number }).id);

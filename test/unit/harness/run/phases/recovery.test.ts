@@ -26,7 +26,7 @@ async function waitFor(isServed: (second: number, starts: readonly number[]) => 
       return start.promise;
     },
     record: (wait) => waits.push(wait),
-    say: () => undefined,
+    report: () => undefined,
   });
   for (; waits.length === 0; second++) {
     const entry = { process: 0, f: 'read', value: null, time: second * SECOND };
