@@ -8,18 +8,10 @@
  * none of them replaces another one, none is there twice, and a version has the same value on every node. This file
  * reads the vectors with code of its own, so that it does not repeat a mistake of the system.
  */
-import { getOrInsert } from '../../harness/base/collections.ts';
 import type { Checker, Problem, Verdict } from '../../harness/history/checker.ts';
 import type { TableFigure } from '../../harness/history/figure.ts';
 import { isClient, type Call } from '../../harness/history/operation.ts';
-import {
-  canonical,
-  equal,
-  isJsonObject,
-  asList,
-  type Json,
-  type JsonObject,
-} from '../../harness/base/json.ts';
+import { canonical, equal, isJsonObject, type Json, type JsonObject } from '../../harness/base/json.ts';
 import { entriesOf } from '../common/calls.ts';
 import { listWords, plural, spanWords } from '../../harness/base/words.ts';
 import { show } from '../../harness/history/words.ts';
@@ -138,7 +130,7 @@ interface Copy {
 
 function siblingsIn({ call, copies }: Shown): Copy[] {
   return Object.entries(copies).map(([node, copy]) => {
-    const all = asList(copy);
+    const all = Array.isArray(copy) ? (copy as readonly Json[]) : [];
     const siblings = all.filter((one) => isJsonObject(one) && 'dot' in one && 'past' in one);
     return { call, node, siblings: siblings as unknown as readonly Sibling[] };
   });
@@ -179,7 +171,8 @@ function ambiguousIn(copies: readonly Copy[]): Flaw[] {
   for (const { call, node, siblings } of copies) {
     for (const sibling of siblings) {
       const name = canonical(sibling.dot);
-      const first = getOrInsert(known, name, () => sibling);
+      const first = known.get(name) ?? sibling;
+      known.set(name, first);
       if (equal(first.value, sibling.value)) continue;
       const title = `Version ${sibling.dot.join('/')} has two values`;
       const text = `${node} has the value ${show(sibling.value)} for it, and another copy ${show(first.value)}.`;

@@ -1,4 +1,4 @@
-/** Helpers for maps and typed arrays. Browser scripts and node programs use them, so they must not depend on Node. */
+/** Helpers for maps and typed arrays. Browser scripts use them, so they must not depend on Node. */
 
 /** Appends the item to the list of its key, for groups that grow one item at a time. */
 export function addTo<Key, Item>(lists: Map<Key, Item[]>, key: Key, item: Item): void {

@@ -64,7 +64,7 @@ export class ClientWorker {
   #process: number;
   /** Number of clients that this thread has closed. Each new client prefers the next node. */
   #closedCount = 0;
-  /** The value of `#closed` when the thread was last at its own node. */
+  /** The value of `#closedCount` when the thread was last at its own node. */
   #closedCountAtHome = 0;
   #reopenedNs = 0;
   #key: Invocation['key'];

@@ -11,7 +11,7 @@ import type { FaultLedger } from './ledger.ts';
 
 export type { FaultLedger };
 
-/** A fault as generated from the seed, independent of any cluster. The history records it as the value of the operation. */
+/** A fault as generated from the seed, independent of any cluster. The history records it as the operation's value. */
 export interface FaultPlan {
   readonly family: string;
   /** A kind of the family: `halves`, `one`, `leader`, … */

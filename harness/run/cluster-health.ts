@@ -29,7 +29,7 @@ export async function requireWhole(cluster: Cluster): Promise<void> {
 }
 
 /**
- * Why these nodes are not a whole cluster, in words; undefined if they are.
+ * Why these nodes are not a healthy cluster, in words; undefined if they are.
  *
  * @param nodes default: the nodes that the cluster started with
  * @param roundMs a link counts as silent when a probe takes longer than this
@@ -45,7 +45,7 @@ export async function findHealthProblem(
     : findLinkProblem(cluster, nodes, roundMs);
 }
 
-/** Why a cluster is not whole after the faults. */
+/** Why a cluster is not healthy after the faults. */
 export interface HealthProblem {
   readonly why: string;
   /** The nodes that do not answer. */

@@ -1,9 +1,9 @@
 /**
  * Drives a running cluster through a test: `run` has the phases in order. Clients and nemesis work on the cluster, with
- * pauses in which it recovers (phases/); all faults are healed; if the plan asks for it, a minority is removed and
- * the rest must make progress; then the workload's final operations read everything that was used. A violation that is found
- * on the way ends the clients' work, and only healing follows. Failures of the harness itself become problems of the
- * run, and the history is kept in any case.
+ * pauses in which it recovers (phases/); all faults are healed; if the plan asks for it, a minority is removed and the
+ * rest must make progress; then the workload's final operations read everything that was used. A violation that is
+ * found on the way ends the clients' work, and only healing follows. Failures of the harness itself become problems of
+ * the run, and the history is kept in any case.
  */
 import { plainClient } from '../client/client.ts';
 import { Impatience } from '../client/impatience.ts';
@@ -110,8 +110,8 @@ export interface DriveOutcome {
 }
 
 /**
- * Drives a healthy cluster through the test. Rejects with a HarnessError when the test cannot go on, for example because
- * the disk is full, and with a UsageError that names the line when the target itself is wrong.
+ * Drives a healthy cluster through the test. Rejects with a HarnessError when the test cannot go on, as with a full
+ * disk, and with a UsageError that names the line when the target itself is wrong.
  */
 export async function drive(
   request: DriveRequest,

@@ -42,7 +42,7 @@ export interface InterpreterOptions {
 }
 
 /**
- * Clients that respond at once would starve timers, sockets and the nemesis, so the interpreter yields to the event loop
+ * Clients that never wait would starve timers, sockets and the nemesis, so the interpreter yields to the event loop
  * at intervals. It does not yield after each operation, because operations that end meanwhile would seem to end at the
  * same time.
  */
@@ -148,12 +148,11 @@ class Interpreter {
     const { f, value, key, thread } = operation;
     this.#workers.occupy(thread);
     this.#record(operation, { type: thread === 'nemesis' ? 'info' : 'invoke' });
+    const invocation = key === undefined ? { f, value } : { f, value, key };
     const performed: Promise<Outcome> =
       thread === 'nemesis'
         ? nemesis.perform(f, value).then((result): Outcome => ({ type: 'info', ...result }))
-        : clients[thread]
-            .perform(key === undefined ? { f, value } : { f, value, key }, timeoutMs)
-            .then(identity);
+        : clients[thread].perform(invocation, timeoutMs).then(identity);
     const ended = performed.then((outcome) => {
       this.#finished.push({ operation, outcome, ended });
       this.#wake.ring();

@@ -198,13 +198,10 @@ async function withCluster(
   log: RunLog,
 ): Promise<DriveOutcome> {
   const { plan, directory, runtime, trace } = request;
+  const needed = abilitiesOf([...request.nemesis, ...familiesThatRemoveNodes(request)]);
   const cluster = runtime.create({
     runId: plan.runId,
-    ...clusterNodes(
-      plan,
-      request.target,
-      abilitiesOf([...request.nemesis, ...familiesThatRemoveNodes(request)]),
-    ),
+    ...clusterNodes(plan, request.target, needed),
     seed: plan.seed,
     ...defined({ settings: plan.settings }),
     directory,
@@ -218,14 +215,8 @@ async function withCluster(
     await requireWhole(cluster);
     trace?.begin(cluster.time.now());
     const { abilities, simulates = false } = runtime;
-    const driveRequest = {
-      ...request,
-      observer: log,
-      note: log.note.bind(log),
-      abilities,
-      simulated: simulates,
-    };
-    return await drive({ ...driveRequest, follower }, cluster, recorder);
+    const hooks = { observer: log, note: log.note.bind(log), follower };
+    return await drive({ ...request, ...hooks, abilities, simulated: simulates }, cluster, recorder);
   } finally {
     log.phase('collecting logs, stopping the cluster');
     await log.attempt(LOGS_LOST, () => cluster.collect({ disks: true }));

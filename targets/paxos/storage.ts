@@ -6,7 +6,6 @@
  * Changes take effect in memory at once, and the journal writes them in the background
  * (lib/storage/journal.ts).
  */
-import { getOrInsert } from '../../harness/base/collections.ts';
 import { equal, isJsonObject, type Json, type JsonObject } from '../../harness/base/json.ts';
 import { always, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeDisk } from '../../harness/node/program.ts';
@@ -67,7 +66,12 @@ export class Storage {
 
   /** The state for an instance. The acceptor changes it in place, and then calls `save`. */
   at(instance: string): Acceptance {
-    return getOrInsert(this.#acceptances, instance, () => ({ promised: NO_BALLOT, accepted: null }));
+    let acceptance = this.#acceptances.get(instance);
+    if (acceptance === undefined) {
+      acceptance = { promised: NO_BALLOT, accepted: null };
+      this.#acceptances.set(instance, acceptance);
+    }
+    return acceptance;
   }
 
   durableAt(instance: string): Readonly<Acceptance> {

@@ -282,7 +282,8 @@ export function summarize(
 
 /** The summary of a pass. For a broken variant it suggests other seeds, because the bug is still there. */
 function summarizePass(name: string, isBroken: boolean, results: Omit<RunResults, 'summary'>): string {
-  const sentence = `${name} kept its promises${inBrackets(promised(results, true))} ${describeFaultCount(results)}.`;
+  const properties = inBrackets(promised(results, true));
+  const sentence = `${name} kept its promises${properties} ${describeFaultCount(results)}.`;
   if (!isBroken) return sentence;
   return `The mistake did not show; other seeds may show it (--test-count 10 --fail-fast). ${sentence}`;
 }

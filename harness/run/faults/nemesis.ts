@@ -277,7 +277,7 @@ export class Nemesis {
     };
   }
 
-  /** Probes once more before healing: some faults take time to show, and a node that could not respond may do so now. */
+  /** Probes once more before healing: some faults take time to show, and an unresponsive node may respond now. */
   async #probeBeforeHealing({ fault, record }: ActiveFault): Promise<void> {
     const { confirmed, evidence } = await fault
       .confirm()

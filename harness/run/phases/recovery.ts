@@ -166,7 +166,7 @@ export class Recovery {
     this.starting = this.#options.startMembers().then(() => (this.starting = undefined));
   }
 
-  /** The current stalls of functions that clients still invoke and that are not `#hopeless`. */
+  /** The current stalls of functions that clients still invoke and that are not in `#neverSucceeded`. */
   #currentStalls(now: number): Streak[] {
     return this.#stalls.present.filter(
       ({ f }) => this.#wasInvokedRecently(f, now) && !this.#neverSucceeded.has(f),

@@ -43,7 +43,8 @@ class ReadWriteLockCheck {
 
   run(): MonitorVerdict {
     const { columns, functions } = this.#calls;
-    const unknown = columns.f.find((f) => !FUNCTIONS.includes(functions[f]));
+    const isKnown = functions.map((name) => FUNCTIONS.includes(name));
+    const unknown = columns.f.find((f) => !isKnown[f]);
     if (unknown !== undefined) {
       return inapplicable(`${functions[unknown]} is not a read-write lock's`);
     }

@@ -220,7 +220,7 @@ class Evidence {
   }
 
   verdict(reason: string): MonitorVerdict {
-    return invalid([...this.#calls], reason);
+    return invalid(this.#calls, reason);
   }
 }
 
