@@ -51,4 +51,3 @@ export type PromiseReply = InferMessage<typeof MESSAGES, 'promise'>;
 export type Accept = InferMessage<typeof MESSAGES, 'accept'>;
 export type Accepted = InferMessage<typeof MESSAGES, 'accepted'>;
 export type Reject = InferMessage<typeof MESSAGES, 'reject'>;
-export type Chosen = InferMessage<typeof MESSAGES, 'chosen'>;
