@@ -2,6 +2,7 @@
  * The wording that all reports share: the verdict, the setup, the counts of operations and faults, and the order of
  * claims and problems. Reports differ only in form, so two of them never contradict each other.
  */
+import type { OutcomeCounts } from '../harness/history/operation.ts';
 import { formatCount, plural } from '../harness/base/words.ts';
 import type { Problem, Validity } from '../harness/history/checker.ts';
 import {
@@ -61,12 +62,7 @@ export function stoppedWords({ time, why }: EarlyStop): string {
 }
 
 /** Operations by outcome, summed over all functions. */
-export function totalsOf(counts: RunResults['counts']): {
-  ok: number;
-  fail: number;
-  info: number;
-  all: number;
-} {
+export function totalsOf(counts: RunResults['counts']): OutcomeCounts & { readonly all: number } {
   const totals = { ok: 0, fail: 0, info: 0, all: 0 };
   for (const { ok, fail, info } of Object.values(counts)) {
     totals.ok += ok;
@@ -128,7 +124,7 @@ export interface FoundProblem {
  * All problems. Those of checks that count for the verdict come first, failed before unknown. The harness's problems
  * follow, and then those of the other checks.
  */
-export function problemsOf(results: RunResults): FoundProblem[] {
+export function listProblems(results: RunResults): FoundProblem[] {
   const of = (checks: readonly CheckResult[]): FoundProblem[] =>
     checks.flatMap((check) => check.problems.map((problem) => ({ foundBy: check.checker, problem })));
   const ofHarness = results.harnessProblems.map((problem) => ({ foundBy: 'harness', problem }));
@@ -148,7 +144,7 @@ export function problemsOf(results: RunResults): FoundProblem[] {
  * The first problem of a failed run that has a place in the code. It may not be the one that decides the verdict, but a
  * crash or a broken invariant often explains that one.
  */
-export function placedProblem(results: RunResults): Problem | undefined {
+export function findLocatedProblem(results: RunResults): Problem | undefined {
   const failed = results.checks.filter((check) => check.valid === false && isDecisive(check, results));
   return failed.flatMap(({ problems }) => problems).find(({ place }) => place !== undefined);
 }

@@ -4,6 +4,7 @@
  * start, while no fault is active, the test would tell us nothing about the target. Then the run stops early and names
  * the line to fix.
  */
+import { getOrInsert } from '../base/collections.ts';
 import { UsageError } from '../base/errors.ts';
 import { NANOS_PER_MS, type Time } from '../base/time.ts';
 
@@ -20,7 +21,7 @@ interface Suspicion {
   times: number;
 }
 
-export interface MistakeWatch {
+export interface TargetBugWatch {
   readonly time: Pick<Time, 'now'>;
   /** Whether no fault is active. */
   readonly isCalm: () => boolean;
@@ -29,15 +30,15 @@ export interface MistakeWatch {
 }
 
 /** Tracks the outcomes of the target's operations, by their `f`. */
-export class Mistakes {
-  readonly #watch: MistakeWatch;
+export class TargetBugDetector {
+  readonly #watch: TargetBugWatch;
   /** Each `f` that has succeeded at least once, and each that has ended at least once without a mistake. */
   readonly #succeeded = new Set<string>();
   readonly #ended = new Set<string>();
   readonly #suspicions = new Map<string, Suspicion>();
   #isFound = false;
 
-  constructor(watch: MistakeWatch) {
+  constructor(watch: TargetBugWatch) {
     this.#watch = watch;
   }
 
@@ -60,8 +61,7 @@ export class Mistakes {
       this.#suspicions.delete(f);
       return;
     }
-    const suspicion = this.#suspicions.get(f) ?? { since: time.now(), times: 0 };
-    this.#suspicions.set(f, suspicion);
+    const suspicion = getOrInsert(this.#suspicions, f, () => ({ since: time.now(), times: 0 }));
     suspicion.times++;
     if (suspicion.times < LEAST_TIMES || time.now() - suspicion.since < LEAST_MS * NANOS_PER_MS) return;
     this.#isFound = true;
