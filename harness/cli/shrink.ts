@@ -16,7 +16,7 @@ Examples:
 Operations, faults, nodes, clients, times and delays are removed or made smaller while the same checker still fails. The
 result is a repro.json, which "splitbrain replay" repeats, and a test for mocha that fails until the bug is fixed. Both
 are written into the run's directory, or beside the given repro.json. The run's report then has the new repro.
-In the simulator, it also names the faults that the failure needs, and the event at which it became certain.
+In the simulator, it also names the faults that the failure needs, and the event after which nearly all reruns fail.
 
 An outside system is shrunk on real clusters. So is a node program with --runtime, or if it failed on real nodes and
 does not fail in the simulator. A failure there does not show every time, so each candidate is tried several times, and

@@ -3,8 +3,7 @@ import { Command } from 'commander';
 import { fromHere } from '../base/shell.ts';
 import { sleep } from '../base/time.ts';
 import { clusterOptions } from './common/options.ts';
-import { terminalObserver } from '../tasks/common/terminal.ts';
-import { interruptibly } from '../tasks/common/cluster-steps.ts';
+import { withWatch } from '../tasks/common/cluster-steps.ts';
 import { withOwnCluster } from '../tasks/common/own-cluster.ts';
 import { planCluster, type UpOptions } from '../tasks/up/plan.ts';
 import { collect } from './common/repeatable.ts';
@@ -34,17 +33,15 @@ export function upCommand(): Command {
 async function up(reference: string, options: UpOptions): Promise<void> {
   const plan = await planCluster(reference, options);
   const { target, directory } = plan;
-  const observer = terminalObserver(false);
-  const say = (line: string): void => observer.phase(line);
-  await interruptibly(say, (signal) =>
-    withOwnCluster(plan, { observer, signal }, async (cluster) => {
+  await withWatch({}, async (watch) => {
+    await withOwnCluster(plan, watch, async (cluster) => {
       const all = [...cluster.nodes, ...cluster.spares];
       process.stdout.write(all.map((node) => `${node} ${cluster.endpoint(node)}\n`).join(''));
       const hint =
         target.system === undefined ? `; curl ${cluster.endpoint('n1')} lists the requests of n1` : '';
-      say(`${target.name} is up until Ctrl-C${hint}`);
-      await sleep(Infinity, signal);
-    }),
-  );
-  say(`the cluster is removed; its logs are in ${fromHere(directory)}`);
+      watch.observer.phase(`${target.name} is up until Ctrl-C${hint}`);
+      await sleep(Infinity, watch.signal);
+    });
+    watch.observer.phase(`the cluster is removed; its logs are in ${fromHere(directory)}`);
+  });
 }

@@ -16,30 +16,15 @@ import type { Problem, Validity, Verdict } from '../history/checker.ts';
 import type { Certain, Need } from './diagnosis.ts';
 import { failureName, messageTemplate } from '../history/failure-name.ts';
 
-export interface TestPlan {
-  /** Unique; names the run's directory, containers and labels. */
-  readonly runId: string;
+/** The fields that a stored plan and a scenario share. */
+export interface RunFields {
   /** Registered name, or path of the user's module. */
   readonly target: string;
-  readonly targetName: string;
   /** Name of a broken variant. */
   readonly variant?: string;
-  readonly mistake?: string;
-  readonly runtime: string;
   readonly workload: string;
-  /**
-   * As written on the command line: `partition,kill:majority`, or `none`. With a schedule file: the families of its
-   * faults.
-   */
-  readonly nemesis: string;
-  /** The file with the faults (`--schedule`). */
-  readonly scheduleFile?: string;
-  /** The faults that the user named, and that a pass needs: `fault kill:leader`. Absent: one fault is enough. */
-  readonly requires?: readonly string[];
-  /** Present if a suite may excuse some failures: the names of the known ones. The run then stops at no violation. */
-  readonly known?: readonly string[];
-  /** Mean milliseconds between two faults of one family; 0 when the faults were given one by one. */
-  readonly intervalMs: number;
+  /** Determines everything that the other fields leave open. */
+  readonly seed: string;
   readonly nodes: readonly string[];
   /** Nodes that are down at first and may join later. */
   readonly spares?: readonly string[];
@@ -51,8 +36,6 @@ export interface TestPlan {
   readonly operationTimeoutMs: number;
   /** Client timeout for a final operation, if it is not the default. */
   readonly finalTimeoutMs?: number;
-  /** Time in which a majority that is left alone must make progress; 0 or absent: the run does not test progress. */
-  readonly progressLimitMs?: number;
   /** Time that the system gets to serve again once all faults are healed; 0 or absent: the nemesis does not wait. */
   readonly recoveryLimitMs?: number;
   /**
@@ -66,9 +49,8 @@ export interface TestPlan {
   readonly overtimes?: number;
   /** Whether the nemesis goes on with other families while a probe confirms a fault; default: it waits. */
   readonly probesAside?: boolean;
-  /** Time limit for all checks together, if it is not the default. */
-  readonly checkLimitMs?: number;
-  readonly seed: string;
+  /** Present if a suite may excuse some failures: the names of the known ones. The run then stops at no violation. */
+  readonly known?: readonly string[];
   /** Whether checks follow the run and stop it at the first violation. */
   readonly failFast?: boolean;
   /** `all`: every claim is judged, also under faults for which the target does not make it. */
@@ -81,6 +63,29 @@ export interface TestPlan {
   readonly rarePaths?: number;
   /** How the clients crowd, pace themselves and lose patience; default: as the workload says. */
   readonly habits?: Habits;
+}
+
+export interface TestPlan extends RunFields {
+  /** Unique; names the run's directory, containers and labels. */
+  readonly runId: string;
+  readonly targetName: string;
+  readonly mistake?: string;
+  readonly runtime: string;
+  /**
+   * As written on the command line: `partition,kill:majority`, or `none`. With a schedule file: the families of its
+   * faults.
+   */
+  readonly nemesis: string;
+  /** The file with the faults (`--schedule`). */
+  readonly scheduleFile?: string;
+  /** The faults that the user named, and that a pass needs: `fault kill:leader`. Absent: one fault is enough. */
+  readonly requires?: readonly string[];
+  /** Mean milliseconds between two faults of one family; 0 when the faults were given one by one. */
+  readonly intervalMs: number;
+  /** Time in which a majority that is left alone must make progress; 0 or absent: the run does not test progress. */
+  readonly progressLimitMs?: number;
+  /** Time limit for all checks together, if it is not the default. */
+  readonly checkLimitMs?: number;
   /** Settings of the runtime, if any differ from its defaults. */
   readonly settings?: JsonObject;
   /** ISO 8601. */

@@ -10,7 +10,7 @@ const EXAMPLES = `
 Examples:
   splitbrain replay store/latest                    repeat the newest run, and compare its history with the recorded one
   splitbrain replay repro.json --trace              write every message to trace.jsonl, and a diagram to report.html
-  splitbrain replay store/latest --debug            wait for Chrome or VS Code, and stop where the bug became certain
+  splitbrain replay store/latest --debug            wait for Chrome or VS Code, and stop at the report's event
   splitbrain replay store/latest --break-at 17      stop where a node handles the operation with the index 17
   splitbrain replay repro.json --break-at n3@1.25s  stop at the first thing that n3 does from this time on
   splitbrain replay repro.json --times 100          count how often it fails: in the simulator always, or never

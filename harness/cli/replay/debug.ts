@@ -87,7 +87,7 @@ async function debugEndless({ scenario }: Earlier, testbed: Testbed, port: numbe
   return EXIT.unknown;
 }
 
-/** The shrunk run in a run's directory, if it knows when the same failure became certain. Else the named run. */
+/** The shrunk run in a run's directory, if it has an event for the same failure. Else the named run. */
 async function smallOf(named: Earlier, testbed: Testbed): Promise<Earlier> {
   const { path, file, repro, failure } = named;
   if (path === file || repro?.certain === undefined || repro.failure.kind !== failure?.kind) return named;
@@ -116,7 +116,7 @@ function choicesOf({ path, file, repro }: Earlier, rehearsal: Rehearsal, judged:
   const problem = judged.checks.find(({ checker }) => checker === kind)?.problems.at(0);
   const certain = path === file && repro?.failure.kind === kind ? repro?.certain : undefined;
   if (kind !== undefined && certain === undefined)
-    say('it is not on record when the bug became certain; `splitbrain shrink` looks for that moment');
+    say('no event is on record after which nearly all reruns fail; `splitbrain shrink` looks for one');
   return usualChoices(rehearsal, certain, problem);
 }
 

@@ -40,9 +40,9 @@ export interface Repro extends Pick<RunRepro, 'shrunk'> {
   /** How often it failed on fresh clusters of that runtime. */
   readonly fails?: Share;
   /**
-   * The event at which the failure became certain: its node, nanoseconds since the start of the test, and how many
-   * events of that node precede it in the same nanosecond. With `isAnswer`, the events are the node's answers as they
-   * reach their clients.
+   * The event after which nearly all reruns fail: its node, nanoseconds since the start of the test, and how many
+   * events of that node precede it in the same nanosecond. Older files may have `isAnswer`: the events are then the
+   * node's responses as they reach their clients.
    */
   readonly certain?: {
     readonly node: string;

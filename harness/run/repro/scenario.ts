@@ -5,75 +5,28 @@
 import { z } from 'zod';
 import { UsageError } from '../../base/errors.ts';
 import { LIMITS, atMost } from '../../base/limits.ts';
-import type { Habits } from '../../history/habits.ts';
 import type { History } from '../../history/operation.ts';
 import { faultSpans, waitsIn } from '../../history/recovery.ts';
 import type { JsonObject } from '../../base/json.ts';
-import type { NodeId } from '../../node/program.ts';
 import { parseSettings, type SimSettings } from '../../runtimes/sim/options.ts';
 import type { FieldShapes } from '../../store/field-shapes.ts';
-import type { TestPlan } from '../../store/results.ts';
-import { habitsShape } from '../../store/shapes.ts';
+import type { RunFields, TestPlan } from '../../store/results.ts';
+import { runFieldShapes } from '../../store/shapes.ts';
 import type { ScheduledFault } from '../faults/schedule.ts';
 import { operationsOf, type ScheduledOperation } from '../operations.ts';
 import { triggerShape } from '../faults/triggers.ts';
 import { NANOS_PER_MS } from '../../base/time.ts';
 
-export interface Scenario {
-  /** Registered name, or path of the user's module. */
-  readonly target: string;
-  readonly variant?: string;
-  readonly workload: string;
-  /**
-   * Determines everything that the other fields leave open: delays, the order of simultaneous events, the nodes' draws.
-   */
-  readonly seed: string;
-  readonly nodes: readonly NodeId[];
-  /** Nodes that are down at first and may join later. */
-  readonly spares?: readonly NodeId[];
-  /** Number of clients. */
-  readonly concurrency: number;
-  /**
-   * Operations per simulated second over all clients; absent: as fast as they go. Ignored when `operations` is given.
-   */
-  readonly rate?: number;
-  /** How long clients work, in simulated time. */
-  readonly timeLimitMs: number;
-  readonly operationTimeoutMs: number;
-  /** As in the plan of a test. */
-  readonly finalTimeoutMs?: number;
+export interface Scenario extends RunFields {
   /** Network, disks and clocks while no fault is in force. */
   readonly settings: SimSettings;
   readonly faults: readonly ScheduledFault[];
-  /** The clients' operations one by one; absent: the workload generates them. */
+  /** The clients' operations one by one, in place of `rate`; absent: the workload generates them. */
   readonly operations?: readonly ScheduledOperation[];
   /** Whether the workload's final operations follow. */
   readonly final: boolean;
   /** Time in which a healthy majority that is left alone after the faults must make progress; 0: not tested. */
   readonly progressLimitMs: number;
-  /** As in the plan of a test. Absent: the nemesis never waits for the system to recover. */
-  readonly recoveryLimitMs?: number;
-  readonly stallMs?: number;
-  readonly toleratedMs?: number;
-  readonly overtimes?: number;
-  /** As in the plan of a test. */
-  readonly probesAside?: boolean;
-  readonly known?: readonly string[];
-  /** Whether checks follow the run and stop it at the first violation; default: no. */
-  readonly failFast?: boolean;
-  /** `all`: every claim is judged, also under faults for which the target does not make it. */
-  readonly claims?: 'all';
-  /**
-   * Whether each client lives beside a node, as in a data centre that a partition cuts off; default: clients reach all
-   * nodes.
-   */
-  readonly localClients?: boolean;
-  /** Values that replace some of the target's options, as `Target.searchOptions` names them. */
-  readonly options?: JsonObject;
-  /** The share of the program's `rarely` points that are open; default: none. */
-  readonly rarePaths?: number;
-  /** How the clients crowd, pace themselves and lose patience; default: as the workload says. */
-  readonly habits?: Habits;
 }
 
 /** The fields that the options fix for all runs of a plan. */
@@ -89,12 +42,8 @@ const ms = z.number().min(0);
 const json = z.json();
 
 const shape = z.strictObject({
-  target: z.string(),
-  variant: z.string().exactOptional(),
-  workload: z.string(),
-  seed: z.string(),
-  nodes: z
-    .array(z.string())
+  ...runFieldShapes,
+  nodes: runFieldShapes.nodes
     .min(1)
     .max(...atMost(LIMITS.nodes))
     .refine((nodes) => new Set(nodes).size === nodes.length, 'each node once'),
@@ -102,14 +51,10 @@ const shape = z.strictObject({
     .array(z.string())
     .max(...atMost(LIMITS.nodes))
     .exactOptional(),
-  concurrency: z
-    .int()
-    .min(1)
-    .max(...atMost(LIMITS.clients)),
+  concurrency: runFieldShapes.concurrency.max(...atMost(LIMITS.clients)),
   rate: z.number().positive().exactOptional(),
   timeLimitMs: ms.max(...atMost(LIMITS.duration)),
   operationTimeoutMs: ms,
-  finalTimeoutMs: z.number().positive().exactOptional(),
   settings: z.custom<JsonObject>(
     (value) => typeof value === 'object' && value !== null,
     'expected an object',
@@ -137,18 +82,6 @@ const shape = z.strictObject({
     .exactOptional(),
   final: z.boolean(),
   progressLimitMs: ms,
-  recoveryLimitMs: ms.exactOptional(),
-  stallMs: ms.exactOptional(),
-  toleratedMs: ms.exactOptional(),
-  overtimes: z.int().min(0).exactOptional(),
-  probesAside: z.boolean().exactOptional(),
-  known: z.array(z.string()).exactOptional(),
-  failFast: z.boolean().exactOptional(),
-  claims: z.literal('all').exactOptional(),
-  localClients: z.boolean().exactOptional(),
-  options: z.record(z.string(), json).exactOptional(),
-  rarePaths: z.number().min(0).max(1).exactOptional(),
-  habits: habitsShape.exactOptional(),
 } satisfies FieldShapes<Omit<Scenario, 'settings'> & { settings: JsonObject }>);
 
 /**

@@ -16,7 +16,7 @@ export interface Watch {
 }
 
 /** Throws a HarnessError with the remedy when the runtime is not available here. */
-export async function requireRuntime(runtime: Runtime): Promise<void> {
+async function requireRuntime(runtime: Runtime): Promise<void> {
   const availability = await runtime.probe();
   if (availability.available) return;
   const others = runtimes.filter((other) => other !== runtime).map((other) => `--runtime ${other.name}`);

@@ -66,7 +66,7 @@ function diagnosisLines(diagnosis: Diagnosis): string[] {
   ];
   const lines = [
     ...(needsWords(diagnosis) ?? []),
-    ...(moment ?? ['No event was found at which it became certain.']),
+    ...(moment ?? ['No event was found after which nearly all reruns fail.']),
     ...placeLines(problem.place ?? certain?.event.code.at(0)),
   ];
   return [...lines.filter((line) => line !== '').map(printable), ''];

@@ -60,9 +60,7 @@ export async function shrinkFailure(found: FoundFailure, context: ShrinkContext)
 function locateCertainEvent({ diagnosis }: Diagnosed): Pick<Repro, 'certain'> {
   if (diagnosis?.certain === undefined) return {};
   const { event, tied } = diagnosis.certain;
-  return {
-    certain: { node: event.node, time: event.time, tied, ...(event.what === 'answer' && { isAnswer: true }) },
-  };
+  return { certain: { node: event.node, time: event.time, tied } };
 }
 
 function shrinkSimulated(found: FoundFailure, shrinking: Shrinking): Promise<Diagnosed> {

@@ -34,7 +34,8 @@ const TEST = [
 function requireOwnEngine(this: Mocha.Context): void {
   if (process.env['SPLITBRAIN_REQUIRE_DOCKER'] === '1') return;
   const isHere = process.platform === 'linux' && findEngine().address.startsWith('unix://');
-  if (isHere && process.getuid?.() === 0 && ['dockerd', 'ip', 'nsenter'].every((name) => findOnPath(name))) return;
+  if (isHere && process.getuid?.() === 0 && ['dockerd', 'ip', 'nsenter'].every((name) => findOnPath(name)))
+    return;
   skip(this, 'it takes root on Linux, with dockerd, ip and nsenter');
 }
 

@@ -11,7 +11,11 @@ import { type ChildProcess, execFile } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { FRAME_MARK, decodeFrame, parseJournalLines } from '../../../harness/tasks/suite/kubernetes/frames.ts';
+import {
+  FRAME_MARK,
+  decodeFrame,
+  parseJournalLines,
+} from '../../../harness/tasks/suite/kubernetes/frames.ts';
 import { kubectlAt } from '../../../harness/tasks/suite/submit.ts';
 import type { Kubectl } from '../../../harness/engine/kubectl.ts';
 import type { Gate } from '../../../harness/suite/gate.ts';
