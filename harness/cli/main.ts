@@ -44,7 +44,7 @@ const COMMANDS: Readonly<Record<string, () => Promise<Command>>> = {
   dfs: async () => (await import('../../targets/dfs/command/command.ts')).dfsCommand(),
   job: async () => (await import('../../targets/batch/command/command.ts')).jobCommand(),
   list: async () => (await import('./list.ts')).listCommand(),
-  faults: async () => (await import('./faults/command.ts')).faultsCommand(),
+  faults: async () => (await import('./faults.ts')).faultsCommand(),
   init: async () => (await import('./init.ts')).initCommand(),
   doctor: async () => (await import('./doctor.ts')).doctorCommand(),
   clean: async () => (await import('./clean.ts')).cleanCommand(),

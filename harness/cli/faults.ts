@@ -1,7 +1,7 @@
 /** `splitbrain faults`: shows which runtime can do which fault, and whether the fault is native or emulated. */
 import { Command } from 'commander';
-import { faultRows, formatFaultsMarkdown, formatFaultsText, writeSection } from '../../tasks/faults/table.ts';
-import { findChoices } from '../../tasks/faults/choices.ts';
+import { faultRows, formatFaultsMarkdown, formatFaultsText, writeSection } from '../tasks/faults/table.ts';
+import { findChoices } from '../tasks/faults/choices.ts';
 
 const EXAMPLES = `
 Examples:
