@@ -3,7 +3,7 @@
  * merely the faults at the time.
  */
 import { PROGRESS } from '../harness/history/progress.ts';
-import { capitalized, listWords, plural } from '../harness/base/words.ts';
+import { capitalized, formatList, plural } from '../harness/base/words.ts';
 import { nodeOf } from '../harness/history/words.ts';
 import type { RunRecord, RunRepro } from '../harness/store/reporter.ts';
 import type { Diagnosis, FaultRecord } from '../harness/store/results.ts';
@@ -23,7 +23,7 @@ const NUMBERS = ['two', 'three', 'four', 'five', 'six', 'seven', 'eight', 'nine'
  * The faults that may have caused a problem, the likeliest first. These are the faults active during the scene. A fault
  * that had ended counts only if none was active, or if shrinking has left a fault of its family.
  */
-export function suspectsOf({ period, nodes }: Scene, { results, repro }: RunRecord): FaultRecord[] {
+export function findSuspects({ period, nodes }: Scene, { results, repro }: RunRecord): FaultRecord[] {
   if (period === undefined) return [];
   const begun = results.faults.filter(({ start, masked }) => start <= period[1] && masked !== true);
   const isNeeded = ({ family }: FaultRecord): boolean =>
@@ -44,7 +44,7 @@ export function suspectsOf({ period, nodes }: Scene, { results, repro }: RunReco
 }
 
 /** A few short sentences. Empty if the problem has no time. */
-export function suspectWords(
+export function describeSuspects(
   scene: Scene,
   suspects: readonly FaultRecord[],
   { results }: RunRecord,
@@ -56,7 +56,7 @@ export function suspectWords(
   const more = during.filter((fault) => !suspects.includes(fault)).length;
   return [
     answering === undefined
-      ? `It happened ${nodes.length === 0 ? '' : `on ${listWords(nodes.toSorted())} `}${periodWords(period)}.`
+      ? `It happened ${nodes.length === 0 ? '' : `on ${formatList(nodes.toSorted())} `}${periodWords(period)}.`
       : `${answering} answered at ${secondsWords(culprit?.completion?.time ?? period[1])}.`,
     ...(during.length > 0
       ? []
@@ -67,7 +67,7 @@ export function suspectWords(
 }
 
 /** The faults that the small run needs. Undefined unless experiments have proved each of them. */
-export function needsWords({ needs, faults, certain }: Diagnosis): string[] | undefined {
+export function describeNeeds({ needs, faults, certain }: Diagnosis): string[] | undefined {
   if (needs === undefined) return undefined;
   if (needs.length === 0) return ['It fails without any fault.'];
   const sentences = needs.slice(0, NEEDS_MAX).flatMap((need) => {
@@ -97,7 +97,7 @@ function neededSentence(
       ? ''
       : `, between ${whose} ${between[0]} and ${between[0] === between[1] ? 'the next one' : `its ${between[1]}`}`;
   if (noun !== undefined && confirmed)
-    return `It needs the ${noun} of ${listWords(nodes.toSorted())} at ${secondsWords(start)}${when}.`;
+    return `It needs the ${noun} of ${formatList(nodes.toSorted())} at ${secondsWords(start)}${when}.`;
   const what =
     family === PROGRESS ? 'the test of progress' : family === 'partition' ? 'a partition' : 'a fault';
   const clause = faultClause(fault, concerned).replace(/^The /, 'the ');
@@ -113,7 +113,7 @@ function spanOf({ start, end }: FaultRecord): string {
 }
 
 /** Says which faults the failure needs, according to shrinking. */
-export function shrunkWords({ faults, finished }: NonNullable<RunRepro['shrunk']>): string {
+export function describeShrunk({ faults, finished }: NonNullable<RunRepro['shrunk']>): string {
   if (faults.length === 0) return 'Shrinking showed that the check fails without any fault.';
   const list = faults.length > 3 ? `${faults.slice(0, 3).join('; ')}; …` : faults.join('; ');
   const count = plural(faults.length, 'fault');
@@ -140,7 +140,7 @@ export function faultClause(fault: FaultRecord, concerned: readonly string[]): s
   const { nodes, description } = fault;
   const { sides, links, flaps = false, state } = effectOf(fault);
   const were = (names: readonly string[]): string =>
-    `${listWords(names.toSorted())} ${names.length === 1 ? 'was' : 'were'}`;
+    `${formatList(names.toSorted())} ${names.length === 1 ? 'was' : 'were'}`;
   if (sides !== undefined && sides.length > 1) {
     const bySize = sides.toSorted((a, b) => a.length - b.length);
     const side =

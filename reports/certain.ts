@@ -1,5 +1,5 @@
 /** Describes the event after which nearly all reruns fail, for the page, the terminal and `shrink`. */
-import { listWords } from '../harness/base/words.ts';
+import { formatList } from '../harness/base/words.ts';
 import { placeWords } from '../harness/history/code-place.ts';
 import type { Certain, NodeEvent } from '../harness/store/diagnosis.ts';
 import { cut, seconds } from './words.ts';
@@ -8,7 +8,7 @@ const CHANGES_MAX = 4;
 const VALUE_MAX = 30;
 
 /** `n2 handled vote-request from n1`. */
-export function eventWords({ node, what, name = '', from = '' }: NodeEvent): string {
+export function describeEvent({ node, what, name = '', from = '' }: NodeEvent): string {
   if (what === 'answer') return `a client handled ${node}'s answer to ${name}`;
   const done = {
     message: `handled ${name} from ${from}`,
@@ -19,22 +19,22 @@ export function eventWords({ node, what, name = '', from = '' }: NodeEvent): str
   return `${node} ${done[what]}`;
 }
 
-export function certainWords({ event, futures, invariant }: Certain): string {
+export function describeCertain({ event, futures, invariant }: Certain): string {
   const handler = event.code.at(0);
   const when = event.time < 0 ? 'Before the clients began' : `At ${seconds(event.time)}`;
   const place = handler ? ` (${placeWords(handler)})` : '';
   const fail = invariant === undefined ? 'fail' : 'break an invariant';
-  return `${when}, ${eventWords(event)}${place}. From here on, ${futures.after} of ${futures.drawn} reruns ${fail}.`;
+  return `${when}, ${describeEvent(event)}${place}. From here on, ${futures.after} of ${futures.drawn} reruns ${fail}.`;
 }
 
-/** Follows `certainWords`. */
-export function futuresWords({ futures: { drawn, before }, invariant }: Certain): string {
+/** Follows `describeCertain`. */
+export function describeFutures({ futures: { drawn, before }, invariant }: Certain): string {
   const which = invariant === undefined ? '' : ` The invariant is "${invariant}".`;
   return `From just before this event, ${before} of ${drawn} ${before === 1 ? 'does' : 'do'}.${which}`;
 }
 
 /** `Its status changed: term 1 → 2.` Empty if the status stayed the same. */
-export function changeWords({ event, states }: Certain): string {
+export function describeStatusChange({ event, states }: Certain): string {
   const { status = {}, before = {} } = states.find(({ node }) => node === event.node) ?? {};
   const shown = (text = ''): string => cut(text || 'nothing', VALUE_MAX);
   const changes = Object.entries(before).map(
@@ -43,5 +43,5 @@ export function changeWords({ event, states }: Certain): string {
   const more = changes.length > CHANGES_MAX ? [`${changes.length - CHANGES_MAX} more`] : [];
   return changes.length === 0
     ? ''
-    : `Its status changed: ${listWords([...changes.slice(0, CHANGES_MAX), ...more])}.`;
+    : `Its status changed: ${formatList([...changes.slice(0, CHANGES_MAX), ...more])}.`;
 }

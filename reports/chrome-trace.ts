@@ -12,8 +12,8 @@ import { NANOS_PER_MS } from '../harness/base/time.ts';
 import { DELIVERED } from './html/page/diagram/trace-items.ts';
 import { logLines } from './html/payload.ts';
 import { tracePart, type TracePart } from './html/trace-part.ts';
-import { sceneOf } from './scene.ts';
-import { sentenceOf } from '../harness/history/problem-kind.ts';
+import { buildScene } from './scene.ts';
+import { problemSentence } from '../harness/history/problem-kind.ts';
 import { listProblems } from './words.ts';
 import { withSystemKeys } from './system-keys.ts';
 
@@ -126,11 +126,11 @@ function periods(record: RunRecord): TraceEvent[] {
     args,
   }));
   const problems = listProblems(results).flatMap(({ problem }) => {
-    const window = sceneOf(problem, record).period;
+    const window = buildScene(problem, record).period;
     const args = { title: problem.title, explanation: problem.explanation };
     return window === undefined
       ? []
-      : { pid: GROUPS.Problems, cat: 'problem', name: sentenceOf(problem), window, args };
+      : { pid: GROUPS.Problems, cat: 'problem', name: problemSentence(problem), window, args };
   });
   return [test, ...faults, ...problems].flatMap(
     ({ window: [from, to], args, ...event }, place): TraceEvent[] => [

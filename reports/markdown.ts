@@ -4,19 +4,19 @@
  */
 import { printable, printableLines } from '../harness/base/words.ts';
 import { placeLines } from '../harness/history/code-place.ts';
-import { sentenceOf } from '../harness/history/problem-kind.ts';
+import { problemSentence } from '../harness/history/problem-kind.ts';
 import { callWords, nodeOf, showKey } from '../harness/history/words.ts';
 import type { Reporter, RunRecord } from '../harness/store/reporter.ts';
 import {
   describeBrokenClaim,
   causeTitle,
-  certainOf,
+  describeDecidingEvent,
   isDebuggable,
-  placedOf,
-  problemGroups,
+  findProblemWithCode,
+  groupProblems,
   reasonsToBelieve,
   buildRepeatCommand,
-  storyOf,
+  buildStory,
   type Story,
 } from './story.ts';
 import { claimsInOrder, claimWords, cut, seconds, setupWords, targetWords, verdictWords } from './words.ts';
@@ -36,7 +36,7 @@ export const markdown: Reporter = {
 
 function render(record: RunRecord): string {
   const { plan, results } = record;
-  const story = storyOf(record);
+  const story = buildStory(record);
   const { command, caveats } = buildRepeatCommand(record);
   const claims = claimsInOrder(results).map((claim) => {
     const { word, note } = claimWords(claim);
@@ -45,7 +45,7 @@ function render(record: RunRecord): string {
   const others =
     story === undefined
       ? []
-      : problemGroups(results)
+      : groupProblems(results)
           .filter(({ decides }) => decides)
           .slice(1);
   const blocks = [
@@ -54,7 +54,7 @@ function render(record: RunRecord): string {
     ...(story === undefined ? [] : storyBlocks(story)),
     paragraph(
       'Other problems',
-      others.slice(0, ROWS_MAX).map(({ problems }) => sentenceOf(problems[0])),
+      others.slice(0, ROWS_MAX).map(({ problems }) => problemSentence(problems[0])),
     ),
     paragraph(
       'Evidence',
@@ -70,7 +70,7 @@ function render(record: RunRecord): string {
 
 function storyBlocks(story: Story): string[] {
   const { sentence, mismatch, problem, scene, cause, also } = story;
-  const placed = placedOf(story);
+  const placed = findProblemWithCode(story);
   const rows = scene.calls.slice(-ROWS_MAX).map((call) => {
     const { invoke, completion } = call;
     const times = [seconds(invoke.time), completion === undefined ? 'never' : seconds(completion.time)];
@@ -80,9 +80,9 @@ function storyBlocks(story: Story): string[] {
   return [
     `**${escaped(sentence)}** ${escaped(mismatch ?? problem.explanation)}`,
     table(['Operation', 'Key', 'Node', 'Began', 'Ended'], rows),
-    placed === undefined || placed === problem ? '' : escaped(sentenceOf(placed)),
+    placed === undefined || placed === problem ? '' : escaped(problemSentence(placed)),
     placed === undefined ? '' : codeBlock(placeLines(placed.place, TEXT_MAX, ROWS_MAX).join('\n')),
-    paragraph(causeTitle(story), [...cause, ...certainOf(story)]),
+    paragraph(causeTitle(story), [...cause, ...describeDecidingEvent(story)]),
     also === undefined ? '' : `${also}.`,
   ];
 }

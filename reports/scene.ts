@@ -29,7 +29,7 @@ type Run = Pick<RunRecord, 'plan' | 'history'> & {
 
 const DRAWN_MAX = 5;
 
-export function sceneOf(problem: Problem, run: Run): Scene {
+export function buildScene(problem: Problem, run: Run): Scene {
   const { operations = [], culprit: index, window = [] } = problem;
   const calls = callsAt(index === undefined ? operations : [...operations, index], run.history);
   const culprit = calls.find(

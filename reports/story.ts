@@ -2,10 +2,10 @@
  * The story of a run that did not pass: one sentence, the cause, where else it was seen, why to believe it, and how to
  * repeat it. The page, the terminal and the Markdown summary all take it from here, so they agree.
  */
-import { mismatchWords, type Problem, type Validity } from '../harness/history/checker.ts';
+import { describeMismatch, type Problem, type Validity } from '../harness/history/checker.ts';
 import type { Lane } from '../harness/history/figure.ts';
-import { countOf, kindOf, sentenceOf } from '../harness/history/problem-kind.ts';
-import { listWords, plural } from '../harness/base/words.ts';
+import { countProblems, problemKind, problemSentence } from '../harness/history/problem-kind.ts';
+import { formatList, plural } from '../harness/base/words.ts';
 import { canonical } from '../harness/base/json.ts';
 import type { RunRecord } from '../harness/store/reporter.ts';
 import {
@@ -14,10 +14,10 @@ import {
   type FaultRecord,
   type RunResults,
 } from '../harness/store/results.ts';
-import { needsWords, shrunkWords, suspectWords, suspectsOf } from './cause.ts';
-import { certainWords } from './certain.ts';
+import { describeNeeds, describeShrunk, describeSuspects, findSuspects } from './cause.ts';
+import { describeCertain } from './certain.ts';
 import { describeExamined, frequentErrors, listOpenClaims, describeService } from './evidence.ts';
-import { sceneOf, type Scene } from './scene.ts';
+import { buildScene, type Scene } from './scene.ts';
 import { isDecisive, findLocatedProblem, listProblems } from './words.ts';
 
 /** Equal problems of one check. The first stands for all. */
@@ -57,17 +57,17 @@ export interface Reason {
 }
 
 /** In the order of `listProblems`, so the first group is the reason for the verdict. */
-export function problemGroups(results: RunResults): ProblemGroup[] {
+export function groupProblems(results: RunResults): ProblemGroup[] {
   const groups = Map.groupBy(
     listProblems(results),
-    ({ foundBy, problem }) => `${foundBy}\n${kindOf(problem)}`,
+    ({ foundBy, problem }) => `${foundBy}\n${problemKind(problem)}`,
   );
   return [...groups.values()].map((found) => {
     const [{ foundBy, problem }] = found;
     const check = results.checks.find(({ checker }) => checker === foundBy);
     return {
       foundBy,
-      kind: kindOf(problem),
+      kind: problemKind(problem),
       valid: check?.valid ?? 'unknown',
       decides: check === undefined || (check.valid !== true && isDecisive(check, results)),
       problems: found.map((one) => one.problem),
@@ -76,9 +76,9 @@ export function problemGroups(results: RunResults): ProblemGroup[] {
 }
 
 /** The story behind the verdict. Undefined for a pass, and if no problem explains the verdict. */
-export function storyOf(record: RunRecord): Story | undefined {
+export function buildStory(record: RunRecord): Story | undefined {
   const { results, repro } = record;
-  const group = problemGroups(results).find(({ decides, valid }) => decides && valid === results.valid);
+  const group = groupProblems(results).find(({ decides, valid }) => decides && valid === results.valid);
   if (group === undefined) return undefined;
   const story = buildGroupStory(group, record);
   // Shrinking in the simulator may find another failure than that of a real run.
@@ -87,7 +87,7 @@ export function storyOf(record: RunRecord): Story | undefined {
   if (repro?.shrunk === undefined) return story;
   const { finished, faults } = repro.shrunk;
   const isProved = finished || faults.length === 0;
-  const cause = [...story.cause.slice(0, isProved ? 1 : undefined), shrunkWords(repro.shrunk)];
+  const cause = [...story.cause.slice(0, isProved ? 1 : undefined), describeShrunk(repro.shrunk)];
   return { ...story, cause, isProved, ...(faults.length === 0 && { suspects: [] }) };
 }
 
@@ -96,7 +96,7 @@ function buildShrunkStory(diagnosis: Diagnosis, { group, also, run: whole }: Sto
   const plan = { ...whole.plan, concurrency };
   const run = { plan, results: { ...whole.results, faults, startedMs }, history, logs: {} };
   const story = buildGroupStory({ ...group, problems: [problem] }, run);
-  const needs = needsWords(diagnosis);
+  const needs = describeNeeds(diagnosis);
   const where = plan.runtime === 'sim' ? '' : ' in the simulator';
   const size = `Shrunk${where} to ${plural(operations, 'operation')} on ${plural(nodes, 'node')}.`;
   const proved = needs && { isProved: true, suspects: faults };
@@ -108,13 +108,13 @@ export function causeTitle({ isProved }: Story): string {
 }
 
 /** The sentence about the event after which nearly all reruns fail, if that is known. */
-export function certainOf(story: Story | undefined): string[] {
+export function describeDecidingEvent(story: Story | undefined): string[] {
   const certain = story?.diagnosis?.certain;
-  return certain === undefined ? [] : [certainWords(certain)];
+  return certain === undefined ? [] : [describeCertain(certain)];
 }
 
 /** The problem whose line of code goes with the story: its own, or else another one of the run. */
-export function placedOf({ problem, run }: Story): Problem | undefined {
+export function findProblemWithCode({ problem, run }: Story): Problem | undefined {
   return problem.place === undefined ? findLocatedProblem(run.results) : problem;
 }
 
@@ -125,16 +125,16 @@ export function isDebuggable({ plan, results }: Pick<RunRecord, 'plan' | 'result
 
 export function buildGroupStory(group: ProblemGroup, record: RunRecord): Story {
   const [problem] = group.problems;
-  const scene = labelClientLanes(sceneOf(problem, record), record.plan.concurrency);
-  const suspects = suspectsOf(scene, record);
+  const scene = labelClientLanes(buildScene(problem, record), record.plan.concurrency);
+  const suspects = findSuspects(scene, record);
   return {
     group,
     problem,
     scene,
-    sentence: sentenceOf(problem),
-    mismatch: mismatchWords(problem),
+    sentence: problemSentence(problem),
+    mismatch: describeMismatch(problem),
     suspects,
-    cause: suspectWords(scene, suspects, record),
+    cause: describeSuspects(scene, suspects, record),
     isProved: false,
     run: record,
     also: describeOtherOccurrences(scene, group, record),
@@ -163,9 +163,11 @@ function describeOtherOccurrences(
   { problems }: ProblemGroup,
   record: RunRecord,
 ): string | undefined {
-  const more = countOf(problems) - 1;
+  const more = countProblems(problems) - 1;
   if (more === 0) return undefined;
-  const keys = new Set(problems.map((one) => canonical(one.key ?? sceneOf(one, record).key ?? key ?? null)));
+  const keys = new Set(
+    problems.map((one) => canonical(one.key ?? buildScene(one, record).key ?? key ?? null)),
+  );
   if (keys.size > more) return `Also seen on ${plural(more, 'other key')}`;
   // The keys of unlisted problems are not known.
   const where = keys.size > 1 && problems.length > more ? `, on ${plural(keys.size, 'key')} in all` : '';
@@ -236,7 +238,7 @@ function describeSecondOpinion({ problem, group }: Story, results: RunResults): 
   if (others.length === 0) return { holds: 'unknown', words: 'No second algorithm has checked it.' };
   return {
     holds: true,
-    words: `The run also fails the ${others.length === 1 ? 'check' : 'checks'} ${listWords(others)}.`,
+    words: `The run also fails the ${others.length === 1 ? 'check' : 'checks'} ${formatList(others)}.`,
   };
 }
 

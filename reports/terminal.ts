@@ -6,22 +6,22 @@
 import { ASSERTIONS } from '../harness/history/assertions.ts';
 import type { Problem, Validity } from '../harness/history/checker.ts';
 import { placeLines } from '../harness/history/code-place.ts';
-import { sentenceOf } from '../harness/history/problem-kind.ts';
+import { problemSentence } from '../harness/history/problem-kind.ts';
 import type { RunRecord } from '../harness/store/reporter.ts';
 import type { RunResults } from '../harness/store/results.ts';
 import { isJsonObject } from '../harness/base/json.ts';
 import { formatDuration } from '../harness/base/time.ts';
 import { fromHere, quoted } from '../harness/base/shell.ts';
-import { changeWords } from './certain.ts';
+import { describeStatusChange } from './certain.ts';
 import { describeExamined, frequentErrors, listOpenClaims, describeService } from './evidence.ts';
 import {
   describeBrokenClaim,
-  certainOf,
+  describeDecidingEvent,
   buildGroupStory,
   isDebuggable,
-  placedOf,
-  problemGroups,
-  storyOf,
+  findProblemWithCode,
+  groupProblems,
+  buildStory,
 } from './story.ts';
 import { formatCount, plural, printable, printableLines } from '../harness/base/words.ts';
 import {
@@ -131,7 +131,7 @@ export function terminalSummary(stored: RunRecord, options: TerminalOptions): st
       wrap(wrap(whole, room, Infinity).length > most ? brief : whole, room, most);
     return { label, lines, size: [8, 2] };
   };
-  const story = storyOf(record);
+  const story = buildStory(record);
   const failure = hasFailed ? story : undefined;
   // The sentence about a broken invariant has its name and its time already.
   const isStopTold = stopped?.checker === ASSERTIONS && failure?.group.foundBy === ASSERTIONS;
@@ -145,10 +145,15 @@ export function terminalSummary(stored: RunRecord, options: TerminalOptions): st
   );
   const parts: Part[] = [
     text('', failure === undefined ? results.summary : `${failure.sentence} ${failure.mismatch ?? ''}`, 4, 1),
-    codePart(failure && placedOf(failure), failure?.problem, room),
+    codePart(failure && findProblemWithCode(failure), failure?.problem, room),
     text('Cause', failure?.isProved === true ? failure.cause.join(' ') : '', 6, 1),
     text('At the time', failure?.isProved === false ? failure.cause.join(' ') : '', 6, 1),
-    text('Event', [...certainOf(failure), certain && changeWords(certain)].join(' '), 4, 2),
+    text(
+      'Event',
+      [...describeDecidingEvent(failure), certain && describeStatusChange(certain)].join(' '),
+      4,
+      2,
+    ),
     text('Crash', hasFailed && failure?.group.foundBy !== 'log-patterns' ? crashWords(record) : '', 3, 1),
     { label: 'Problem', lines: (most) => problemLines(record, lead, room, most), size: [6, 1] },
     text('Run', failure === undefined ? '' : run, 2, 0),
@@ -188,7 +193,7 @@ export function debugLines(path: string): string[] {
 
 /** The code frame. If it belongs to another problem than the one that is told, that problem's sentence comes first. */
 function codePart(placed: Problem | undefined, told: Problem | undefined, room: number): Part {
-  const lead = placed === undefined || placed === told ? [] : wrap(sentenceOf(placed), room, 2);
+  const lead = placed === undefined || placed === told ? [] : wrap(problemSentence(placed), room, 2);
   const lines = (most: number): string[] => [...lead, ...placeLines(placed?.place, room, most - lead.length)];
   return { label: 'Code', lines, size: [6, lead.length + 2] };
 }
@@ -297,7 +302,7 @@ function faultWords(results: RunResults): string {
 
 /** The first problem, even if it does not count for the verdict. */
 function problemLines(record: RunRecord, lead: string, room: number, linesMax: number): string[] {
-  const group = problemGroups(record.results).at(0);
+  const group = groupProblems(record.results).at(0);
   if (group === undefined) return [];
   const { problem, also } = buildGroupStory(group, record);
   const unpromised = record.results.valid === true && group.valid === false ? 'Breaks no promise: ' : '';

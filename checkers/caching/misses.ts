@@ -12,7 +12,7 @@
 import { NANOS_PER_MS } from '../../harness/base/time.ts';
 import { plural } from '../../harness/base/words.ts';
 import type { Checker, Problem } from '../../harness/history/checker.ts';
-import { weighed } from '../../harness/history/examined.ts';
+import { requireEvidence } from '../../harness/history/examined.ts';
 import { pairCalls, type Call, type History } from '../../harness/history/operation.ts';
 import { faultSpans } from '../../harness/history/recovery.ts';
 import type { Json } from '../../harness/base/json.ts';
@@ -113,7 +113,7 @@ function checkerOf(cache: Cache, rule: Rule): Checker {
       const bad = keys.filter(({ needless, allowed }) => needless.length > allowed);
       const found = finding('not spared', bad, (key) => explain(key, rule));
       const checked = `${plural(keys.length, 'key')} with ${plural(judged, 'get')} ${rule.when}`;
-      return weighed(verdictOn(checked, [found], {}, { judged, what: 'gets' }));
+      return requireEvidence(verdictOn(checked, [found], {}, { judged, what: 'gets' }));
     },
   };
 }

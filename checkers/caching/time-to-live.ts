@@ -6,7 +6,7 @@
 import { NANOS_PER_MS } from '../../harness/base/time.ts';
 import { plural } from '../../harness/base/words.ts';
 import type { Checker, Problem } from '../../harness/history/checker.ts';
-import { weighed } from '../../harness/history/examined.ts';
+import { requireEvidence } from '../../harness/history/examined.ts';
 import { pairCalls, type Call, type History } from '../../harness/history/operation.ts';
 import { show } from '../../harness/history/words.ts';
 import { blame, earlierWords } from '../common/blame.ts';
@@ -65,7 +65,7 @@ export function timeToLive(cache: Cache): Checker {
       const hits = late.filter(({ read }) => read.completion?.node !== cache.store);
       const checked = `${plural(late.length, 'read')} after a time to live`;
       const examined = { judged: late.length, what: 'reads after a time to live' };
-      return weighed(verdictOn(checked, [finding('cached', hits, expired)], {}, examined));
+      return requireEvidence(verdictOn(checked, [finding('cached', hits, expired)], {}, examined));
     },
   };
 }

@@ -15,10 +15,10 @@
  */
 import { getOrInsert } from '../../harness/base/collections.ts';
 import type { Checker, LogEntry, Problem, Verdict } from '../../harness/history/checker.ts';
-import { weighed } from '../../harness/history/examined.ts';
+import { requireEvidence } from '../../harness/history/examined.ts';
 import { pairCalls, type History } from '../../harness/history/operation.ts';
 import { isJsonObject, asList, type Json, type JsonObject } from '../../harness/base/json.ts';
-import { listWords, plural } from '../../harness/base/words.ts';
+import { formatList, plural } from '../../harness/base/words.ts';
 import { firstProblems, undecided as noVerdict } from '../common/findings.ts';
 import { CommitmentGrids, type Blamed, type Transition } from './commitment-grid.ts';
 import { lastTimeOf } from '../common/sketch.ts';
@@ -202,7 +202,7 @@ function forcedCommit(transaction: Transaction): Violation | undefined {
     title: `AC3: transaction ${id} was committed, but ${and(unwilling)} had not voted yes`,
     rule: 'A transaction can only be committed if all participants voted yes.',
     kind: 'committed without all votes',
-    sentence: `${committer} committed transaction ${id}, though ${listWords(unwilling)} had not voted yes.`,
+    sentence: `${committer} committed transaction ${id}, though ${formatList(unwilling)} had not voted yes.`,
     blamed: [
       ...unwilling.map((node): Blamed => [node, votes.has(node) ? 'voted no' : 'no vote']),
       [committer, 'committed'],
@@ -286,7 +286,7 @@ function judge(history: History, logs: Readonly<Record<string, readonly LogEntry
     const why = 'A node that may know a decision did not answer "in-doubt" after the faults. See its log.';
     return noVerdict(`AC5 could not be judged (${counts})`, why);
   }
-  return weighed({
+  return requireEvidence({
     valid: problems.length === 0,
     summary:
       problems.length === 0

@@ -17,7 +17,7 @@ import { getOrInsert } from '../../harness/base/collections.ts';
 import { formatDuration } from '../../harness/base/time.ts';
 import { plural } from '../../harness/base/words.ts';
 import type { CheckContext, Checker, Problem } from '../../harness/history/checker.ts';
-import { weighed } from '../../harness/history/examined.ts';
+import { requireEvidence } from '../../harness/history/examined.ts';
 import type { Figure, Mark } from '../../harness/history/figure.ts';
 import { finding, verdictOn, type Finding } from '../common/findings.ts';
 import { overWords } from '../common/blame.ts';
@@ -148,7 +148,7 @@ export function nonBlocking(roundMs: (participants: number) => number): Checker 
       const judged = all.reduce((sum, { doubts }) => sum + doubts.length, 0);
       const decidedAlone = all.filter(wasDecidedAlone).length;
       const blocks = all.flatMap((transaction) => blockIn(transaction, roundMs(transaction.participants)));
-      return weighed(
+      return requireEvidence(
         verdictOn(
           `${plural(judged, 'yes vote')}, ${plural(decidedAlone, 'transaction')} decided without the coordinator`,
           [finding('blocked', blocks, explain), uncertainCommits(logs)],

@@ -5,7 +5,7 @@
 import { formatCount } from '../../harness/base/words.ts';
 import type { Examined, Problem, Verdict } from '../../harness/history/checker.ts';
 import type { Json, JsonObject } from '../../harness/base/json.ts';
-import { countOf, kindOf, type Titled } from '../../harness/history/problem-kind.ts';
+import { countProblems, problemKind, type Titled } from '../../harness/history/problem-kind.ts';
 
 /** The most problems of one kind that are explained. */
 const EXPLAINED_MAX = 20;
@@ -38,16 +38,16 @@ export function explainFirst<Item>(
  */
 export function firstProblems<Found extends Titled>(all: readonly Found[], most = EXPLAINED_MAX): Found[] {
   const listed = all.slice(0, most);
-  const kinds = new Set(listed.map(kindOf));
-  const rest = Map.groupBy(all.slice(most), kindOf);
+  const kinds = new Set(listed.map(problemKind));
+  const rest = Map.groupBy(all.slice(most), problemKind);
   for (const [kind, alike] of rest) {
     if (!kinds.has(kind) && listed.length < 2 * most) listed.push(...alike.splice(0, 1));
     if (alike.length === 0) rest.delete(kind);
   }
   return listed.map((problem) => {
-    const equal = rest.get(kindOf(problem));
-    rest.delete(kindOf(problem));
-    return equal === undefined ? problem : { ...problem, unlisted: countOf([problem, ...equal]) - 1 };
+    const equal = rest.get(problemKind(problem));
+    rest.delete(problemKind(problem));
+    return equal === undefined ? problem : { ...problem, unlisted: countProblems([problem, ...equal]) - 1 };
   });
 }
 

@@ -4,9 +4,9 @@
  * it failed or its function was declared harmless.
  */
 import type { CheckContext, Checker, LeftOut, Verdict } from '../../harness/history/checker.ts';
-import { weighed } from '../../harness/history/examined.ts';
+import { requireEvidence } from '../../harness/history/examined.ts';
 import { pairCalls, type Call } from '../../harness/history/operation.ts';
-import { listWords } from '../../harness/base/words.ts';
+import { formatList } from '../../harness/base/words.ts';
 import { compareResponses } from './responses.ts';
 import { leftOutOf } from './calls.ts';
 
@@ -44,7 +44,9 @@ export function workloadChecker(rules: Rules): WorkloadChecker {
       );
       const leftOut = leftOutOf(others, ({ invoke }) => !harmless.includes(invoke.f));
       const judged = others.length === 0 ? history : history.filter(({ f }) => isKnown(f));
-      return weighed(without(compareResponses(judge(known, context), judged), leftOut, functions ?? []));
+      return requireEvidence(
+        without(compareResponses(judge(known, context), judged), leftOut, functions ?? []),
+      );
     },
   };
 }
@@ -57,7 +59,7 @@ function without(verdict: Verdict, leftOut: readonly LeftOut[], known: readonly 
   const f = leftOut.find(({ matters }) => matters)?.f;
   if (f === undefined) return { ...verdict, examined: all };
   const remedy =
-    `This checker knows ${listWords(known)}. If ${f} is one of these, give it that name (--rename ${f}=<name> in ` +
+    `This checker knows ${formatList(known)}. If ${f} is one of these, give it that name (--rename ${f}=<name> in ` +
     `splitbrain check). If it changes nothing, say so with --ignore ${f}, or with .ignoring('${f}') on the checker.`;
   // The verdict may be `unknown` only because operations were left out. Reset it, so that `weighed` names that reason.
   return { ...verdict, valid: verdict.valid !== false, examined: { ...all, remedy } };

@@ -6,7 +6,7 @@
  * likely ones were slow or got no answer, and ran after the last right read.
  */
 import { compare, isDecimal, plus, type Decimal } from '../../harness/base/decimal.ts';
-import { listWords, plural, spanWords } from '../../harness/base/words.ts';
+import { formatList, plural, spanWords } from '../../harness/base/words.ts';
 import type { Problem } from '../../harness/history/checker.ts';
 import { callMark, processLanes, type Lane, type Mark } from '../../harness/history/figure.ts';
 import type { Call } from '../../harness/history/operation.ts';
@@ -143,7 +143,7 @@ export function explainSum(
   const twice =
     suspects.length === 0
       ? ''
-      : ` What may have counted once too often: ${listWords(suspects.map(suspectWords))}.`;
+      : ` What may have counted once too often: ${formatList(suspects.map(suspectWords))}.`;
   return {
     explanation: `${title} But the read at operation ${read.invoke.index} returned ${valueOf(read)}.${twice}`,
     operations: entriesOf(calls),

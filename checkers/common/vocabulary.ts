@@ -4,9 +4,9 @@
  * that one under another name. Then it could change the verdict.
  */
 import type { Verdict } from '../../harness/history/checker.ts';
-import { weighed } from '../../harness/history/examined.ts';
+import { requireEvidence } from '../../harness/history/examined.ts';
 import { isClient, type History } from '../../harness/history/operation.ts';
-import { listWords } from '../../harness/base/words.ts';
+import { formatList } from '../../harness/base/words.ts';
 
 export interface Vocabulary {
   /** What the checker judges, in the plural. */
@@ -30,7 +30,10 @@ export function examinedBy(words: Vocabulary, history: History, judged: number, 
   const deciding = verdict.valid === false ? [excusing].filter(({ length }) => length > 0) : needed;
   const matters = deciding.some((names) => !names.some((f) => used.has(f)));
   const leftOut = [...used].flatMap(([f, { length }]) => (known.has(f) ? [] : { f, count: length, matters }));
-  const names = listWords(deciding.map((same) => same.map((f) => `"${f}"`).join(' or ')));
+  const names = formatList(deciding.map((same) => same.map((f) => `"${f}"`).join(' or ')));
   const remedy = `The checker needs ${names} to succeed: use these names, run longer, or inject fewer faults.`;
-  return weighed({ ...verdict, examined: { judged, what, leftOut, ...(deciding.length > 0 && { remedy }) } });
+  return requireEvidence({
+    ...verdict,
+    examined: { judged, what, leftOut, ...(deciding.length > 0 && { remedy }) },
+  });
 }

@@ -7,7 +7,7 @@
  */
 import { canonical, isJsonObject, type Json } from '../../harness/base/json.ts';
 import type { Checker, Problem } from '../../harness/history/checker.ts';
-import { weighed } from '../../harness/history/examined.ts';
+import { requireEvidence } from '../../harness/history/examined.ts';
 import { pairCalls, type Call } from '../../harness/history/operation.ts';
 import { labelledCalls } from '../common/blame.ts';
 import { entriesOf } from '../common/calls.ts';
@@ -44,7 +44,7 @@ export const batchEnds: Checker = {
         problemOf,
       ),
     );
-    return weighed(
+    return requireEvidence(
       verdictOn(
         `${compared} ${compared === 1 ? 'job' : 'jobs'}`,
         findings,

@@ -17,7 +17,7 @@ import {
   type Stage,
   type Task,
 } from './jobs.ts';
-import { capitalized, listWords } from '../../harness/base/words.ts';
+import { capitalized, formatList } from '../../harness/base/words.ts';
 import { show } from '../../harness/history/words.ts';
 
 const ATTEMPTS_SHOWN = 6;
@@ -33,7 +33,7 @@ export function pictureOf(job: Job, partition: number | undefined): Partial<Prob
     const [task] = doubled(stage);
     const workers = commitsOf(task).map(({ worker }) => worker);
     const subject = capitalized(taskName(task));
-    const by = listWords(workers.map((worker) => `by ${worker}`));
+    const by = formatList(workers.map((worker) => `by ${worker}`));
     return {
       sentence: `${subject} of job ${show(job.id)} was committed ${by}, but only one attempt may commit.`,
       nodes: [...new Set(workers)],

@@ -11,7 +11,7 @@
 import { UsageError } from '../../harness/base/errors.ts';
 import { firstIndexWhere } from '../../harness/base/searching.ts';
 import type { CheckContext, Checker, Problem } from '../../harness/history/checker.ts';
-import { weighed } from '../../harness/history/examined.ts';
+import { requireEvidence } from '../../harness/history/examined.ts';
 import { jobsIn, type Job } from './jobs.ts';
 import { pairCalls, type Call } from '../../harness/history/operation.ts';
 import { canonical, equal, type Json } from '../../harness/base/json.ts';
@@ -88,7 +88,7 @@ export function batchResult(jobs: Readonly<Record<string, SequentialJob>>, jobsK
           (each) => problemOf(each, logged.get(each.value)),
         ),
       );
-      return weighed({
+      return requireEvidence({
         ...verdictOn(`${ended} ${ended === 1 ? 'job' : 'jobs'}`, findings, { ended, open }),
         examined: {
           judged: judged.length,

@@ -10,7 +10,7 @@ import { getOrInsert } from '../../harness/base/collections.ts';
 import { UsageError } from '../../harness/base/errors.ts';
 import type { Problem, Verdict } from '../../harness/history/checker.ts';
 import type { Call } from '../../harness/history/operation.ts';
-import { listWords, plural } from '../../harness/base/words.ts';
+import { formatList, plural } from '../../harness/base/words.ts';
 import { show } from '../../harness/history/words.ts';
 import { canonical, equal, type Json } from '../../harness/base/json.ts';
 import { entriesOf } from '../common/calls.ts';
@@ -70,7 +70,7 @@ export function judgeFinalReads(calls: readonly Call[], quietFrom: number): Verd
     names.length > NAMED_MAX
       ? [...names.slice(0, NAMED_MAX), plural(names.length - NAMED_MAX, 'other key')]
       : names;
-  const note = `No final read tested ${plural(unread.length, 'acknowledged value')}, on ${listWords(named)}.`;
+  const note = `No final read tested ${plural(unread.length, 'acknowledged value')}, on ${formatList(named)}.`;
   return { ...verdict, summary: `${verdict.summary} ${note}` };
 }
 

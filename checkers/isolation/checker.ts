@@ -2,7 +2,7 @@
 import type { Checker, Examined, Problem } from '../../harness/history/checker.ts';
 import { pairCalls, type History } from '../../harness/history/operation.ts';
 import type { Named } from '../../harness/history/tag.ts';
-import { listWords } from '../../harness/base/words.ts';
+import { formatList } from '../../harness/base/words.ts';
 import type { JsonObject } from '../../harness/base/json.ts';
 import { leftOutOf } from '../common/calls.ts';
 import { NOTHING_TO_JUDGE } from './doubts.ts';
@@ -85,7 +85,7 @@ function problemsOf(result: IsolationResult, history: History): readonly Problem
     excludes: readonly Level[],
     example: AnomalyExample,
   ): Problem => {
-    const levels = listWords(brokenBy(excludes, asked));
+    const levels = formatList(brokenBy(excludes, asked));
     const times = count === 1 ? '' : ` (${count} times)`;
     const title = `${name}${times}${levels === '' ? '' : ` rules out ${levels}`}`;
     return { ...problem(title, example), ...pictureOf(name, example, history, levels) };

@@ -5,7 +5,7 @@
  */
 import { UsageError } from '../../harness/base/errors.ts';
 import { canonical, type Json } from '../../harness/base/json.ts';
-import { thrownWords } from '../../harness/base/mistake.ts';
+import { describeThrown } from '../../harness/base/mistake.ts';
 import type { Model } from './model.ts';
 import type { ModelOperation } from './operation.ts';
 
@@ -40,7 +40,9 @@ export function errorOfModel(
 ): Error {
   const where = operation === undefined ? '' : ` for ${asText(operation)}`;
   if (cause instanceof UsageError) return new UsageError(`${cause.message}${where}`, { cause });
-  return new ModelError(`${what} of the model ${model.name} threw${where}: ${thrownWords(cause)}`, { cause });
+  return new ModelError(`${what} of the model ${model.name} threw${where}: ${describeThrown(cause)}`, {
+    cause,
+  });
 }
 
 export type PlacedOperation = ModelOperation & { readonly invoked: number };

@@ -9,7 +9,7 @@
 import { canonical } from '../../harness/base/json.ts';
 import { plural } from '../../harness/base/words.ts';
 import type { CheckContext, Checker, LogEntry, Problem } from '../../harness/history/checker.ts';
-import { weighed } from '../../harness/history/examined.ts';
+import { requireEvidence } from '../../harness/history/examined.ts';
 import type { Lane } from '../../harness/history/figure.ts';
 import { pairCalls, type History } from '../../harness/history/operation.ts';
 import { show } from '../../harness/history/words.ts';
@@ -120,7 +120,7 @@ export function keyAffinity(options: Options): Checker {
         what: 'requests whose owner had room',
         remedy: 'A balancer must log "assigned" with the key of a request, and have at least two backends.',
       };
-      return weighed(
+      return requireEvidence(
         verdictOn(`${plural(bound.length, 'request')} whose owner had room`, findings, {}, examined),
       );
     },

@@ -12,7 +12,7 @@
  * is judged by itself, in its own order, so clocks do not matter.
  */
 import type { Checker, LogEntry, Problem } from '../../harness/history/checker.ts';
-import { weighed } from '../../harness/history/examined.ts';
+import { requireEvidence } from '../../harness/history/examined.ts';
 import { asList, type Json } from '../../harness/base/json.ts';
 import type { Lane, Mark } from '../../harness/history/figure.ts';
 import { plural } from '../../harness/base/words.ts';
@@ -166,7 +166,7 @@ export function loadBalance({ epsilon }: { readonly epsilon: number }): Checker 
       const problems = balancers.flatMap((balancer) => balancer.problems);
       const violations = problems.length;
       const outcome = violations === 0 ? 'no backend had too many' : plural(violations, 'problem');
-      return weighed({
+      return requireEvidence({
         valid: violations === 0,
         summary: `${plural(requests, 'request')} went to backends: ${outcome}.`,
         problems: firstProblems(problems, PROBLEMS_MAX),

@@ -15,7 +15,7 @@
  */
 import { isJsonObject, type Json, type JsonObject } from '../../harness/base/json.ts';
 import type { Checker, LogEntry, Problem } from '../../harness/history/checker.ts';
-import { weighed } from '../../harness/history/examined.ts';
+import { requireEvidence } from '../../harness/history/examined.ts';
 import type { Cell, TableFigure } from '../../harness/history/figure.ts';
 import { firstProblems } from '../common/findings.ts';
 
@@ -224,7 +224,7 @@ export const placement: Checker = {
       ...firsts.flatMap(overloads),
     ];
     const outcome = problems.length === 0 ? 'every key is where it belongs' : `${problems.length} problems`;
-    return weighed({
+    return requireEvidence({
       valid: problems.length === 0,
       summary: `${all.length} placements in ${epochs.length} epochs: ${outcome}.`,
       problems: firstProblems(problems, PROBLEMS_MAX),

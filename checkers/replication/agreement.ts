@@ -15,7 +15,7 @@
  */
 import { canonical, asList, type Json } from '../../harness/base/json.ts';
 import type { Checker, LogEntry, Problem } from '../../harness/history/checker.ts';
-import { weighed } from '../../harness/history/examined.ts';
+import { requireEvidence } from '../../harness/history/examined.ts';
 import { isClient, type History, type Operation } from '../../harness/history/operation.ts';
 import { show } from '../../harness/history/words.ts';
 import { explainDigests, firstDifference, ofService, type AppliedEntry } from './differing-slot.ts';
@@ -168,7 +168,7 @@ export const agreement: Checker = {
     const nodes = new Set(notes.map(({ node }) => node)).size;
     // A cluster of one node has no other digests. Its node can only apply slots out of order.
     const judged = Object.keys(logs).length === 1 ? notes.length : compared.flat().length;
-    return weighed({
+    return requireEvidence({
       valid: problems.length === 0,
       summary: `${nodes} nodes logged ${notes.length} digests, several for ${compared.length} indexes: ${outcome}.`,
       problems,

@@ -12,7 +12,7 @@
 import { assert } from '../common/assert.ts';
 import { NANOS_PER_MS } from '../../harness/base/time.ts';
 import type { Checker, Problem, Verdict } from '../../harness/history/checker.ts';
-import { weighed } from '../../harness/history/examined.ts';
+import { requireEvidence } from '../../harness/history/examined.ts';
 import { pairCalls, type Call, type History } from '../../harness/history/operation.ts';
 import type { Json } from '../../harness/base/json.ts';
 import { plural } from '../../harness/base/words.ts';
@@ -123,7 +123,7 @@ function check(history: History, maxNs: number): Verdict {
   if (valid === 'unknown') return undecided('Not every read tells which write it saw', why ?? '');
   const bad = keys.filter((key) => key.why === null && (key.deltaNs === null || key.deltaNs > maxNs));
   const reads = history.filter(({ type, f }) => type === 'ok' && READS.includes(f));
-  return weighed({
+  return requireEvidence({
     valid,
     summary,
     problems: firstProblems([...missed, ...bad.flatMap((key) => problemsOf(key, maxNs, history))]),

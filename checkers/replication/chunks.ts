@@ -7,9 +7,9 @@
  * Copies that the master orders later do not count, because the replicas are promised with the acknowledgement.
  */
 import { isJsonObject, type Json } from '../../harness/base/json.ts';
-import { listWords, plural } from '../../harness/base/words.ts';
+import { formatList, plural } from '../../harness/base/words.ts';
 import type { CheckContext, Checker, Problem } from '../../harness/history/checker.ts';
-import { weighed } from '../../harness/history/examined.ts';
+import { requireEvidence } from '../../harness/history/examined.ts';
 import { pairCalls, type Call } from '../../harness/history/operation.ts';
 import { blame, labelledCalls } from '../common/blame.ts';
 import { entriesOf } from '../common/calls.ts';
@@ -45,7 +45,7 @@ export const chunkReplication: Checker = {
     );
     const short = chunks.filter(({ servers }) => servers.length < needed);
     const findings = [finding('on too few disks', short, (chunk) => explain(chunk, needed))];
-    return weighed(
+    return requireEvidence(
       verdictOn(
         plural(chunks.length, 'acknowledged chunk'),
         findings,
@@ -82,7 +82,7 @@ function isReceipt(value: unknown): value is Receipt {
 }
 
 function explain({ value: id, call, servers }: Acknowledged, needed: number): Problem {
-  const where = servers.length === 0 ? 'no server' : `only ${listWords(servers)}`;
+  const where = servers.length === 0 ? 'no server' : `only ${formatList(servers)}`;
   return {
     title: `Chunk ${id} has too few replicas`,
     explanation:

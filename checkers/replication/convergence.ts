@@ -13,7 +13,7 @@ import type { TableFigure } from '../../harness/history/figure.ts';
 import { isClient, type Call } from '../../harness/history/operation.ts';
 import { canonical, equal, isJsonObject, type Json, type JsonObject } from '../../harness/base/json.ts';
 import { entriesOf } from '../common/calls.ts';
-import { listWords, plural, spanWords } from '../../harness/base/words.ts';
+import { formatList, plural, spanWords } from '../../harness/base/words.ts';
 import { show } from '../../harness/history/words.ts';
 import type { Named } from '../../harness/history/tag.ts';
 import { finding, undecided, verdictOn } from '../common/findings.ts';
@@ -104,7 +104,7 @@ function differenceIn(asked: readonly Call[]): Flaw[] {
   const nodes = [first[0], other[0]];
   const text = differenceWords(last, nodes);
   const sentence =
-    `${listWords(nodes)} still held different copies${key === null ? '' : ` of key ${show(key)}`} ` +
+    `${formatList(nodes)} still held different copies${key === null ? '' : ` of key ${show(key)}`} ` +
     `after ${spanWords(waitedNs)} without writes or faults.`;
   return [{ value: key, title: 'Replicas stay different', text, sentence, nodes, call }];
 }
@@ -115,7 +115,7 @@ function differenceWords(shown: Shown, nodes: readonly string[]): string {
   const names = nodes.map((node) => copies.find((copy) => copy.node === node)?.siblings.map(named) ?? []);
   const sentences = nodes.flatMap((node, side) => {
     const own = names[side].filter((name) => !names[1 - side].includes(name));
-    return own.length === 0 ? [] : `${node} has ${listWords(own)}, which ${nodes[1 - side]} lacks.`;
+    return own.length === 0 ? [] : `${node} has ${formatList(own)}, which ${nodes[1 - side]} lacks.`;
   });
   return (
     sentences.join(' ') || `${nodes.map((node) => `${node} has ${show(shown.copies[node])}`).join(', and ')}.`

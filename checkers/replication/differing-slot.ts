@@ -9,7 +9,7 @@
 import { isJsonObject, asList, type Json, type JsonObject } from '../../harness/base/json.ts';
 import type { Problem } from '../../harness/history/checker.ts';
 import type { Cell, Figure, Lane } from '../../harness/history/figure.ts';
-import { listWords } from '../../harness/base/words.ts';
+import { formatList } from '../../harness/base/words.ts';
 import { operationWords, show } from '../../harness/history/words.ts';
 
 /** The most characters of a command in a sentence or a label. `FIELDS_MAX` limits its fields in a table. */
@@ -115,7 +115,7 @@ function sideBySide(title: string, sides: readonly Side[], rows: readonly Cell[]
     title,
     columns: [
       'applied by',
-      ...sides.map((side) => listWords([...new Set(side.map(({ node }) => node))].sort())),
+      ...sides.map((side) => formatList([...new Set(side.map(({ node }) => node))].sort())),
     ],
     rows: [...rows, ['first applied', ...sides.map(([{ time }]) => ({ at: { logged: time } }))]],
   };
@@ -156,7 +156,7 @@ export function explainDigests(
   const slot = `slot ${one.index}${ofService(service)}`;
   const nodes = [...new Set([one.node, other.node])];
   if (commands === undefined) {
-    const who = nodes.length === 1 ? `Two lives of ${one.node}` : listWords(nodes);
+    const who = nodes.length === 1 ? `Two lives of ${one.node}` : formatList(nodes);
     return {
       sentence: `${who} applied different commands in ${slot} or before it.`,
       nodes,

@@ -13,9 +13,9 @@
  */
 import { canonical, type Json } from '../../harness/base/json.ts';
 import type { Checker, LogEntry, Problem } from '../../harness/history/checker.ts';
-import { weighed } from '../../harness/history/examined.ts';
+import { requireEvidence } from '../../harness/history/examined.ts';
 import type { Lane, Mark } from '../../harness/history/figure.ts';
-import { listWords } from '../../harness/base/words.ts';
+import { formatList } from '../../harness/base/words.ts';
 import { figuresUntil } from '../common/sketch.ts';
 
 const EVENT = 'became-leader';
@@ -98,7 +98,7 @@ function contested(leaders: readonly TermEvent[], votes: readonly TermEvent[] = 
   const title =
     nodes.length === 1
       ? `${nodes[0]} was elected ${leaders.length} times in ${which}`
-      : `${nodes.length} leaders in ${which}: ${listWords(nodes)}`;
+      : `${nodes.length} leaders in ${which}: ${formatList(nodes)}`;
   const pair = inOrder
     .slice(0, 2)
     .map(({ node }) => node)
@@ -113,7 +113,7 @@ function contested(leaders: readonly TermEvent[], votes: readonly TermEvent[] = 
     sentence:
       pair[0] === pair[1]
         ? `${pair[0]} was elected twice in ${which}, so it had forgotten that term in between.`
-        : `${listWords(pair)} were each elected in ${which}, which may have only one leader.`,
+        : `${formatList(pair)} were each elected in ${which}, which may have only one leader.`,
     nodes: lanes.map(({ name }) => name),
     figures: figuresUntil(inOrder[1].time, { shape: 'lanes', title: `Who led ${which}`, lanes }),
   };
@@ -132,7 +132,7 @@ export const electionSafety: Checker = {
       problems.length === 0
         ? 'one leader in each'
         : `more than one election won in ${problems.length} of them`;
-    return weighed({
+    return requireEvidence({
       valid: problems.length === 0,
       summary: `${terms.size} terms with a leader: ${outcome}.`,
       problems,

@@ -19,7 +19,7 @@ import {
 } from '../../harness/history/progress.ts';
 import type { Figure, Lane, Mark } from '../../harness/history/figure.ts';
 import type { Named } from '../../harness/history/tag.ts';
-import { listWords, plural, spanWords } from '../../harness/base/words.ts';
+import { formatList, plural, spanWords } from '../../harness/base/words.ts';
 import { errorWords } from '../standard/errors.ts';
 import { firstAndLast } from '../common/sketch.ts';
 
@@ -29,7 +29,7 @@ const isDone = ({ completion }: Call): boolean => completion?.type === 'ok';
 /** For example `n1 and n2 were taken away (kill)`. */
 function taken({ away, kind }: ProgressStart): string {
   if (kind === null) return 'no node was taken away';
-  return `${listWords(away)} ${away.length === 1 ? 'was' : 'were'} taken away (${kind})`;
+  return `${formatList(away)} ${away.length === 1 ? 'was' : 'were'} taken away (${kind})`;
 }
 
 /** For example `n3 said role "leader", epoch 12; n4 …; n1 gave no answer`. The majority comes first. */
@@ -64,7 +64,7 @@ function standstill({ start, window: [from, to] }: ProgressPhase, attempts: numb
 function noProgress(phase: ProgressPhase, stuck: readonly string[]): Verdict {
   const { start, window } = phase;
   const [from, to] = window;
-  const alone = listWords(start.alone);
+  const alone = formatList(start.alone);
   const failed = phase.calls.filter(({ invoke }) => stuck.includes(invoke.f));
   const told = `${alone}, left alone, completed no ${stuck.join(' and no ')} in ${seconds(to - from)}`;
   const errors = errorWords(failed.map(({ completion }) => completion));
@@ -72,7 +72,7 @@ function noProgress(phase: ProgressPhase, stuck: readonly string[]): Verdict {
     `At ${seconds(from)} no fault was in force and all nodes were healthy. Then ${taken(start)}. The majority that ` +
     `was left, ${alone}, was running and connected, ` +
     `and had ${seconds(start.limitMs * NANOS_PER_MS)} to make progress. ` +
-    `Clients tried ${listWords(stuck)} ${plural(failed.length, 'time')} and never succeeded: ${errors}. ` +
+    `Clients tried ${formatList(stuck)} ${plural(failed.length, 'time')} and never succeeded: ${errors}. ` +
     `At ${seconds(to)} ${statuses(phase)}.`;
   const problem = {
     title: `No progress: ${told}`,
@@ -92,12 +92,12 @@ function noProgress(phase: ProgressPhase, stuck: readonly string[]): Verdict {
 function madeProgress({ start, calls, window }: ProgressPhase, tried: readonly string[]): Verdict {
   const firsts = tried.map((f) => calls.find((call) => call.invoke.f === f && isDone(call))?.completion);
   const tookNs = Math.max(...firsts.map((first) => (first?.time ?? window[0]) - window[0]));
-  const without = start.away.length === 0 ? '' : ` without ${listWords(start.away)}`;
+  const without = start.away.length === 0 ? '' : ` without ${formatList(start.away)}`;
   const allowed = seconds(start.limitMs * NANOS_PER_MS);
   return {
     valid: true,
     summary:
-      `${listWords(start.alone)}, left alone${without}, completed ${listWords(tried)} ` +
+      `${formatList(start.alone)}, left alone${without}, completed ${formatList(tried)} ` +
       `within ${seconds(tookNs)} of ${allowed}.`,
     problems: [],
     examined: { judged: calls.length, what: 'attempts' },
@@ -111,7 +111,7 @@ function unknown(title: string, explanation: string): Verdict {
 
 function judge(phase: ProgressPhase): Verdict {
   const { start, stop, calls } = phase;
-  const alone = listWords(start.alone);
+  const alone = formatList(start.alone);
   const tried = [...new Set(calls.map(({ invoke }) => invoke.f))];
   const stuck = tried.filter((f) => !calls.some((call) => call.invoke.f === f && isDone(call)));
   if (stop === undefined)
@@ -120,7 +120,7 @@ function judge(phase: ProgressPhase): Verdict {
     return unknown('Nothing tried', `No client tried any operation while ${alone} were left alone.`);
   if (stuck.length > 0) return noProgress(phase, stuck);
   if (stop.confirmed) return madeProgress(phase, tried);
-  const missed = `${alone} made progress, but no probe confirmed that ${listWords(start.away)} were gone.`;
+  const missed = `${alone} made progress, but no probe confirmed that ${formatList(start.away)} were gone.`;
   return unknown('Isolation not confirmed', missed);
 }
 

@@ -8,7 +8,7 @@
 import { assert } from '../common/assert.ts';
 import { UsageError } from '../../harness/base/errors.ts';
 import type { Checker, Problem } from '../../harness/history/checker.ts';
-import { weighed } from '../../harness/history/examined.ts';
+import { requireEvidence } from '../../harness/history/examined.ts';
 import { pairCalls, type Call, type Operation } from '../../harness/history/operation.ts';
 import { isJsonObject } from '../../harness/base/json.ts';
 import { byKey, entriesOf, nameOf } from '../common/calls.ts';
@@ -55,7 +55,7 @@ export const recordAppend: Checker = {
     const missed = files.flatMap((file) => file.missed);
     const unread = files.flatMap((file) => file.unread);
     const checked = `${plural(records, 'acknowledged record')} in ${plural(files.length, 'file')}`;
-    return weighed({
+    return requireEvidence({
       ...verdictOn(checked, [finding('lost', missed, explain)], { records }),
       examined: {
         judged: records - unread.length,

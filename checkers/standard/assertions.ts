@@ -13,12 +13,12 @@ import {
 } from '../../harness/history/assertions.ts';
 import type { Checker, Problem } from '../../harness/history/checker.ts';
 import type { History } from '../../harness/history/operation.ts';
-import { kindOf } from '../../harness/history/problem-kind.ts';
+import { problemKind } from '../../harness/history/problem-kind.ts';
 import type { Marked } from '../../harness/history/recovery.ts';
 
 /** A name may contain values. Its kind omits them, so that shrinking takes the failures for one bug. */
 function problemOf(name: string, sentence: string, explanation: string): Problem {
-  const kind = kindOf({ title: name, explanation: '' });
+  const kind = problemKind({ title: name, explanation: '' });
   return { title: brokenTitle(name), kind, sentence, explanation };
 }
 
@@ -68,7 +68,8 @@ function ofClients(history: History): Problem[] {
     if (name === undefined) continue;
     const sentence = `A client broke its invariant "${name}".`;
     const problem = problemOf(name, sentence, `Its condition was false during ${entry.f}.`);
-    if (!problems.has(kindOf(problem))) problems.set(kindOf(problem), { ...problem, culprit: entry.index });
+    if (!problems.has(problemKind(problem)))
+      problems.set(problemKind(problem), { ...problem, culprit: entry.index });
   }
   return [...problems.values()];
 }

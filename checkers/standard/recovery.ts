@@ -16,7 +16,7 @@ import {
   waitsIn,
 } from '../../harness/history/recovery.ts';
 import { isError } from '../../harness/history/stalls.ts';
-import { listWords, plural, spanWords } from '../../harness/base/words.ts';
+import { formatList, plural, spanWords } from '../../harness/base/words.ts';
 import { errorWords, isClientBug } from './errors.ts';
 import { firstAndLast } from '../common/sketch.ts';
 
@@ -26,7 +26,7 @@ type Finding = {
 };
 
 function stillDown({ time, value: { nodes, why } }: Marked<Unhealthy>): Finding {
-  const who = nodes.length === 0 ? 'The cluster' : listWords(nodes);
+  const who = nodes.length === 0 ? 'The cluster' : formatList(nodes);
   const problem = {
     title: `${who} did not come back`,
     kind: 'not back',

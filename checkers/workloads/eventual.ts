@@ -7,7 +7,7 @@ import { compare, minus, plus, type Decimal } from '../../harness/base/decimal.t
 import { NANOS_PER_MS } from '../../harness/base/time.ts';
 import type { Verdict } from '../../harness/history/checker.ts';
 import type { Call } from '../../harness/history/operation.ts';
-import { listWords, plural } from '../../harness/base/words.ts';
+import { formatList, plural } from '../../harness/base/words.ts';
 import { blame } from '../common/blame.ts';
 import { numberIn } from './counter.ts';
 import { answered, callsOf, hasAnswer, returnOf, unexpected, type Answered } from '../common/elements.ts';
@@ -41,7 +41,7 @@ function onEveryNode(
       return {
         ...verdict,
         ...undecided(
-          `No final read succeeded on ${listWords([...unread].map(String))}`,
+          `No final read succeeded on ${formatList([...unread].map(String))}`,
           'Only a final read on every node shows that the nodes have converged. Look at the errors of these reads.',
         ),
       };

@@ -6,7 +6,7 @@
 import { NANOS_PER_SECOND } from '../../harness/base/time.ts';
 import type { Problem } from '../../harness/history/checker.ts';
 import { caller, type Call } from '../../harness/history/operation.ts';
-import { listWords, plural } from '../../harness/base/words.ts';
+import { formatList, plural } from '../../harness/base/words.ts';
 import { nodeOf, show } from '../../harness/history/words.ts';
 import type { Json } from '../../harness/base/json.ts';
 import { entriesOf } from '../common/calls.ts';
@@ -101,7 +101,7 @@ export class FinalReads {
     }
     const lacking = this.#lacking(element, proof);
     const nodes = [...new Set(lacking.flatMap((one) => nodeOf(one) ?? []))].sort();
-    const where = nodes.length > 0 ? `on ${listWords(nodes)}` : `in ${plural(lacking.length, 'final read')}`;
+    const where = nodes.length > 0 ? `on ${formatList(nodes)}` : `in ${plural(lacking.length, 'final read')}`;
     const others = `${showing} of ${this.#reads.length} final reads ${showing === 1 ? 'shows' : 'show'} it`;
     return {
       ...missed,

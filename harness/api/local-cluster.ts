@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { targets } from '../../targets/index.ts';
 import { importUserModule } from '../base/entry-points.ts';
-import { LIMITS, within } from '../base/limits.ts';
+import { LIMITS, withinLimit } from '../base/limits.ts';
 import { UsageError } from '../base/errors.ts';
 import type { JsonObject } from '../base/json.ts';
 import { reservePort, type ReservedPort } from '../cluster/ports.ts';
@@ -40,7 +40,7 @@ export async function startCluster(
 ): Promise<LocalCluster> {
   const own = typeof what === 'string' ? await ofTarget(what) : { program: what, nodes: NODES, options: {} };
   const options = { ...own.options, ...settings.options };
-  const names = nodeNames(within(LIMITS.nodes, 'nodes', settings.nodes ?? own.nodes));
+  const names = nodeNames(withinLimit(LIMITS.nodes, 'nodes', settings.nodes ?? own.nodes));
   if (names.length === 0)
     throw new UsageError(`nodes: expected a number from 1, got ${String(settings.nodes)}`);
   const directory = settings.directory ?? (await mkdtemp(join(tmpdir(), 'splitbrain-cluster-')));

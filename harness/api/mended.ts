@@ -9,9 +9,9 @@ import { fromHere, quoted } from '../base/shell.ts';
 import { guardExit } from '../base/threads/exit-guard.ts';
 import { describeScenario } from '../explore/describe.ts';
 import { evaluatorHere } from '../explore/evaluate/evaluate.ts';
-import { testbedFor } from '../stock/testbed.ts';
+import { loadStoredTestbed } from '../stock/testbed.ts';
 import { runRegression } from '../explore/regression/regression.ts';
-import { readEarlier } from '../explore/replay.ts';
+import { readStoredRun } from '../explore/replay.ts';
 import { writeRepro } from '../run/repro/repro.ts';
 
 /**
@@ -23,8 +23,8 @@ import { writeRepro } from '../run/repro/repro.ts';
  */
 export async function assertMended(file: string | URL): Promise<void> {
   const path = file instanceof URL ? fileURLToPath(file) : file;
-  const earlier = await readEarlier(path);
-  const testbed = await testbedFor(earlier);
+  const earlier = await readStoredRun(path);
+  const testbed = await loadStoredTestbed(earlier);
   requireNodeProgram(testbed.target, 'a test of a repro');
   const regression = { ...earlier.repro, ...earlier };
   const notFixed = await guardExit(() => runRegression(regression, evaluatorHere(testbed)));

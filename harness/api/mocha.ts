@@ -1,12 +1,12 @@
 /** The package's entry `splitbrain/mocha`: entries of a suite as ordinary tests. */
 import { UsageError } from '../base/errors.ts';
 import { CHECK_LIMIT_MS } from '../run/checks/check-run.ts';
-import { usualRecoveryMs } from '../run/phases/recovery.ts';
+import { defaultRecoveryMs } from '../run/phases/recovery.ts';
 import { type Entry, entriesOf } from '../suite/entries.ts';
 import { timerMs } from '../base/time.ts';
 import { parseOptions, rewriteForFields } from '../plan/options.ts';
 import { Simulators } from '../tasks/suite/run.ts';
-import { type VerifyOptions, assertGreen, verificationOf } from './verify.ts';
+import { type VerifyOptions, assertGreen, prepareVerification } from './verify.ts';
 
 export type { VerifyOptions };
 
@@ -32,7 +32,7 @@ export function verify<const Nemesis>(target: string | URL, options: VerifyOptio
   const { describe, it, after } = globalThis as Partial<Mocha>;
   if (describe === undefined || it === undefined || after === undefined)
     throw new UsageError("verify needs mocha; in another runner, await verifyTarget from 'splitbrain/suite'");
-  const verification = verificationOf(target, options);
+  const verification = prepareVerification(target, options);
   const [test] = verification.source.config.tests;
   describe(String(test.target), () => {
     const simulators = new Simulators(verification.jobs);
@@ -69,7 +69,7 @@ function estimateTimeout(entry: Entry): number {
       recoveryLimit,
       checkLimit = CHECK_LIMIT_MS,
     } = parseOptions(entry, 'test');
-    const runMs = 3 * timeLimit + 2 * (recoveryLimit ?? usualRecoveryMs(operationTimeout)) + checkLimit;
+    const runMs = 3 * timeLimit + 2 * (recoveryLimit ?? defaultRecoveryMs(operationTimeout)) + checkLimit;
     return timerMs(AROUND_MS + entry.runs * runMs);
   } catch (error) {
     throw rewriteForFields(error, (field) => `verify ${entry.target}: ${field}`);

@@ -5,10 +5,10 @@
 import { resolve } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import fc from 'fast-check';
-import { ableKinds, type FaultFamily } from '../cluster/fault.ts';
+import { supportedKinds, type FaultFamily } from '../cluster/fault.ts';
 import { simRuntime } from '../runtimes/sim/runtime.ts';
 import { importUserModule } from '../base/entry-points.ts';
-import { LIMITS, within } from '../base/limits.ts';
+import { LIMITS, withinLimit } from '../base/limits.ts';
 import { checkFields, listFields } from '../base/loading/unknown-fields.ts';
 import { guardExit, guardExitSync } from '../base/threads/exit-guard.ts';
 import { rate, timeLimit } from '../generator/index.ts';
@@ -16,7 +16,7 @@ import { perfectOutcomes, simulate } from '../generator/simulate.ts';
 import { loadTargetNow, requireNodeProgram } from '../run/load-target.ts';
 import type { Target } from '../run/target.ts';
 import { checkTargetFields } from '../run/target-fields.ts';
-import { generatorOf, operationsOf } from '../run/operations.ts';
+import { createGenerator, operationsOf } from '../run/operations.ts';
 import { fromHere, quoted } from '../base/shell.ts';
 import { createRunDirectory } from '../store/directory.ts';
 import { NANOS_PER_MS } from '../base/time.ts';
@@ -111,7 +111,7 @@ class ClusterRuns {
 
   constructor(target: Target | string | URL, options: ClusterPropertyOptions) {
     checkFields(options, OPTIONS, 'clusterProperty');
-    this.#module = moduleOf(target);
+    this.#module = resolveModule(target);
     this.#target = this.#module === undefined ? (target as Target) : loadTargetNow(this.#module);
     if (this.#module === undefined) checkTargetFields(this.#target, `clusterProperty: ${this.#target.name}`);
     requireNodeProgram(this.#target, 'clusterProperty');
@@ -126,23 +126,23 @@ class ClusterRuns {
   get property(): fc.IAsyncPropertyWithHooks<[Scenario]> {
     const testbed = { target: this.#target, families: this.#options.faults ?? [] };
     const budgetMs = duration('clusterProperty: shrinkBudget', this.#options.shrinkBudget ?? '30s');
-    const goesOn = (): boolean =>
+    const hasTimeLeft = (): boolean =>
       this.#first === undefined || performance.now() - this.#first.time < budgetMs;
     const draw = (seed: number): Scenario => {
       // A property may be asserted again, and then every kind of failure counts.
       this.#first = undefined;
       return guardExitSync(() => this.#draw(seed));
     };
-    const scenarios = new ScenarioArbitrary(draw, rulesOf(testbed), goesOn);
+    const scenarios = new ScenarioArbitrary(draw, rulesOf(testbed), hasTimeLeft);
     return fc.asyncProperty(
-      scenarios.map((scenario) => this.#printed(scenario)),
+      scenarios.map((scenario) => this.#withText(scenario)),
       (scenario) => this.#run(scenario),
     );
   }
 
   /** Throws the failure of the run, if any. */
   async #run(scenario: Scenario): Promise<void> {
-    const outcome = await this.#outcomeOf(scenario);
+    const outcome = await this.#evaluate(scenario);
     const { valid, failure } = outcome;
     fc.pre(valid !== 'unknown');
     if (failure === undefined || (this.#first !== undefined && !failsAlike(outcome, this.#first))) return;
@@ -151,7 +151,7 @@ class ClusterRuns {
   }
 
   /** Shrinking may try the same scenario more than once, so outcomes are kept. */
-  async #outcomeOf(scenario: Scenario): Promise<Outcome> {
+  async #evaluate(scenario: Scenario): Promise<Outcome> {
     this.#testbed ??= await this.#loadTestbed();
     const digest = digestOf(scenario);
     const evaluator = evaluatorHere(this.#testbed);
@@ -185,27 +185,27 @@ class ClusterRuns {
   }
 
   /** The scenario, with the text that fast-check prints for it. */
-  #printed(scenario: Scenario): Scenario {
+  #withText(scenario: Scenario): Scenario {
     const printed: Scenario = { ...scenario };
-    const value = (): string => wordsFor(printed, this.#found.get(printed));
+    const value = (): string => formatCounterexample(printed, this.#found.get(printed));
     return Object.defineProperty(printed, fc.toStringMethod, { value });
   }
 }
 
-function wordsFor(scenario: Scenario, found: Found | undefined): string {
+function formatCounterexample(scenario: Scenario, found: Found | undefined): string {
   const table = describeScenario(scenario);
   if (found === undefined) return `\n${table}\n`;
   const { failure, file } = found;
-  const told =
+  const hint =
     file === undefined
       ? "Give clusterProperty the URL of the target's module, and it writes a repro.json."
       : `Written to ${fromHere(file)}, with a test beside it. ` +
         `To see more: npx splitbrain replay ${quoted(fromHere(file))}`;
-  return `\n${failure.kind}: ${failure.summary}\n\n${table}\n\n${told}\n`;
+  return `\n${failure.kind}: ${failure.summary}\n\n${table}\n\n${hint}\n`;
 }
 
 /** The URL of the target's module; undefined for a target that was passed as a value. */
-function moduleOf(target: Target | string | URL): string | undefined {
+function resolveModule(target: Target | string | URL): string | undefined {
   if (target instanceof URL) return target.href;
   if (typeof target !== 'string') return undefined;
   return target.startsWith('file:') ? target : pathToFileURL(resolve(target)).href;
@@ -225,13 +225,20 @@ function planScenarios(
   const plan = createPlan({ reference, testbed, runtime: simRuntime }, { ...options, nodes }, 'property');
   const [workload] = plan.workloads;
   const { rate: perSecond, timeLimit: timeLimitMs } = plan.values;
-  within(LIMITS.operations, '--rate: with this --time-limit', Math.ceil((perSecond * timeLimitMs) / 1000));
-  const parts = faults.map((family) => ({ family, kinds: ableKinds(family, simRuntime.abilities) }));
+  withinLimit(
+    LIMITS.operations,
+    '--rate: with this --time-limit',
+    Math.ceil((perSecond * timeLimitMs) / 1000),
+  );
+  const parts = faults.map((family) => ({ family, kinds: supportedKinds(family, simRuntime.abilities) }));
   const space = createSpace(plan, { parts });
   return (seed) => {
     const drawn = withoutGenerator(drawScenario(space, String(seed)));
     const { concurrency } = drawn;
-    const work = timeLimit(timeLimitMs, rate(perSecond, generatorOf(workload, 'generator', { concurrency })));
+    const work = timeLimit(
+      timeLimitMs,
+      rate(perSecond, createGenerator(workload, 'generator', { concurrency })),
+    );
     const history = simulate(work, perfectOutcomes, {
       clients: concurrency,
       seed: String(seed),

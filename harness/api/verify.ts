@@ -3,7 +3,7 @@ import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { gateSummary } from '../../reports/suite/gate-terminal.ts';
 import { UsageError } from '../base/errors.ts';
-import { LIMITS, within } from '../base/limits.ts';
+import { LIMITS, withinLimit } from '../base/limits.ts';
 import { guardExit } from '../base/threads/exit-guard.ts';
 import { targetFrom } from '../run/checkout.ts';
 import { joinAttempts } from '../suite/attempts.ts';
@@ -13,7 +13,7 @@ import type { EntryVerdict, Gate } from '../suite/gate.ts';
 import { judgeSuite } from '../suite/judge.ts';
 import { placedGate } from '../suite/places.ts';
 import { WHOLE } from '../suite/shards.ts';
-import { outDirectory } from '../plan/values.ts';
+import { prepareOutDirectory } from '../plan/values.ts';
 import { terminalObserver } from '../tasks/common/terminal.ts';
 import { type Selection, type SuiteSource, planSuite } from '../tasks/suite/plan.ts';
 import { Simulators, runShard } from '../tasks/suite/run.ts';
@@ -42,7 +42,7 @@ export interface Verification {
 }
 
 /** Throws a UsageError that names the option. */
-export function verificationOf(reference: string | URL, options: VerifyOptions): Verification {
+export function prepareVerification(reference: string | URL, options: VerifyOptions): Verification {
   const {
     budget,
     knownFailures,
@@ -57,7 +57,7 @@ export function verificationOf(reference: string | URL, options: VerifyOptions):
     [`verify ${target}`, ...(path[0] === 'tests' ? path.slice(2) : path)].map(String).join(': ');
   if (!Number.isInteger(jobs) || jobs < 1)
     throw new UsageError(`${place(['jobs'])}: expected a whole number above 0`);
-  within(LIMITS.jobs, place(['jobs']), jobs);
+  withinLimit(LIMITS.jobs, place(['jobs']), jobs);
   const config: unknown = {
     tests: [{ ...test, target }],
     budget,
@@ -87,7 +87,10 @@ async function runAndJudge(
   const plan = await planSuite(source, { shard: WHOLE, only });
   const watch = { observer: terminalObserver(true), signal };
   const header = { ...plan.header, leftOut: 0 };
-  const journal = await runShard({ ...plan, header }, { store: outDirectory(store), simulators, watch });
+  const journal = await runShard(
+    { ...plan, header },
+    { store: prepareOutDirectory(store), simulators, watch },
+  );
   const gate = judgeSuite(joinAttempts([journal]), store);
   if (gate.valid === true) {
     for (const entry of gate.entries) check?.(entry);
@@ -111,7 +114,7 @@ export async function verifyTarget<const Nemesis>(
   target: string | URL,
   options: VerifyOptions<Nemesis> = {},
 ): Promise<Gate> {
-  const verification = verificationOf(target, options);
+  const verification = prepareVerification(target, options);
   const simulators = new Simulators(verification.jobs);
   try {
     return await assertGreen(verification, simulators);

@@ -9,7 +9,7 @@ import module, { createRequire } from 'node:module';
 import { fileURLToPath } from 'node:url';
 import { UsageError, didYouMean } from './errors.ts';
 import { recordLoadedFile } from './loading/loaded-files.ts';
-import { thrownWords } from './mistake.ts';
+import { describeThrown } from './mistake.ts';
 import { moduleBeside } from './module-url.ts';
 import { guardExit, guardExitSync } from './threads/exit-guard.ts';
 
@@ -110,7 +110,7 @@ export function requireUserModule(url: string): Readonly<Record<string, unknown>
 
 /** Explains why a module could not be loaded, with file and line. */
 export function whyNotLoaded(error: unknown): string {
-  const words = thrownWords(error);
+  const words = describeThrown(error);
   const name = / does not provide an export named '(\w+)'/.exec(words)?.[1];
   return name === undefined ? words : `${words}; if it is a type, write "type ${name}" in the import`;
 }

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { UsageError, messageOf } from './errors.ts';
 import { encodingFault, Utf8Converter } from './encoding.ts';
 import type { Json } from './json.ts';
-import { LIMITS, within } from './limits.ts';
+import { LIMITS, withinLimit } from './limits.ts';
 import { plural, printable } from './words.ts';
 
 /** The text of a file in UTF-8 or UTF-16, without a byte order mark. Throws a UsageError that begins with `name`. */
@@ -15,7 +15,7 @@ function readUtf8(file: string, name: string): Buffer {
   const converter = new Utf8Converter(name);
   try {
     const bytes = readFileSync(file);
-    within(LIMITS.text, name, bytes.length, plural(bytes.length, 'byte'));
+    withinLimit(LIMITS.text, name, bytes.length, plural(bytes.length, 'byte'));
     return Buffer.concat([converter.take(bytes), converter.rest()]);
   } catch (error) {
     if (error instanceof UsageError) throw error;
@@ -54,7 +54,7 @@ export function parseJson<Other>(
   }
   const descend = (part: unknown, depth: number): void => {
     if (typeof part !== 'object' || part === null) return;
-    within(LIMITS.nesting, name, depth, 'more');
+    withinLimit(LIMITS.nesting, name, depth, 'more');
     for (const inner of Object.values(part)) descend(inner, depth + 1);
   };
   descend(value, 1);

@@ -36,7 +36,7 @@ export const LIMITS = {
 };
 
 /** Returns the value, or throws a UsageError that begins with `place`. `given` is the value in the user's words. */
-export function within(limit: Limit, place: string, value: number, given = formatCount(value)): number {
+export function withinLimit(limit: Limit, place: string, value: number, given = formatCount(value)): number {
   if (value <= limit.most) return value;
   throw new UsageError(`${place}: ${atMost(limit)[1]}, got ${given}`);
 }

@@ -22,14 +22,14 @@ const scripts = new Map<string, string>();
  * The error's message, with the line of the user's code that threw it. If no such line is known, adds the place of
  * the called function. Messages of a `UsageError` stay as they are.
  */
-export function thrownWords(error: unknown, called?: unknown): string {
+export function describeThrown(error: unknown, called?: unknown): string {
   if (error instanceof UsageError) return error.message;
   const place = error instanceof Error ? userPlaceIn(error.stack ?? '') : undefined;
   return `${messageOf(error)}${place === undefined ? atFunction(called) : atPlace(place)}`;
 }
 
 /** Whether an error comes from wrong code, such as a misspelt name, and not from a failed operation. */
-export function isSlip(error: unknown): boolean {
+export function isProgrammingError(error: unknown): boolean {
   return error instanceof Error && SLIPS.has(error.name);
 }
 
@@ -50,7 +50,7 @@ export function atFunction(code: unknown): string {
 }
 
 /** Describes the value that a function returned, in a few words: `nothing`, `a function`, `5`. */
-export function givenWords(value: unknown): string {
+export function describeValue(value: unknown): string {
   if (value === undefined) return 'nothing';
   if (typeof value === 'function') return 'a function';
   return inspect(value, { depth: 0, breakLength: Infinity, maxArrayLength: 3, maxStringLength: 50 });

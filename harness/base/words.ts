@@ -13,7 +13,7 @@ export function spanWords(nanos: number): string {
 }
 
 /** `n1`, `n1 and n2`, `n1, n2 and n3`. */
-export function listWords(items: readonly string[]): string {
+export function formatList(items: readonly string[]): string {
   return items.length < 2
     ? items.join('')
     : `${items.slice(0, -1).join(', ')} and ${items[items.length - 1]}`;

@@ -12,7 +12,7 @@ import { type CapOptions, planCap } from '../plan/cap.ts';
 import { measureTargets, writeCapPage } from '../tasks/cap/run.ts';
 import { withWatch } from '../tasks/common/cluster-steps.ts';
 import { terminalWidth, useColour } from '../tasks/common/terminal.ts';
-import { exitCodeOf } from './common/exit-code.ts';
+import { toExitCode } from './common/exit-code.ts';
 import { addRunOptions } from './common/options.ts';
 import { print } from './common/print.ts';
 
@@ -66,5 +66,5 @@ async function cap(references: readonly string[], options: CapOptions): Promise<
   );
   const runs = targets.flatMap(({ cells }) => cells.flatMap((cell) => cell.runs));
   const failed = runs.filter(({ harnessFailed }) => harnessFailed === true).length;
-  return exitCodeOf([valid], 2 * failed > runs.length);
+  return toExitCode([valid], 2 * failed > runs.length);
 }

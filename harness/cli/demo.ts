@@ -10,7 +10,7 @@ import type { WrittenRun } from '../explore/evaluate/write-run.ts';
 import type { RunOptions } from '../plan/options.ts';
 import { loadSubject } from '../plan/plan.ts';
 import { planTest, withRequiredFaults } from '../plan/test.ts';
-import { outDirectory, seedsOf } from '../plan/values.ts';
+import { prepareOutDirectory, listSeeds } from '../plan/values.ts';
 import { findRuntime, runtimes } from '../stock/registry.ts';
 import { findTestbed } from '../stock/testbed.ts';
 import { type Watch, prepareRuntime, withWatch } from '../tasks/common/cluster-steps.ts';
@@ -128,9 +128,9 @@ async function chooseRuntime(): Promise<string> {
 async function runAndPrint(options: DemoOptions, watch: Watch): Promise<WrittenRun | undefined> {
   // The user has not named these faults, so one of them is enough.
   const test = withRequiredFaults(planTest(await loadSubject(TARGET, options), options));
-  const store = outDirectory(options.out);
+  const store = prepareOutDirectory(options.out);
   await prepareRuntime(test.runtime, watch.observer);
-  const run = await runOnce(test, seedsOf(undefined, 1)[0], { store }, watch);
+  const run = await runOnce(test, listSeeds(undefined, 1)[0], { store }, watch);
   print(terminalSummary(run.record, summaryOptions(run.directory)));
   return watch.signal.aborted ? undefined : run;
 }

@@ -10,7 +10,7 @@ import { withWatch } from '../tasks/common/cluster-steps.ts';
 import { terminalWidth, useColour } from '../tasks/common/terminal.ts';
 import { type ExploreOptions, prepareExploration } from '../tasks/search/plan.ts';
 import { runSearch } from '../tasks/search/search.ts';
-import { exitCodeOf } from './common/exit-code.ts';
+import { toExitCode } from './common/exit-code.ts';
 import { addRunOptions } from './common/options.ts';
 import { print } from './common/print.ts';
 
@@ -92,6 +92,6 @@ async function explore(target: string, options: ExploreOptions): Promise<void> {
         report.found.map((one) => ({ ...one, title: one.kind, sentence: one.sentence ?? one.summary })),
       );
     print(json ? report : explorationSummary(report, { colour: useColour(), width: terminalWidth() }));
-    process.exitCode = exitCodeOf([report.valid], harnessFailed);
+    process.exitCode = toExitCode([report.valid], harnessFailed);
   });
 }

@@ -52,7 +52,7 @@ const COMMANDS: Readonly<Record<string, () => Promise<Command>>> = {
   pod: async () => (await import('./suite/command.ts')).podCommand(),
 };
 
-function commandsFor(first: string): readonly string[] {
+function selectCommands(first: string): readonly string[] {
   if (first === '--version' || first === '-V') return [];
   return Object.hasOwn(COMMANDS, first) ? [first] : Object.keys(COMMANDS);
 }
@@ -63,25 +63,26 @@ export async function program(first = ''): Promise<Command> {
     .description('Tests distributed systems for correctness: real clusters, real faults, checked histories.')
     .version(version())
     .addHelpText('after', EXAMPLES);
-  for (const name of commandsFor(first)) root.addCommand(await COMMANDS[name](), { hidden: name === 'pod' });
-  throwOnMistakes(root, root.name());
+  for (const name of selectCommands(first))
+    root.addCommand(await COMMANDS[name](), { hidden: name === 'pod' });
+  throwOnUsageErrors(root, root.name());
   return root;
 }
 
 /** Makes Commander throw on a usage error instead of exiting with 1. Subcommands do not inherit that setting. */
-function throwOnMistakes(command: Command, path: string): void {
+function throwOnUsageErrors(command: Command, path: string): void {
   command.exitOverride().showHelpAfterError(`(see ${path} --help)`);
-  for (const child of command.commands) throwOnMistakes(child, `${path} ${child.name()}`);
+  for (const child of command.commands) throwOnUsageErrors(child, `${path} ${child.name()}`);
 }
 
 /** Runs the command line and sets the exit code. A user's mistake never shows a stack trace. */
 export async function main(argv: readonly string[]): Promise<void> {
-  endWell();
+  handleProcessErrors();
   try {
     await guardCommand(async () => (await program(argv[2])).parseAsync(argv));
     setFinalExitCode(Number(process.exitCode ?? EXIT.valid));
   } catch (error) {
-    setFinalExitCode(report(error));
+    setFinalExitCode(reportError(error));
   }
   // An abandoned request to an engine that does not answer would keep the process alive until its timeout.
   setTimeout(() => process.stdout.write('', () => process.exit()), ABANDONED_MS).unref();
@@ -92,8 +93,8 @@ export async function main(argv: readonly string[]): Promise<void> {
  * system broke a promise. If the reader of the output closes it early (`| head`), the run goes on and its exit code
  * stands.
  */
-function endWell(): void {
-  process.on('uncaughtException', (error) => exitNow(report(error)));
+function handleProcessErrors(): void {
+  process.on('uncaughtException', (error) => exitNow(reportError(error)));
   for (const stream of [process.stdout, process.stderr]) {
     stream.on('error', (error: NodeJS.ErrnoException) => {
       if (error.code !== 'EPIPE') throw error;
@@ -101,7 +102,7 @@ function endWell(): void {
   }
 }
 
-function report(error: unknown): number {
+function reportError(error: unknown): number {
   if (error instanceof CommanderError) return error.exitCode === 0 ? EXIT.valid : EXIT.usage;
   if (error instanceof UsageError || error instanceof HarnessError) {
     process.stderr.write(`splitbrain: ${printableLines(error.message)}\n`);

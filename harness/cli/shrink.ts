@@ -2,9 +2,9 @@
 import { Command } from 'commander';
 import { EXIT } from '../base/errors.ts';
 import { withWatch } from '../tasks/common/cluster-steps.ts';
-import { shrunkJson, shrunkWords } from '../tasks/failure/messages.ts';
+import { shrunkJson, formatShrunk } from '../tasks/failure/messages.ts';
 import { SHRINK_BUDGET, type ShrinkStoredOptions, shrinkStored } from '../tasks/failure/shrink-stored.ts';
-import { exitCodeOf } from './common/exit-code.ts';
+import { toExitCode } from './common/exit-code.ts';
 import { print } from './common/print.ts';
 
 const EXAMPLES = `
@@ -51,9 +51,9 @@ async function shrink(
   if ('message' in result) {
     const { valid, unknown, message, harnessFailed = false } = result;
     print(json ? { valid, unknown } : message);
-    process.exitCode = exitCodeOf([valid], harnessFailed);
+    process.exitCode = toExitCode([valid], harnessFailed);
   } else {
-    print((json ? shrunkJson : shrunkWords)(result, { ...result, ...result.repro }));
+    print((json ? shrunkJson : formatShrunk)(result, { ...result, ...result.repro }));
     process.exitCode = EXIT.invalid;
   }
 }

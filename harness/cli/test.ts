@@ -11,13 +11,13 @@ import type { Validity } from '../history/checker.ts';
 import type { RunOptions } from '../plan/options.ts';
 import { loadSubject, requireSimulator } from '../plan/plan.ts';
 import { type PlannedTest, planTest } from '../plan/test.ts';
-import { duration, outDirectory, seedsOf, wholeNumber } from '../plan/values.ts';
-import { annotate, annotationsOf } from '../tasks/common/annotations.ts';
+import { duration, prepareOutDirectory, listSeeds, wholeNumber } from '../plan/values.ts';
+import { annotate, createAnnotations } from '../tasks/common/annotations.ts';
 import { withWatch } from '../tasks/common/cluster-steps.ts';
 import { adaptToSuite } from '../tasks/common/suite-run.ts';
 import { summaryOptions } from '../tasks/common/terminal.ts';
 import { findUnreached, runSeries } from '../tasks/test/run.ts';
-import { exitCodeOf } from './common/exit-code.ts';
+import { toExitCode } from './common/exit-code.ts';
 import { addRunOptions } from './common/options.ts';
 import { print } from './common/print.ts';
 
@@ -72,8 +72,8 @@ export async function runAndPrint(test: PlannedTest, options: TestOptions): Prom
   const count = wholeNumber('--test-count', options.testCount, 1);
   if (options.verifyDeterminism === true) requireSimulator('--verify-determinism', test);
   const settings = {
-    seeds: seedsOf(test.values.seed, count),
-    store: outDirectory(options.out),
+    seeds: listSeeds(test.values.seed, count),
+    store: prepareOutDirectory(options.out),
     shrinkMs: typeof shrink === 'string' ? duration('--shrink', shrink) : shrink,
     failFast: options.failFast === true,
     onRun: (run: WrittenRun) => printRun(run, json),
@@ -85,7 +85,7 @@ export async function runAndPrint(test: PlannedTest, options: TestOptions): Prom
     if (!json && verdicts.includes(true) && !watch.signal.aborted)
       printUnreached(await findUnreached(test, series));
     if (!json && count > 1) printTotal(verdicts, count);
-    process.exitCode = exitCodeOf(verdicts, harnessFailed, watch.signal);
+    process.exitCode = toExitCode(verdicts, harnessFailed, watch.signal);
   });
 }
 
@@ -93,7 +93,7 @@ function printRun({ directory, record }: WrittenRun, json: boolean): void {
   const { plan, results, logs } = record;
   if (json) print({ directory, plan, results, asserted: assertedIn(logs) });
   else print(terminalSummary(record, summaryOptions(directory)));
-  annotate(annotationsOf(record));
+  annotate(createAnnotations(record));
 }
 
 /** Names only the first assertion. A search names the others. */

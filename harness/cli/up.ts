@@ -2,7 +2,7 @@
 import { Command } from 'commander';
 import { fromHere } from '../base/shell.ts';
 import { sleep } from '../base/time.ts';
-import { clusterOptions } from './common/options.ts';
+import { addClusterOptions } from './common/options.ts';
 import { withWatch } from '../tasks/common/cluster-steps.ts';
 import { withOwnCluster } from '../tasks/common/own-cluster.ts';
 import { planCluster, type UpOptions } from '../tasks/up/plan.ts';
@@ -19,7 +19,7 @@ Examples:
 Standard output has a line for each node: its name and its address. Ctrl-C removes the cluster with its data.`;
 
 export function upCommand(): Command {
-  return clusterOptions(new Command('up'))
+  return addClusterOptions(new Command('up'))
     .description("start a target's cluster and print its addresses; it runs until Ctrl-C")
     .argument('<target>', 'a registered target (see splitbrain list), or the path of your own')
     .option('--nodes <number>', "number of nodes (default: the target's own)")

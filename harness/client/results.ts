@@ -30,7 +30,7 @@ interface Suspicion {
   words: () => string;
 }
 
-export class Results {
+export class ResultValidator {
   readonly #signatures: Signatures;
   readonly #watch: TargetBugWatch;
   readonly #proven = new Set<string>();

@@ -7,7 +7,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Cluster, Reply } from '../cluster/cluster.ts';
 import { messageOf } from '../base/errors.ts';
 import { isJsonObject } from '../base/json.ts';
-import { givenWords, isSlip, thrownWords } from '../base/mistake.ts';
+import { describeValue, isProgrammingError, describeThrown } from '../base/mistake.ts';
 import type { NodeId } from '../node/program.ts';
 import type { Random } from '../base/random.ts';
 import { Bell, NANOS_PER_MS } from '../base/time.ts';
@@ -106,7 +106,7 @@ export class ClientWorker {
       return completion;
     } catch (error) {
       const called: unknown = Reflect.get(this.#opened?.client ?? {}, 'invoke') ?? factory;
-      mistakes?.suspect(f, isSlip(error), () => describeClientError(error, called));
+      mistakes?.suspect(f, isProgrammingError(error), () => describeClientError(error, called));
       await time.sleep(PAUSE_MS);
       return { type: 'info', error: `client threw: ${messageOf(error)}` };
     }
@@ -224,8 +224,8 @@ export class ClientWorker {
 
 /** The message about a client that threw. Unless the error is a plain bug, it says what to return instead. */
 function describeClientError(error: unknown, called: unknown): string {
-  const message = `the client threw: ${thrownWords(error, called)}`;
-  return isSlip(error)
+  const message = `the client threw: ${describeThrown(error, called)}`;
+  return isProgrammingError(error)
     ? message
     : `${message}; it should answer { type: 'fail', error } or { type: 'info', error }`;
 }
@@ -233,7 +233,9 @@ function describeClientError(error: unknown, called: unknown): string {
 /** Users write factories, so the result may have any type. */
 function assertClient(client: unknown): asserts client is Client {
   if (typeof (client as Partial<Client> | null | undefined)?.invoke === 'function') return;
-  throw new TypeError(`the target's client() gave ${givenWords(client)}, and no client: return { invoke }`);
+  throw new TypeError(
+    `the target's client() gave ${describeValue(client)}, and no client: return { invoke }`,
+  );
 }
 
 /** Users write clients, so the result may have any type. Throws a TypeError if it is not a completion. */

@@ -86,7 +86,7 @@ export function plannedAim({ parameters }: FaultPlan): string | undefined {
 }
 
 /** The abilities that a kind requires of the runtime. */
-export function needsOf(
+export function requiredAbilities(
   { needs, explicit }: Pick<FaultFamily, 'needs' | 'explicit'>,
   kind: string,
 ): readonly Ability[] {
@@ -95,13 +95,13 @@ export function needsOf(
 }
 
 /** How a runtime provides a kind of fault: emulated if any needed ability is, undefined if one is missing. */
-export function wayOf(
+export function findInjectionMethod(
   family: Pick<FaultFamily, 'needs' | 'explicit'>,
   kind: string,
   abilities: Abilities,
 ): Way | undefined {
   const ways: Way[] = [];
-  for (const ability of needsOf(family, kind)) {
+  for (const ability of requiredAbilities(family, kind)) {
     const way = abilities.get(ability);
     if (way === undefined) return undefined;
     ways.push(way);
@@ -111,10 +111,10 @@ export function wayOf(
 }
 
 /** The kinds that are picked on a runtime with these abilities, unless the user names some. */
-export function ableKinds(family: FaultFamily, abilities: Abilities): string[] {
+export function supportedKinds(family: FaultFamily, abilities: Abilities): string[] {
   return Object.keys(family.kinds)
     .filter((kind) => family.onRequest?.(abilities).includes(kind) !== true)
-    .filter((kind) => needsOf(family, kind).every((ability) => abilities.has(ability)));
+    .filter((kind) => requiredAbilities(family, kind).every((ability) => abilities.has(ability)));
 }
 
 function isList(needs: FaultFamily['needs']): needs is readonly Ability[] {

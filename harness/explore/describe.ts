@@ -3,7 +3,7 @@ import { isJsonObject, type Json } from '../base/json.ts';
 import { varietyOf } from '../history/variety.ts';
 import type { ScheduledFault } from '../run/faults/schedule.ts';
 import type { ScheduledOperation } from '../run/operations.ts';
-import { triggerWords } from '../run/faults/triggers.ts';
+import { describeTrigger } from '../run/faults/triggers.ts';
 import { isPath } from '../run/load-target.ts';
 import type { Scenario } from '../run/repro/scenario.ts';
 
@@ -57,7 +57,7 @@ function ofFault({ start, end, plan, trigger }: ScheduledFault): Row {
   const how =
     trigger === undefined
       ? `until ${timeOf(end)}`
-      : `from then on ${triggerWords(trigger)}, for ${timeOf(end - start)}`;
+      : `from then on ${describeTrigger(trigger)}, for ${timeOf(end - start)}`;
   return { at: start, who: 'nemesis', what: `${plan.family} ${plan.kind}${where}, ${how}` };
 }
 

@@ -10,23 +10,23 @@ import { basename, dirname, join } from 'node:path';
 import { simRuntime } from '../runtimes/sim/runtime.ts';
 import { UsageError } from '../base/errors.ts';
 import type { Runtime } from '../cluster/cluster.ts';
-import { needsOf } from '../cluster/fault.ts';
+import { requiredAbilities } from '../cluster/fault.ts';
 import { formatLine } from '../history/formats/jsonl.ts';
 import type { History } from '../history/operation.ts';
-import type { Diagnosis, RunResults, TestPlan } from '../store/results.ts';
 import { locateTarget } from '../run/checkout.ts';
 import { asksForFaults } from '../run/checks/requirements.ts';
 import { RUN_FILES } from '../store/directory.ts';
 import { loadRun } from '../store/load.ts';
-import { decisive, type Failure } from './evaluate/evaluate.ts';
+import type { Failure } from './evaluate/evaluate.ts';
+import { type Diagnosis, type RunResults, type TestPlan, findDecidingCheck } from '../store/results.ts';
 import type { Testbed } from './testbed.ts';
 import { readRepro, type Repro } from '../run/repro/repro.ts';
 import { storedRepro } from '../run/repro/run-repro.ts';
-import { scenarioOf, type RequestedFaults, type Scenario } from '../run/repro/scenario.ts';
+import { toScenario, type RequestedFaults, type Scenario } from '../run/repro/scenario.ts';
 import { defined } from '../base/json.ts';
 
 /** The parts of an earlier run that a repetition needs. */
-export interface Earlier {
+export interface StoredRun {
   /** The run's directory or the `repro.json`, with links resolved, since `store/latest` moves on. */
   readonly path: string;
   /** The file that the scenario was read from, for error messages. */
@@ -59,15 +59,15 @@ export interface Earlier {
  * Reads a run directory (or the `test.json` in one), or a `repro.json`. Throws a UsageError that names the file and the
  * field when the path is neither, or when something is missing or malformed.
  */
-export async function readEarlier(path: string): Promise<Earlier> {
+export async function readStoredRun(path: string): Promise<StoredRun> {
   if (!existsSync(path)) {
     throw new UsageError(
       `there is nothing at ${path}; name the directory of a run, such as store/latest, or a repro.json`,
     );
   }
   const real = realpathSync(path);
-  if (statSync(real).isDirectory()) return ofRun(real);
-  if (basename(real) === RUN_FILES.plan) return ofRun(dirname(real));
+  if (statSync(real).isDirectory()) return readRunDirectory(real);
+  if (basename(real) === RUN_FILES.plan) return readRunDirectory(dirname(real));
   const repro = readRepro(real);
   const { shrunk: _shrunk, fails: _fails, certain: _certain, kept: _kept, ...same } = repro;
   // On real nodes a fault can miss, and a run without one does not show that the bug is fixed.
@@ -77,7 +77,7 @@ export async function readEarlier(path: string): Promise<Earlier> {
   return { ...same, requested, path: real, file: real, repro, complete: true, notes: [] };
 }
 
-async function ofRun(directory: string): Promise<Earlier> {
+async function readRunDirectory(directory: string): Promise<StoredRun> {
   const run = await loadRun(directory);
   const { plan, results, complete, notes } = run;
   const file = join(directory, RUN_FILES.plan);
@@ -85,40 +85,40 @@ async function ofRun(directory: string): Promise<Earlier> {
   return {
     path: directory,
     file,
-    scenario: { ...scenarioOf(plan, file, run.history), target: locateTarget(plan, directory) },
+    scenario: { ...toScenario(plan, file, run.history), target: locateTarget(plan, directory) },
     versions: plan.versions,
     runtime: plan.runtime,
     results,
-    failure: decisive(results, false),
-    requested: asksForFaults(plan) ? askedBy(plan) : undefined,
-    history: simulated ? historyIn(directory) : undefined,
+    failure: findDecidingCheck(results, false),
+    requested: asksForFaults(plan) ? pickRequestedFaults(plan) : undefined,
+    history: simulated ? readHistoryText(directory) : undefined,
     command: simulated && !plan.command.startsWith('npx splitbrain replay') ? plan.command : undefined,
     repro: storedRepro(directory),
     diagnosis: results.diagnosis,
     complete: complete && results.gaps?.includes('history') !== true,
-    notes: simulated ? notes : [...notes, elsewhere(plan.runtime)],
+    notes: simulated ? notes : [...notes, explainOtherRuntime(plan.runtime)],
   };
 }
 
-function askedBy({ nemesis, intervalMs, scheduleFile, requires }: TestPlan): RequestedFaults {
+function pickRequestedFaults({ nemesis, intervalMs, scheduleFile, requires }: TestPlan): RequestedFaults {
   return { nemesis, intervalMs, ...defined({ scheduleFile, requires }) };
 }
 
-function elsewhere(runtime: string): string {
+function explainOtherRuntime(runtime: string): string {
   return (
     `it was recorded on ${runtime}: its operations and faults are done again, ` +
     'but its messages and delays are not on record'
   );
 }
 
-function historyIn(directory: string): string {
+function readHistoryText(directory: string): string {
   const path = join(directory, RUN_FILES.history);
   return existsSync(path) ? readFileSync(path, 'utf8') : '';
 }
 
 /** The runtime of a repetition, unless the user names one. Undefined: the default of the target's system. */
-export function usualRuntime(
-  { path, file, repro, runtime }: Earlier,
+export function defaultReplayRuntime(
+  { path, file, repro, runtime }: StoredRun,
   { target }: Testbed,
 ): string | undefined {
   const wasShrunkThere = path === file && repro?.shrunk !== undefined;
@@ -127,7 +127,7 @@ export function usualRuntime(
 }
 
 /** Throws a UsageError if the scenario names a variant, workload or fault family that the testbed lacks. */
-export function requireFitting({ file, scenario }: Earlier, testbed: Testbed): void {
+export function assertTargetMatches({ file, scenario }: StoredRun, testbed: Testbed): void {
   const { target } = testbed;
   const variants = Object.keys(target.variants ?? {});
   if (scenario.variant !== undefined && !variants.includes(scenario.variant)) {
@@ -152,14 +152,18 @@ export function requireFitting({ file, scenario }: Earlier, testbed: Testbed): v
 }
 
 /** Throws a UsageError if the runtime lacks the run's nodes, or cannot do a fault of the schedule. */
-export function requireAble({ file, scenario }: Earlier, testbed: Testbed, runtime: Runtime): void {
+export function assertRuntimeSupports(
+  { file, scenario }: StoredRun,
+  testbed: Testbed,
+  runtime: Runtime,
+): void {
   if (runtime.nodes !== undefined && runtime.nodes.join() !== scenario.nodes.join())
     throw new UsageError(
       `${file}: nodes: the run had ${scenario.nodes.join(' ')}, and the system now has ${runtime.nodes.join(' ')}`,
     );
   for (const { plan } of scenario.faults) {
     const family = testbed.families.find(({ name }) => name === plan.family);
-    const needs = family === undefined ? [] : needsOf(family, plan.kind);
+    const needs = family === undefined ? [] : requiredAbilities(family, plan.kind);
     const lacking = needs.filter((ability) => !runtime.abilities.has(ability));
     if (lacking.length === 0) continue;
     const where = testbed.target.system === undefined ? 'in the simulator' : 'where it ran';
@@ -183,7 +187,7 @@ export type Comparison =
 
 /** Compares a history with the recorded one. A history that was interrupted need only be a prefix of the new one. */
 export function compareHistories(
-  { history = '', complete }: Pick<Earlier, 'history' | 'complete'>,
+  { history = '', complete }: Pick<StoredRun, 'history' | 'complete'>,
   repeated: History,
 ): Comparison {
   const lines = history.split('\n');

@@ -17,13 +17,13 @@ import {
   type LateRule,
   type SimSettings,
 } from '../runtimes/sim/options.ts';
-import { needsOf, type FaultFamily } from '../cluster/fault.ts';
-import { stallMsOf } from '../history/stalls.ts';
+import { requiredAbilities, type FaultFamily } from '../cluster/fault.ts';
+import { stallThresholdMs } from '../history/stalls.ts';
 import type { JsonObject } from '../base/json.ts';
 import type { NodeId } from '../node/program.ts';
 import { createRandom, type Random } from '../base/random.ts';
 import { sparesWanted, type NemesisPart } from '../run/faults/nemesis-spec.ts';
-import { drawSchedule, partsIn, type ScheduledFault } from '../run/faults/schedule.ts';
+import { generateSchedule, listScheduledFamilies, type ScheduledFault } from '../run/faults/schedule.ts';
 import { coveringFamily, GOALS, partitionText } from './covering.ts';
 import { drawClients, type ClientSpace } from './draw-clients.ts';
 import { nodeNames } from '../run/cluster-nodes.ts';
@@ -64,7 +64,7 @@ export function drawScenario(space: SearchSpace, seed: string): Scenario {
   const conditions = real ? drawReal(space, real, Number(seed), random) : drawSimulated(space, random);
   const { workload, nodes, faults } = conditions;
   const families = [...parts, ...rareParts].map(({ family }) => family);
-  const spares = sparesWanted(partsIn(faults, families));
+  const spares = sparesWanted(listScheduledFamilies(faults, families));
   return {
     ...fixed,
     seed,
@@ -107,7 +107,7 @@ function drawReal(
   ].flatMap((part) => {
     const own = random.fork(`${part.family.name}/schedule`);
     const drawnMs = Math.max(logBetween(own, real.intervalMs), familyWeights(part.family).intervalMsMin ?? 0);
-    return drawSchedule([part], nodes, own, { limitMs, intervalMs: Math.min(drawnMs, limitMs) });
+    return generateSchedule([part], nodes, own, { limitMs, intervalMs: Math.min(drawnMs, limitMs) });
   });
   const workload = workloads[seed % workloads.length];
   return { workload, nodes, settings: parseSettings({}), faults: mergeFaults(faults), failFast: true };
@@ -146,7 +146,7 @@ function planStalls(faults: readonly ScheduledFault[], { fixed }: SearchSpace): 
   const { tolerated, overtimes } = WEIGHTS.stalls;
   const intervalMs = faults.reduce((most, { start, end }) => Math.max(most, end - start), 0);
   return {
-    stallMs: stallMsOf({ ...fixed, intervalMs }),
+    stallMs: stallThresholdMs({ ...fixed, intervalMs }),
     toleratedMs: tolerated * fixed.timeLimitMs,
     overtimes,
   };
@@ -173,11 +173,11 @@ function drawSequence(
   // A family that cannot be aimed at nodes picks its own victims: one leader after another.
   if (hasNoElections === true && part.family.aimed === undefined) return undefined;
   if (takesMs === Infinity) {
-    const [first] = drawSchedule([part], nodes, random, { limitMs, intervalMs: limitMs / 10 });
+    const [first] = generateSchedule([part], nodes, random, { limitMs, intervalMs: limitMs / 10 });
     return [{ ...first, end: limitMs }];
   }
   // On average, a fault lasts half of its interval.
-  return drawSchedule([part], nodes, random, { limitMs, intervalMs: 2 * takesMs });
+  return generateSchedule([part], nodes, random, { limitMs, intervalMs: 2 * takesMs });
 }
 
 /**
@@ -194,7 +194,7 @@ function drawOutages(
   if (isTimely !== true || part === undefined || limitMs < intervalMs || !random.chance(share))
     return undefined;
   const kinds = aims.map((aim) => `any@${aim}`);
-  return drawSchedule([{ ...part, kinds }], nodes, random, { limitMs, intervalMs });
+  return generateSchedule([{ ...part, kinds }], nodes, random, { limitMs, intervalMs });
 }
 
 /** Some families, each with some of its kinds and an interval of its own. */
@@ -216,7 +216,7 @@ function drawFaults(space: SearchSpace, nodes: readonly NodeId[], random: Random
     const kinds = part.kinds.filter(() => own.chance(included));
     const chosen = { ...part, kinds: kinds.length === 0 ? [own.pick(part.kinds)] : kinds };
     const intervalMs = logBetween(own, { ...range, low: familyWeights(family).intervalMsMin ?? range.low });
-    const drawn = drawSchedule([chosen], nodes, own, { limitMs: fixed.timeLimitMs, intervalMs });
+    const drawn = generateSchedule([chosen], nodes, own, { limitMs: fixed.timeLimitMs, intervalMs });
     return allowsAnyPartition(part) && own.chance(covering) ? coverGoal(drawn, family, nodes, own) : drawn;
   });
   return mergeFaults(faults);
@@ -225,7 +225,7 @@ function drawFaults(space: SearchSpace, nodes: readonly NodeId[], random: Random
 /** Whether this family accepts explicit partitions, and its kinds are not restricted. */
 function allowsAnyPartition({ family, kinds }: NemesisPart): boolean {
   return (
-    needsOf(family, '').includes('cut') &&
+    requiredAbilities(family, '').includes('cut') &&
     family.explicit !== undefined &&
     kinds.length === Object.keys(family.kinds).length
   );

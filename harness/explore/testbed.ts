@@ -6,7 +6,7 @@ import { importUserModule } from '../base/entry-points.ts';
 import type { FaultFamily } from '../cluster/fault.ts';
 import type { Checker } from '../history/checker.ts';
 import { loadTarget, requireClaims } from '../run/load-target.ts';
-import { checkersOfRun } from '../run/checks/checkers.ts';
+import { collectCheckers } from '../run/checks/checkers.ts';
 import type { Target, Workload } from '../run/target.ts';
 import type { SearchSpace } from './swarm.ts';
 
@@ -40,8 +40,8 @@ export async function loadTestbed(modules: TestbedModules): Promise<Testbed> {
 }
 
 /** The checkers of the workload and the target and the standard ones, each name once. */
-export function checkersOf(testbed: Testbed, workload: Workload): readonly Checker[] {
-  return checkersOfRun(testbed.target, workload, testbed.standardCheckers);
+export function listCheckers(testbed: Testbed, workload: Workload): readonly Checker[] {
+  return collectCheckers(testbed.target, workload, testbed.standardCheckers);
 }
 
 /**
@@ -56,6 +56,6 @@ export function awaitedChecker(
   const { target } = testbed;
   return target.workloads
     .filter(({ name }) => workloads.includes(name))
-    .flatMap((workload) => checkersOf(testbed, workload))
+    .flatMap((workload) => listCheckers(testbed, workload))
     .find(({ name }) => name === target.variants?.[variant]?.caughtBy)?.name;
 }

@@ -35,7 +35,7 @@ export interface TrialOptions extends Pick<
   readonly fault?: FaultPlan;
 }
 
-export function trialOf({ fault, ...options }: TrialOptions): Scenario {
+export function createTrial({ fault, ...options }: TrialOptions): Scenario {
   const concurrency = CLIENTS.perNode * options.nodes.length;
   return {
     ...options,

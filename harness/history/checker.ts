@@ -175,7 +175,7 @@ export function worst(validities: Iterable<Validity>): Validity {
 }
 
 /** `Expected 5, got nothing.` */
-export function mismatchWords({ mismatch }: Problem): string | undefined {
+export function describeMismatch({ mismatch }: Problem): string | undefined {
   return mismatch && `Expected ${mismatch.expected}, got ${mismatch.got}.`;
 }
 
@@ -183,5 +183,5 @@ export function mismatchWords({ mismatch }: Problem): string | undefined {
 export function leadLines(problem: Problem): string[] {
   return problem.sentence === undefined
     ? []
-    : [`${problem.sentence} ${mismatchWords(problem) ?? ''}`.trimEnd()];
+    : [`${problem.sentence} ${describeMismatch(problem) ?? ''}`.trimEnd()];
 }

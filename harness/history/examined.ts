@@ -14,7 +14,7 @@ const USUAL_REMEDY = {
 };
 
 /** Turns a verdict with too little evidence into `unknown`. A second call changes nothing. */
-export function weighed(verdict: Verdict): Verdict {
+export function requireEvidence(verdict: Verdict): Verdict {
   const { valid, examined } = verdict;
   if (examined === undefined || valid === 'unknown') return verdict;
   const missed = examined.leftOut?.filter(({ matters }) => matters) ?? [];

@@ -3,7 +3,7 @@
  * alone would fit unrelated bugs. For example `log-patterns: an error in a log: crashed [queue is empty]`. A name has
  * no values, times or line numbers, so it stays the same across runs and edits. Users copy it into `knownFailures`.
  */
-import { kindOf, type Titled } from './problem-kind.ts';
+import { problemKind, type Titled } from './problem-kind.ts';
 
 const ORIGIN_MAX = 120;
 /** Quoted values, lists, and words with a digit, such as numbers, ids and addresses. */
@@ -11,7 +11,7 @@ const VARYING = /"(?:[^"\\]|\\.)*"|\[[^\]]*\]|\{.*\}|[\w.:/-]*\d[\w.:/-]*/g;
 
 export function failureName(checker: string, problem: Titled): string {
   const when = problem.afterCrash === true ? ' after a crash' : '';
-  return withOrigin(`${checker}: ${kindOf(problem)}${when}`, problem.origin);
+  return withOrigin(`${checker}: ${problemKind(problem)}${when}`, problem.origin);
 }
 
 /** The name of a failure that ended its process, and so has only a summary. */

@@ -8,17 +8,17 @@ const VALUES = /"(?:[^"\\]|\\.)*"|\[.*\]|\{.*\}|-?\bn?\d+(?:[.,]\d+)*/g;
 export type Titled = Pick<Problem, 'title'> & Partial<Problem>;
 
 /** The kind that the checker gave, or else the title without its values. */
-export function kindOf({ kind, title, nodes = [] }: Titled): string {
+export function problemKind({ kind, title, nodes = [] }: Titled): string {
   if (kind !== undefined) return kind;
   const nameless = title.replaceAll(/\w+(?:[.-]+\w+)*/g, (word) => (nodes.includes(word) ? '…' : word));
   return nameless.replaceAll(VALUES, '…').replaceAll(/…(?:(?:,| and)? …)+/g, '…');
 }
 
 /** The number of these problems, with those that their checker did not list. */
-export function countOf(problems: readonly Titled[]): number {
+export function countProblems(problems: readonly Titled[]): number {
   return problems.reduce((sum, { unlisted = 0 }) => sum + 1 + unlisted, 0);
 }
 
-export function sentenceOf({ sentence, title }: Problem): string {
+export function problemSentence({ sentence, title }: Problem): string {
   return sentence ?? (/[.!?]$/.test(title) ? title : `${title}.`);
 }

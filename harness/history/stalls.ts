@@ -24,7 +24,7 @@ export interface Streak {
 }
 
 /** How long a streak must last to be a stall under this plan. That is longer than any single fault that is drawn. */
-export function stallMsOf(plan: {
+export function stallThresholdMs(plan: {
   readonly intervalMs: number;
   readonly operationTimeoutMs: number;
 }): number {

@@ -14,7 +14,7 @@ export const MORE_TIME = {
   stored: 'Give it longer with `splitbrain check <run> --timeout 10m`.',
 } as const;
 
-export function tellsOfTime(text: string): boolean {
+export function mentionsTimeout(text: string): boolean {
   return TIME_UP.test(text);
 }
 
@@ -25,20 +25,23 @@ export function tellsOfTime(text: string): boolean {
  */
 export function withTimeUp(verdict: Verdict, isLate: boolean): Verdict {
   const { valid, summary, problems } = verdict;
-  if (valid !== 'unknown' || tellsOfTime(summary)) return verdict;
-  const wasUp = isLate || problems.some(({ explanation }) => tellsOfTime(explanation));
+  if (valid !== 'unknown' || mentionsTimeout(summary)) return verdict;
+  const wasUp = isLate || problems.some(({ explanation }) => mentionsTimeout(explanation));
   return wasUp ? { ...verdict, summary: `${closed(summary)} The time was up.` } : verdict;
 }
 
 /** Adds the command's remedy to a text that tells of a check whose time was up. It replaces that of another command. */
 export function withMoreTime(text: string, command: keyof typeof MORE_TIME): string {
-  if (!tellsOfTime(text)) return text;
+  if (!mentionsTimeout(text)) return text;
   const bare = Object.values(MORE_TIME).reduce((rest, remedy) => rest.replace(` ${remedy}`, ''), text);
   return `${closed(bare)} ${MORE_TIME[command]}`;
 }
 
 /** The checks of a stored run, with the remedy for the command line that made the run. */
-export function advised<Check extends Verdict>(checks: readonly Check[], commandLine: string): Check[] {
+export function addTimeoutAdvice<Check extends Verdict>(
+  checks: readonly Check[],
+  commandLine: string,
+): Check[] {
   const command = commandLine.startsWith('npx splitbrain test ') ? 'test' : 'stored';
   return checks.map((check) =>
     check.valid === 'unknown' ? { ...check, summary: withMoreTime(check.summary, command) } : check,

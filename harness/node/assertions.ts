@@ -7,7 +7,7 @@
  */
 import { inspect } from 'node:util';
 import type { Json, JsonObject } from '../base/json.ts';
-import { givenWords } from '../base/mistake.ts';
+import { describeValue } from '../base/mistake.ts';
 import { createRandom, type Random } from '../base/random.ts';
 import { placeName, stackHere } from '../base/stack.ts';
 import type { NodeLog } from './program.ts';
@@ -148,7 +148,7 @@ function isNew(names: Set<string>, name: string): boolean {
 
 /** Finds the wrong arguments with which an `always` could never fail. Programs run without a type check. */
 function misuseOf(condition: unknown, name: unknown): string | undefined {
-  if (typeof name !== 'string') return `expected always(condition, name), got ${givenWords(name)} as name`;
+  if (typeof name !== 'string') return `expected always(condition, name), got ${describeValue(name)} as name`;
   if (typeof condition === 'function') return 'expected true or false, got a function; call it';
   return condition instanceof Promise ? 'expected true or false, got a promise; await it' : undefined;
 }

@@ -5,7 +5,7 @@
 import { inspect } from 'node:util';
 import type { Json, JsonObject } from '../base/json.ts';
 import { messageOf } from '../base/errors.ts';
-import { atFunction, givenWords, isSlip, thrownWords } from '../base/mistake.ts';
+import { atFunction, describeValue, isProgrammingError, describeThrown } from '../base/mistake.ts';
 import { placeName, userPlaceIn } from '../base/stack.ts';
 import { numberNonces, tallyProbes } from './network/heard-probes.ts';
 import type { PeerNetwork } from './network/network.ts';
@@ -37,7 +37,7 @@ export interface RouterOptions {
 /** Describes the bug in the program that caused this error. Undefined if the error does not point to a bug. */
 export function mistakeIn(error: unknown): string | undefined {
   if (error instanceof Refused || error instanceof NoAnswer) return error.mistake;
-  return isSlip(error) ? `a handler threw: ${thrownWords(error)}` : undefined;
+  return isProgrammingError(error) ? `a handler threw: ${describeThrown(error)}` : undefined;
 }
 
 /** For each log, the handlers whose stack trace was logged already. A trace for every request would fill the disk. */
@@ -54,7 +54,7 @@ const TRACED_FAILURE = 10;
 export function logThrown(log: NodeLog, path: string, error: unknown): void {
   const fields = { path, error: messageOf(error) };
   const seen = hasThrown.get(log) ?? new Set();
-  if (!isSlip(error)) {
+  if (!isProgrammingError(error)) {
     const counts = failures.get(log) ?? new Map<string, number>();
     const count = (counts.get(path) ?? 0) + 1;
     failures.set(log, counts.set(path, count));
@@ -90,7 +90,7 @@ class NoAnswer extends TypeError {
   readonly mistake: string;
 
   constructor(path: string, answer: unknown, handler: RequestHandler) {
-    const what = `the handler '${path}' gave ${givenWords(answer)}`;
+    const what = `the handler '${path}' gave ${describeValue(answer)}`;
     super(`${what}, which is no JSON`);
     this.mistake = `${what}${atFunction(handler)}, which is no JSON: return null where there is nothing to say`;
   }

@@ -4,7 +4,7 @@
  */
 import { fileURLToPath } from 'node:url';
 import { UsageError } from '../base/errors.ts';
-import { atFunction, givenWords } from '../base/mistake.ts';
+import { atFunction, describeValue } from '../base/mistake.ts';
 import type { NodeContext, NodeProgram, RunningNode } from './program.ts';
 
 const FORM = "a node program is a module with 'export const node: NodeProgram = { start(context) { … } }'";
@@ -26,7 +26,7 @@ export async function startProgram(program: NodeProgram, context: NodeContext): 
   if (!isProgram(program)) throw new TypeError(`the module exports a 'node' without start(): ${FORM}`);
   const running: unknown = await program.start(context);
   if (isRunning(running)) return running;
-  throw new TypeError(`start() gave ${givenWords(running)}${atStart(program)}: ${REMEDY}`);
+  throw new TypeError(`start() gave ${describeValue(running)}${atStart(program)}: ${REMEDY}`);
 }
 
 /** Whether the export is a program with `functions`. An invalid export is left for `startProgram` to report. */

@@ -9,12 +9,12 @@
  */
 import type { EventEmitter } from 'node:events';
 import type { Client, ClientContext, ClientFactory, Completion, Invocation } from '../client/client.ts';
-import type { Results } from '../client/results.ts';
+import type { ResultValidator } from '../client/results.ts';
 import { keyText } from '../history/words.ts';
 import { within } from '../base/settle.ts';
 import { messageOf } from '../base/errors.ts';
 import { type Json, equal, received } from '../base/json.ts';
-import { isSlip } from '../base/mistake.ts';
+import { isProgrammingError } from '../base/mistake.ts';
 import { Refusal } from '../node/program.ts';
 import { type Access, type ClientSockets, NeverSent } from '../cluster/access.ts';
 
@@ -64,7 +64,7 @@ export interface Driver<Connection = unknown, Port extends string = string> {
 
 const tables = new WeakMap<ClientFactory, readonly [Operations, Driver]>();
 
-export function clientOf(operations: Operations, driver: Driver, results?: Results): ClientFactory {
+export function clientOf(operations: Operations, driver: Driver, results?: ResultValidator): ClientFactory {
   const factory: ClientFactory = (context) => new OperationsClient(operations, driver, context, results);
   tables.set(factory, [operations, driver]);
   return factory;
@@ -77,7 +77,7 @@ export function operationsOf(factory: ClientFactory | undefined): string[] | und
 }
 
 /** The same client, whose functions report to `results`. A client that `clientOf` has not made stays as it is. */
-export function reporting(factory: ClientFactory, results: Results): ClientFactory {
+export function withResultValidation(factory: ClientFactory, results: ResultValidator): ClientFactory {
   const table = tables.get(factory);
   return table === undefined ? factory : clientOf(...table, results);
 }
@@ -88,10 +88,10 @@ class OperationsClient implements Client {
   readonly #context: ClientContext;
   readonly #outside: NonNullable<ClientContext['outside']>;
   readonly #sockets: ClientSockets;
-  readonly #results: Results | undefined;
+  readonly #results: ResultValidator | undefined;
   #connection: Promise<unknown> | undefined;
 
-  constructor(operations: Operations, driver: Driver, context: ClientContext, results?: Results) {
+  constructor(operations: Operations, driver: Driver, context: ClientContext, results?: ResultValidator) {
     if (context.outside === undefined)
       throw new TypeError('`client: { … }` needs a system made by service, compose or running');
     this.#operations = operations;
@@ -115,7 +115,7 @@ class OperationsClient implements Client {
       const value = answer === undefined ? invocation.value : (JSON.parse(JSON.stringify(answer)) as Json);
       return { type: 'ok', value, node };
     } catch (error) {
-      if (isSlip(error)) throw error;
+      if (isProgrammingError(error)) throw error;
       if (error instanceof Refusal) this.#results?.refused(invocation.f);
       else this.#outside.moveOn();
       const isCertain = error instanceof Refusal || error instanceof NeverSent;
@@ -162,7 +162,7 @@ class OperationsClient implements Client {
     try {
       return await within(session.timeoutMs, this.#connection);
     } catch (error) {
-      if (isSlip(error)) throw error;
+      if (isProgrammingError(error)) throw error;
       throw new NeverSent(`no connection: ${messageOf(error)}`, { cause: error });
     }
   }

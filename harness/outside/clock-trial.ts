@@ -5,7 +5,7 @@
  */
 import type { Cluster } from '../cluster/cluster.ts';
 import { UsageError } from '../base/errors.ts';
-import { thrownWords } from '../base/mistake.ts';
+import { describeThrown } from '../base/mistake.ts';
 import type { NodeId } from '../node/program.ts';
 
 const OFFSET_MS = 5000;
@@ -22,7 +22,7 @@ export async function tryClock(
   try {
     while (readings.length < READINGS) readings.push(Number(await time.sleep(2).then(read)));
   } catch (error) {
-    throw new UsageError(`system.clock failed for ${node}: ${thrownWords(error)}`, { cause: error });
+    throw new UsageError(`system.clock failed for ${node}: ${describeThrown(error)}`, { cause: error });
   }
   const aheadMs = Math.round(readings[READINGS - 1] - time.wall());
   await clocks?.skew(node, {});

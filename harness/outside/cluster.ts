@@ -17,7 +17,7 @@ import {
 import { settledWithin, within } from '../base/settle.ts';
 import { HarnessError, UsageError, messageOf } from '../base/errors.ts';
 import type { Json, JsonObject } from '../base/json.ts';
-import { isSlip, thrownWords } from '../base/mistake.ts';
+import { isProgrammingError, describeThrown } from '../base/mistake.ts';
 import { unreachable } from '../cluster/node-group.ts';
 import type { NodeId } from '../node/program.ts';
 import { realTime, sleep } from '../base/time.ts';
@@ -68,7 +68,7 @@ export class OutsideCluster implements Cluster {
   readonly #noteUnawaited = (error: unknown): void => {
     this.#notes.set(
       'await',
-      `A promise was rejected, and the target may lack an await: ${thrownWords(error)}`,
+      `A promise was rejected, and the target may lack an await: ${describeThrown(error)}`,
     );
   };
 
@@ -112,7 +112,7 @@ export class OutsideCluster implements Cluster {
     if (flaw !== undefined) throw this.#skewsClocks ? notUnderFaketime(flaw) : new HarnessError(flaw);
     await this.#tryProbes();
     await this.#ask(setup, this.system.entries[0], readyTimeoutMs).catch((error: unknown) => {
-      throw new HarnessError(`system.setup failed: ${thrownWords(error)}`, { cause: error });
+      throw new HarnessError(`system.setup failed: ${describeThrown(error)}`, { cause: error });
     });
     await this.#deployment.settle?.();
     for (const id of this.#everyone) await this.#proxies?.open(id, this.#deployment.addresses(id));
@@ -217,7 +217,8 @@ export class OutsideCluster implements Cluster {
     const { leads, clock } = this.#protocol;
     const asked = this.nodes.find((node) => this.system.entries.includes(node)) ?? this.nodes[0];
     await this.#ask(leads, asked, ANSWER_MS).catch((error: unknown) => {
-      if (isSlip(error)) throw new UsageError(`system.leads: ${thrownWords(error, leads)}`, { cause: error });
+      if (isProgrammingError(error))
+        throw new UsageError(`system.leads: ${describeThrown(error, leads)}`, { cause: error });
     });
     if (this.#skewsClocks)
       for (const node of this.nodes) await tryClock(this, node, () => this.#ask(clock, node, ANSWER_MS));
@@ -260,8 +261,8 @@ export class OutsideCluster implements Cluster {
     } catch (error) {
       // Only a ReferenceError is surely a bug. A TypeError, for example, may come from an incomplete answer.
       if (error instanceof ReferenceError && !this.#hasStarted)
-        throw new UsageError(`system.ready: ${thrownWords(error, ready)}`, { cause: error });
-      return isSlip(error) ? thrownWords(error) : messageOf(error);
+        throw new UsageError(`system.ready: ${describeThrown(error, ready)}`, { cause: error });
+      return isProgrammingError(error) ? describeThrown(error) : messageOf(error);
     }
   }
 

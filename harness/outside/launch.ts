@@ -1,7 +1,7 @@
 /** Works out the arguments, variables and files of one node of a service, for containers and processes alike. */
 import { z } from 'zod';
 import { UsageError, didYouMean } from '../base/errors.ts';
-import { thrownWords } from '../base/mistake.ts';
+import { describeThrown } from '../base/mistake.ts';
 import type { Addresses } from '../cluster/access.ts';
 import type { Placement, Service } from './system.ts';
 
@@ -38,7 +38,7 @@ export function launchOf(service: Service, placement: Placement): Launch {
     } catch (error) {
       const issue = error instanceof z.ZodError ? error.issues[0] : undefined;
       const path = ['system', field, ...(issue?.path ?? [])].join('.');
-      throw new UsageError(`${path} of ${node.id}: ${issue?.message ?? thrownWords(error)}`, {
+      throw new UsageError(`${path} of ${node.id}: ${issue?.message ?? describeThrown(error)}`, {
         cause: error,
       });
     }

@@ -18,7 +18,7 @@ import {
 import { settleAll, within } from '../base/settle.ts';
 import { HarnessError } from '../base/errors.ts';
 import type { JsonObject, Json } from '../base/json.ts';
-import { thrownWords } from '../base/mistake.ts';
+import { describeThrown } from '../base/mistake.ts';
 import type { NodeId } from '../node/program.ts';
 import { type NodeAddresses, hostAndPort } from '../cluster/access.ts';
 import { OutsideCluster } from './cluster.ts';
@@ -187,6 +187,6 @@ async function callTarget<T>(what: string, work: () => T | Promise<T>): Promise<
   try {
     return await within(MEANS_MS, work());
   } catch (error) {
-    throw new HarnessError(`${what} failed: ${thrownWords(error)}`, { cause: error });
+    throw new HarnessError(`${what} failed: ${describeThrown(error)}`, { cause: error });
   }
 }

@@ -9,8 +9,8 @@
 import { UsageError } from '../base/errors.ts';
 import { createRandom } from '../base/random.ts';
 import type { Runtime } from '../cluster/cluster.ts';
-import { ableKinds, splitKind, type FaultFamily } from '../cluster/fault.ts';
-import { trialOf } from '../explore/trial.ts';
+import { supportedKinds, splitKind, type FaultFamily } from '../cluster/fault.ts';
+import { createTrial } from '../explore/trial.ts';
 import { nodeNames } from '../run/cluster-nodes.ts';
 import { ableFamilies, parseNemesis, type NemesisPart } from '../run/faults/nemesis-spec.ts';
 import { requireNodeProgram } from '../run/load-target.ts';
@@ -19,7 +19,7 @@ import { findRuntime, targets } from '../stock/registry.ts';
 import { findTestbed } from '../stock/testbed.ts';
 import { type RunOptions, formatCommand, withDefaults } from './options.ts';
 import { type Plan, createPlan } from './plan.ts';
-import { outDirectory, parseJobs, seedsOf, wholeNumber } from './values.ts';
+import { prepareOutDirectory, parseJobs, listSeeds, wholeNumber } from './values.ts';
 
 export interface CapOptions extends RunOptions {
   readonly runs: string;
@@ -63,7 +63,7 @@ export async function planCap(references: readonly string[], options: CapOptions
     throw new UsageError(
       `--runtime: ${runtime.name} takes real time, so it measures one target; name one, or leave --runtime out`,
     );
-  const seeds = seedsOf(seed, wholeNumber('--runs', runs, 1));
+  const seeds = listSeeds(seed, wholeNumber('--runs', runs, 1));
   const planned: PlannedTarget[] = [];
   for (const reference of names) {
     const testbed = await findTestbed(reference);
@@ -74,7 +74,7 @@ export async function planCap(references: readonly string[], options: CapOptions
   const command = formatCommand('cap', references, withDefaults({ ...options, seed: seeds[0] }, 'cap'), {
     runs,
   });
-  return { runtime, seeds, jobs: parseJobs(jobs), out: outDirectory(out), targets: planned, command };
+  return { runtime, seeds, jobs: parseJobs(jobs), out: prepareOutDirectory(out), targets: planned, command };
 }
 
 function planCells(plan: Plan, seeds: readonly string[]): PlannedCell[] {
@@ -83,7 +83,7 @@ function planCells(plan: Plan, seeds: readonly string[]): PlannedCell[] {
   const shared = { ...fixed, workload: workloads[0].name, nodes };
   const parts =
     values.nemesis === undefined
-      ? families.map((family) => ({ family, kinds: ableKinds(family, runtime.abilities) }))
+      ? families.map((family) => ({ family, kinds: supportedKinds(family, runtime.abilities) }))
       : parseNemesis(values.nemesis, { families, runtime, nodes });
   const cells = parts.map((part) => {
     const { family } = part;
@@ -94,21 +94,21 @@ function planCells(plan: Plan, seeds: readonly string[]): PlannedCell[] {
     const scenarios = seeds.map((seed, index) => {
       const { kind, aim } = splitKind(kinds[index % kinds.length]);
       const fault = family.plan(kind, nodes, createRandom(seed).fork(family.name), aim);
-      return trialOf({ ...shared, ...spares, seed, fault });
+      return createTrial({ ...shared, ...spares, seed, fault });
     });
     return { family: family.name, scenarios };
   });
-  return [{ family: 'none', scenarios: seeds.map((seed) => trialOf({ ...shared, seed })) }, ...cells];
+  return [{ family: 'none', scenarios: seeds.map((seed) => createTrial({ ...shared, seed })) }, ...cells];
 }
 
 function findObstacle(family: FaultFamily, { testbed: { target }, runtime }: Plan): string | undefined {
-  if (ableKinds(family, runtime.abilities).length === 0) return `not on the runtime ${runtime.name}`;
+  if (supportedKinds(family, runtime.abilities).length === 0) return `not on the runtime ${runtime.name}`;
   return ableFamilies([family], runtime, target).length === 0 ? `it has no ${family.asks ?? ''}` : undefined;
 }
 
 /** The kinds that the user chose, or else the family's kinds, aimed at a minority if possible. */
 function chooseKinds({ family, kinds }: NemesisPart, { nodes, runtime }: Plan): readonly string[] {
-  if (kinds.length < ableKinds(family, runtime.abilities).length) return kinds;
+  if (kinds.length < supportedKinds(family, runtime.abilities).length) return kinds;
   if (Object.hasOwn(family.kinds, MINORITY)) return [MINORITY];
   if (family.aimed !== undefined) return kinds.map((kind) => `${kind}@${MINORITY}`);
   const isForm = family.explicit !== undefined && family.explicit.problem(MINORITY, nodes) === undefined;

@@ -1,6 +1,6 @@
 /** The types of run options. Each reads both the text of a flag and the typed value of a program. */
 import { UsageError } from '../base/errors.ts';
-import { type Limit, within } from '../base/limits.ts';
+import { type Limit, withinLimit } from '../base/limits.ts';
 import { parseDuration } from '../base/time.ts';
 import { duration, wholeNumber } from './values.ts';
 
@@ -57,7 +57,9 @@ export function count(least: number, limit: Limit): OptionType<number, number> {
 /** Programs may give a fraction. */
 export function rate(limit: Limit): OptionType<number, number> {
   const parse = (flag: string, input: unknown): number =>
-    typeof input === 'number' && input > 0 ? within(limit, flag, input) : count(1, limit).parse(flag, input);
+    typeof input === 'number' && input > 0
+      ? withinLimit(limit, flag, input)
+      : count(1, limit).parse(flag, input);
   return { ...NUMBER, parse };
 }
 
@@ -68,7 +70,7 @@ export function countPerNode(limit: Limit): OptionType<number | `${number}n`, (n
     parse(flag, input) {
       const perNode = /^(\d+)n$/.exec(String(input))?.[1];
       const value = wholeNumber(flag, perNode ?? String(input), 1, limit);
-      return (nodes) => (perNode === undefined ? value : within(limit, flag, value * nodes));
+      return (nodes) => (perNode === undefined ? value : withinLimit(limit, flag, value * nodes));
     },
   };
 }

@@ -13,11 +13,11 @@ import type { Requirement } from '../run/checks/requirements.ts';
 import { nodesOn } from '../run/cluster-nodes.ts';
 import { findWorkload, isPath, requireFamilies, requireOperations } from '../run/load-target.ts';
 import { canProveProgress } from '../run/phases/progress.ts';
-import { usualRecoveryMs } from '../run/phases/recovery.ts';
+import { defaultRecoveryMs } from '../run/phases/recovery.ts';
 import type { FixedFields, Scenario } from '../run/repro/scenario.ts';
 import type { Target, Workload } from '../run/target.ts';
 import { changesFromText } from '../runtimes/sim/settings-text.ts';
-import { runtimeFor } from '../stock/registry.ts';
+import { resolveRuntime } from '../stock/registry.ts';
 import { findTestbed } from '../stock/testbed.ts';
 import { type Mode, type RunOptions, type RunValues, parseOptions, toFlag, withDefaults } from './options.ts';
 import { wholeNumber } from './values.ts';
@@ -64,7 +64,7 @@ export async function loadSubject(
   return {
     reference,
     testbed,
-    runtime: await runtimeFor(target, modules.targetModule, { runtime: name, variant }),
+    runtime: await resolveRuntime(target, modules.targetModule, { runtime: name, variant }),
   };
 }
 
@@ -96,7 +96,7 @@ export function createPlan<In extends Mode>(
     operationTimeoutMs: values.operationTimeout,
     progressLimitMs: planProgress(plan),
     ...(values.recoveryLimit !== 0 && {
-      recoveryLimitMs: checkRetryTime('recoveryLimit', plan) ?? usualRecoveryMs(values.operationTimeout),
+      recoveryLimitMs: checkRetryTime('recoveryLimit', plan) ?? defaultRecoveryMs(values.operationTimeout),
     }),
     ...(values.failFast && { failFast: true }),
     final: true,

@@ -3,7 +3,7 @@
  * open is the search space, from which explore/swarm.ts picks each run.
  */
 import type { Ability } from '../cluster/cluster.ts';
-import { ableKinds, needsOf } from '../cluster/fault.ts';
+import { supportedKinds, requiredAbilities } from '../cluster/fault.ts';
 import { DAMAGING } from '../explore/evaluate/kept-cluster.ts';
 import { type SearchSpace, drawScenario } from '../explore/swarm.ts';
 import { WEIGHTS, familyWeights } from '../explore/weights.ts';
@@ -97,8 +97,8 @@ function chooseFamilies({ testbed: { target, families }, runtime, nodes, values 
     ...(runtime.simulates !== true && nodes.length === 1 ? LINK_ABILITIES : []),
   ];
   const supported = ableFamilies(families, runtime, target).flatMap((family) => {
-    const kinds = ableKinds(family, runtime.abilities).filter(
-      (kind) => !needsOf(family, kind).some((ability) => excluded.includes(ability)),
+    const kinds = supportedKinds(family, runtime.abilities).filter(
+      (kind) => !requiredAbilities(family, kind).some((ability) => excluded.includes(ability)),
     );
     return kinds.length === 0 ? [] : [{ family, kinds }];
   });

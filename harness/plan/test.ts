@@ -1,13 +1,13 @@
 /** Plans a test: all its runs have the same cluster, clients and families of faults. The seed picks the rest. */
 import { UsageError } from '../base/errors.ts';
 import { defined } from '../base/json.ts';
-import { stallMsOf } from '../history/stalls.ts';
+import { stallThresholdMs } from '../history/stalls.ts';
 import { targetInCommand } from '../run/checkout.ts';
 import { exactFault, requiredFaults, runRequirements } from '../run/checks/requirements.ts';
 import { nodeNames } from '../run/cluster-nodes.ts';
 import { type NemesisPart, parseNemesis, sparesWanted } from '../run/faults/nemesis-spec.ts';
 import { partsOf, readSchedule } from '../run/faults/schedule-file.ts';
-import { type GivenFault, requireDrawable, scheduleFor } from '../run/faults/schedule.ts';
+import { type GivenFault, assertFaultCountWithinLimit, scheduleFor } from '../run/faults/schedule.ts';
 import type { RequestedFaults, Scenario } from '../run/repro/scenario.ts';
 import { parseSettings } from '../runtimes/sim/options.ts';
 import { DEFAULT_NEMESIS, type RunOptions, formatCommand } from './options.ts';
@@ -50,7 +50,7 @@ export function planTest(subject: Subject, given: RunOptions): PlannedTest {
     ...(spares > 0 && { spares: nodeNames(spares, nodes.length) }),
     ...clients,
     recoveryLimitMs: fixed.recoveryLimitMs ?? 0,
-    ...(healsStalls && { stallMs: stallMsOf({ ...fixed, intervalMs }) }),
+    ...(healsStalls && { stallMs: stallThresholdMs({ ...fixed, intervalMs }) }),
     // All settings are stored, so that the run can be repeated after a default has changed.
     settings: parseSettings(plan.settings),
     faults: scheduleFor({ ...planned, plan: { ...fixed, nodes, seed, intervalMs } }),
@@ -82,7 +82,7 @@ function planFaults({ testbed: { target, families }, runtime, nodes, values }: P
   if (scheduleFile === undefined) {
     const text = values.nemesis ?? target.nemesis ?? runtime.nemesis ?? DEFAULT_NEMESIS;
     const nemesis = parseNemesis(text, environment);
-    requireDrawable(nemesis, { limitMs: timeLimitMs, intervalMs });
+    assertFaultCountWithinLimit(nemesis, { limitMs: timeLimitMs, intervalMs });
     const requires = values.nemesis === undefined ? undefined : requiredFaults(text);
     return { nemesis, requested: { nemesis: text, intervalMs, ...defined({ requires }) } };
   }

@@ -4,7 +4,7 @@ import { accessSync, constants } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { resolve } from 'node:path';
 import { UsageError, messageOf } from '../base/errors.ts';
-import { LIMITS, type Limit, within } from '../base/limits.ts';
+import { LIMITS, type Limit, withinLimit } from '../base/limits.ts';
 import { parseDuration } from '../base/time.ts';
 import { makeDirectory } from '../store/directory.ts';
 
@@ -30,12 +30,12 @@ export function wholeNumber(
   const value = Number(text);
   if (!Number.isInteger(value) || value < least || text.trim() === '')
     throw new UsageError(`${option}: expected a whole number of at least ${least}, got "${text}"`);
-  return limit === undefined ? value : within(limit, option, value, `"${text}"`);
+  return limit === undefined ? value : withinLimit(limit, option, value, `"${text}"`);
 }
 
 export function duration(option: string, text: string): number {
   const ms = parseDuration(text);
-  if (ms !== undefined && ms > 0) return within(LIMITS.duration, option, ms, `"${text}"`);
+  if (ms !== undefined && ms > 0) return withinLimit(LIMITS.duration, option, ms, `"${text}"`);
   throw new UsageError(`${option}: expected a duration such as 500ms, 30s or 2m, got "${text}"`);
 }
 
@@ -44,7 +44,7 @@ export function parseJobs(text: string | undefined): number {
 }
 
 /** The directory that `--out` names. It is made before anything that takes time. */
-export function outDirectory(path: string): string {
+export function prepareOutDirectory(path: string): string {
   try {
     makeDirectory(resolve(path));
     accessSync(path, constants.W_OK);
@@ -57,7 +57,7 @@ export function outDirectory(path: string): string {
 }
 
 /** `count` consecutive seeds. They start at `first`, or at a random seed. */
-export function seedsOf(first: string | undefined, count: number): string[] {
+export function listSeeds(first: string | undefined, count: number): string[] {
   const seed = first ?? String(randomInt(1_000_000));
   return Array.from({ length: count }, (_, index) => seedAfter(seed, index));
 }

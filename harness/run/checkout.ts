@@ -12,7 +12,7 @@ import type { TestPlan } from '../store/results.ts';
 const GIT_LIMIT_MS = 2000;
 
 /** The fields of a plan that tell where this command runs. */
-export function originOf(target: string, cwd = process.cwd()): Pick<TestPlan, 'cwd' | 'checkout'> {
+export function readOrigin(target: string, cwd = process.cwd()): Pick<TestPlan, 'cwd' | 'checkout'> {
   const git = (...words: string[]): string | undefined => {
     const options = { cwd, encoding: 'utf8', timeout: GIT_LIMIT_MS } as const;
     const { status, stdout } = spawnSync('git', ['--no-optional-locks', ...words], options);

@@ -22,7 +22,7 @@ const WATCH_FAILURES_MAX = 3;
  * Throws a HarnessError that names the nodes that do not answer and the links that are silent. No fault is in force
  * yet, so a slow link belongs to the network: links that short probes find silent are probed again with more time.
  */
-export async function requireWhole(cluster: Cluster): Promise<void> {
+export async function assertHealthy(cluster: Cluster): Promise<void> {
   const isHealthy = (await findHealthProblem(cluster)) === undefined;
   const problem = isHealthy ? undefined : await findHealthProblem(cluster, cluster.nodes, CARRY_MS);
   if (problem !== undefined) throw new HarnessError(`before the test began ${problem}; see the nodes' logs`);

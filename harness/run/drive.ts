@@ -8,8 +8,8 @@
 import { plainClient } from '../client/client.ts';
 import { Impatience } from '../client/impatience.ts';
 import { type TargetBugWatch, TargetBugDetector } from '../client/mistakes.ts';
-import { Results } from '../client/results.ts';
-import { reporting } from '../outside/client.ts';
+import { ResultValidator } from '../client/results.ts';
+import { withResultValidation } from '../outside/client.ts';
 import { getSignatures } from './define-workload.ts';
 import { ClientWorker } from '../client/worker.ts';
 import type { Abilities, Cluster } from '../cluster/cluster.ts';
@@ -43,7 +43,7 @@ import { planProgress, fetchStatuses, type ProgressPlan, type ProgressRequest } 
 import { Recovery } from './phases/recovery.ts';
 import type { EarlyStop, FaultRecord } from '../store/results.ts';
 import { type GivenFault, scheduleGenerator } from './faults/schedule.ts';
-import { type ScheduledOperation, generatorOf, scriptGenerator } from './operations.ts';
+import { type ScheduledOperation, createGenerator, scriptGenerator } from './operations.ts';
 import { Triggers } from './faults/triggers.ts';
 
 /** Time that a change of members gets to finish after all faults are healed. */
@@ -148,7 +148,7 @@ class Drive {
   #watched: readonly string[] | undefined;
   /** The bug in the target that keeps it from being tested. */
   #targetError: UsageError | undefined;
-  readonly #results: Results;
+  readonly #results: ResultValidator;
   readonly #finalPhase: FinalPhase;
   /** Whether the cluster was healthy, with settled members, when the faults were last healed. */
   #isHealthy = true;
@@ -213,14 +213,14 @@ class Drive {
       found: (targetError) => this.#abortForTargetError(targetError),
     };
     const signatures = getSignatures(request.workload);
-    this.#results = new Results(signatures ?? {}, watch);
+    this.#results = new ResultValidator(signatures ?? {}, watch);
     const workerOptions = {
       impatience: this.#impatience,
       crowded: habits?.crowd?.node,
       // A workload without signatures may keep a session across keys.
       mayReturn: cluster.system && signatures && watch.isCalm,
       cluster,
-      factory: reporting(factory, this.#results),
+      factory: withResultValidation(factory, this.#results),
       timeoutMs: plan.operationTimeoutMs,
       random: createRandom(plan.seed).fork('clients'),
       call: this.#ledger.callAsClient.bind(this.#ledger),
@@ -344,7 +344,7 @@ class Drive {
     if (operations !== undefined) return scriptGenerator(operations);
     const { concurrency, timeLimitMs, habits } = plan;
     const options = { concurrency, timeLimitMs, contention: habits?.contention, keyLife: habits?.keyLife };
-    const work = generatorOf(workload, 'generator', options);
+    const work = createGenerator(workload, 'generator', options);
     const paced = plan.rate === undefined ? work : rate(plan.rate, work);
     return habits === undefined ? paced : withHabits(habits, paced);
   }

@@ -9,7 +9,7 @@
  */
 import { UsageError } from '../base/errors.ts';
 import { equal, isJsonObject, received, type Json, type JsonObject } from '../base/json.ts';
-import { givenWords, thrownWords } from '../base/mistake.ts';
+import { describeValue, describeThrown } from '../base/mistake.ts';
 import type { Cluster, Inspection } from '../cluster/cluster.ts';
 import type { Broken } from '../history/assertions.ts';
 import type { NodeId } from '../node/program.ts';
@@ -132,9 +132,9 @@ class Watcher {
     try {
       const answer: unknown = invariant(statuses);
       if (typeof answer === 'boolean') return answer;
-      why = `expected true or false of it, got ${givenWords(answer)}`;
+      why = `expected true or false of it, got ${describeValue(answer)}`;
     } catch (error) {
-      why = `it threw ${thrownWords(error, invariant)}; a node that is down has no status`;
+      why = `it threw ${describeThrown(error, invariant)}; a node that is down has no status`;
     }
     const { target, mistake } = this.#watch;
     this.#isOver = true;

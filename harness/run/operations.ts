@@ -10,20 +10,20 @@ import { HarnessError, UsageError } from '../base/errors.ts';
 import type { Generator } from '../generator/generator.ts';
 import { isGenerator, validate } from '../generator/validate.ts';
 import { type History, isClient } from '../history/operation.ts';
-import { atFunction, givenWords, thrownWords } from '../base/mistake.ts';
+import { atFunction, describeValue, describeThrown } from '../base/mistake.ts';
 import { NANOS_PER_MS } from '../base/time.ts';
 import type { Workload, WorkloadOptions } from './target.ts';
 
 type Options = Parameters<NonNullable<Workload['finalGenerator']>>[0];
 
 /** The generator that this function of the workload makes; undefined when the workload lacks the function. */
-export function generatorOf(workload: Workload, part: 'generator', options: WorkloadOptions): Generator;
-export function generatorOf<Part extends 'progressGenerator' | 'finalGenerator'>(
+export function createGenerator(workload: Workload, part: 'generator', options: WorkloadOptions): Generator;
+export function createGenerator<Part extends 'progressGenerator' | 'finalGenerator'>(
   workload: Workload,
   part: Part,
   options: WorkloadOptions & Parameters<NonNullable<Workload[Part]>>[0],
 ): Generator | undefined;
-export function generatorOf(
+export function createGenerator(
   workload: Workload,
   part: 'generator' | 'progressGenerator' | 'finalGenerator',
   options: WorkloadOptions,
@@ -36,7 +36,7 @@ export function generatorOf(
     const what =
       error instanceof UsageError
         ? `${who}${atFunction(code)}: ${error.message}`
-        : `${who} threw: ${thrownWords(error)}`;
+        : `${who} threw: ${describeThrown(error)}`;
     return new UsageError(what, { cause: error });
   };
   let made: unknown;
@@ -47,7 +47,7 @@ export function generatorOf(
   }
   if (isGenerator(made)) return validate(made, explain);
   throw new UsageError(
-    `${who} gave ${givenWords(made)}${atFunction(code)}, and no generator: return one, such as ` +
+    `${who} gave ${describeValue(made)}${atFunction(code)}, and no generator: return one, such as ` +
       `repeat(op('read')), or fromFunction(…) around a function that gives operations`,
   );
 }

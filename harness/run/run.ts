@@ -17,36 +17,36 @@ import { join, resolve } from 'node:path';
 import type { Cluster, Runtime } from '../cluster/cluster.ts';
 import { ownMark } from '../engine/owner.ts';
 import { HarnessError, messageOf } from '../base/errors.ts';
-import { reproIn } from './repro/run-repro.ts';
+import { loadRunRepro } from './repro/run-repro.ts';
 import { type Recorder, openRecorder } from '../history/recorder.ts';
 import type { History } from '../history/operation.ts';
 import { writeRunFile } from '../base/run-file.ts';
 import { RUN_FILES, createRunDirectory, linkLatest, writeRunJson } from '../store/directory.ts';
-import { traceIn } from '../store/load.ts';
-import { areWhole, readNodeLogs } from '../store/node-logs.ts';
-import { releaseRoom, reserveDiskSpace } from '../store/running.ts';
+import { openTrace } from '../store/load.ts';
+import { areLogsComplete, readNodeLogs } from '../store/node-logs.ts';
+import { releaseDiskSpace, reserveDiskSpace } from '../store/running.ts';
 import { saveRun, saveWarnings } from '../store/save.ts';
 import {
   ALL_CHECKERS,
   CHECK_LIMIT_MS,
   type CheckRequest,
   checkRun,
-  unfinished,
-  withErrorsExplained,
+  unfinishedResult,
+  downgradeExpectedErrors,
 } from './checks/check-run.ts';
-import { withPlaces } from './checks/places.ts';
-import { advised } from '../history/time-up.ts';
-import { requireWhole } from './cluster-health.ts';
+import { addCodeLocations } from './checks/places.ts';
+import { addTimeoutAdvice } from '../history/time-up.ts';
+import { assertHealthy } from './cluster-health.ts';
 import { clusterNodes } from './cluster-nodes.ts';
 import { drive, type DriveOutcome, type RunSetup } from './drive.ts';
 import { type Follower, followInThread, followHere } from './checks/follow.ts';
-import { type NemesisPart, abilitiesOf } from './faults/nemesis-spec.ts';
-import { deciding, isPrefixClosed } from './checks/online-checks.ts';
+import { type NemesisPart, collectAbilities } from './faults/nemesis-spec.ts';
+import { selectDecidingCheckers, isPrefixClosed } from './checks/online-checks.ts';
 import type { Reporter, RunRecord } from '../store/reporter.ts';
 import type { CheckResult, Gap } from '../store/results.ts';
 import { RunLog } from './run-log.ts';
 import { formatSchedule } from './faults/schedule-file.ts';
-import { resultsOf } from './checks/verdicts.ts';
+import { buildResults } from './checks/verdicts.ts';
 import { defined } from '../base/json.ts';
 
 const LOGS_LOST = 'Logs could not be collected';
@@ -114,24 +114,24 @@ export async function runTest(request: TestRequest): Promise<RunRecord> {
   const { history, faults, startedMs, watched, error } = recorded;
   const logs = readNodeLogs(directory, [...plan.nodes, ...(plan.spares ?? [])]);
   const gaps: Gap[] = error !== undefined || signal.aborted ? ['history'] : [];
-  if (!areWhole(logs) || log.problems.some(({ title }) => title === LOGS_LOST)) gaps.push('logs');
+  if (!areLogsComplete(logs) || log.problems.some(({ title }) => title === LOGS_LOST)) gaps.push('logs');
   if (gaps.length === 0) log.note({ recorded: true });
 
   log.phase(`checking ${history.length} entries of history`);
   for (const note of recorded.notes) log.phase(note);
-  const explained = withErrorsExplained(logs, faults, recorded.problems);
+  const explained = downgradeExpectedErrors(logs, faults, recorded.problems);
   const found = await check(request, { history, logs: explained, faults, startedMs, watched, gaps });
-  const checks = await withPlaces(advised(found, plan.command), request);
+  const checks = await addCodeLocations(addTimeoutAdvice(found, plan.command), request);
 
   // The checks of an interrupted run cannot confirm the violation at which it was stopped.
   const stopped = signal.aborted ? undefined : recorded.stopped;
   const problems = [...recorded.problems, ...log.problems];
-  const results = resultsOf(
+  const results = buildResults(
     { plan, target, history, logs, checks, faults, stopped, problems },
     { ...recorded, gaps },
   );
   if (results.valid === true) discardDisks(directory, plan.nodes);
-  const artifacts = { ...traceIn(directory), ...reproIn(directory, { plan, results, history }) };
+  const artifacts = { ...openTrace(directory), ...loadRunRepro(directory, { plan, results, history }) };
   const record = await save({ plan: request.plan, results, history, logs, ...artifacts }, request, log);
   if (error !== undefined && results.valid !== false) throw new UnfinishedRun(error, directory);
   return record;
@@ -154,7 +154,9 @@ async function recordHistory(request: TestRequest, log: RunLog): Promise<Recorde
   reserveDiskSpace(directory);
   try {
     // The end of the history may need the reserved disk space. Free it once the nodes are gone and cannot fill it.
-    const outcome = await withCluster(request, recorder, follower, log).finally(() => releaseRoom(directory));
+    const outcome = await withCluster(request, recorder, follower, log).finally(() =>
+      releaseDiskSpace(directory),
+    );
     await log.attempt('The faults that happened could not be written', () =>
       writeRunFile(directory, RUN_FILES.faults, formatSchedule(outcome.happened)),
     );
@@ -183,7 +185,7 @@ async function startOnlineChecks(
   history: History,
 ): Promise<Follower | undefined> {
   if (plan.failFast !== true || plan.known !== undefined) return undefined;
-  const checkers = deciding(target, workload, plan);
+  const checkers = selectDecidingCheckers(target, workload, plan);
   const report = (note: string): void => observer.phase(note);
   if (runtime.simulates === true || !checkers.some(isPrefixClosed)) return followHere(checkers, report);
   const names = checkers.map(({ name }) => name);
@@ -198,7 +200,7 @@ async function withCluster(
   log: RunLog,
 ): Promise<DriveOutcome> {
   const { plan, directory, runtime, trace } = request;
-  const needed = abilitiesOf([...request.nemesis, ...familiesThatRemoveNodes(request)]);
+  const needed = collectAbilities([...request.nemesis, ...familiesThatRemoveNodes(request)]);
   const cluster = runtime.create({
     runId: plan.runId,
     ...clusterNodes(plan, request.target, needed),
@@ -212,7 +214,7 @@ async function withCluster(
     await startUnlessAborted(cluster, request.signal);
     // For people who want to query a node themselves, with curl or a browser.
     log.phase(`they answer at ${plan.nodes.map((node) => cluster.endpoint(node)).join(' ')}`);
-    await requireWhole(cluster);
+    await assertHealthy(cluster);
     trace?.begin(cluster.time.now());
     const { abilities, simulates = false } = runtime;
     const hooks = { observer: log, note: log.note.bind(log), follower };
@@ -254,7 +256,7 @@ async function check(
 ): Promise<readonly CheckResult[]> {
   if (signal.aborted) {
     const why = 'the run was interrupted; `splitbrain check` can check what was recorded';
-    return [unfinished(ALL_CHECKERS, why, 0)];
+    return [unfinishedResult(ALL_CHECKERS, why, 0)];
   }
   const timeoutMs = plan.checkLimitMs ?? CHECK_LIMIT_MS;
   const request = { targetModule, workload: workload.name, standardModule, known: plan.known, timeoutMs };

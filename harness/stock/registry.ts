@@ -30,7 +30,7 @@ export function findRuntime(name: string): Runtime {
 }
 
 /** The runtime for this target. For an outside system, it has only the abilities that the system supports too. */
-export async function runtimeFor(
+export async function resolveRuntime(
   target: Target,
   targetModule: string,
   { runtime, variant = '' }: { readonly runtime?: string | undefined; readonly variant?: string | undefined },

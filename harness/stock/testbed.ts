@@ -4,7 +4,7 @@ import { faults } from '../../nemesis/index.ts';
 import { targets } from '../../targets/index.ts';
 import { UsageError } from '../base/errors.ts';
 import { moduleBeside } from '../base/module-url.ts';
-import { type Earlier, requireFitting } from '../explore/replay.ts';
+import { type StoredRun, assertTargetMatches } from '../explore/replay.ts';
 import type { Testbed } from '../explore/testbed.ts';
 import { loadTarget, requireClaims, targetModuleOf } from '../run/load-target.ts';
 import type { Target } from '../run/target.ts';
@@ -28,11 +28,11 @@ export async function findTestbed(reference: string): Promise<Testbed> {
 }
 
 /** The testbed of an earlier run. Throws a UsageError that names the file when the target is gone or has changed. */
-export async function testbedFor(earlier: Earlier): Promise<Testbed> {
-  const testbed = await findTestbed(earlier.scenario.target).catch((error: unknown) => {
+export async function loadStoredTestbed(stored: StoredRun): Promise<Testbed> {
+  const testbed = await findTestbed(stored.scenario.target).catch((error: unknown) => {
     if (!(error instanceof UsageError)) throw error;
-    throw new UsageError(`${earlier.file}: target: ${error.message}`, { cause: error });
+    throw new UsageError(`${stored.file}: target: ${error.message}`, { cause: error });
   });
-  requireFitting(earlier, testbed);
+  assertTargetMatches(stored, testbed);
   return testbed;
 }

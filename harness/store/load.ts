@@ -45,7 +45,7 @@ export async function loadRun(directory: string): Promise<LoadedRun> {
     results,
     history,
     logs,
-    ...traceIn(directory),
+    ...openTrace(directory),
     directory,
     complete: written !== undefined,
     notes,
@@ -84,7 +84,7 @@ async function readHistoryOf(directory: string): Promise<Pick<ReadHistory, 'hist
  * The trace in a run directory as part of a run's record; empty if the run has no trace. Each iteration reads the
  * file again.
  */
-export function traceIn(directory: string): Pick<RunRecord, 'trace'> {
+export function openTrace(directory: string): Pick<RunRecord, 'trace'> {
   const path = join(directory, RUN_FILES.trace);
   return existsSync(path) ? { trace: { [Symbol.iterator]: () => entriesOf(path) } } : {};
 }

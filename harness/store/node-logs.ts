@@ -31,7 +31,7 @@ export function readNodeLogs(
 }
 
 /** Whether every log was read to its end. */
-export function areWhole(logs: Readonly<Record<string, readonly LogEntry[]>>): boolean {
+export function areLogsComplete(logs: Readonly<Record<string, readonly LogEntry[]>>): boolean {
   return Object.values(logs).every((log) => log.at(-1)?.event !== UNREAD);
 }
 

@@ -80,7 +80,7 @@ const problem = z
   .partial();
 
 /** A problem with the well-formed fields of this value. A plain text becomes the title. */
-export function wellFormed(value: unknown): Problem {
+export function sanitizeProblem(value: unknown): Problem {
   const given = isJsonObject(value) ? value : { title: value };
   const issues = new Map(problem.safeParse(given).error?.issues.map((issue) => [issue.path[0], issue]));
   const kept: Partial<Problem> = Object.fromEntries(

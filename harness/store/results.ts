@@ -6,7 +6,7 @@ import type { Way } from '../cluster/cluster.ts';
 import type { FaultEffect } from '../cluster/fault.ts';
 import type { SimEntry } from '../runtimes/sim/observer.ts';
 import type { History, OutcomeCounts } from '../history/operation.ts';
-import { kindOf, sentenceOf } from '../history/problem-kind.ts';
+import { problemKind, problemSentence } from '../history/problem-kind.ts';
 import { ASSERTIONS } from '../history/assertions.ts';
 import type { Habits } from '../history/habits.ts';
 import { PROGRESS } from '../history/progress.ts';
@@ -141,7 +141,7 @@ export interface Failure {
 }
 
 /** The first deciding check with this verdict. */
-export function decisive(
+export function findDecidingCheck(
   { checks, claims }: Pick<RunResults, 'checks' | 'claims'>,
   valid: Validity,
 ): Failure | undefined {
@@ -163,7 +163,7 @@ export function symptomsOf({ checks, claims }: Pick<RunResults, 'checks' | 'clai
   const failed = checks.filter(({ checker, valid }) => valid === false && decides(checker, claims));
   if (failed.length === 0) return undefined;
   const kinds = failed.flatMap(({ checker, problems }) =>
-    (problems.length === 0 ? ['no problem named'] : problems.map(kindOf)).map(
+    (problems.length === 0 ? ['no problem named'] : problems.map(problemKind)).map(
       (kind) => `${checker}: ${kind}`,
     ),
   );
@@ -171,7 +171,7 @@ export function symptomsOf({ checks, claims }: Pick<RunResults, 'checks' | 'clai
   return {
     kinds: [...new Set(kinds)],
     names: [...new Set(failed.flatMap(namedFailures))],
-    sentence: problem ? sentenceOf(problem) : failed[0].summary,
+    sentence: problem ? problemSentence(problem) : failed[0].summary,
   };
 }
 
@@ -317,7 +317,7 @@ export interface RunResults {
 export type TraceEntry = SimEntry;
 
 /** The properties that the target claims under the run's faults, and that have this verdict. */
-export function promised({ claims }: Pick<RunResults, 'claims'>, valid: boolean): string[] {
+export function claimedProperties({ claims }: Pick<RunResults, 'claims'>, valid: boolean): string[] {
   return claims
     .filter((claim) => claim.claimed === 'yes' && claim.valid === valid)
     .map(({ property }) => property);
@@ -327,7 +327,7 @@ export function promised({ claims }: Pick<RunResults, 'claims'>, valid: boolean)
 export function describeViolations(results: Omit<RunResults, 'summary'>): string {
   const named = (noun: string, names: readonly string[]): string =>
     `${noun}${names.length === 1 ? '' : 's'} ${names.map((name) => `"${name}"`).join(' and ')}`;
-  const properties = promised(results, false);
+  const properties = claimedProperties(results, false);
   if (properties.length > 0) return `broke its ${named('promise', properties)}`;
   const failed = results.checks
     .filter(({ checker, valid }) => valid === false && decides(checker, results.claims))

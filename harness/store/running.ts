@@ -45,11 +45,11 @@ export function reserveDiskSpace(directory: string): void {
       writeFileSync(join(directory, RUN_FILES.reserve), randomBytes(kib * 1024));
       return;
     } catch {
-      releaseRoom(directory);
+      releaseDiskSpace(directory);
     }
   }
 }
 
-export function releaseRoom(directory: string): void {
+export function releaseDiskSpace(directory: string): void {
   rmSync(join(directory, RUN_FILES.reserve), { force: true });
 }

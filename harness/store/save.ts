@@ -9,7 +9,7 @@ import type { Problem } from '../history/checker.ts';
 import type { Reporter, RunRecord } from './reporter.ts';
 import { writeRunFile } from '../base/run-file.ts';
 import { RUN_FILES, writeRunJson } from './directory.ts';
-import { releaseRoom } from './running.ts';
+import { releaseDiskSpace } from './running.ts';
 
 export interface WrittenReports {
   readonly paths: readonly string[];
@@ -100,7 +100,7 @@ export async function saveRun(
   reporters: readonly Reporter[],
 ): Promise<Omit<WrittenReports, 'paths'>> {
   const wanted = reporters.filter((reporter) => reporter.wanted?.(record) ?? true);
-  releaseRoom(directory);
+  releaseDiskSpace(directory);
   const first = await writeReports(directory, record, wanted.slice(0, 1));
   const problems = [...first.problems];
   try {

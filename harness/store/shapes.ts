@@ -11,7 +11,7 @@ import type { FaultEffect } from '../cluster/fault.ts';
 import type { Habits } from '../history/habits.ts';
 import { certainShape, needShape } from './diagnosis.ts';
 import type { FieldShapes } from './field-shapes.ts';
-import { examinedShape, validityShape as validity, wellFormed } from './problem-shape.ts';
+import { examinedShape, validityShape as validity, sanitizeProblem } from './problem-shape.ts';
 import type { ClaimResult, Diagnosis, FaultRecord, RunResults, TestPlan } from './results.ts';
 import { RUN_FILES } from './directory.ts';
 import type { RunFacts } from './running.ts';
@@ -24,13 +24,13 @@ export function readPlan(directory: string): TestPlan {
 /** Throws like `readPlan`, but never because of a malformed problem. */
 export function readResults(directory: string): RunResults {
   const results = readShaped<RunResults>(join(directory, RUN_FILES.results), resultsShape);
-  const checks = results.checks.map((check) => ({ ...check, problems: check.problems.map(wellFormed) }));
+  const checks = results.checks.map((check) => ({ ...check, problems: check.problems.map(sanitizeProblem) }));
   const { diagnosis } = results;
   return {
     ...results,
     checks,
-    harnessProblems: results.harnessProblems.map(wellFormed),
-    ...(diagnosis && { diagnosis: { ...diagnosis, problem: wellFormed(diagnosis.problem) } }),
+    harnessProblems: results.harnessProblems.map(sanitizeProblem),
+    ...(diagnosis && { diagnosis: { ...diagnosis, problem: sanitizeProblem(diagnosis.problem) } }),
   };
 }
 
@@ -71,8 +71,8 @@ function readShaped<T>(path: string, shape: z.ZodType & { readonly shape: FieldS
 }
 
 /**
- * Accepts anything, also a missing field; `readShaped` does not use the default. `scenarioOf` checks such fields of a
- * plan later, and `wellFormed` checks problems.
+ * Accepts anything, also a missing field; `readShaped` does not use the default. `toScenario` checks such fields of a
+ * plan later, and `sanitizeProblem` checks problems.
  */
 const unchecked = z.any().default(null);
 

@@ -7,7 +7,7 @@ import { z } from 'zod';
 import { UsageError } from '../../harness/base/errors.ts';
 import type { Random } from '../../harness/base/random.ts';
 import type { Ability } from '../../harness/cluster/cluster.ts';
-import { needsOf, type Fault, type FaultFamily } from '../../harness/cluster/fault.ts';
+import { requiredAbilities, type Fault, type FaultFamily } from '../../harness/cluster/fault.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import { AIMED, SAME, drawAim, strikeable } from '../common/aim.ts';
 import { defineFamily, namedPlan, type Range } from '../common/family.ts';
@@ -189,7 +189,7 @@ export function withChains(
   const chains = defineChains(family.name, added, torn);
   const of = (kind: string): FaultFamily => (added.has(kind) ? chains : family);
   const kinds = { ...family.kinds, ...chains.kinds };
-  const baseNeeds = needsOf(family, '');
+  const baseNeeds = requiredAbilities(family, '');
   const needs = (kind: string): readonly Ability[] =>
     added.has(kind) ? [...new Set<Ability>([...baseNeeds, 'crash-point'])] : baseNeeds;
   return {

@@ -2,19 +2,19 @@
  * The first screen of the page, for a reader who did not write the test: the verdict, one sentence, its picture, the
  * cause, why to believe it, and how to repeat it. The rest of the page proves it.
  */
-import { sentenceOf } from '../../harness/history/problem-kind.ts';
+import { problemSentence } from '../../harness/history/problem-kind.ts';
 import { capitalized, plural } from '../../harness/base/words.ts';
 import type { RunRecord, RunRepro } from '../../harness/store/reporter.ts';
 import {
   describeBrokenClaim,
   causeTitle,
-  certainOf,
+  describeDecidingEvent,
   isDebuggable,
-  placedOf,
-  problemGroups,
+  findProblemWithCode,
+  groupProblems,
   reasonsToBelieve,
   buildRepeatCommand,
-  storyOf,
+  buildStory,
   type Story,
 } from '../story.ts';
 import { cut, setupWords, verdictWords } from '../words.ts';
@@ -33,7 +33,7 @@ const DEBUG = markup`<p class="hint" id="debug"><code>npx splitbrain replay repr
 export function firstScreen(record: RunRecord): Markup {
   const { plan, results } = record;
   const { word, meaning, exitCode } = verdictWords(results.valid);
-  const story = storyOf(record);
+  const story = buildStory(record);
   const hasFailed = results.valid === false;
   const variant = plan.variant === undefined ? '' : `variant ${plan.variant}, `;
   const headline = hasFailed && story !== undefined ? story.sentence : results.summary;
@@ -54,7 +54,7 @@ export function firstScreen(record: RunRecord): Markup {
 
 /** What the reader must know before trusting the rest: the run was cut short, or the page leaves something out. */
 function caution({ results: { valid, notes = [], harnessProblems } }: RunRecord): Child {
-  const troubles = valid === false ? harnessProblems.slice(0, 1).map(sentenceOf) : [];
+  const troubles = valid === false ? harnessProblems.slice(0, 1).map(problemSentence) : [];
   const words = [...troubles, ...notes.slice(0, 1)].join(' ');
   return words === '' ? '' : markup`<p class="caution">${cut(words, SENTENCE_MAX)}</p>`;
 }
@@ -67,9 +67,9 @@ function evidence(story: Story): Markup {
 
 /** The code frame. That of another problem than the story's needs its own sentence, and gets less room. */
 function code(story: Story): Child {
-  const placed = placedOf(story);
+  const placed = findProblemWithCode(story);
   if (placed === undefined || placed === story.problem) return codeFrame(placed?.place);
-  return codeFrame(placed.place, 1, cut(sentenceOf(placed), SENTENCE_MAX));
+  return codeFrame(placed.place, 1, cut(problemSentence(placed), SENTENCE_MAX));
 }
 
 function cause(story: Story | undefined, { plan, results }: RunRecord): Child {
@@ -79,7 +79,7 @@ function cause(story: Story | undefined, { plan, results }: RunRecord): Child {
   const title = story === undefined || sentences.length === 0 ? 'The variant' : causeTitle(story);
   const lines = sentences.map((sentence) => markup`<span>${sentence}</span> `);
   return markup`<div id="cause"><h2>${title}</h2><p>${lines}</p>
-    ${certainOf(story).map((words) => markup`<p><a href="#small-run">${words}</a></p>`)}
+    ${describeDecidingEvent(story).map((words) => markup`<p><a href="#small-run">${words}</a></p>`)}
     ${mistake === undefined ? '' : markup`<p class="hint">This variant is broken on purpose: ${mistake}</p>`}</div>`;
 }
 
@@ -117,7 +117,7 @@ function download({ text, command, shrunk }: RunRepro, given: string): Markup {
 }
 
 function elsewhere(story: Story, record: RunRecord): Markup {
-  const others = problemGroups(record.results).filter(({ decides }) => decides).length - 1;
+  const others = groupProblems(record.results).filter(({ decides }) => decides).length - 1;
   const isSmall = story.diagnosis !== undefined;
   const more = others === 0 ? '' : `, and ${plural(others, 'other kind')} of problem`;
   return markup`<div class="elsewhere">${isSmall ? '' : alsoSeen(story, record)}

@@ -5,8 +5,8 @@ import { stripVTControlCharacters } from 'node:util';
 import { gzipSync } from 'node:zlib';
 import type { LogEntry } from '../../harness/history/checker.ts';
 import type { RunRecord } from '../../harness/store/reporter.ts';
-import { sceneOf } from '../scene.ts';
-import { problemGroups } from '../story.ts';
+import { buildScene } from '../scene.ts';
+import { groupProblems } from '../story.ts';
 import { plural } from '../../harness/base/words.ts';
 import { pageJson } from './markup.ts';
 import { differences, packHistory, packLogs, packTrace, type LogLine } from './page/columns.ts';
@@ -31,8 +31,8 @@ export function encodePayload(record: RunRecord, lines: readonly LogLine[], trac
     concurrency: plan.concurrency,
     history: packHistory(history),
     faults: results.faults,
-    problems: problemGroups(results).flatMap(({ problems, decides }, place): MarkedWindow[] => {
-      const window = sceneOf(problems[0], record).period;
+    problems: groupProblems(results).flatMap(({ problems, decides }, place): MarkedWindow[] => {
+      const window = buildScene(problems[0], record).period;
       return window === undefined ? [] : [{ number: place + 1, decides, from: window[0], to: window[1] }];
     }),
     walks: walksOf(record),
@@ -48,7 +48,7 @@ export function walksOf({ results, history }: RunRecord): WalkData[] {
     const entry = history.at(index);
     return entry?.index === index && entry.type === 'invoke';
   };
-  return problemGroups(results).flatMap(({ problems: [{ linearization }] }, place) => {
+  return groupProblems(results).flatMap(({ problems: [{ linearization }] }, place) => {
     if (linearization === undefined) return [];
     const { order, states, stuck } = linearization;
     const steps = order.concat(stuck.map(({ operation }) => operation));

@@ -5,9 +5,9 @@
 import type { Call } from '../../harness/history/operation.ts';
 import { showKey } from '../../harness/history/words.ts';
 import type { RunRecord } from '../../harness/store/reporter.ts';
-import { periodOf, sceneOf, timesOf, type Scene } from '../scene.ts';
-import { countOf, sentenceOf } from '../../harness/history/problem-kind.ts';
-import { buildGroupStory, problemGroups, storyOf, type Story } from '../story.ts';
+import { periodOf, buildScene, timesOf, type Scene } from '../scene.ts';
+import { countProblems, problemSentence } from '../../harness/history/problem-kind.ts';
+import { buildGroupStory, groupProblems, buildStory, type Story } from '../story.ts';
 import { plural } from '../../harness/base/words.ts';
 import { codeFrame } from './code-frame.ts';
 import { drawFigure } from './figures.ts';
@@ -19,7 +19,7 @@ const CARDS_MAX = 20;
 const ALSO_MAX = 20;
 
 export function problemsSection(record: RunRecord): Markup {
-  const groups = problemGroups(record.results);
+  const groups = groupProblems(record.results);
   const failures = groups.length === 0 ? [] : failedCalls(record.history);
   const cards = groups
     .slice(0, CARDS_MAX)
@@ -35,7 +35,7 @@ export function problemsSection(record: RunRecord): Markup {
 
 function card(story: Story, number: number, failures: readonly Call[], record: RunRecord): Markup {
   const { group, problem, scene, cause } = story;
-  const isTold = number === 1 && storyOf(record)?.problem === problem;
+  const isTold = number === 1 && buildStory(record)?.problem === problem;
   const summary = record.results.checks.find(({ checker }) => checker === group.foundBy)?.summary;
   const aside = group.decides ? '' : ', which does not count for the verdict';
   const [sentence, explanation, outcome] = withoutRepeats([
@@ -83,11 +83,11 @@ export function storyActions({ problem, scene, mismatch, diagnosis }: Story, num
 export function alsoSeen({ also, group }: Story, record: RunRecord): Child {
   if (also === undefined) return undefined;
   const items = group.problems.slice(1, 1 + ALSO_MAX).map((problem) => {
-    const scene = sceneOf(problem, record);
+    const scene = buildScene(problem, record);
     const key = scene.key === undefined ? '' : `Key ${showKey(scene.key)}: `;
-    return markup`<li>${key}${sentenceOf(problem)} ${timelineButton(scene, '')}</li>`;
+    return markup`<li>${key}${problemSentence(problem)} ${timelineButton(scene, '')}</li>`;
   });
-  const rest = countOf(group.problems) - 1 - items.length;
+  const rest = countProblems(group.problems) - 1 - items.length;
   const more = rest === 0 ? '' : markup`<li>And ${plural(rest, 'more problem')} of this kind.</li>`;
   return markup`<details class="also"><summary>${also}</summary><ul>${items}${more}</ul></details>`;
 }

@@ -5,8 +5,8 @@ import { callWords, nodeOf, showKey } from '../../harness/history/words.ts';
 import type { Certain } from '../../harness/store/diagnosis.ts';
 import type { RunRecord } from '../../harness/store/reporter.ts';
 import type { Diagnosis } from '../../harness/store/results.ts';
-import { certainWords, eventWords, futuresWords } from '../certain.ts';
-import { storyOf } from '../story.ts';
+import { describeCertain, describeEvent, describeFutures } from '../certain.ts';
+import { buildStory } from '../story.ts';
 import { cut, seconds } from '../words.ts';
 import { codeFrame } from './code-frame.ts';
 import { markup, scrolling, type Child, type Markup } from './markup.ts';
@@ -15,7 +15,7 @@ const STEPS_MAX = 50;
 const WORDS_MAX = 200;
 
 export function smallRunSection(record: RunRecord): Child {
-  const diagnosis = storyOf(record)?.diagnosis;
+  const diagnosis = buildStory(record)?.diagnosis;
   if (diagnosis === undefined) return undefined;
   const { certain } = diagnosis;
   const none = markup`<p>No event was found after which nearly all reruns fail.
@@ -38,12 +38,12 @@ function moment(certain: Certain): Markup {
       <ol>${others.map((words) => markup`<li>${words}</li>`)}</ol></details>`;
     return [
       seconds(one.time),
-      one === event ? markup`<strong>${eventWords(one)}</strong>` : eventWords(one),
+      one === event ? markup`<strong>${describeEvent(one)}</strong>` : describeEvent(one),
       markup`<code>${one.content}</code>`,
       markup`${handler}${others.length === 0 ? '' : more}`,
     ];
   });
-  return markup`<p><strong>${certainWords(certain)}</strong> ${futuresWords(certain)}</p>
+  return markup`<p><strong>${describeCertain(certain)}</strong> ${describeFutures(certain)}</p>
     <p class="hint">Reruns lose or delay later events at random. The bug may also be in an earlier or a later event.</p>
     ${codeFrame(event.code.at(0))}
     ${table('The events that led to it', ['Time', 'Event', 'Message', 'Handler'], rows)}

@@ -6,8 +6,8 @@
 import type { Json } from '../../harness/base/json.ts';
 import type { RunRecord } from '../../harness/store/reporter.ts';
 import type { TraceEntry } from '../../harness/store/results.ts';
-import { sceneOf } from '../scene.ts';
-import { problemGroups } from '../story.ts';
+import { buildScene } from '../scene.ts';
+import { groupProblems } from '../story.ts';
 import { DELIVERED, messageType, type TraceItem } from './page/diagram/trace-items.ts';
 
 /** Most items in a page. */
@@ -33,7 +33,7 @@ export function tracePart(record: RunRecord, max = TRACE_ITEMS_MAX): TracePart |
 
 /** Start of the first problem. If there is none, -Infinity, which keeps the beginning of the trace. */
 function firstProblem(record: RunRecord): number {
-  const windows = problemGroups(record.results).map(({ problems }) => sceneOf(problems[0], record).period);
+  const windows = groupProblems(record.results).map(({ problems }) => buildScene(problems[0], record).period);
   return windows.find((window) => window !== undefined)?.[0] ?? -Infinity;
 }
 

@@ -8,7 +8,7 @@ import type { RunRecord } from '../../harness/store/reporter.ts';
 import { markup, tableHead, type Markup } from '../html/markup.ts';
 import { placeCalls } from '../html/page/calls.ts';
 import { QUANTILES, byCompletion, toBuckets } from '../html/page/stats.ts';
-import { storyOf } from '../story.ts';
+import { buildStory } from '../story.ts';
 import { claimWords, claimsInOrder, faultsByFamily, outcomeWords } from '../words.ts';
 import { reportLink, serverLink, startedWords, type SuiteRun } from './runs.ts';
 import { originWords } from './suite.ts';
@@ -51,7 +51,7 @@ export function compareView(a: Side, b: Side): View {
 }
 
 function verdictCard(letter: string, { run, record }: Side): Markup {
-  const story = run.state === 'fail' ? storyOf(record) : undefined;
+  const story = run.state === 'fail' ? buildStory(record) : undefined;
   return section(
     `side-${letter}`,
     `${letter}: ${run.target}`,

@@ -6,7 +6,7 @@ import { blame, labelledCalls } from '../../checkers/common/blame.ts';
 import { entriesOf } from '../../checkers/common/calls.ts';
 import { examinedBy } from '../../checkers/common/vocabulary.ts';
 import { isJsonObject } from '../../harness/base/json.ts';
-import { listWords, plural } from '../../harness/base/words.ts';
+import { formatList, plural } from '../../harness/base/words.ts';
 import { op, repeat } from '../../harness/generator/index.ts';
 import type { Checker, Problem } from '../../harness/history/checker.ts';
 import { pairCalls, type Call } from '../../harness/history/operation.ts';
@@ -28,7 +28,7 @@ function problemOf(call: Call, to: string, term: string, leaders: readonly strin
     ...blame(title, call, `answered that ${to} leads term ${term}, but ${to} never led that term`),
     mismatch: {
       expected: `${to} as leader of term ${term}`,
-      got: leaders.length === 0 ? 'no leader' : listWords(leaders),
+      got: leaders.length === 0 ? 'no leader' : formatList(leaders),
     },
     figures: [labelledCalls('What the operator was told', [call, `transfer to ${to} → term ${term}`])],
   };

@@ -13,7 +13,7 @@ import { moduleBeside } from '../../harness/base/module-url.ts';
 import { createRandom } from '../../harness/base/random.ts';
 import { findWorkload } from '../../harness/run/load-target.ts';
 import { parseNemesis } from '../../harness/run/faults/nemesis-spec.ts';
-import { drawSchedule } from '../../harness/run/faults/schedule.ts';
+import { generateSchedule } from '../../harness/run/faults/schedule.ts';
 import { faults } from '../../nemesis/index.ts';
 import { targets } from '../../targets/index.ts';
 
@@ -63,7 +63,7 @@ export function scenarioOf(testbed: Testbed, options: SimulationOptions): Scenar
     timeLimitMs,
     operationTimeoutMs: 3000,
     settings: parseSettings({}),
-    faults: drawSchedule(parts, nodes, random, { limitMs: timeLimitMs, intervalMs }),
+    faults: generateSchedule(parts, nodes, random, { limitMs: timeLimitMs, intervalMs }),
     final: true,
     progressLimitMs: 0,
   };

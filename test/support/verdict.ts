@@ -1,7 +1,7 @@
 /** Judges a simulated run with the checkers of its workload and of its target. */
 import { worst, type Validity } from '../../harness/history/checker.ts';
 import { findWorkload, loadTarget } from '../../harness/run/load-target.ts';
-import { applicable, runChecker } from '../../harness/run/checks/check-run.ts';
+import { filterApplicable, runChecker } from '../../harness/run/checks/check-run.ts';
 import { targets } from '../../targets/index.ts';
 import type { Simulation } from './simulate.ts';
 
@@ -12,7 +12,7 @@ export async function verdictOn(run: Simulation, targetName: string, workload: s
   const target = await loadTarget(targets[targetName]);
   const all = [...findWorkload(target, workload).checkers, ...(target.checkers ?? [])];
   const context = { logs: run.logs, timeoutMs: CHECK_MS };
-  const verdicts = applicable(all, run.history, run.logs).map((each) =>
+  const verdicts = filterApplicable(all, run.history, run.logs).map((each) =>
     runChecker(each, run.history, context),
   );
   return worst((await Promise.all(verdicts)).map(({ valid }) => valid));

@@ -8,7 +8,7 @@
  */
 import { NANOS_PER_SECOND } from '../../../harness/base/time.ts';
 import type { CheckContext, Checker, Problem, Verdict } from '../../../harness/history/checker.ts';
-import { weighed } from '../../../harness/history/examined.ts';
+import { requireEvidence } from '../../../harness/history/examined.ts';
 import type { Lane } from '../../../harness/history/figure.ts';
 import type { Call, History } from '../../../harness/history/operation.ts';
 import { isJsonObject, type Json } from '../../../harness/base/json.ts';
@@ -171,7 +171,7 @@ export const saga: Checker = {
         ? withoutLedgers(sagas, audits)
         : judge(sagas, readLedgers(audit.completion, context.logs), audit, history, context);
     const later = Map.groupBy(requests.slice(judged.length), ({ call }) => call.invoke.f);
-    return weighed({
+    return requireEvidence({
       ...verdict,
       examined: {
         judged: judged.length,

@@ -15,10 +15,10 @@ const LACKS = [
 ];
 
 /** Whether an error or the last words of a process tell of a lack of memory. */
-export function tellsOfMemory(error: unknown): boolean {
+export function isOutOfMemory(error: unknown): boolean {
   if (!(error instanceof Error)) return typeof error === 'string' && LACKS.some((lack) => lack.test(error));
   // These messages may quote a user's file.
-  return tellsOfMemory(['UsageError', 'SyntaxError'].includes(error.name) ? error.cause : error.message);
+  return isOutOfMemory(['UsageError', 'SyntaxError'].includes(error.name) ? error.cause : error.message);
 }
 
 /** The memory of the machine or of the container, in bytes. */

@@ -10,7 +10,7 @@ import { fileURLToPath } from 'node:url';
 import type { Worker } from 'node:worker_threads';
 import { messageOf } from '../errors.ts';
 import { onUserExit } from './exit-guard.ts';
-import { MIB, OUT_OF_MEMORY, memoryLeft, memoryLimit, tellsOfMemory } from './memory.ts';
+import { MIB, OUT_OF_MEMORY, memoryLeft, memoryLimit, isOutOfMemory } from './memory.ts';
 import { moduleBeside } from '../module-url.ts';
 
 export interface ThreadOptions<Response> {
@@ -87,7 +87,7 @@ export function startThread<Request, Response>(
     else if (!hasEnded) onMessage(message);
   });
   worker.on('error', (error) =>
-    ended(!isUnwatched && tellsOfMemory(error) ? OUT_OF_MEMORY : messageOf(error)),
+    ended(!isUnwatched && isOutOfMemory(error) ? OUT_OF_MEMORY : messageOf(error)),
   );
   worker.on('exit', (code) => ended(`its thread exited with code ${code}`));
   return {
@@ -165,7 +165,7 @@ export function startThreadApart<Request extends object, Response>(
   });
   host.on('error', (error) => (why ??= error.message));
   host.on('close', (code, signal) => {
-    if (signal === 'SIGKILL' || tellsOfMemory(crashOutput)) why ??= OUT_OF_MEMORY;
+    if (signal === 'SIGKILL' || isOutOfMemory(crashOutput)) why ??= OUT_OF_MEMORY;
     if (!hasEnded) onEnded(why ?? `its process ended with ${signal ?? `code ${String(code)}`}`);
   });
   // The event `close` reports a process that takes no messages.

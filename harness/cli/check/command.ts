@@ -11,7 +11,7 @@ import { algorithms } from '../../../checkers/linearizable/search.ts';
 import { EXIT, UsageError } from '../../base/errors.ts';
 import { exitNow } from '../../base/threads/exit-guard.ts';
 import { printableLines, formatTable } from '../../base/words.ts';
-import { MORE_TIME, tellsOfTime } from '../../history/time-up.ts';
+import { MORE_TIME, mentionsTimeout } from '../../history/time-up.ts';
 import { knownWidth } from '../../base/shell.ts';
 import { worst } from '../../history/checker.ts';
 import { FIELDS } from '../../history/formats/fields/vocabulary.ts';
@@ -193,7 +193,7 @@ async function check(paths: readonly string[], given: CheckArguments): Promise<v
     const verdict = print(outcome, { isJson, isOne, witness: given.witness === true });
     all.push(verdict);
     // Each kind of check has its reason in another field.
-    if (verdict.valid === 'unknown' && tellsOfTime(JSON.stringify(outcome))) timedOut++;
+    if (verdict.valid === 'unknown' && mentionsTimeout(JSON.stringify(outcome))) timedOut++;
   };
   // With several files, each gets one line, which has no room for an explanation.
   const explain = isOne || isJson;

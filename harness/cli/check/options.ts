@@ -6,9 +6,9 @@ import type { Assumptions } from '../../../checkers/index.ts';
 import { anomalyNames } from '../../../checkers/isolation/anomalies.ts';
 import { levelNamed } from '../../../checkers/isolation/level-names.ts';
 import { levels as isolationLevels, type Level } from '../../../checkers/isolation/levels.ts';
-import { listWords } from '../../base/words.ts';
+import { formatList } from '../../base/words.ts';
 import { didYouMean, UsageError } from '../../base/errors.ts';
-import { LIMITS, within } from '../../base/limits.ts';
+import { LIMITS, withinLimit } from '../../base/limits.ts';
 import { FIELDS, type Field, type FieldNames } from '../../history/formats/fields/vocabulary.ts';
 import { findFormat } from '../../history/formats/read.ts';
 import { NANOS_PER_MS, parseDuration } from '../../base/time.ts';
@@ -184,7 +184,7 @@ function rejectIneffectiveOptions(given: CheckArguments, propertyName: PropertyN
       ...[...checkers, 'isolation' as const].filter(accepts).map(formatPropertyOption),
     ];
     throw new UsageError(
-      `${option} has no effect with ${formatPropertyOption(propertyName)}, only with ${listWords(others)}`,
+      `${option} has no effect with ${formatPropertyOption(propertyName)}, only with ${formatList(others)}`,
     );
   }
   const { models } = PROPERTIES[propertyName];
@@ -201,7 +201,7 @@ function rejectIneffectiveOptions(given: CheckArguments, propertyName: PropertyN
 
 function parseDurationOption(flag: string, text: string): number {
   const ms = parseDuration(text);
-  if (ms !== undefined) return within(LIMITS.duration, flag, ms, text);
+  if (ms !== undefined) return withinLimit(LIMITS.duration, flag, ms, text);
   throw new UsageError(`${flag}: "${text}" is not a duration; expected for example 500ms, 30s or 2m`);
 }
 

@@ -2,7 +2,7 @@ import { EXIT } from '../../base/errors.ts';
 import { type Validity, worst } from '../../history/checker.ts';
 
 /** The exit code for several runs. A violation outranks a harness failure, which outranks an unknown verdict. */
-export function exitCodeOf(
+export function toExitCode(
   verdicts: readonly Validity[],
   harnessFailed: boolean,
   signal?: AbortSignal,

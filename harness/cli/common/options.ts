@@ -21,7 +21,7 @@ export function addRunOptions(command: Command): Command {
 }
 
 /** Adds the options of every command that starts a cluster outside a test. */
-export function clusterOptions(command: Command): Command {
+export function addClusterOptions(command: Command): Command {
   return command
     .option('--runtime <name>', 'docker or process (default: docker)')
     .option('--memory <size>', 'memory limit of each container, such as 256MB (default: 512MB)')

@@ -8,12 +8,12 @@ import { join, resolve } from 'node:path';
 import { Command } from 'commander';
 import { TOPOLOGIES } from '../../../targets/maelstrom/topology.ts';
 import { UsageError } from '../../base/errors.ts';
-import { outDirectory } from '../../plan/values.ts';
+import { prepareOutDirectory } from '../../plan/values.ts';
 import { loadSubject } from '../../plan/plan.ts';
 import { planTest, withRequiredFaults } from '../../plan/test.ts';
 import { printNote } from '../common/print.ts';
 import { runAndPrint } from '../test.ts';
-import { type Flags, addFlags, givenIn, repeatOf, withDashesMended } from './flags.ts';
+import { type Flags, addFlags, listGivenOptions, formatRepeatCommand, fixDashes } from './flags.ts';
 import { type Translation, translate } from './translate.ts';
 import { requiredFaults } from '../../run/checks/requirements.ts';
 
@@ -56,16 +56,16 @@ export function maelstromCommand(serve: Command): Command {
 }
 
 async function runTests(command: Command, words: string[]): Promise<void> {
-  const args = withDashesMended(command, words, printNote);
+  const args = fixDashes(command, words, printNote);
   const translation = translate(command.opts<Flags>(), args);
   const { options, idle } = translation;
-  for (const option of givenIn(command)) {
+  for (const option of listGivenOptions(command)) {
     const reason = idle[option.attributeName()];
     if (reason !== undefined) printNote(`--${option.name()}: ${reason}`);
   }
   const planned = planTest(await loadSubject(writeTarget(translation), options), options);
   const test = withRequiredFaults(planned, requiredFaults(translation.namedFaults));
-  const repeat = (seed = ''): string => repeatOf(command, args, seed);
+  const repeat = (seed = ''): string => formatRepeatCommand(command, args, seed);
   // The plan was made without `failFast`, so it ends the series at a failure, and each run goes on to its end.
   await runAndPrint({ ...test, command: repeat }, { ...options, failFast: true });
 }
@@ -73,7 +73,10 @@ async function runTests(command: Command, words: string[]): Promise<void> {
 /** The file is named by its content, so a later command never changes the target of a stored run. */
 function writeTarget({ name, module, options }: Translation): string {
   const hash = createHash('sha256').update(module).digest('hex').slice(0, 12);
-  const file = resolve(outDirectory(join(outDirectory(options.out), name)), `target-${hash}.mjs`);
+  const file = resolve(
+    prepareOutDirectory(join(prepareOutDirectory(options.out), name)),
+    `target-${hash}.mjs`,
+  );
   // Another command may be loading the same file.
   writeFileSync(`${file}.${process.pid}`, module);
   renameSync(`${file}.${process.pid}`, file);

@@ -72,8 +72,8 @@ function path(value: string): string {
 }
 
 export function addFlags(command: Command, topologies: readonly string[]): Command {
-  const choice = (flags: string, text: string, names: readonly string[], usual: string): Option =>
-    new Option(flags, text).choices(names).default(usual);
+  const choice = (flags: string, text: string, names: readonly string[], fallback: string): Option =>
+    new Option(flags, text).choices(names).default(fallback);
   command
     .addOption(choice('-w, --workload <name>', 'what clients do', Object.keys(WORKLOADS), 'lin-kv'))
     .requiredOption('--bin <file>', 'the program of a node', path)
@@ -118,7 +118,7 @@ export function addFlags(command: Command, topologies: readonly string[]): Comma
  * The arguments for the program, without the flags among them that begin with a typographic dash. Those are parsed as
  * flags. The command of Gossip Glomers 6c has one, with which Maelstrom passes the test without any partition.
  */
-export function withDashesMended(command: Command, args: string[], note: (text: string) => void): string[] {
+export function fixDashes(command: Command, args: string[], note: (text: string) => void): string[] {
   for (const [place, word] of args.entries()) {
     const flag = word.replace(/^-?[–—][-–—]?/, '--');
     const option = command.options.find(({ long }) => flag !== word && long === flag.split('=')[0]);
@@ -126,19 +126,19 @@ export function withDashesMended(command: Command, args: string[], note: (text: 
     note(`"${word}" begins with a typographic dash, and is read as ${flag}`);
     const length = option.required && !flag.includes('=') ? 2 : 1;
     command.parseOptions([flag, ...args.slice(place + 1, place + length)]);
-    return withDashesMended(command, args.toSpliced(place, length), note);
+    return fixDashes(command, args.toSpliced(place, length), note);
   }
   return args;
 }
 
 /** The options that the user gave. */
-export function givenIn(command: Command): Option[] {
+export function listGivenOptions(command: Command): Option[] {
   return command.options.filter((option) => command.getOptionValueSource(option.attributeName()) === 'cli');
 }
 
 /** The command that repeats a run. */
-export function repeatOf(command: Command, args: readonly string[], seed: string): string {
-  const words = givenIn(command)
+export function formatRepeatCommand(command: Command, args: readonly string[], seed: string): string {
+  const words = listGivenOptions(command)
     .filter((option) => !NOT_REPEATED.includes(option.attributeName()))
     .flatMap((option) => {
       const flag = `--${option.name()}`;

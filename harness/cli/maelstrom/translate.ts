@@ -7,7 +7,7 @@ import { basename, resolve } from 'node:path';
 import { requireLevel } from '../../../checkers/isolation/level-names.ts';
 import type * as workloads from '../../../targets/maelstrom/index.ts';
 import { UsageError, messageOf } from '../../base/errors.ts';
-import { LIMITS, within } from '../../base/limits.ts';
+import { LIMITS, withinLimit } from '../../base/limits.ts';
 import type { Json, JsonObject } from '../../base/json.ts';
 import { findOnPath } from '../../engine/executable.ts';
 import { resolveCommand } from '../../engine/process/command.ts';
@@ -43,9 +43,9 @@ const USED_BY = {
 
 /** Throws a UsageError that names the flag. Paths start at the working directory. */
 export function translate(flags: Flags, args: readonly string[]): Translation {
-  const nodes = nodesOf(flags);
+  const nodes = parseNodes(flags);
   const latencyMs = wholeNumber('--latency', flags.latency, 0);
-  const nemesis = nemesisOf(flags.nemesis, nodes.length);
+  const nemesis = translateNemesis(flags.nemesis, nodes.length);
   const timeLimitMs = duration('--time-limit', flags.timeLimit);
   // A fault lasts half of our interval on average. The first begins within one interval, so even a short test has one.
   const intervalMs = Math.min(2 * duration('--nemesis-interval', flags.nemesisInterval), timeLimitMs);
@@ -64,11 +64,11 @@ export function translate(flags: Flags, args: readonly string[]): Translation {
   const { concurrency, testCount, seed, out, json = false } = flags;
   return {
     name,
-    module: moduleOf(name, nodes.length, flags, system),
+    module: generateModule(name, nodes.length, flags, system),
     options: {
       nemesis,
       concurrency,
-      rate: rateOf(flags.rate),
+      rate: parseRate(flags.rate),
       interval: `${intervalMs}ms`,
       timeLimit: flags.timeLimit,
       operationTimeout: `${timeoutMs}ms`,
@@ -77,14 +77,14 @@ export function translate(flags: Flags, args: readonly string[]): Translation {
       json,
       seed,
     },
-    namedFaults: listOf(flags.nemesis ?? '').includes('partition')
+    namedFaults: splitList(flags.nemesis ?? '').includes('partition')
       ? nemesis.replace(/partition:[^,]*/, 'partition')
       : nemesis,
-    idle: idleOf(flags, { latencyMs, nemesis, nodes: nodes.length }),
+    idle: explainUnusedFlags(flags, { latencyMs, nemesis, nodes: nodes.length }),
   };
 }
 
-function idleOf(
+function explainUnusedFlags(
   flags: Flags,
   { latencyMs, nemesis, nodes }: { latencyMs: number; nemesis: string; nodes: number },
 ): Translation['idle'] {
@@ -96,23 +96,23 @@ function idleOf(
     ...(latencyMs === 0 && { latencyDist: 'it has no effect, because the latency is 0' }),
     ...(nemesis === 'none' && { nemesisInterval: 'it has no effect, because the test has no faults' }),
     ...(nodes === 1 &&
-      listOf(flags.nemesis ?? '').includes('partition') && {
+      splitList(flags.nemesis ?? '').includes('partition') && {
         nemesis: 'one node has no links, so no partition happens',
       }),
   };
 }
 
-function listOf(text: string): string[] {
+function splitList(text: string): string[] {
   return text.split(',').map((item) => item.trim());
 }
 
 /** As in Maelstrom, `--node-count` replaces `--nodes`, and the other two flags add to either. */
-function nodesOf({ nodeCount, nodes, node = [], nodesFile }: Flags): string[] {
-  const listed = nodes === undefined ? [] : listOf(nodes);
+function parseNodes({ nodeCount, nodes, node = [], nodesFile }: Flags): string[] {
+  const listed = nodes === undefined ? [] : splitList(nodes);
   if (nodeCount === undefined && /^\d+$/.test(nodes ?? ''))
     throw new UsageError(`--nodes: expected names such as n1,n2; for a number, use --node-count ${nodes}`);
   const names = [
-    ...(nodesFile === undefined ? [] : namesIn(nodesFile)),
+    ...(nodesFile === undefined ? [] : readNodeNames(nodesFile)),
     ...(nodeCount === undefined ? listed : nodeNames(wholeNumber('--node-count', nodeCount, 1), -1)),
     ...node,
   ];
@@ -120,7 +120,7 @@ function nodesOf({ nodeCount, nodes, node = [], nodesFile }: Flags): string[] {
   return names.length === 0 ? nodeNames(NODES) : names;
 }
 
-function namesIn(file: string): string[] {
+function readNodeNames(file: string): string[] {
   try {
     return readFileSync(file, 'utf8').trim().split(/\s+/);
   } catch (error) {
@@ -129,28 +129,28 @@ function namesIn(file: string): string[] {
 }
 
 /** `partition` stands for Maelstrom's four shapes, without those that cut nothing among so few nodes. */
-function nemesisOf(text: string | undefined, nodes: number): string {
+function translateNemesis(text: string | undefined, nodes: number): string {
   const kinds = ['one', 'halves', ...(nodes > 3 ? ['minority-third', 'ring'] : [])];
   const partition = nodes === 1 ? [] : [`partition:${kinds.join('+')}`];
-  const parts = listOf(text ?? 'none').flatMap((part) => (part === 'partition' ? partition : [part]));
+  const parts = splitList(text ?? 'none').flatMap((part) => (part === 'partition' ? partition : [part]));
   return parts.length === 0 ? 'none' : parts.join();
 }
 
-function rateOf(text: string): number {
+function parseRate(text: string): number {
   const rate = Number(text);
-  if (Number.isFinite(rate) && rate > 0) return within(LIMITS.rate, '--rate', rate, `"${text}"`);
+  if (Number.isFinite(rate) && rate > 0) return withinLimit(LIMITS.rate, '--rate', rate, `"${text}"`);
   const reason = rate === 0 ? '; a test without operations shows nothing, so use a low rate such as 0.1' : '';
   throw new UsageError(`--rate: expected a number above 0, got "${text}"${reason}`);
 }
 
-function availabilityOf(text: string): number {
+function parseAvailability(text: string): number {
   const share = text === 'total' ? 1 : Number(text);
   if (share >= 0 && share <= 1 && text.trim() !== '') return share;
   throw new UsageError(`--availability: expected total, or a number from 0 to 1, got "${text}"`);
 }
 
 /** Maelstrom takes a bare name for a file in the working directory. Without such a file, PATH may have the program. */
-function programOf(bin: string): string {
+function resolveProgram(bin: string): string {
   const isOnPath = !bin.includes('/') && !existsSync(bin) && findOnPath(bin) !== undefined;
   if (/\s/.test(bin) && !existsSync(bin))
     throw new UsageError(
@@ -160,8 +160,10 @@ function programOf(bin: string): string {
 }
 
 /** The argument of the workload's `with`. The flags of other workloads are checked too. */
-function workloadOptionsOf(flags: Flags): JsonObject {
-  const levels = listOf(flags.consistencyModels).map((level) => requireLevel(level, '--consistency-models'));
+function parseWorkloadOptions(flags: Flags): JsonObject {
+  const levels = splitList(flags.consistencyModels).map((level) =>
+    requireLevel(level, '--consistency-models'),
+  );
   const all: Record<keyof typeof USED_BY, JsonObject> = {
     topology: { topology: flags.topology },
     consistencyModels: { consistency: levels },
@@ -174,25 +176,25 @@ function workloadOptionsOf(flags: Flags): JsonObject {
     .flatMap(([flag]) => Object.entries(all[flag as keyof typeof USED_BY]));
   return {
     ...Object.fromEntries(used),
-    ...(flags.availability !== undefined && { availability: availabilityOf(flags.availability) }),
+    ...(flags.availability !== undefined && { availability: parseAvailability(flags.availability) }),
     stickyClients: true,
   };
 }
 
 /** All of the user's words enter the module as JSON. */
-function moduleOf(name: string, nodes: number, flags: Flags, system: JsonObject): string {
+function generateModule(name: string, nodes: number, flags: Flags, system: JsonObject): string {
   const json = (value: Json): string => JSON.stringify(value);
   const workload: keyof typeof workloads = WORKLOADS[flags.workload];
   return `// Written by "splitbrain maelstrom test". Stored runs need this file for "check" and "replay".
 import { defineTarget, maelstrom } from 'splitbrain';
 import { ${workload} } from 'splitbrain/maelstrom';
 
-const workload = ${workload}.with(${json(workloadOptionsOf(flags))});
+const workload = ${workload}.with(${json(parseWorkloadOptions(flags))});
 
 export default defineTarget({
   name: ${json(name)},
   nodes: ${nodes},
-  system: maelstrom(${json(programOf(flags.bin))}, ${json(system)}),
+  system: maelstrom(${json(resolveProgram(flags.bin))}, ${json(system)}),
   workloads: [workload],
   claims: workload.checkers.map(({ name }) => ({ property: name, checker: name, under: 'any' })),
 });

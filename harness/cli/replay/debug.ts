@@ -12,25 +12,31 @@ import { EXIT, UsageError } from '../../base/errors.ts';
 import { fromHere } from '../../base/shell.ts';
 import { isOfPackage } from '../../base/stack.ts';
 import { printable } from '../../base/words.ts';
-import { CHECK_MS, decisive } from '../../explore/evaluate/evaluate.ts';
+import { CHECK_MS } from '../../explore/evaluate/evaluate.ts';
+import { findDecidingCheck } from '../../store/results.ts';
 import { RUN_AWAY } from '../../explore/evaluate/pool.ts';
 import { judge, type Judgement, type SimulatedRun } from '../../explore/evaluate/simulate.ts';
-import { compareHistories, readEarlier, requireFitting, type Earlier } from '../../explore/replay.ts';
+import {
+  compareHistories,
+  readStoredRun,
+  assertTargetMatches,
+  type StoredRun,
+} from '../../explore/replay.ts';
 import type { Testbed } from '../../explore/testbed.ts';
 import { formatLine } from '../../history/formats/jsonl.ts';
 import { withoutEventLimit } from '../../runtimes/sim/guard/run-away.ts';
 import { RUN_FILES } from '../../store/directory.ts';
-import { exitCodeOf } from '../common/exit-code.ts';
+import { toExitCode } from '../common/exit-code.ts';
 import { printLabelled } from '../common/print.ts';
-import { comparisonWords, debuggedWords, failureWords } from '../../tasks/replay/messages.ts';
+import { formatComparison, formatDebugged, formatFailure } from '../../tasks/replay/messages.ts';
 import { parsePort, runAttached } from '../../tasks/debug/attach.ts';
-import { firstLine, type Stop } from '../../tasks/debug/first-line.ts';
+import { findFirstLine, type Stop } from '../../tasks/debug/first-line.ts';
 import {
-  choiceAt,
-  neverReached,
+  chooseTurns,
+  unreachedPointError,
   parsePoint,
-  timeWords,
-  usualChoices,
+  formatBreakTime,
+  chooseDefaultTurns,
   type Choice,
   type Point,
 } from '../../tasks/debug/points.ts';
@@ -46,7 +52,7 @@ function say(line: string): void {
 }
 
 /** Returns the exit code. */
-export async function debug(named: Earlier, testbed: Testbed, options: DebugOptions): Promise<number> {
+export async function debug(named: StoredRun, testbed: Testbed, options: DebugOptions): Promise<number> {
   const port = parsePort(options.debugPort);
   const point = options.breakAt === undefined ? undefined : parsePoint(options.breakAt);
   if (inspector.url() !== undefined) {
@@ -59,26 +65,27 @@ export async function debug(named: Earlier, testbed: Testbed, options: DebugOpti
       '--break-at needs a run that ends, and a node of this one never gives way; use --debug',
     );
   }
-  const earlier = point === undefined ? await smallOf(named, testbed) : named;
+  const stored = point === undefined ? await preferShrunkRun(named, testbed) : named;
   say('running it without a debugger, to find the place');
-  const rehearsal = await rehearse(earlier.scenario, testbed);
+  const rehearsal = await rehearse(stored.scenario, testbed);
   const { run, timeouts } = rehearsal;
-  const judged = await judge({ ...run, plan: { ...run.plan, ...earlier.requested } }, testbed, CHECK_MS);
-  compareEarly(earlier, run, point);
-  const choices = point === undefined ? choicesOf(earlier, rehearsal, judged) : [choiceAt(point, rehearsal)];
-  const stop = await stopOf(choices, rehearsal, testbed);
-  const debugged = await runAttached(earlier.scenario, testbed, { port, stop, timeouts });
+  const judged = await judge({ ...run, plan: { ...run.plan, ...stored.requested } }, testbed, CHECK_MS);
+  compareEarly(stored, run, point);
+  const choices =
+    point === undefined ? listChoices(stored, rehearsal, judged) : [chooseTurns(point, rehearsal)];
+  const stop = await findStop(choices, rehearsal, testbed);
+  const debugged = await runAttached(stored.scenario, testbed, { port, stop, timeouts });
   const history = run.history.map(formatLine).join('');
   const comparison = compareHistories({ history, complete: true }, debugged.run.history);
-  printLabelled('Debugged', debuggedWords(comparison, debugged.isReached));
+  printLabelled('Debugged', formatDebugged(comparison, debugged.isReached));
   // The verdict is the rehearsal's, and tells nothing about another run.
   if (!comparison.same) return EXIT.unknown;
-  sayVerdict(earlier, run, judged);
-  return exitCodeOf([judged.valid], judged.problems.length > 0);
+  printVerdict(stored, run, judged);
+  return toExitCode([judged.valid], judged.problems.length > 0);
 }
 
 /** A run that never ends cannot be rehearsed. */
-async function debugEndless({ scenario }: Earlier, testbed: Testbed, port: number): Promise<number> {
+async function debugEndless({ scenario }: StoredRun, testbed: Testbed, port: number): Promise<number> {
   say(
     'a node of this run never gives way: attach, press "Pause" to see its loop, and end the command with Ctrl-C',
   );
@@ -88,59 +95,61 @@ async function debugEndless({ scenario }: Earlier, testbed: Testbed, port: numbe
 }
 
 /** The shrunk run in a run's directory, if it has an event for the same failure. Else the named run. */
-async function smallOf(named: Earlier, testbed: Testbed): Promise<Earlier> {
+async function preferShrunkRun(named: StoredRun, testbed: Testbed): Promise<StoredRun> {
   const { path, file, repro, failure } = named;
   if (path === file || repro?.certain === undefined || repro.failure.kind !== failure?.kind) return named;
-  const small = await readEarlier(join(path, RUN_FILES.repro));
-  requireFitting(small, testbed);
+  const small = await readStoredRun(join(path, RUN_FILES.repro));
+  assertTargetMatches(small, testbed);
   say(`debugging the small run of ${fromHere(small.path)}; --break-at debugs the whole one`);
   return small;
 }
 
 /** Warns if the run is not the recorded one. Throws a UsageError if an index would mean another operation then. */
-function compareEarly(earlier: Earlier, run: SimulatedRun, point: Point | undefined): void {
-  if (earlier.path === earlier.file) return;
+function compareEarly(stored: StoredRun, run: SimulatedRun, point: Point | undefined): void {
+  if (stored.path === stored.file) return;
   const comparison = compareHistories(
-    { ...earlier, complete: earlier.complete || earlier.history === undefined },
+    { ...stored, complete: stored.complete || stored.history === undefined },
     run.history,
   );
   if (comparison.same) return;
   const differs = `the simulated history differs from the recorded one from entry ${comparison.entry} on`;
   if (point !== undefined && 'index' in point && point.index >= comparison.entry)
-    throw neverReached(`${differs}; name a time, or replay it without a debugger and debug the new run`);
+    throw unreachedPointError(
+      `${differs}; name a time, or replay it without a debugger and debug the new run`,
+    );
   say(differs);
 }
 
-function choicesOf({ path, file, repro }: Earlier, rehearsal: Rehearsal, judged: Judgement): Choice[] {
-  const kind = decisive(judged, false)?.kind;
+function listChoices({ path, file, repro }: StoredRun, rehearsal: Rehearsal, judged: Judgement): Choice[] {
+  const kind = findDecidingCheck(judged, false)?.kind;
   const problem = judged.checks.find(({ checker }) => checker === kind)?.problems.at(0);
   const certain = path === file && repro?.failure.kind === kind ? repro?.certain : undefined;
   if (kind !== undefined && certain === undefined)
     say('no event is on record after which nearly all reruns fail; `splitbrain shrink` looks for one');
-  return usualChoices(rehearsal, certain, problem);
+  return chooseDefaultTurns(rehearsal, certain, problem);
 }
 
 /** Finds and announces the stop of the first choice that has one. */
-async function stopOf(choices: readonly Choice[], rehearsal: Rehearsal, testbed: Testbed): Promise<Stop> {
+async function findStop(choices: readonly Choice[], rehearsal: Rehearsal, testbed: Testbed): Promise<Stop> {
   for (const { turns, why } of choices) {
-    const stop = await withoutEventLimit(() => firstLine(turns, rehearsal, testbed));
+    const stop = await withoutEventLimit(() => findFirstLine(turns, rehearsal, testbed));
     if (stop === undefined) continue;
     const { turn, place } = stop;
     say(`the debugger will stop ${why}`);
-    say(`at ${timeWords(turn.time)}, ${turn.node} ${turn.does}: ${fromHere(place.file)}:${place.line}`);
+    say(`at ${formatBreakTime(turn.time)}, ${turn.node} ${turn.does}: ${fromHere(place.file)}:${place.line}`);
     if (isOfPackage(place))
       say('Chrome ignores node_modules: turn that rule off under Settings, "Ignore list", and debug again');
     return stop;
   }
-  throw neverReached('no code of the program runs from then on; name an earlier one');
+  throw unreachedPointError('no code of the program runs from then on; name an earlier one');
 }
 
-function sayVerdict(earlier: Earlier, run: SimulatedRun, judged: Judgement): void {
-  const found = decisive(judged, false);
-  if (earlier.history !== undefined)
-    printLabelled('Replay', comparisonWords(compareHistories(earlier, run.history), earlier));
-  if (earlier.failure !== undefined) printLabelled('Failure', failureWords(earlier.failure, found));
-  const summary = (found ?? decisive(judged, 'unknown'))?.summary ?? [];
+function printVerdict(stored: StoredRun, run: SimulatedRun, judged: Judgement): void {
+  const found = findDecidingCheck(judged, false);
+  if (stored.history !== undefined)
+    printLabelled('Replay', formatComparison(compareHistories(stored, run.history), stored));
+  if (stored.failure !== undefined) printLabelled('Failure', formatFailure(stored.failure, found));
+  const summary = (found ?? findDecidingCheck(judged, 'unknown'))?.summary ?? [];
   printLabelled(
     'Verdict',
     [verdictWords(judged.valid).word, summary, judged.problems, judged.doubts].flat().map(printable),

@@ -3,18 +3,18 @@ import { terminalSummary } from '../../../reports/index.ts';
 import { verdictWords } from '../../../reports/words.ts';
 import { EXIT, UsageError } from '../../base/errors.ts';
 import { plural } from '../../base/words.ts';
-import { readEarlier, requireAble, usualRuntime } from '../../explore/replay.ts';
+import { readStoredRun, assertRuntimeSupports, defaultReplayRuntime } from '../../explore/replay.ts';
 import { toFlag } from '../../plan/options.ts';
 import { wholeNumber } from '../../plan/values.ts';
-import { runtimeFor } from '../../stock/registry.ts';
-import { testbedFor } from '../../stock/testbed.ts';
-import { decisive } from '../../store/results.ts';
+import { resolveRuntime } from '../../stock/registry.ts';
+import { loadStoredTestbed } from '../../stock/testbed.ts';
+import { findDecidingCheck } from '../../store/results.ts';
 import { withWatch } from '../../tasks/common/cluster-steps.ts';
 import { verifyDeterminism } from '../../tasks/common/runs.ts';
 import { summaryOptions } from '../../tasks/common/terminal.ts';
 import * as messages from '../../tasks/replay/messages.ts';
 import { type Replay, replayOnClusters, replaySimulated } from '../../tasks/replay/runs.ts';
-import { exitCodeOf } from '../common/exit-code.ts';
+import { toExitCode } from '../common/exit-code.ts';
 import { print, printLabelled, printNote } from '../common/print.ts';
 import { type DebugOptions, debug } from './debug.ts';
 
@@ -33,10 +33,10 @@ const SIMULATOR_ONLY = ['trace', 'verifyDeterminism', 'breakAt', 'debug'] as con
 /** Returns the exit code. `realTimes` is the default number of runs on real clusters. */
 export async function replay(path: string, options: ReplayOptions, realTimes: number): Promise<number> {
   const given = options.times === undefined ? undefined : wholeNumber('--times', options.times, 1);
-  const stored = await readEarlier(path);
-  const testbed = await testbedFor(stored);
-  const runtime = await runtimeFor(testbed.target, testbed.modules.targetModule, {
-    runtime: options.runtime ?? usualRuntime(stored, testbed),
+  const stored = await readStoredRun(path);
+  const testbed = await loadStoredTestbed(stored);
+  const runtime = await resolveRuntime(testbed.target, testbed.modules.targetModule, {
+    runtime: options.runtime ?? defaultReplayRuntime(stored, testbed),
     variant: stored.scenario.variant,
   });
   if (!runtime.simulates) refuseSimulatorFlags(options, testbed.target.system !== undefined);
@@ -75,20 +75,20 @@ async function runSimulated(request: Replay, options: ReplayOptions): Promise<nu
     print({ directory, plan, results, replay: { comparison, repeated } });
   } else {
     print(terminalSummary(record, summaryOptions(directory)));
-    if (comparison) printLabelled('Replay', messages.comparisonWords(comparison, stored));
+    if (comparison) printLabelled('Replay', messages.formatComparison(comparison, stored));
     if (stored.failure && (repeated !== undefined || !watch.signal.aborted))
-      printLabelled('Failure', messages.failureWords(stored.failure, runs[0].failure));
-    if (repeated) printLabelled('Repeated', messages.repeatedWords(repeated));
+      printLabelled('Failure', messages.formatFailure(stored.failure, runs[0].failure));
+    if (repeated) printLabelled('Repeated', messages.formatRepeated(repeated));
   }
   const verdicts = runs.map(({ valid }) => valid);
-  return exitCodeOf(verdicts, results.harnessProblems.length > 0, watch.signal);
+  return toExitCode(verdicts, results.harnessProblems.length > 0, watch.signal);
 }
 
 async function runOnClusters(request: Replay, { json }: ReplayOptions): Promise<number> {
   const { stored, testbed, times, watch } = request;
   const runtime = request.runtime.name;
-  requireAble(stored, testbed, request.runtime);
-  const ignored = messages.settingsBeyond(stored.scenario.settings).join(', ');
+  assertRuntimeSupports(stored, testbed, request.runtime);
+  const ignored = messages.listIgnoredSettings(stored.scenario.settings).join(', ');
   if (ignored !== '')
     printNote(
       `${runtime} has a real network and real disks, so it ignores these settings of the simulator: ${ignored}`,
@@ -100,13 +100,14 @@ async function runOnClusters(request: Replay, { json }: ReplayOptions): Promise<
     ({ directory, record: { plan, results } }, number) => {
       const label = `run ${number} of ${times}`.padEnd(16);
       const verdict =
-        verdictWords(results.valid).word.padEnd(9) + (decisive(results, false)?.kind ?? '').padEnd(16);
+        verdictWords(results.valid).word.padEnd(9) +
+        (findDecidingCheck(results, false)?.kind ?? '').padEnd(16);
       print(json ? { directory, plan, results, replay: { number, runtime } } : label + verdict + directory);
       if (!json && results.valid === 'unknown') print(' '.repeat(label.length) + results.summary);
     },
   );
   if (error) process.stderr.write(`splitbrain: ${error.message}\n`);
-  if (!json) print(messages.shareWords(stored.failure, runs, runtime));
+  if (!json) print(messages.formatFailureRate(stored.failure, runs, runtime));
   const verdicts = runs.map(({ valid }) => valid);
-  return exitCodeOf(verdicts, error !== undefined, watch.signal);
+  return toExitCode(verdicts, error !== undefined, watch.signal);
 }

@@ -14,7 +14,7 @@ import { type SubmitOptions, submitSuite } from '../../tasks/suite/submit.ts';
 import { type SuiteOptions, prepareSuite, runSuite } from '../../tasks/suite/suite.ts';
 import type { WrittenVerdict } from '../../tasks/suite/verdict.ts';
 import { print } from '../common/print.ts';
-import { planText } from './list.ts';
+import { formatPlan } from './list.ts';
 
 const EXIT_CODES = `
 Exit codes: 0 green; 1 a violation, a variant that was not caught, or a known failure that has expired; 2 an entry
@@ -86,7 +86,7 @@ async function runHere(config: string | undefined, options: SuiteOptions): Promi
   const { shard, warnings = [] } = suite.header;
   if (options.list) {
     for (const warning of warnings) process.stderr.write(`warning: ${printable(warning)}\n`);
-    print(planText(suite, options.json === true));
+    print(formatPlan(suite, options.json === true));
   } else {
     // One shard of several leaves its annotations to `merge`, or a line would get the same one from each shard.
     printVerdict(await runSuite(suite, options), options.json, shard.count === 1);

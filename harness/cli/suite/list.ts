@@ -3,9 +3,9 @@ import { formatCount, plural, printable } from '../../base/words.ts';
 import { formatDuration } from '../../base/time.ts';
 import type { SuitePlan } from '../../tasks/suite/plan.ts';
 
-export function planText({ header, entries }: SuitePlan, json: boolean): string {
+export function formatPlan({ header, entries }: SuitePlan, json: boolean): string {
   const own = entries.filter(({ share }) => share.count > 0);
-  const listed = own.map(({ about, kind, isSearched, share, seedOf, runMs }) => ({
+  const listed = own.map(({ about, kind, isSearched, share, seedAt: seedOf, runMs }) => ({
     name: about.name,
     runtime: about.runtime,
     kind: kind === 'test' && isSearched === true ? 'search' : kind,

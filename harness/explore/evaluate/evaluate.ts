@@ -16,8 +16,8 @@ import { NANOS_PER_MS } from '../../base/time.ts';
 import {
   confirmedFamilies,
   decides,
-  decisive,
-  promised,
+  findDecidingCheck,
+  claimedProperties,
   symptomsOf,
   type Failure,
   type Shown,
@@ -28,7 +28,7 @@ import { type AssertionsReached, assertedIn } from '../coverage/tally.ts';
 import { TypesSent } from '../../runtimes/sim/late.ts';
 import type { Sighting } from '../../store/diagnosis.ts';
 import { EventLog } from './events.ts';
-import { futureOf, type FuturePlan } from './future.ts';
+import { createFuture, type FuturePlan } from './future.ts';
 import type { Witnessed } from './witness.ts';
 import { Behaviours } from './behaviours.ts';
 import { requireDeterminism } from './determinism.ts';
@@ -40,7 +40,7 @@ import { measure, type TrialResult } from '../trial.ts';
 import type { WriteRunOptions } from './write-run.ts';
 import { isKnownFailure } from '../../history/failure-name.ts';
 
-export { decisive, type Failure };
+export type { Failure };
 
 export interface Outcome {
   readonly valid: Validity;
@@ -211,7 +211,7 @@ export function evaluatorHere(testbed: Testbed, onChecking?: () => void): Evalua
     async evaluate(scenario, extras = {}) {
       if (extras.verifyDeterminism === true) await requireDeterminism(scenario, testbed);
       if (extras.witness !== undefined) return witness(scenario, testbed, extras.witness);
-      const future = extras.future && futureOf(extras.future, scenario);
+      const future = extras.future && createFuture(extras.future, scenario);
       const observer = extras.features === true ? new Behaviours() : undefined;
       const sent = extras.messageTypes === true ? new TypesSent() : undefined;
       const run = await simulate(scenario, testbed, defined({ observer: observer ?? sent, future }));
@@ -241,7 +241,7 @@ export function outcomeOf(
   extras: Extras,
   features: readonly number[] = [],
 ): Outcome {
-  const failure = decisive(judgement, false);
+  const failure = findDecidingCheck(judgement, false);
   const symptoms = symptomsOf(judgement);
   const timed = extras.timed === true ? timedOf(run) : undefined;
   const unknown = judgement.valid === 'unknown' ? whyUnknown(judgement) : undefined;
@@ -250,7 +250,7 @@ export function outcomeOf(
   const notPassed = judgement.checks.filter(({ valid }) => valid !== true).map(({ checker }) => checker);
   return {
     valid: judgement.valid,
-    ...(judgement.valid === true ? { tested: promised(judgement, true) } : {}),
+    ...(judgement.valid === true ? { tested: claimedProperties(judgement, true) } : {}),
     ...(notPassed.length > 0 && { notPassed }),
     ...(symptoms && isKnownFailure(run.plan.known ?? [], symptoms.names[0]) && { isKnown: true }),
     shown: judgement.shown,

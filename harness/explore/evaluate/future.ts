@@ -42,7 +42,7 @@ const LATE_MS = 3000;
 const READ = { ms: 600, share: 0.2 };
 const LOST: readonly number[] = [EVENT.message, EVENT.request, EVENT.timer, EVENT.thaw];
 
-export function futureOf(
+export function createFuture(
   { kept, number, isEndless, wrongRead }: FuturePlan,
   { operationTimeoutMs }: Scenario,
 ): SimFuture {

@@ -13,7 +13,7 @@ import { fileURLToPath } from 'node:url';
 import { processorMsOf } from '../../engine/process-table.ts';
 import { HarnessError, UsageError } from '../../base/errors.ts';
 import { moduleBeside } from '../../base/module-url.ts';
-import { MIB, OUT_OF_MEMORY, memoryLimit, tellsOfMemory } from '../../base/threads/memory.ts';
+import { MIB, OUT_OF_MEMORY, memoryLimit, isOutOfMemory } from '../../base/threads/memory.ts';
 import { Pool, PoolWorker } from '../../base/threads/pool.ts';
 import type { Channel } from '../../base/threads/thread.ts';
 import { timerMs, formatDuration } from '../../base/time.ts';
@@ -224,7 +224,7 @@ async function endProcess(child: ChildProcess): Promise<void> {
 
 /** Undefined if a checker ran out of memory. */
 function explainCrash(status: string, stderr: string, isChecking: boolean): Failure | undefined {
-  if (isChecking && (status === 'SIGKILL' || tellsOfMemory(stderr))) return undefined;
+  if (isChecking && (status === 'SIGKILL' || isOutOfMemory(stderr))) return undefined;
   return { kind: CRASH, summary: `the process that ran it died (${status})${stderr && `: ${stderr}`}` };
 }
 

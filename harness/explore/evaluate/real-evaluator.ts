@@ -7,8 +7,8 @@ import { NANOS_PER_MS } from '../../base/time.ts';
 import { defined } from '../../base/json.ts';
 import { PROGRESS } from '../../history/progress.ts';
 import type { RunRecord } from '../../store/reporter.ts';
-import { confirmedFamilies, promised, symptomsOf } from '../../store/results.ts';
-import { decisive, isThin, type Evaluator, type Outcome } from './evaluate.ts';
+import { isThin, type Evaluator, type Outcome } from './evaluate.ts';
+import { confirmedFamilies, claimedProperties, symptomsOf, findDecidingCheck } from '../../store/results.ts';
 import { assertedIn } from '../coverage/tally.ts';
 import type { Testbed } from '../testbed.ts';
 import { measure } from '../trial.ts';
@@ -33,12 +33,12 @@ export function outcomeOfRun({ results, history, logs }: Omit<RunRecord, 'plan'>
   return {
     valid,
     ...defined({
-      failure: decisive(results, false),
+      failure: findDecidingCheck(results, false),
       symptoms: symptomsOf(results),
       shown: results.shown,
       asserted: assertedIn(logs),
     }),
-    ...(valid === true && { tested: promised(results, true) }),
+    ...(valid === true && { tested: claimedProperties(results, true) }),
     ...(valid === 'unknown' && { unknown: results.summary }),
     ...(problems.length > 0 && { harnessFailed: true }),
     ...(isThin(history, { ...results, problems }) && { thin: true }),

@@ -10,12 +10,12 @@ import type { LogEntry, Problem, Validity } from '../../history/checker.ts';
 import type { History } from '../../history/operation.ts';
 import { memoryRecorder } from '../../history/recorder.ts';
 import { drive, type DriveOutcome } from '../../run/drive.ts';
-import { applicable, runChecker, withErrorsExplained } from '../../run/checks/check-run.ts';
+import { filterApplicable, runChecker, downgradeExpectedErrors } from '../../run/checks/check-run.ts';
 import { followHere } from '../../run/checks/follow.ts';
 import { clusterNodes } from '../../run/cluster-nodes.ts';
-import { abilitiesOf } from '../../run/faults/nemesis-spec.ts';
-import { deciding } from '../../run/checks/online-checks.ts';
-import { requireWhole } from '../../run/cluster-health.ts';
+import { collectAbilities } from '../../run/faults/nemesis-spec.ts';
+import { selectDecidingCheckers } from '../../run/checks/online-checks.ts';
+import { assertHealthy } from '../../run/cluster-health.ts';
 import { findWorkload } from '../../run/load-target.ts';
 import type {
   CheckResult,
@@ -25,10 +25,10 @@ import type {
   Shown,
   TestPlan,
 } from '../../store/results.ts';
-import { partsIn } from '../../run/faults/schedule.ts';
+import { listScheduledFamilies } from '../../run/faults/schedule.ts';
 import { judgeRun } from '../../run/checks/verdicts.ts';
-import { checkersOf, type Testbed } from '../testbed.ts';
-import { planOf, type Scenario } from '../../run/repro/scenario.ts';
+import { listCheckers, type Testbed } from '../testbed.ts';
+import { toTestPlan, type Scenario } from '../../run/repro/scenario.ts';
 import { checkPastKnown } from '../../run/checks/known-failures.ts';
 
 export interface SimulatedRun {
@@ -70,7 +70,7 @@ export async function simulate(
   options: SimulateOptions = {},
 ): Promise<SimulatedRun> {
   const { target } = testbed;
-  const plan = planOf(scenario, {
+  const plan = toTestPlan(scenario, {
     runId: 'simulation',
     targetName: target.name,
     runtime: 'sim',
@@ -78,10 +78,10 @@ export async function simulate(
     command: '',
     versions: { splitbrain: '', node: process.versions.node },
   });
-  const parts = partsIn(scenario.faults, testbed.families);
+  const parts = listScheduledFamilies(scenario.faults, testbed.families);
   const cluster = new SimCluster({
     runId: plan.runId,
-    ...clusterNodes(plan, target, abilitiesOf(parts)),
+    ...clusterNodes(plan, target, collectAbilities(parts)),
     seed: scenario.seed,
     settings: scenario.settings,
     directory: '',
@@ -93,7 +93,9 @@ export async function simulate(
   const recorder = memoryRecorder();
   const workload = findWorkload(testbed.target, scenario.workload);
   const checkers =
-    scenario.failFast === true && scenario.known === undefined ? deciding(target, workload, plan) : [];
+    scenario.failFast === true && scenario.known === undefined
+      ? selectDecidingCheckers(target, workload, plan)
+      : [];
   const follower = checkers.length === 0 ? undefined : await followHere(checkers);
   let outcome: DriveOutcome;
   let startedNs: number;
@@ -101,7 +103,7 @@ export async function simulate(
   let checksum: string;
   try {
     await cluster.start();
-    await requireWhole(cluster);
+    await assertHealthy(cluster);
     startedNs = cluster.time.now();
     outcome = await drive(
       {
@@ -159,12 +161,12 @@ export interface Judgement {
 
 /** Checks a run as `splitbrain test` does. The time limit is for each checker. */
 export async function judge(run: SimulatedRun, testbed: Testbed, timeoutMs: number): Promise<Judgement> {
-  const checkers = checkersOf(testbed, findWorkload(testbed.target, run.scenario.workload));
+  const checkers = listCheckers(testbed, findWorkload(testbed.target, run.scenario.workload));
   const { startedMs, watched } = run;
-  const context = { logs: withErrorsExplained(run.logs, run.faults), startedMs, watched, timeoutMs };
+  const context = { logs: downgradeExpectedErrors(run.logs, run.faults), startedMs, watched, timeoutMs };
   const checks: CheckResult[] = [];
   const { plan, history, faults, stopped } = run;
-  for (const checker of applicable(checkers, history, run.logs, watched)) {
+  for (const checker of filterApplicable(checkers, history, run.logs, watched)) {
     const check = (entries: History): Promise<CheckResult> => runChecker(checker, entries, context);
     checks.push(await checkPastKnown(checker, { history, faults, known: plan.known }, timeoutMs, check));
   }

@@ -1,9 +1,9 @@
 /** The two runs that describe a small failure: one tells the whole run, and the other one event with its code. */
 import { defined } from '../../base/json.ts';
 import { callsAt, pairCalls } from '../../history/operation.ts';
-import { withPlaces } from '../../run/checks/places.ts';
+import { addCodeLocations } from '../../run/checks/places.ts';
 import type { Need, NodeEvent, Sighting } from '../../store/diagnosis.ts';
-import { decisive, type Diagnosis, type FaultRecord } from '../../store/results.ts';
+import { findDecidingCheck, type Diagnosis, type FaultRecord } from '../../store/results.ts';
 import { simulate, type Judgement, type SimulatedRun } from './simulate.ts';
 import type { Testbed } from '../testbed.ts';
 import type { EventLog, Handled } from './events.ts';
@@ -38,10 +38,10 @@ export async function witnessRun(
   { target, modules }: Testbed,
 ): Promise<Witnessed | undefined> {
   const { scenario, history, faults, startedMs, startedNs } = run;
-  const check = judgement.checks.find(({ checker }) => checker === decisive(judgement, false)?.kind);
+  const check = judgement.checks.find(({ checker }) => checker === findDecidingCheck(judgement, false)?.kind);
   if (check === undefined || check.problems.length === 0) return undefined;
   const plan = { started: new Date(performance.timeOrigin).toISOString() };
-  const [placed] = await withPlaces([check], { target, ...modules, plan });
+  const [placed] = await addCodeLocations([check], { target, ...modules, plan });
   const { linearization: _walk, unlisted: _unlisted, ...problem } = placed.problems[0];
   const all = pairCalls(history);
   const culprit = problem.culprit === undefined ? [] : [problem.culprit];

@@ -6,18 +6,18 @@ import { join } from 'node:path';
 import type { Runtime } from '../../cluster/cluster.ts';
 import { SimCluster } from '../../runtimes/sim/cluster.ts';
 import { simRuntime } from '../../runtimes/sim/runtime.ts';
-import { originOf } from '../../run/checkout.ts';
+import { readOrigin } from '../../run/checkout.ts';
 import type { RunObserver } from '../../run/drive.ts';
 import { findWorkload } from '../../run/load-target.ts';
 import { ableFamilies, familiesIn } from '../../run/faults/nemesis-spec.ts';
 import type { Reporter, RunRecord } from '../../store/reporter.ts';
 import type { TestPlan } from '../../store/results.ts';
 import { createRun, runTest, type NewRun } from '../../run/run.ts';
-import { partsIn } from '../../run/faults/schedule.ts';
+import { listScheduledFamilies } from '../../run/faults/schedule.ts';
 import { fromHere, quoted } from '../../base/shell.ts';
 import { RUN_FILES } from '../../store/directory.ts';
 import type { Testbed } from '../testbed.ts';
-import { planOf, type RequestedFaults, type Scenario } from '../../run/repro/scenario.ts';
+import { toTestPlan, type RequestedFaults, type Scenario } from '../../run/repro/scenario.ts';
 import { TraceWriter } from './trace-writer.ts';
 import { defined } from '../../base/json.ts';
 import { version as ownVersion } from '../../base/version.ts';
@@ -58,16 +58,16 @@ export async function writeRun(
   const { directory } = run;
   const trace = options.trace === true ? new TraceWriter(join(directory, RUN_FILES.trace)) : undefined;
   const { faults: schedule, operations, final } = scenario;
-  const plan = planFor(scenario, testbed, options, run, runtime.name);
+  const plan = buildStoredPlan(scenario, testbed, options, run, runtime.name);
   const record = await runTest({
     plan,
     directory,
     target: testbed.target,
     targetModule: testbed.modules.targetModule,
     workload: findWorkload(testbed.target, scenario.workload),
-    runtime: trace === undefined ? runtime : tracing(trace),
+    runtime: trace === undefined ? runtime : withTracing(trace),
     // Includes requested families that have no fault in the schedule, because they decide which claims are made.
-    nemesis: partsIn(schedule, testbed.families, familiesIn(plan.nemesis)),
+    nemesis: listScheduledFamilies(schedule, testbed.families, familiesIn(plan.nemesis)),
     families: ableFamilies(testbed.families, runtime, testbed.target),
     schedule,
     final,
@@ -82,7 +82,7 @@ export async function writeRun(
 
 const SILENT: RunObserver = { phase: () => undefined, live: () => undefined };
 
-function planFor(
+function buildStoredPlan(
   scenario: Scenario,
   testbed: Testbed,
   { command, requested, version = ownVersion(), checkLimitMs }: WriteRunOptions,
@@ -90,7 +90,7 @@ function planFor(
   runtime: string,
 ): TestPlan {
   const mistake = testbed.target.variants?.[scenario.variant ?? '']?.mistake;
-  const { settings, ...plan } = planOf(scenario, {
+  const { settings, ...plan } = toTestPlan(scenario, {
     runId,
     targetName: testbed.target.name,
     ...defined({ mistake }),
@@ -100,11 +100,11 @@ function planFor(
     versions: { splitbrain: version, node: process.versions.node },
   });
   const own = runtime === simRuntime.name && settings !== undefined ? { settings } : {};
-  return { ...plan, ...own, ...requested, ...defined({ checkLimitMs }), ...originOf(scenario.target) };
+  return { ...plan, ...own, ...requested, ...defined({ checkLimitMs }), ...readOrigin(scenario.target) };
 }
 
 /** The simulator, with this observer in each of its clusters. */
-function tracing(trace: TraceWriter): Runtime {
+function withTracing(trace: TraceWriter): Runtime {
   return {
     ...simRuntime,
     create(plan) {

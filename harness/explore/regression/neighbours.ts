@@ -7,7 +7,7 @@
  * - `underLoad` repeats the faults while the workload generates operations, so that some are always in flight.
  */
 import { type Random, createRandom } from '../../base/random.ts';
-import { usualRecoveryMs } from '../../run/phases/recovery.ts';
+import { defaultRecoveryMs } from '../../run/phases/recovery.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { DEFAULT_SETTINGS, type SimSettings } from '../../runtimes/sim/options.ts';
 import { logBetween } from '../weights.ts';
@@ -99,7 +99,7 @@ function underLoad({ operations: _listed, ...scenario }: Scenario, random: Rando
     timeLimitMs = Math.ceil(round.timeLimitMs);
   } while (timeLimitMs < LOAD_MS);
   return {
-    recoveryLimitMs: usualRecoveryMs(scenario.operationTimeoutMs),
+    recoveryLimitMs: defaultRecoveryMs(scenario.operationTimeoutMs),
     ...rounds[rounds.length - 1],
     ...(scenario.habits && { habits: { ...scenario.habits, untilMs: timeLimitMs } }),
     concurrency: Math.max(scenario.concurrency, random.pick(CLIENTS)),

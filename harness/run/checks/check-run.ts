@@ -10,15 +10,15 @@
 import { serialize } from 'node:v8';
 import { SILENT_EXIT } from '../../cluster/silent-exit.ts';
 import type { CheckContext, Checker, LogEntry, Verdict } from '../../history/checker.ts';
-import { weighed } from '../../history/examined.ts';
+import { requireEvidence } from '../../history/examined.ts';
 import type { History } from '../../history/operation.ts';
 import { canonical, isJsonObject } from '../../base/json.ts';
-import { OUT_OF_MEMORY, tellsOfMemory } from '../../base/threads/memory.ts';
+import { OUT_OF_MEMORY, isOutOfMemory } from '../../base/threads/memory.ts';
 import { timerMs } from '../../base/time.ts';
-import { thrownWords } from '../../base/mistake.ts';
+import { describeThrown } from '../../base/mistake.ts';
 import { moduleBeside } from '../../base/module-url.ts';
 import { startThreadApart, type Thread } from '../../base/threads/thread.ts';
-import { examinedShape, wellFormed } from '../../store/problem-shape.ts';
+import { examinedShape, sanitizeProblem } from '../../store/problem-shape.ts';
 import type { CheckResult, FaultRecord, Gap } from '../../store/results.ts';
 import { withTimeUp } from '../../history/time-up.ts';
 
@@ -117,7 +117,7 @@ class Checks {
     clearTimeout(this.#waiting);
     for (const thread of this.#threads) void thread.end();
     return this.#planned.flatMap((name) =>
-      this.#results.has(name) ? (this.#results.get(name) ?? []) : unfinished(name, why, this.#tookMs),
+      this.#results.has(name) ? (this.#results.get(name) ?? []) : unfinishedResult(name, why, this.#tookMs),
     );
   }
 
@@ -169,14 +169,14 @@ class Checks {
     void thread.end();
     this.#threads.delete(thread);
     if (last !== undefined) {
-      this.#take(last, unfinished(last, why, this.#tookMs));
+      this.#take(last, unfinishedResult(last, why, this.#tookMs));
       if (thread === this.#newest) this.#addThread();
     }
     if (this.#threads.size === 0) this.#end(why);
   }
 }
 
-export function applicable(
+export function filterApplicable(
   checkers: Iterable<Checker>,
   history: History,
   logs?: CheckContext['logs'],
@@ -194,9 +194,9 @@ export async function runChecker(
   const begun = performance.now();
   try {
     const answer = await checker.check(history, context);
-    requireVerdict(answer);
-    const verdict = weighed(answer);
-    const problems = verdict.problems.map(wellFormed);
+    assertVerdict(answer);
+    const verdict = requireEvidence(answer);
+    const problems = verdict.problems.map(sanitizeProblem);
     const tookMs = Math.round(performance.now() - begun);
     return {
       checker: checker.name,
@@ -205,15 +205,15 @@ export async function runChecker(
     };
   } catch (error) {
     const why =
-      error instanceof RangeError && tellsOfMemory(error)
+      error instanceof RangeError && isOutOfMemory(error)
         ? OUT_OF_MEMORY
-        : thrownWords(error, Reflect.get(checker, 'check'));
-    return unfinished(checker.name, `the checker failed: ${why}`, performance.now() - begun);
+        : describeThrown(error, Reflect.get(checker, 'check'));
+    return unfinishedResult(checker.name, `the checker failed: ${why}`, performance.now() - begun);
   }
 }
 
 /** Users write checkers too, so an answer that is not a verdict must not count as a pass. */
-function requireVerdict(verdict: unknown): asserts verdict is Verdict {
+function assertVerdict(verdict: unknown): asserts verdict is Verdict {
   const fields: Readonly<Record<string, unknown>> = isJsonObject(verdict) ? verdict : {};
   const { valid, summary, problems, examined } = fields;
   if (examined !== undefined && !examinedShape.safeParse(examined).success)
@@ -226,7 +226,7 @@ function requireVerdict(verdict: unknown): asserts verdict is Verdict {
 }
 
 /** The result of a check that was ended before it gave a verdict. */
-export function unfinished(checker: string, why: string, tookMs: number): CheckResult {
+export function unfinishedResult(checker: string, why: string, tookMs: number): CheckResult {
   const problem = { title: `${checker} gave no verdict`, explanation: why };
   return { checker, valid: 'unknown', summary: why, problems: [problem], tookMs: Math.round(tookMs) };
 }
@@ -238,7 +238,7 @@ export function unfinished(checker: string, why: string, tookMs: number): CheckR
  *
  * @param problems failures of the harness. Local nodes share its disk, so they are not to blame if that was full.
  */
-export function withErrorsExplained(
+export function downgradeExpectedErrors(
   logs: CheckContext['logs'],
   faults: readonly Pick<FaultRecord, 'nodes' | 'errors'>[],
   problems: readonly { readonly explanation: string }[] = [],
@@ -248,12 +248,12 @@ export function withErrorsExplained(
     Object.entries(logs).map(([node, log]) => {
       const texts = faults.flatMap(({ nodes, errors = [] }) => (nodes.includes(node) ? errors : []));
       if (wasFull) texts.push('ENOSPC');
-      return [node, texts.length === 0 ? log : log.map((entry) => explained(entry, texts))];
+      return [node, texts.length === 0 ? log : log.map((entry) => downgradeIfExpected(entry, texts))];
     }),
   );
 }
 
-function explained(entry: LogEntry, texts: readonly string[]): LogEntry {
+function downgradeIfExpected(entry: LogEntry, texts: readonly string[]): LogEntry {
   if (entry.level !== 'error') return entry;
   const line = canonical(entry);
   // A silent exit has no text to compare.

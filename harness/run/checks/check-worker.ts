@@ -22,8 +22,8 @@ const { history, startedMs, watched, gaps = [] } = work;
 const deadline = performance.now() + data.timeoutMs;
 shortenOwnImports();
 // Static imports would be resolved before the shortcut is there.
-const { applicable, runChecker } = await import('./check-run.ts');
-const { checkersOfRun } = await import('./checkers.ts');
+const { filterApplicable: applicable, runChecker } = await import('./check-run.ts');
+const { collectCheckers: checkersOfRun } = await import('./checkers.ts');
 const { findWorkload, loadTarget } = await import('../load-target.ts');
 const { checkPastKnown } = await import('./known-failures.ts');
 const { isPrefixClosed } = await import('./online-checks.ts');

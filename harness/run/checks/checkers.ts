@@ -1,13 +1,13 @@
 /** The checkers of a run. Results and claims name their checker, so each name occurs once. */
 import type { Checker, Verdict } from '../../history/checker.ts';
-import { weighed } from '../../history/examined.ts';
+import { requireEvidence } from '../../history/examined.ts';
 import type { Target, Workload } from '../target.ts';
 
 /**
  * A target's checker replaces its workload's checker of the same name. A standard checker neither replaces one nor is
  * replaced: with `logPatterns([…])` of the user's, both must pass.
  */
-export function checkersOfRun(
+export function collectCheckers(
   target: Pick<Target, 'checkers'>,
   workload: Pick<Workload, 'checkers'>,
   standard: readonly Checker[] = [],
@@ -30,7 +30,7 @@ function both(...checkers: readonly [Checker, Checker]): Checker {
       const verdicts: Verdict[] = [];
       for (const checker of checkers)
         if (checker.applies?.(history, context.logs, context.watched) ?? true)
-          verdicts.push(weighed(await checker.check(history, context)));
+          verdicts.push(requireEvidence(await checker.check(history, context)));
       return (
         verdicts.find(({ valid }) => valid === false) ??
         verdicts.find(({ valid }) => valid !== true) ??

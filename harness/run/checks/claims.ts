@@ -2,7 +2,7 @@
  * The verdict on each claim of a target. Every claim gets one, so that a pass lists what it leaves open. A claim is
  * tested only if its checker ran, some operation succeeded, and everything that the claim needs has happened.
  */
-import { thrownWords } from '../../base/mistake.ts';
+import { describeThrown } from '../../base/mistake.ts';
 import { isClient } from '../../history/operation.ts';
 import { PROGRESS } from '../../history/progress.ts';
 import { familiesIn } from '../faults/nemesis-spec.ts';
@@ -60,7 +60,7 @@ function unmetNeed({ needs = [] }: Claim, run: Happenings): string | undefined {
   try {
     need = needs.find((each) => !each.isMet(run));
   } catch (error) {
-    return `its need threw: ${thrownWords(error)}`;
+    return `its need threw: ${describeThrown(error)}`;
   }
   return need && (need.remedy === undefined ? need.unmet : `${need.unmet}; ${need.remedy}`);
 }

@@ -4,7 +4,7 @@
 import type { Operation } from '../../history/operation.ts';
 import { insideThread } from '../../base/threads/thread.ts';
 import { shortenOwnImports } from '../../base/loading/own-imports.ts';
-import { checkersOfRun } from './checkers.ts';
+import { collectCheckers } from './checkers.ts';
 import type { FollowMessage, FollowTask } from './follow.ts';
 import { OnlineChecks } from './online-checks.ts';
 import { PrefixChecks } from './prefix-checks.ts';
@@ -13,7 +13,7 @@ const { data: task, post, listen } = insideThread<FollowTask, readonly Operation
 shortenOwnImports();
 const { findWorkload, loadTarget } = await import('../load-target.ts');
 const target = await loadTarget(task.targetModule);
-const checkers = checkersOfRun(target, findWorkload(target, task.workload));
+const checkers = collectCheckers(target, findWorkload(target, task.workload));
 const followed = checkers.filter(({ name }) => task.checkers.includes(name));
 const checks = await OnlineChecks.start(followed);
 const prefixes = await PrefixChecks.start(followed);

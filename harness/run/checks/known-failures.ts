@@ -7,7 +7,7 @@ import { canonical } from '../../base/json.ts';
 import type { Checker, Problem } from '../../history/checker.ts';
 import { failureName, isKnownFailure } from '../../history/failure-name.ts';
 import { type History, type Operation, pairCalls } from '../../history/operation.ts';
-import { kindOf } from '../../history/problem-kind.ts';
+import { problemKind } from '../../history/problem-kind.ts';
 import { type CheckResult, type FaultRecord, namedFailures } from '../../store/results.ts';
 import { isPrefixClosed } from './online-checks.ts';
 
@@ -91,7 +91,7 @@ class Reads {
    */
   markCrash(problem: Problem): Problem {
     const read = this.#calls.get(problem.culprit ?? -1);
-    if (read === undefined || !WRONG_READS.has(kindOf(problem))) return problem;
+    if (read === undefined || !WRONG_READS.has(problemKind(problem))) return problem;
     const precedes = ({ completion }: Success): boolean => completion.index < read.invoke.index;
     const witness = (problem.operations ?? [])
       .flatMap((index) => this.#calls.get(index) ?? [])

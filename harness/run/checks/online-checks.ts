@@ -9,7 +9,7 @@ import { ASSERTIONS } from '../../history/assertions.ts';
 import type { Checker, OnlineCheck, Violation } from '../../history/checker.ts';
 import type { Operation } from '../../history/operation.ts';
 import { isJsonObject } from '../../base/json.ts';
-import { checkersOfRun } from './checkers.ts';
+import { collectCheckers } from './checkers.ts';
 import { isClaimed } from './claims.ts';
 import { familiesIn } from '../faults/nemesis-spec.ts';
 import { decides, type TestPlan } from '../../store/results.ts';
@@ -24,13 +24,13 @@ export interface Found extends Violation {
 const START_LIMIT_MS = 10_000;
 
 /** The checkers of workload and target that count towards the verdict of this run. */
-export function deciding(
+export function selectDecidingCheckers(
   target: Pick<Target, 'checkers' | 'claims'>,
   workload: Pick<Workload, 'checkers'>,
   plan: Pick<TestPlan, 'nemesis' | 'claims'>,
 ): Checker[] {
   const families = familiesIn(plan.nemesis);
-  return checkersOfRun(target, workload).filter((checker) => {
+  return collectCheckers(target, workload).filter((checker) => {
     const resting = target.claims.filter((claim) => claim.checker === checker.name);
     return resting.length === 0 || resting.some((claim) => isClaimed(claim, families, plan.claims));
   });

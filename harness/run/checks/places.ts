@@ -36,7 +36,7 @@ export interface TargetCode {
 const scriptsByTarget = new WeakMap<TargetCode['target'], Promise<ReadonlySet<string>>>();
 
 /** The checks with a `place` for each problem that has one, and without their stacks. */
-export async function withPlaces(
+export async function addCodeLocations(
   checks: readonly CheckResult[],
   run: TargetCode & { readonly plan: Pick<TestPlan, 'started'> },
 ): Promise<CheckResult[]> {

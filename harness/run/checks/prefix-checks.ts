@@ -6,9 +6,9 @@
 import { within } from '../../base/settle.ts';
 import { messageOf } from '../../base/errors.ts';
 import type { CheckContext, Checker, Verdict } from '../../history/checker.ts';
-import { weighed } from '../../history/examined.ts';
+import { requireEvidence } from '../../history/examined.ts';
 import type { Operation } from '../../history/operation.ts';
-import { listWords } from '../../base/words.ts';
+import { formatList } from '../../base/words.ts';
 import type { Found } from './online-checks.ts';
 
 const FIRST_ENTRIES = 64;
@@ -39,7 +39,7 @@ export class PrefixChecks {
       const what =
         late.length === checkers.length ? 'cannot stop this run early' : 'cannot stop at every violation';
       const judge = late.length === 1 ? 'judges' : 'judge';
-      checks.notes.push(`--fail-fast ${what}, because ${listWords(late)} ${judge} it only at its end.`);
+      checks.notes.push(`--fail-fast ${what}, because ${formatList(late)} ${judge} it only at its end.`);
     }
     return checks;
   }
@@ -76,6 +76,6 @@ export class PrefixChecks {
   async #verdictOf(checker: Checker, prefix: readonly Operation[]): Promise<Verdict> {
     const asked = (): undefined => void this.#needLogs.add(checker);
     const logs: CheckContext['logs'] = new Proxy({}, { get: asked, ownKeys: () => (asked(), []) });
-    return weighed(await within(LIMIT_MS, checker.check(prefix, { logs, timeoutMs: LIMIT_MS / 2 })));
+    return requireEvidence(await within(LIMIT_MS, checker.check(prefix, { logs, timeoutMs: LIMIT_MS / 2 })));
   }
 }

@@ -6,7 +6,7 @@
 import { type History, isClient } from '../../history/operation.ts';
 import { PROGRESS } from '../../history/progress.ts';
 import { waitsIn } from '../../history/recovery.ts';
-import { Stalls, type Streak, stallMsOf } from '../../history/stalls.ts';
+import { Stalls, type Streak, stallThresholdMs } from '../../history/stalls.ts';
 import { NANOS_PER_MS, formatDuration } from '../../base/time.ts';
 import type { FaultRecord, Service, TestPlan } from '../../store/results.ts';
 
@@ -29,7 +29,7 @@ export function judgeService(run: ServiceRequest): { readonly service: Service; 
   const limitNs = plan.timeLimitMs * NANOS_PER_MS;
   const endNs = waitsIn(history).at(-1)?.value.limit ?? limitNs;
   const struck = run.faults.filter(({ family, confirmed }) => confirmed && family !== PROGRESS);
-  const stalls = new Stalls(plan.stallMs ?? stallMsOf(plan), run.mayFail);
+  const stalls = new Stalls(plan.stallMs ?? stallThresholdMs(plan), run.mayFail);
   for (const entry of history) stalls.add(entry);
   const stalled = stalledTimes(stalls, plan, endNs);
   const successes = successesOf(history, struck);
@@ -63,7 +63,7 @@ export function findExcessiveStall(
 
 /** How long clients stalled before `endNs`, by function. The key `undefined` stands for all functions together. */
 function stalledTimes(stalls: Stalls, plan: ServiceRequest['plan'], endNs: number): Map<Streak['f'], number> {
-  const stallMs = plan.stallMs ?? stallMsOf(plan);
+  const stallMs = plan.stallMs ?? stallThresholdMs(plan);
   const lengthOf = ({ since, until }: Streak): number => Math.max(0, Math.min(until, endNs) - since);
   // Failures that last to the end of the run always count, even if they are too short to be a stall.
   const counted = [

@@ -19,7 +19,7 @@ import { countOutcomes, type History } from '../../history/operation.ts';
 import { PROGRESS } from '../../history/progress.ts';
 import { RECOVERY } from '../../history/recovery.ts';
 import { formatDuration, NANOS_PER_MS } from '../../base/time.ts';
-import { checkersOfRun } from './checkers.ts';
+import { collectCheckers } from './checkers.ts';
 import { type ClaimsRequest, NONE_SUCCEEDED, judgeClaims } from './claims.ts';
 import { hasOnlyKnown } from './known-failures.ts';
 import {
@@ -32,8 +32,8 @@ import {
 import {
   describeViolations,
   decides,
-  promised,
-  decisive,
+  claimedProperties,
+  findDecidingCheck,
   type CheckResult,
   type ClaimResult,
   type EarlyStop,
@@ -89,7 +89,7 @@ export function judgeRun(evidence: Evidence): Judgement {
   const workload = target.workloads.find(({ name }) => name === plan.workload);
   const claims = judgeClaims({ ...evidence, checks, faults: faults.filter(({ confirmed }) => confirmed) });
   const { service, doubt: poorService } = judgeService({ plan, history, faults, mayFail: workload?.mayFail });
-  const targetCheckers = checkersOfRun(target, workload ?? { checkers: [] }).map(({ name }) => name);
+  const targetCheckers = collectCheckers(target, workload ?? { checkers: [] }).map(({ name }) => name);
   const unproven = findUnconfirmedStop(stopped, checks);
   const isKnown = evidence.problems.some(({ title }) => title === unproven?.title);
   const problems = unproven === undefined || isKnown ? evidence.problems : [...evidence.problems, unproven];
@@ -152,7 +152,7 @@ function suggestFaultRemedy({ scheduleFile }: Evidence['plan']): string {
 }
 
 /** The results of a run: its verdict, its evidence, and the facts in `more`. */
-export function resultsOf(
+export function buildResults(
   evidence: Evidence & { readonly plan: TestPlan },
   more: Pick<RunResults, 'startedMs' | 'watched' | 'stopped' | 'notes' | 'gaps' | 'keyPrefix'>,
 ): RunResults {
@@ -271,7 +271,7 @@ export function summarize(
     case false:
       return [
         `${name} ${describeViolations(results)} ${describeFaultCount(results)}${describeEarlyStop(results)}.`,
-        decisive(results, false)?.summary,
+        findDecidingCheck(results, false)?.summary,
       ]
         .join(' ')
         .trimEnd();
@@ -282,7 +282,7 @@ export function summarize(
 
 /** The summary of a pass. For a broken variant it suggests other seeds, because the bug is still there. */
 function summarizePass(name: string, isBroken: boolean, results: Omit<RunResults, 'summary'>): string {
-  const properties = inBrackets(promised(results, true));
+  const properties = inBrackets(claimedProperties(results, true));
   const sentence = `${name} kept its promises${properties} ${describeFaultCount(results)}.`;
   if (!isBroken) return sentence;
   return `The mistake did not show; other seeds may show it (--test-count 10 --fail-fast). ${sentence}`;
@@ -305,7 +305,7 @@ function describeEarlyStop({ stopped }: Pick<RunResults, 'stopped'>): string {
 function explainUnknown(results: Omit<RunResults, 'summary'>, doubts: readonly string[]): string {
   const problem = results.harnessProblems.at(0);
   if (problem !== undefined) return `${problem.title}: ${problem.explanation}`;
-  const unknownSummary = decisive(results, 'unknown')?.summary;
+  const unknownSummary = findDecidingCheck(results, 'unknown')?.summary;
   if (unknownSummary !== undefined) return unknownSummary;
   const more = doubts.length > 1 ? ` (and ${doubts.length - 1} more)` : '';
   return `${doubts.at(0) ?? 'the checks do not say why'}${more}.`;

@@ -4,7 +4,7 @@
  * support or that the target does not allow is refused before anything starts.
  */
 import type { Ability, Runtime } from '../../cluster/cluster.ts';
-import { ableKinds, needsOf, splitKind, type FaultFamily } from '../../cluster/fault.ts';
+import { supportedKinds, requiredAbilities, splitKind, type FaultFamily } from '../../cluster/fault.ts';
 import { UsageError, didYouMean } from '../../base/errors.ts';
 import type { NodeId } from '../../node/program.ts';
 import type { Target } from '../target.ts';
@@ -76,7 +76,7 @@ export function ableFamilies(
 ): FaultFamily[] {
   return families.filter(
     (family) =>
-      ableKinds(family, abilities).length > 0 &&
+      supportedKinds(family, abilities).length > 0 &&
       (target === undefined || obstacleOf(family, target) === undefined),
   );
 }
@@ -107,9 +107,9 @@ export function requireAble(
 ): void {
   const obstacle = target && obstacleOf(family, target);
   if (obstacle !== undefined) throw new UsageError(`${where}: ${target?.name ?? ''} ${obstacle}`);
-  const lacking = needsOf(family, kind).filter((ability) => !runtime.abilities.has(ability));
+  const lacking = requiredAbilities(family, kind).filter((ability) => !runtime.abilities.has(ability));
   if (lacking.length === 0) return;
-  const can = ableKinds(family, runtime.abilities).map((able) => `${family.name}:${able}`);
+  const can = supportedKinds(family, runtime.abilities).map((able) => `${family.name}:${able}`);
   const hints = new Set(lacking.flatMap((ability) => runtime.lacks?.[ability] ?? []));
   const place = target?.system === undefined ? 'here' : `to ${target.name}`;
   const others = ableFamilies(families, runtime, target).map((other) => other.name);
@@ -147,7 +147,7 @@ function partOf(words: string, environment: FaultEnvironment): NemesisPart {
   const [name, text] = words.split(':', 2) as [string, string?];
   const family = findFamily('--nemesis', name, environment);
   if (text === undefined) {
-    const kinds = ableKinds(family, environment.runtime.abilities);
+    const kinds = supportedKinds(family, environment.runtime.abilities);
     requireAble(`--nemesis ${name}`, family, kinds.at(0) ?? Object.keys(family.kinds)[0], environment);
     return { family, kinds };
   }
@@ -159,8 +159,10 @@ function partOf(words: string, environment: FaultEnvironment): NemesisPart {
   return { family, kinds };
 }
 
-export function abilitiesOf(parts: readonly NemesisPart[]): Set<Ability> {
-  const needed = parts.flatMap(({ family, kinds }) => kinds.flatMap((kind) => needsOf(family, kind)));
+export function collectAbilities(parts: readonly NemesisPart[]): Set<Ability> {
+  const needed = parts.flatMap(({ family, kinds }) =>
+    kinds.flatMap((kind) => requiredAbilities(family, kind)),
+  );
   return new Set([...needed, ...parts.flatMap(({ family }) => family.uses ?? [])]);
 }
 

@@ -10,7 +10,7 @@ import { defined, type Json } from '../../base/json.ts';
 import type { Abilities } from '../../cluster/cluster.ts';
 import {
   plannedAim,
-  wayOf,
+  findInjectionMethod,
   type Confirmation,
   type Fault,
   type FaultFamily,
@@ -22,7 +22,7 @@ import { PROGRESS } from '../../history/progress.ts';
 import { NANOS_PER_MS, type Time } from '../../base/time.ts';
 import type { FaultRecord } from '../../store/results.ts';
 import type { GivenFault, ScheduledFault } from './schedule.ts';
-import { triggerWords } from './triggers.ts';
+import { describeTrigger } from './triggers.ts';
 
 /** The outcome of a nemesis operation, as the history records it. */
 export interface NemesisOutcome {
@@ -178,7 +178,7 @@ export class Nemesis {
     const lasts =
       (scheduled.end ?? Infinity) - (scheduled.trigger === undefined ? 0 : (scheduled.start ?? 0));
     const endNs = (scheduled.trigger === undefined ? 0 : record.start) + lasts * NANOS_PER_MS;
-    const probe = confirmTwice(fault, () => time.now() < endNs);
+    const probe = confirmWithRetry(fault, () => time.now() < endNs);
     if (probesAside === true && family.name !== PROGRESS) {
       active.probed = this.#confirmInBackground(active, probe, upheavals);
       return { value: `${fault.description} (injected)` };
@@ -236,7 +236,7 @@ export class Nemesis {
   #createRecord({ plan, trigger }: PlannedFault, family: NemesisFamily, fault: Fault): MutableRecord {
     const { description, nodes, effect, errors, sides } = fault;
     const { needs = [], explicit } = family;
-    const way = wayOf({ needs, ...defined({ explicit }) }, plan.kind, this.#options.abilities);
+    const way = findInjectionMethod({ needs, ...defined({ explicit }) }, plan.kind, this.#options.abilities);
     return {
       family: family.name,
       kind: plan.kind,
@@ -246,7 +246,7 @@ export class Nemesis {
         aim: plannedAim(plan),
         effect,
         way,
-        trigger: trigger && triggerWords(trigger),
+        trigger: trigger && describeTrigger(trigger),
         errors,
         sides,
       }),
@@ -263,7 +263,7 @@ export class Nemesis {
     if (active === undefined) return { value: 'nothing to heal' };
     const wasArmed = active.fault.conclude !== undefined;
     if (!active.record.confirmed) await (wasArmed ? conclude(active) : this.#probeBeforeHealing(active));
-    const { confirmed, evidence } = await healTwice(active.fault);
+    const { confirmed, evidence } = await healWithRetry(active.fault);
     Object.assign(active.record, {
       end: this.#options.time.now(),
       healed: confirmed,
@@ -304,7 +304,7 @@ async function conclude({ fault, record }: ActiveFault): Promise<void> {
 }
 
 /** Heals the fault, and tries once more if that fails or no probe saw its end: a fault must never outlive its test. */
-export async function healTwice(fault: Fault): Promise<Confirmation> {
+export async function healWithRetry(fault: Fault): Promise<Confirmation> {
   let first: string;
   try {
     const healed = await fault.heal();
@@ -318,7 +318,7 @@ export async function healTwice(fault: Fault): Promise<Confirmation> {
 }
 
 /** Probes whether the fault holds. Tries a second time if the fault still lasts: a busy machine may miss a probe. */
-export async function confirmTwice(fault: Fault, lasts: () => boolean): Promise<Confirmation> {
+export async function confirmWithRetry(fault: Fault, lasts: () => boolean): Promise<Confirmation> {
   const first = await fault.confirm();
   if (first.confirmed || first.masked === true || !lasts()) return first;
   const second = await fault.confirm();

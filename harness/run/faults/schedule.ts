@@ -11,7 +11,7 @@ import { splitKind, type FaultFamily, type FaultPlan } from '../../cluster/fault
 import type { Generator, GeneratorContext, OperationStep, Step } from '../../generator/generator.ts';
 import { isJsonObject, defined, type Json, type JsonObject } from '../../base/json.ts';
 import { formatCount } from '../../base/words.ts';
-import { LIMITS, within } from '../../base/limits.ts';
+import { LIMITS, withinLimit } from '../../base/limits.ts';
 import type { NodeId } from '../../node/program.ts';
 import { createRandom, type Random } from '../../base/random.ts';
 import { NANOS_PER_MS } from '../../base/time.ts';
@@ -63,13 +63,14 @@ export interface ScheduleRequest {
 export function scheduleFor({ plan, nemesis, faults }: ScheduleRequest): ScheduledFault[] {
   const { nodes, timeLimitMs, intervalMs } = plan;
   const random = createRandom(plan.seed).fork('nemesis');
-  if (faults === undefined) return drawSchedule(nemesis, nodes, random, { limitMs: timeLimitMs, intervalMs });
+  if (faults === undefined)
+    return generateSchedule(nemesis, nodes, random, { limitMs: timeLimitMs, intervalMs });
   const families = nemesis.map(({ family }) => family);
-  return scheduleOf(faults, families, nodes, random, timeLimitMs);
+  return buildSchedule(faults, families, nodes, random, timeLimitMs);
 }
 
 /** Turns a user's faults into a schedule. Missing parameters are picked at random. */
-export function scheduleOf(
+export function buildSchedule(
   faults: readonly GivenFault[],
   families: readonly FaultFamily[],
   nodes: readonly NodeId[],
@@ -115,9 +116,9 @@ interface ScheduleTimes {
 }
 
 /** All faults are generated before the run begins. Throws a UsageError if there would be too many. */
-export function requireDrawable(parts: readonly NemesisPart[], times: ScheduleTimes): void {
+export function assertFaultCountWithinLimit(parts: readonly NemesisPart[], times: ScheduleTimes): void {
   const count = parts.length === 0 ? 0 : Math.round((parts.length * times.limitMs) / times.intervalMs);
-  within(
+  withinLimit(
     LIMITS.faults,
     '--time-limit',
     count,
@@ -126,13 +127,13 @@ export function requireDrawable(parts: readonly NemesisPart[], times: ScheduleTi
 }
 
 /** Generates random faults of all families until the time limit. */
-export function drawSchedule(
+export function generateSchedule(
   parts: readonly NemesisPart[],
   nodes: readonly NodeId[],
   random: Random,
   times: ScheduleTimes,
 ): ScheduledFault[] {
-  requireDrawable(parts, times);
+  assertFaultCountWithinLimit(parts, times);
   const generated: Omit<ScheduledFault, 'id'>[] = [];
   for (const { family, kinds } of parts) {
     const stream = random.fork(family.name);
@@ -162,7 +163,7 @@ function createDealer(deck: readonly string[], random: Random): () => string {
 }
 
 /** The families that occur in the schedule or in `names`, each with its kinds that occur in the schedule. */
-export function partsIn(
+export function listScheduledFamilies(
   schedule: readonly ScheduledFault[],
   families: readonly FaultFamily[],
   names: readonly string[] = [],

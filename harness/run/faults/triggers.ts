@@ -53,7 +53,7 @@ export interface Waiting {
   readonly trigger?: Trigger;
 }
 
-export function triggerWords(trigger: Trigger): string {
+export function describeTrigger(trigger: Trigger): string {
   const { afterMs = 0 } = trigger;
   const late = afterMs === 0 ? '' : `${afterMs} ms after `;
   if ('operations' in trigger) return `${late === '' ? 'after ' : late}${trigger.operations} operations`;

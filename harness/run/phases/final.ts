@@ -6,7 +6,7 @@ import { clients } from '../../generator/index.ts';
 import { withDeadline } from '../../generator/time.ts';
 import type { Operation } from '../../history/operation.ts';
 import type { TestPlan } from '../../store/results.ts';
-import { generatorOf } from '../operations.ts';
+import { createGenerator } from '../operations.ts';
 import type { Workload } from '../target.ts';
 
 /** Default time limit for all final operations together. */
@@ -45,7 +45,7 @@ export class FinalPhase {
   begin(nodes: readonly string[], nowNs: number): Generator | undefined {
     const { concurrency, finalTimeoutMs = 0, operationTimeoutMs } = this.#plan;
     const keys = [...this.#unread.values()];
-    const final = generatorOf(this.#workload, 'finalGenerator', { concurrency, keys, nodes });
+    const final = createGenerator(this.#workload, 'finalGenerator', { concurrency, keys, nodes });
     if (final === undefined) return undefined;
     this.#hasBegun = true;
     const usualLimitMs = this.#workload.finalLimitMs ?? Math.max(LIMIT_MS, TRIES * (this.timeoutMs ?? 0));

@@ -20,7 +20,7 @@ import type { TestPlan } from '../../store/results.ts';
 import type { ScheduledFault } from '../faults/schedule.ts';
 import type { Target, Workload } from '../target.ts';
 import { isClaimed } from '../checks/claims.ts';
-import { generatorOf } from '../operations.ts';
+import { createGenerator } from '../operations.ts';
 
 const STATUS_TIMEOUT_MS = 500;
 
@@ -52,7 +52,7 @@ export function planProgress(request: ProgressRequest): ProgressPlan | undefined
   const { plan, target, workload, schedule, families = [] } = request;
   const { nodes, concurrency, progressLimitMs: limitMs = 0 } = plan;
   if (limitMs === 0 || !canProveProgress(target, workload)) return undefined;
-  const generator = generatorOf(workload, 'progressGenerator', { concurrency });
+  const generator = createGenerator(workload, 'progressGenerator', { concurrency });
   if (generator === undefined) return undefined;
   const random = createRandom(plan.seed).fork('progress');
   const takers = families.filter((family) => family.takeAway !== undefined && isAllowed(family, target));

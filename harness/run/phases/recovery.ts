@@ -14,7 +14,7 @@ import { getOrInsert } from '../../base/collections.ts';
 import type { Thread } from '../../generator/generator.ts';
 import { type Operation, isClient } from '../../history/operation.ts';
 import type { Wait } from '../../history/recovery.ts';
-import { Stalls, type Streak, isError, stallMsOf } from '../../history/stalls.ts';
+import { Stalls, type Streak, isError, stallThresholdMs } from '../../history/stalls.ts';
 import { NANOS_PER_MS, formatDuration } from '../../base/time.ts';
 import { findExcessiveStall } from '../checks/service.ts';
 import type { Nemesis } from '../faults/nemesis.ts';
@@ -32,7 +32,7 @@ const SUCCESSES_MIN = 20;
 const POLL_NS = 1000 * NANOS_PER_MS;
 
 /** Default time that a system gets to serve again. It is generous, because a busy machine must not fail a run. */
-export function usualRecoveryMs(operationTimeoutMs: number): number {
+export function defaultRecoveryMs(operationTimeoutMs: number): number {
   return Math.max(60_000, 2 * operationTimeoutMs);
 }
 
@@ -83,7 +83,7 @@ export class Recovery {
 
   constructor(options: RecoveryOptions) {
     const { plan, mayFail } = options;
-    const stallMs = plan.stallMs ?? stallMsOf(plan);
+    const stallMs = plan.stallMs ?? stallThresholdMs(plan);
     this.#options = options;
     this.#stalls = new Stalls(stallMs, mayFail);
     this.#stallNs = stallMs * NANOS_PER_MS;

@@ -9,26 +9,26 @@ import type { History } from '../../history/operation.ts';
 import { targetFrom } from '../checkout.ts';
 import type { RunOutline } from '../../store/load.ts';
 import type { RunRecord } from '../../store/reporter.ts';
-import { decisive } from '../../store/results.ts';
+import { findDecidingCheck } from '../../store/results.ts';
 import { RUN_FILES } from '../../store/directory.ts';
 import { type Repro, readRepro, repeatOn, reproText } from './repro.ts';
-import { scenarioOf } from './scenario.ts';
+import { toScenario } from './scenario.ts';
 
 /** The repro of a longer history omits the operations, which would fill the page. The seed generates them again. */
 const ENTRIES_MAX = 10_000;
 
 /** The repro as part of a run's record. Empty if the run did not fail, or if its plan lacks the faults. */
-export function reproIn(
+export function loadRunRepro(
   directory: string,
   { plan, results, history }: Pick<RunRecord, 'plan' | 'results'> & { readonly history?: History },
 ): Pick<RunRecord, 'repro'> {
-  const failure = decisive(results, false);
+  const failure = findDecidingCheck(results, false);
   if (failure === undefined) return {};
   const beside = storedRepro(directory);
   // Shrinking in the simulator may find another failure than this run's. Ignore such a repro.
   const stored = beside?.failure.kind === failure.kind ? beside : undefined;
   const short = history !== undefined && history.length <= ENTRIES_MAX ? history : undefined;
-  const scenario = stored?.scenario ?? unlessMalformed(() => scenarioOf(plan, RUN_FILES.plan, short));
+  const scenario = stored?.scenario ?? unlessMalformed(() => toScenario(plan, RUN_FILES.plan, short));
   if (scenario === undefined) return {};
   const target = targetFrom(plan.cwd ?? process.cwd(), plan.target);
   const text = reproText({ failure, versions: plan.versions, ...stored, scenario: { ...scenario, target } });
@@ -38,7 +38,7 @@ export function reproIn(
 
 export function withRepro<Run extends RunOutline>(run: Run): Run & Pick<RunRecord, 'repro'> {
   const { directory, results } = run;
-  return results === undefined ? run : { ...run, ...reproIn(directory, { ...run, results }) };
+  return results === undefined ? run : { ...run, ...loadRunRepro(directory, { ...run, results }) };
 }
 
 export function storedRepro(directory: string): Repro | undefined {

@@ -110,7 +110,7 @@ export function isScenario(value: unknown): boolean {
 }
 
 /** The test plan of a scenario, for reports and for other runtimes than the simulator. */
-export function planOf(
+export function toTestPlan(
   scenario: Scenario,
   about: Pick<TestPlan, 'runId' | 'targetName' | 'runtime' | 'started' | 'command' | 'versions'> &
     Partial<Pick<TestPlan, 'mistake'>>,
@@ -135,7 +135,7 @@ type StoredPlan = Omit<TestPlan, 'runId' | 'started' | 'command'> &
  * A stored plan as a scenario. A simulated run generates the same operations again; other runs take them from their
  * history, if it is given. Throws like `parseScenario`.
  */
-export function scenarioOf(plan: StoredPlan, file: string, history?: History): Scenario {
+export function toScenario(plan: StoredPlan, file: string, history?: History): Scenario {
   const simulated = plan.runtime === 'sim';
   const { schedule, final = true, progressLimitMs = 0, operations } = plan;
   if (schedule === undefined)

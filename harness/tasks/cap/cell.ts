@@ -24,31 +24,33 @@ const BETWEEN_CLAIMS: readonly Kept[] = ['broken', 'unknown', 'not tested', 'kep
 
 type Clients = TrialResult['clients'];
 
-export function cellOf(family: string, trials: readonly Trial[]): CapCell {
+export function buildCell(family: string, trials: readonly Trial[]): CapCell {
   const results = trials.map(({ outcome }) => outcome.trial);
   const skipped = results.map((trial) => trial?.skipped);
-  const runs = trials.map(runOf);
+  const runs = trials.map(summarizeRun);
   const failed = trials.find(({ outcome }) => outcome.valid === false)?.outcome.failure;
   if (failed === undefined && skipped.every((why) => why !== undefined))
     return notApplicable(family, skipped.at(0) ?? '', runs);
-  const claims = claimsOf(trials);
+  const claims = mergeClaims(trials);
   const verdicts = claims.map(({ verdict }) => verdict);
-  const verdict = failed === undefined ? foremost(BETWEEN_CLAIMS, verdicts) : 'broken';
-  const struck = results.flatMap((trial) => (trial !== undefined && hasStruck(trial) ? [trial.clients] : []));
+  const verdict = failed === undefined ? mostSevere(BETWEEN_CLAIMS, verdicts) : 'broken';
+  const struck = results.flatMap((trial) =>
+    trial !== undefined && wasInjected(trial) ? [trial.clients] : [],
+  );
   return {
     family,
     verdict,
     ...(struck.length === 0
       ? {}
-      : { ...sharesOf(struck.flat()), recoveryMs: medianOf(struck.map(recoveryMs)) }),
+      : { ...computeShares(struck.flat()), recoveryMs: median(struck.map(recoveryMs)) }),
     claims,
     runs,
-    ...(failed === undefined ? whyOpen(verdict, runs) : { finding: failed.summary }),
+    ...(failed === undefined ? explainUnknown(verdict, runs) : { finding: failed.summary }),
   };
 }
 
 /** Explains a verdict of `unknown` or `not tested`. */
-function whyOpen(verdict: Kept, runs: readonly CapRun[]): Pick<CapCell, 'finding'> {
+function explainUnknown(verdict: Kept, runs: readonly CapRun[]): Pick<CapCell, 'finding'> {
   if (verdict !== 'unknown' && verdict !== 'not tested') return {};
   const told =
     runs.find(({ why }) => why !== undefined)?.why ?? runs.find(({ evidence }) => evidence)?.evidence;
@@ -60,27 +62,27 @@ export function notApplicable(family: string, why: string, runs: readonly CapRun
 }
 
 /** The verdict of a table: valid if promises were kept, and none was broken, undecided or not tested. */
-export function validityOf(cells: readonly Pick<CapCell, 'verdict'>[]): Validity {
+export function judgeCells(cells: readonly Pick<CapCell, 'verdict'>[]): Validity {
   const verdicts = new Set(cells.map(({ verdict }) => verdict));
   if (verdicts.has('broken')) return false;
   return verdicts.has('kept') && !verdicts.has('unknown') && !verdicts.has('not tested') ? true : 'unknown';
 }
 
 /** Whether the run's fault took effect. True for a run without a fault. */
-function hasStruck({ skipped, fault }: TrialResult): boolean {
+function wasInjected({ skipped, fault }: TrialResult): boolean {
   return skipped === undefined && fault?.confirmed !== false;
 }
 
-function runOf({ scenario: { seed }, outcome }: Trial): CapRun {
+function summarizeRun({ scenario: { seed }, outcome }: Trial): CapRun {
   const { valid, trial, failure, unknown, harnessFailed } = outcome;
   const isJudged = trial === undefined || trial.claims.some(({ claimed }) => claimed === 'yes');
   const why = failure?.summary ?? trial?.skipped ?? (isJudged ? unknown : undefined);
   return {
     seed,
     valid,
-    ...(trial === undefined || !hasStruck(trial)
+    ...(trial === undefined || !wasInjected(trial)
       ? {}
-      : { ...sharesOf(trial.clients), recoveryMs: recoveryMs(trial.clients) }),
+      : { ...computeShares(trial.clients), recoveryMs: recoveryMs(trial.clients) }),
     ...(trial?.fault === undefined ? {} : { fault: trial.fault.description, evidence: trial.fault.evidence }),
     ...(why === undefined ? {} : { why }),
     ...(harnessFailed === true ? { harnessFailed } : {}),
@@ -92,7 +94,7 @@ function runOf({ scenario: { seed }, outcome }: Trial): CapRun {
  * majority may get more done than before, for example because fewer clients compete for a lock. That must not hide a
  * minority without service.
  */
-function sharesOf(clients: Clients): CapFigures {
+function computeShares(clients: Clients): CapFigures {
   const sides = (['majority', 'minority'] as const).flatMap((side) => {
     const own = clients.filter((client) => client.side === side);
     const share = own.length === 0 ? undefined : servedShare(own);
@@ -109,19 +111,19 @@ function sharesOf(clients: Clients): CapFigures {
 }
 
 /** The median; null, which stands for "never", is the longest time. */
-function medianOf(times: readonly (number | null)[]): number | null {
+function median(times: readonly (number | null)[]): number | null {
   const sorted = times.toSorted((a, b) => (a ?? Infinity) - (b ?? Infinity));
   return sorted[Math.floor(sorted.length / 2)];
 }
 
-function claimsOf(trials: readonly Trial[]): CapClaim[] {
+function mergeClaims(trials: readonly Trial[]): CapClaim[] {
   const seen = trials.flatMap(({ outcome }) =>
-    (outcome.trial?.claims ?? []).map((claim) => ({ claim, verdict: verdictOn(claim, outcome) })),
+    (outcome.trial?.claims ?? []).map((claim) => ({ claim, verdict: judgeClaim(claim, outcome) })),
   );
   const byName = Map.groupBy(seen, ({ claim: { property, checker } }) => `${property}\n${checker}`);
   return [...byName.values()].map((results) => {
     const [{ claim }] = results;
-    const verdict = foremost(
+    const verdict = mostSevere(
       BETWEEN_RUNS,
       results.map((result) => result.verdict),
     );
@@ -135,11 +137,14 @@ function claimsOf(trials: readonly Trial[]): CapClaim[] {
   });
 }
 
-function verdictOn({ valid, claimed, untested }: ClaimResult, { trial, thin, harnessFailed }: Outcome): Kept {
+function judgeClaim(
+  { valid, claimed, untested }: ClaimResult,
+  { trial, thin, harnessFailed }: Outcome,
+): Kept {
   if (claimed === 'no') return 'not claimed';
   if (valid === false) return 'broken';
   if (harnessFailed === true) return 'unknown';
-  const tested = trial !== undefined && hasStruck(trial) && trial.succeeded >= ENOUGH;
+  const tested = trial !== undefined && wasInjected(trial) && trial.succeeded >= ENOUGH;
   // A run also counts as `thin` if the target does not make its main claims under this fault. Such a run still tests
   // the other claims, so `thin` matters only if the target makes all claims.
   const isThin = thin === true && trial?.claims.every((claim) => claim.claimed === 'yes') === true;
@@ -147,6 +152,6 @@ function verdictOn({ valid, claimed, untested }: ClaimResult, { trial, thin, har
   return valid === true ? 'kept' : 'unknown';
 }
 
-function foremost(order: readonly Kept[], verdicts: readonly Kept[]): Kept {
+function mostSevere(order: readonly Kept[], verdicts: readonly Kept[]): Kept {
   return order.find((verdict) => verdicts.includes(verdict)) ?? 'not tested';
 }

@@ -18,7 +18,7 @@ import type { Watch } from '../common/cluster-steps.ts';
 import { withEvaluator } from '../common/runs.ts';
 import { type FailureContext, storeFailure } from '../failure/store.ts';
 import { summarizeFailure } from '../failure/summary.ts';
-import { cellOf, notApplicable, type Trial, validityOf } from './cell.ts';
+import { buildCell, notApplicable, type Trial, judgeCells } from './cell.ts';
 
 type Context = PlannedTarget & Required<FailureContext> & { readonly store: string };
 
@@ -37,7 +37,7 @@ export async function measureTargets(plan: CapPlan, watch: Watch): Promise<CapRe
     const measured = await withEvaluator(evaluator, watch.signal, () => measureTarget(context, position));
     if (measured !== undefined) targets.push(measured);
   }
-  const valid = validityOf(targets.flatMap(({ cells }) => cells));
+  const valid = judgeCells(targets.flatMap(({ cells }) => cells));
   return {
     valid: watch.signal.aborted && valid === true ? 'unknown' : valid,
     interrupted: watch.signal.aborted,
@@ -83,7 +83,7 @@ async function measureTarget(context: Context, position: string): Promise<CapTar
   for (const { family, scenarios, notApplicable: why } of context.cells) {
     const trials = scenarios.flatMap((scenario) => done.get(scenario) ?? []);
     if (why !== undefined) cells.push(notApplicable(family, why));
-    else cells.push({ ...cellOf(family, trials), ...(await storeFirstFailure(trials, context)) });
+    else cells.push({ ...buildCell(family, trials), ...(await storeFirstFailure(trials, context)) });
   }
   return { name, summary, workload: context.workloads[0].name, nodes: context.nodes.length, cells };
 }

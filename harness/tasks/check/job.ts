@@ -1,6 +1,6 @@
 /** Checks one file or run in the calling thread. The outcome is plain data, so a worker can send it. */
 import { UsageError } from '../../base/errors.ts';
-import { OUT_OF_MEMORY, tellsOfMemory } from '../../base/threads/memory.ts';
+import { OUT_OF_MEMORY, isOutOfMemory } from '../../base/threads/memory.ts';
 import { STANDARD_INPUT } from '../../history/formats/input.ts';
 import type { Rechecked } from '../common/recheck.ts';
 import type { CheckJob } from './files.ts';
@@ -34,7 +34,7 @@ export async function runJob(
 
 /** Throws the error again if it is a failure of the harness. */
 export function errorToOutcome(path: string, error: unknown): CheckOutcome {
-  if (tellsOfMemory(error))
+  if (isOutOfMemory(error))
     return { kind: 'ended', path, summary: `Undecided: the check ended early: ${OUT_OF_MEMORY}.` };
   if (!(error instanceof UsageError)) throw error;
   // A model that throws does not know the path.

@@ -14,7 +14,7 @@ import type { LinearizableResult, StalenessResult } from '../../../checkers/inde
 import { loadModel } from '../../../checkers/models/load.ts';
 import { UsageError } from '../../base/errors.ts';
 import type { LeftOut } from '../../history/checker.ts';
-import { weighed } from '../../history/examined.ts';
+import { requireEvidence } from '../../history/examined.ts';
 import type { History } from '../../history/operation.ts';
 import * as evidence from './evidence.ts';
 import {
@@ -268,7 +268,7 @@ function checkHistory(path: string, options: CheckOptions, listener: CheckListen
 function weighEvidence(judgement: Judgement, unread: readonly LeftOut[]): Judgement {
   if (judgement.examined === undefined) return judgement;
   const examined = { ...judgement.examined, leftOut: [...unread, ...(judgement.examined.leftOut ?? [])] };
-  const { valid, summary } = weighed({ valid: judgement.valid, summary: '', problems: [], examined });
+  const { valid, summary } = requireEvidence({ valid: judgement.valid, summary: '', problems: [], examined });
   if (valid === judgement.valid) return { ...judgement, examined };
   return overrule({ ...judgement, examined }, valid, summary);
 }

@@ -3,12 +3,12 @@
  * request. The runner reads workflow commands from both outputs. These go to standard error, so `--json` stays JSON.
  */
 import { relative, resolve } from 'node:path';
-import { placedOf, storyOf } from '../../../reports/story.ts';
+import { findProblemWithCode, buildStory } from '../../../reports/story.ts';
 import { cut, targetWords } from '../../../reports/words.ts';
 import { isOfPackage } from '../../base/stack.ts';
 import { printableLines } from '../../base/words.ts';
 import { placeLines, type CodePlace } from '../../history/code-place.ts';
-import { sentenceOf } from '../../history/problem-kind.ts';
+import { problemSentence } from '../../history/problem-kind.ts';
 import type { RunRecord } from '../../store/reporter.ts';
 
 export interface Annotation {
@@ -25,36 +25,36 @@ const LENGTH_MAX = { title: 200, sentence: 1000 };
 
 /** Does nothing outside GitHub Actions. */
 export function annotate(annotations: readonly Annotation[]): void {
-  const lines = annotationLines(annotations);
+  const lines = formatAnnotations(annotations);
   if (lines !== '') process.stderr.write(lines);
 }
 
 /** The problem that failed the run, and the one with a place if that is another. None if the run did not fail. */
-export function annotationsOf(record: RunRecord): Annotation[] {
+export function createAnnotations(record: RunRecord): Annotation[] {
   const { plan, results } = record;
   if (results.valid !== false) return [];
-  const story = storyOf(record);
-  const problems = new Set(story && [story.problem, placedOf(story)]);
+  const story = buildStory(record);
+  const problems = new Set(story && [story.problem, findProblemWithCode(story)]);
   return [...problems]
     .filter((problem) => problem !== undefined)
     .map((problem) => ({
       title: `${targetWords(plan)}, seed ${plan.seed}`,
-      sentence: sentenceOf(problem),
+      sentence: problemSentence(problem),
       place: problem.place,
       command: plan.command,
     }));
 }
 
 /** The workflow commands, each with its line break. Empty outside GitHub Actions. */
-export function annotationLines(annotations: readonly Annotation[], environment = process.env): string {
+export function formatAnnotations(annotations: readonly Annotation[], environment = process.env): string {
   if (environment['GITHUB_ACTIONS'] !== 'true') return '';
   const lines = annotations.slice(0, ANNOTATIONS_MAX).map(({ title, sentence, place, command = '' }) => {
     const at = place && inRepository(place, environment['GITHUB_WORKSPACE'] ?? '');
     const properties = Object.entries({ ...at, title: cut(title, LENGTH_MAX.title) }).map(
-      ([name, value]) => `${name}=${escaped(value).replaceAll(/[:,]/g, encodeURIComponent)}`,
+      ([name, value]) => `${name}=${escapeValue(value).replaceAll(/[:,]/g, encodeURIComponent)}`,
     );
     const message = [cut(sentence, LENGTH_MAX.sentence), ...placeLines(place), command].join('\n').trimEnd();
-    return `::error ${properties.join(',')}::${escaped(message)}\n`;
+    return `::error ${properties.join(',')}::${escapeValue(message)}\n`;
   });
   return lines.join('');
 }
@@ -66,6 +66,6 @@ function inRepository({ file, line, column }: CodePlace, root: string): Record<s
   return { file: path, line: String(line), ...(column !== undefined && { col: String(column) }) };
 }
 
-function escaped(text: string): string {
+function escapeValue(text: string): string {
   return printableLines(text).replaceAll(/[%\r\n]/g, encodeURIComponent);
 }

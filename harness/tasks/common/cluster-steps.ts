@@ -93,7 +93,7 @@ export async function interruptibly<T>(
 }
 
 /** Does the work, and shows a live line of progress meanwhile. */
-export async function showing<T>(
+export async function withProgress<T>(
   phase: string,
   { observer }: Watch,
   work: () => Promise<T>,

@@ -11,7 +11,7 @@ import type { FileCoverage } from '../../explore/coverage/tally.ts';
 export const LCOV = 'lcov.info';
 
 /** Makes the file's directory. Throws a UsageError, so that a long search does not fail at its end. */
-export function requireLcovPlace(file: string): void {
+export function prepareLcovFile(file: string): void {
   try {
     if (file === '' || statSync(file, { throwIfNoEntry: false })?.isFile() === false)
       throw new Error('it is no file');

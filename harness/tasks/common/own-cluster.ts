@@ -30,7 +30,7 @@ export interface OwnCluster extends Host {
 }
 
 /** Checks `--runtime` and `--memory`. */
-export function hostOf(
+export function parseHost(
   { runtime: name = 'docker', memory }: { readonly runtime?: string; readonly memory?: string },
   runtime: Runtime = findRuntime(name),
 ): Host {

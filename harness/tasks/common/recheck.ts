@@ -6,17 +6,22 @@ import { UsageError } from '../../base/errors.ts';
 import { CRASH, isFatal } from '../../explore/evaluate/pool.ts';
 import { withRepro } from '../../run/repro/run-repro.ts';
 import { leadLines, type Validity } from '../../history/checker.ts';
-import { ALL_CHECKERS, CHECK_LIMIT_MS, checkRun, withErrorsExplained } from '../../run/checks/check-run.ts';
-import { withPlaces } from '../../run/checks/places.ts';
-import { advised } from '../../history/time-up.ts';
+import {
+  ALL_CHECKERS,
+  CHECK_LIMIT_MS,
+  checkRun,
+  downgradeExpectedErrors,
+} from '../../run/checks/check-run.ts';
+import { addCodeLocations } from '../../run/checks/places.ts';
+import { addTimeoutAdvice } from '../../history/time-up.ts';
 import { placeLines } from '../../history/code-place.ts';
 import { locateTarget } from '../../run/checkout.ts';
 import { findWorkload, loadTarget, targetModuleOf } from '../../run/load-target.ts';
 import { type CheckResult, type ClaimResult, decides } from '../../store/results.ts';
-import { type Evidence, judgeRun, resultsOf } from '../../run/checks/verdicts.ts';
+import { type Evidence, judgeRun, buildResults } from '../../run/checks/verdicts.ts';
 import { isRunning, loadRun, type LoadedRun } from '../../store/load.ts';
-import { areWhole } from '../../store/node-logs.ts';
-import { releaseRoom } from '../../store/running.ts';
+import { areLogsComplete } from '../../store/node-logs.ts';
+import { releaseDiskSpace } from '../../store/running.ts';
 import { saveRun, saveWarnings } from '../../store/save.ts';
 import { readFacts } from '../../store/shapes.ts';
 import { STANDARD_CHECKERS, targets } from '../../stock/registry.ts';
@@ -34,7 +39,7 @@ export interface Rechecked {
 /** Changes nothing. Throws a UsageError if the directory holds no run, or if the run's target cannot be loaded. */
 export async function recheck(directory: string, timeoutMs: number): Promise<Rechecked> {
   const run = await loadRun(directory);
-  const evidence = await evidenceOf(run, timeoutMs);
+  const evidence = await gatherEvidence(run, timeoutMs);
   const judged = judgeRun(evidence);
   const { checks } = withSystemKeys({ ...run, results: { ...run.results, checks: judged.checks } }).results;
   return {
@@ -62,13 +67,16 @@ export async function finishRun(directory: string, say?: (line: string) => void)
   const { plan, history, notes } = run;
   if (run.complete && run.results.checks.at(0)?.checker !== ALL_CHECKERS) return run;
   if (running) return withNote(run, 'The run is still going on.');
-  releaseRoom(directory);
+  releaseDiskSpace(directory);
   say?.(`checking the ${history.length} entries of history that were recorded`);
   try {
-    const evidence = await evidenceOf(run, plan.checkLimitMs ?? CHECK_LIMIT_MS);
+    const evidence = await gatherEvidence(run, plan.checkLimitMs ?? CHECK_LIMIT_MS);
     const checked = {
       ...run,
-      results: resultsOf({ ...evidence, plan, checks: advised(evidence.checks, plan.command) }, run.results),
+      results: buildResults(
+        { ...evidence, plan, checks: addTimeoutAdvice(evidence.checks, plan.command) },
+        run.results,
+      ),
       complete: true,
     };
     const trouble = saveWarnings(await saveRun(directory, checked, []));
@@ -88,7 +96,7 @@ function withNote({ results, notes, ...run }: LoadedRun, note: string): LoadedRu
   };
 }
 
-async function evidenceOf(run: LoadedRun, timeoutMs: number): Promise<Evidence> {
+async function gatherEvidence(run: LoadedRun, timeoutMs: number): Promise<Evidence> {
   const { plan, history, logs } = run;
   const { faults, stopped, harnessProblems: problems, gaps = [] } = run.results;
   const targetModule = targetModuleOf(locateTarget(plan, run.directory), targets);
@@ -98,15 +106,15 @@ async function evidenceOf(run: LoadedRun, timeoutMs: number): Promise<Evidence> 
     workload: findWorkload(target, plan.workload).name,
     standardModule: STANDARD_CHECKERS,
     history,
-    logs: withErrorsExplained(logs, faults, problems),
+    logs: downgradeExpectedErrors(logs, faults, problems),
     faults,
     known: plan.known,
     startedMs: run.results.startedMs,
     watched: run.results.watched,
-    gaps: areWhole(logs) ? gaps : [...gaps, 'logs'],
+    gaps: areLogsComplete(logs) ? gaps : [...gaps, 'logs'],
     timeoutMs,
   });
-  const checks = await withPlaces([...fatalChecks(run), ...found], { plan, target, targetModule });
+  const checks = await addCodeLocations([...fatalChecks(run), ...found], { plan, target, targetModule });
   return { plan, target, history, logs, checks, faults, stopped, problems };
 }
 

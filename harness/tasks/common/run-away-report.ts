@@ -8,7 +8,7 @@ import { framesIn } from '../../base/stack.ts';
 import { printableLines } from '../../base/words.ts';
 import { placeLines } from '../../history/code-place.ts';
 import { placeAt } from '../../run/checks/places.ts';
-import { annotationLines } from './annotations.ts';
+import { formatAnnotations } from './annotations.ts';
 import { isAlive, markOf } from '../../engine/owner.ts';
 import { onRunAway } from '../../runtimes/sim/guard/run-away.ts';
 import { RUN_AWAY } from '../../explore/evaluate/pool.ts';
@@ -28,7 +28,7 @@ export function reportRunAways(directory: string): void {
     const frame = framesIn(told).at(0);
     const place = frame && placeAt(frame);
     writeSync(STDERR, `\nsplitbrain: ${[printableLines(told), ...placeLines(place)].join('\n')}\n`);
-    writeSync(STDERR, annotationLines([{ title: RUN_AWAY, sentence: summary, place }]));
+    writeSync(STDERR, formatAnnotations([{ title: RUN_AWAY, sentence: summary, place }]));
     if (!isRunning(directory)) return;
     noteFacts(directory, { fatal: { kind: RUN_AWAY, summary } });
     const [node, launcher] = process.argv;

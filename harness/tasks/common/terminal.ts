@@ -79,14 +79,14 @@ export function terminalObserver(quiet: boolean, stream: ProgressStream = proces
       stream.write(`· ${printableLines(line)}\n`);
     },
     live(read) {
-      watch(lineOf(read));
+      watch(createLiveLine(read));
     },
     watch,
   };
 }
 
 /** The live line, with rates since its last update. */
-function lineOf(read: () => LiveCounts): (columns: number) => string {
+function createLiveLine(read: () => LiveCounts): (columns: number) => string {
   let last = read();
   return (columns) => {
     const now = read();

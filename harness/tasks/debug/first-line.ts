@@ -25,7 +25,7 @@ export interface Stop {
 }
 
 /** The stop in the first of these turns that runs code of the program. */
-export async function firstLine(
+export async function findFirstLine(
   turns: readonly Turn[],
   { run, timeouts }: Rehearsal,
   testbed: Testbed,

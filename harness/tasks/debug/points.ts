@@ -1,5 +1,5 @@
 /** Chooses the turns of a rehearsed run at which a debugger should stop. All functions are pure. */
-import { periodOf, sceneOf, timeOf } from '../../../reports/scene.ts';
+import { periodOf, buildScene, timeOf } from '../../../reports/scene.ts';
 import { UsageError } from '../../base/errors.ts';
 import { NANOS_PER_MS, NANOS_PER_SECOND, parseDuration } from '../../base/time.ts';
 import type { Problem } from '../../history/checker.ts';
@@ -38,46 +38,48 @@ export function parsePoint(text: string): Point {
 }
 
 /** An exact time, as `--break-at` takes it. */
-export function timeWords(nanos: number): string {
+export function formatBreakTime(nanos: number): string {
   return `${(nanos / NANOS_PER_SECOND).toFixed(9).replace(/\.?0+$/, '')}s`;
 }
 
-export function neverReached(why: string): UsageError {
+export function unreachedPointError(why: string): UsageError {
   return new UsageError(`--break-at: the run never reaches this point: ${why}`);
 }
 
 /** Throws a UsageError if the run never reaches the point. */
-export function choiceAt(point: Point, rehearsal: Rehearsal): Choice {
+export function chooseTurns(point: Point, rehearsal: Rehearsal): Choice {
   const { node } = point;
   const turns = rehearsal.turns.filter((turn) => node === undefined || turn.node === node);
   const last = turns.at(-1);
   if (last === undefined) {
     const nodes = new Set(rehearsal.turns.map((turn) => turn.node));
-    throw neverReached(`it starts no node "${node ?? ''}", only ${[...nodes].sort().join(', ')}`);
+    throw unreachedPointError(`it starts no node "${node ?? ''}", only ${[...nodes].sort().join(', ')}`);
   }
   if ('index' in point) return chooseAtOperation(point.index, node, { ...rehearsal, turns });
   const whose = node ?? 'any node';
-  if (last.time < point.time) throw neverReached(`the last turn of ${whose} is at ${timeWords(last.time)}`);
+  if (last.time < point.time)
+    throw unreachedPointError(`the last turn of ${whose} is at ${formatBreakTime(last.time)}`);
   return {
     turns: turns.filter(({ time }) => time >= point.time),
-    why: `in the first turn of ${whose} from ${timeWords(point.time)} on`,
+    why: `in the first turn of ${whose} from ${formatBreakTime(point.time)} on`,
   };
 }
 
 function chooseAtOperation(index: number, node: string | undefined, rehearsal: Rehearsal): Choice {
   const { history } = rehearsal.run;
   const entry = history.at(index);
-  if (entry === undefined) throw neverReached(`its history ends before index ${history.length}`);
+  if (entry === undefined) throw unreachedPointError(`its history ends before index ${history.length}`);
   const call = callsAt([index], history).at(0);
-  const remedy = `use its time, --break-at ${timeWords((call?.invoke ?? entry).time)}`;
-  if (call === undefined) throw neverReached(`entry ${index} (${entry.f}) is of the nemesis; ${remedy}`);
+  const remedy = `use its time, --break-at ${formatBreakTime((call?.invoke ?? entry).time)}`;
+  if (call === undefined)
+    throw unreachedPointError(`entry ${index} (${entry.f}) is of the nemesis; ${remedy}`);
   const turns = findHandlingTurns(call, rehearsal);
   if (turns.length > 0) return { turns, why: `at ${describeCall(call)}` };
-  throw neverReached(`no request of ${describeCall(call)} reaches ${node ?? 'a node'}; ${remedy}`);
+  throw unreachedPointError(`no request of ${describeCall(call)} reaches ${node ?? 'a node'}; ${remedy}`);
 }
 
 /** Where to stop if the user names no point, the best choice first. */
-export function usualChoices(
+export function chooseDefaultTurns(
   rehearsal: Rehearsal,
   certain: Repro['certain'],
   problem: Problem | undefined,
@@ -105,7 +107,7 @@ export function usualChoices(
 function chooseAtProblem(problem: Problem, rehearsal: Rehearsal): Choice[] {
   const { plan, history, startedMs } = rehearsal.run;
   const run = { plan, history, results: { startedMs } };
-  const { culprit, period, nodes, figures } = sceneOf(problem, run);
+  const { culprit, period, nodes, figures } = buildScene(problem, run);
   const marks = figures
     .slice(0, 1)
     .flatMap((figure) => (figure.shape === 'lanes' ? figure.lanes : []))

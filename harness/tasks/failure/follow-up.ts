@@ -6,11 +6,11 @@ import { isDeepStrictEqual } from 'node:util';
 import { messageOf } from '../../base/errors.ts';
 import { isFatal } from '../../explore/evaluate/pool.ts';
 import { simulate } from '../../explore/evaluate/simulate.ts';
-import { CHECK_LIMIT_MS, checkRun, withErrorsExplained } from '../../run/checks/check-run.ts';
+import { CHECK_LIMIT_MS, checkRun, downgradeExpectedErrors } from '../../run/checks/check-run.ts';
 import { writeRepro } from '../../run/repro/repro.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import type { RunRecord } from '../../store/reporter.ts';
-import { showing } from '../common/cluster-steps.ts';
+import { withProgress } from '../common/cluster-steps.ts';
 import { type ShrunkFailure, shrinkFailure } from './shrink.ts';
 import { type FailureContext, type StoredFailure, failedChecks, updateReports } from './store.ts';
 
@@ -64,13 +64,13 @@ async function repeat(
 ): Promise<string[] | undefined> {
   if (record.results.gaps?.includes('history') === true) return undefined;
   const { signal } = watch;
-  const checks = await showing('it failed; repeating it in memory', watch, async () => {
+  const checks = await withProgress('it failed; repeating it in memory', watch, async () => {
     const { history, logs, faults, startedMs, watched } = await simulate(scenario, testbed, { signal });
     signal.throwIfAborted();
     // Checkers are pure functions, so the same history and logs need no second check.
     if (isDeepStrictEqual([history, logs], [record.history, record.logs])) return record.results.checks;
     const { workload, checkLimitMs: timeoutMs = CHECK_LIMIT_MS } = record.plan;
-    const recorded = { history, logs: withErrorsExplained(logs, faults), startedMs, watched };
+    const recorded = { history, logs: downgradeExpectedErrors(logs, faults), startedMs, watched };
     return checkRun({ ...testbed.modules, workload, ...recorded, timeoutMs }, signal);
   });
   signal.throwIfAborted();

@@ -6,21 +6,26 @@ import type { Shrunk, ShrinkProgress } from '../../explore/shrink/shrink.ts';
 import type { Diagnosed } from '../../explore/diagnose/diagnose.ts';
 import { placeLines } from '../../history/code-place.ts';
 import type { Diagnosis } from '../../store/results.ts';
-import { needsWords } from '../../../reports/cause.ts';
-import { certainWords, changeWords, eventWords, futuresWords } from '../../../reports/certain.ts';
+import { describeNeeds } from '../../../reports/cause.ts';
+import {
+  describeCertain,
+  describeStatusChange,
+  describeEvent,
+  describeFutures,
+} from '../../../reports/certain.ts';
 import { fromHere, quoted } from '../../base/shell.ts';
 
-export function liveShrinking(
+export function formatShrinkProgress(
   state: ShrinkProgress | undefined,
   elapsedMs: number,
   what = 'scenario',
 ): string {
   const seconds = `${Math.round(elapsedMs / 1000)} s`;
   if (state === undefined) return `shrinking: ${seconds}, running it as it is`;
-  return `shrinking: ${seconds}, ${contents(state)} left; ${tries(state, what)}`;
+  return `shrinking: ${seconds}, ${formatSize(state)} left; ${formatTries(state, what)}`;
 }
 
-export interface AboutShrunk {
+export interface ShrinkDetails {
   readonly failure: Failure;
   /** The `repro.json`. */
   readonly file: string;
@@ -30,56 +35,57 @@ export interface AboutShrunk {
 }
 
 /** The end of a command that repeats or shrinks a failure on this runtime. */
-export function onRuntime(runtime: string | undefined): string {
+export function runtimeFlag(runtime: string | undefined): string {
   return runtime === undefined ? '' : ` --runtime ${runtime}`;
 }
 
-export function shrunkWords(shrunk: Diagnosed, { failure, file, tookMs, runtime }: AboutShrunk): string {
+export function formatShrunk(shrunk: Diagnosed, { failure, file, tookMs, runtime }: ShrinkDetails): string {
   const seconds = (tookMs / 1000).toFixed(1);
   const path = fromHere(file);
-  const goOn = `npx splitbrain shrink ${quoted(path)}${onRuntime(runtime)}`;
+  const tries = formatTries(shrunk, runtime === undefined ? 'scenario' : 'run');
+  const goOn = `npx splitbrain shrink ${quoted(path)}${runtimeFlag(runtime)}`;
   return [
-    `Shrunk in ${seconds} s to ${contents(shrunk)}; ${tries(shrunk, runtime === undefined ? 'scenario' : 'run')}.`,
-    ...(runtime === undefined ? [] : [failsWords(shrunk)]),
+    `Shrunk in ${seconds} s to ${formatSize(shrunk)}; ${tries}.`,
+    ...(runtime === undefined ? [] : [formatFailureRate(shrunk)]),
     ...(shrunk.finished ? [] : [`Stopped before nothing simpler was left to try. To go on: ${goOn}`]),
     '',
     printableLines(`${failure.kind}: ${failure.summary}`),
     '',
     printableLines(describeScenario(shrunk.scenario)),
     '',
-    ...(shrunk.diagnosis === undefined ? [] : diagnosisLines(shrunk.diagnosis)),
+    ...(shrunk.diagnosis === undefined ? [] : formatDiagnosis(shrunk.diagnosis)),
     runtime === undefined
       ? `Written to ${path}. The test for mocha beside it fails until the bug is fixed.`
       : `Written to ${path}. "splitbrain keep" adds it to your suite.`,
-    `To see more: npx splitbrain replay ${quoted(path)}${onRuntime(runtime) || ' --trace'}`,
+    `To see more: npx splitbrain replay ${quoted(path)}${runtimeFlag(runtime) || ' --trace'}`,
     ...(runtime === undefined ? [`To debug it: npx splitbrain replay ${quoted(path)} --debug`] : []),
   ].join('\n');
 }
 
-function diagnosisLines(diagnosis: Diagnosis): string[] {
+function formatDiagnosis(diagnosis: Diagnosis): string[] {
   const { certain, problem } = diagnosis;
   const moment = certain && [
-    certainWords(certain),
-    futuresWords(certain),
-    changeWords(certain),
-    certain.earlier.length === 0 ? '' : `Before that, ${certain.earlier.map(eventWords).join('; ')}.`,
+    describeCertain(certain),
+    describeFutures(certain),
+    describeStatusChange(certain),
+    certain.earlier.length === 0 ? '' : `Before that, ${certain.earlier.map(describeEvent).join('; ')}.`,
   ];
   const lines = [
-    ...(needsWords(diagnosis) ?? []),
+    ...(describeNeeds(diagnosis) ?? []),
     ...(moment ?? ['No event was found after which nearly all reruns fail.']),
     ...placeLines(problem.place ?? certain?.event.code.at(0)),
   ];
   return [...lines.filter((line) => line !== '').map(printable), ''];
 }
 
-function failsWords({ fails }: Shrunk): string {
+function formatFailureRate({ fails }: Shrunk): string {
   if (fails === undefined) return 'It has failed once. How often it does was not measured.';
   const share = `${fails.times} of ${plural(fails.of, 'run')}`;
   return fails.times > 0 ? `It fails in ${share}.` : `It has failed once, and then in ${share}.`;
 }
 
 /** Tells that a recorded failure did not show again on real clusters. */
-export function notRepeatedWords(outcomes: readonly Outcome[], { kind }: Failure, runtime: string): string {
+export function formatNotRepeated(outcomes: readonly Outcome[], { kind }: Failure, runtime: string): string {
   const runs = plural(outcomes.length, 'run');
   const other = outcomes.find(({ valid }) => valid === false)?.failure;
   const unknown = outcomes.find(({ valid }) => valid === 'unknown')?.unknown;
@@ -90,7 +96,7 @@ export function notRepeatedWords(outcomes: readonly Outcome[], { kind }: Failure
   ].join('\n');
 }
 
-export function shrunkJson(shrunk: Diagnosed, { failure, file, tookMs }: AboutShrunk): object {
+export function shrunkJson(shrunk: Diagnosed, { failure, file, tookMs }: ShrinkDetails): object {
   const { scenario, outcome, tried, accepted, finished, fails } = shrunk;
   const left = {
     operations: outcome.operations,
@@ -112,7 +118,7 @@ export function shrunkJson(shrunk: Diagnosed, { failure, file, tookMs }: AboutSh
 }
 
 /** Tells why there is nothing to shrink at this path and, if the verdict is unknown, how to learn more. */
-export function nothingToShrink({ valid, unknown }: Outcome, seed: string, path: string): string {
+export function formatNothingToShrink({ valid, unknown }: Outcome, seed: string, path: string): string {
   if (valid === true) return 'It does not fail in the simulator, so there is nothing to shrink.';
   return [
     `The run with seed ${seed} has no verdict, so there is nothing to shrink: ${unknown ?? 'no reason was given'}`,
@@ -120,15 +126,15 @@ export function nothingToShrink({ valid, unknown }: Outcome, seed: string, path:
   ].join('\n');
 }
 
-export function interruptedWords(path: string): string {
+export function formatInterrupted(path: string): string {
   return `Interrupted before anything was shrunk. To begin again: npx splitbrain shrink ${quoted(fromHere(path))}`;
 }
 
-function contents({ outcome, scenario }: ShrinkProgress): string {
+function formatSize({ outcome, scenario }: ShrinkProgress): string {
   const operations = plural(outcome.operations, 'client operation');
   return `${operations}, ${plural(scenario.faults.length, 'fault')} and ${plural(scenario.nodes.length, 'node')}`;
 }
 
-function tries({ tried, accepted }: ShrinkProgress, what: string): string {
+function formatTries({ tried, accepted }: ShrinkProgress, what: string): string {
   return `${plural(tried, what)} tried, ${formatCount(accepted)} taken`;
 }

@@ -3,18 +3,23 @@ import { realpathSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { UsageError } from '../../base/errors.ts';
 import { poolEvaluator } from '../../explore/evaluate/pool.ts';
-import { type Earlier, readEarlier, requireAble, usualRuntime } from '../../explore/replay.ts';
+import {
+  type StoredRun,
+  readStoredRun,
+  assertRuntimeSupports,
+  defaultReplayRuntime,
+} from '../../explore/replay.ts';
 import type { Validity } from '../../history/checker.ts';
-import { duration, outDirectory, parseJobs } from '../../plan/values.ts';
+import { duration, prepareOutDirectory, parseJobs } from '../../plan/values.ts';
 import { writeRepro } from '../../run/repro/repro.ts';
 import { simRuntime } from '../../runtimes/sim/runtime.ts';
-import { runtimeFor } from '../../stock/registry.ts';
-import { testbedFor } from '../../stock/testbed.ts';
+import { resolveRuntime } from '../../stock/registry.ts';
+import { loadStoredTestbed } from '../../stock/testbed.ts';
 import { isRunDirectory } from '../../store/directory.ts';
 import { loadRun } from '../../store/load.ts';
 import { type Watch, prepareRuntime } from '../common/cluster-steps.ts';
 import { withEvaluator } from '../common/runs.ts';
-import { interruptedWords, nothingToShrink, notRepeatedWords } from './messages.ts';
+import { formatInterrupted, formatNothingToShrink, formatNotRepeated } from './messages.ts';
 import { NotRepeated, type ShrunkFailure, shrinkFailure } from './shrink.ts';
 import { type FailureContext, updateReports } from './store.ts';
 
@@ -44,12 +49,13 @@ export async function shrinkStored(
   // Refuses malformed flags before anything is read.
   if (options.budget !== undefined) duration('--budget', options.budget);
   const jobs = parseJobs(options.jobs);
-  const stored = await readEarlier(path);
-  const testbed = await testbedFor(stored);
+  const stored = await readStoredRun(path);
+  const testbed = await loadStoredTestbed(stored);
   const home = statSync(stored.path).isDirectory() ? stored.path : dirname(stored.path);
-  const directory = options.out === undefined ? home : outDirectory(options.out);
+  const directory = options.out === undefined ? home : prepareOutDirectory(options.out);
   const isSimulated =
-    testbed.target.system === undefined && (options.runtime ?? usualRuntime(stored, testbed)) === 'sim';
+    testbed.target.system === undefined &&
+    (options.runtime ?? defaultReplayRuntime(stored, testbed)) === 'sim';
   if (!isSimulated && options.jobs !== undefined && jobs > 1)
     throw new UsageError(
       '--jobs works only in the simulator, since real clusters run one at a time; leave it out',
@@ -66,7 +72,7 @@ export async function shrinkStored(
 
 /** Undefined if the failure needs the real clusters on which it was found. */
 function trySimulator(
-  { scenario, runtime = 'sim', path, file, repro, failure: recorded }: Earlier,
+  { scenario, runtime = 'sim', path, file, repro, failure: recorded }: StoredRun,
   jobs: number,
   { testbed, watch, options }: Context,
 ): Promise<ShrunkFailure | NotShrunk | undefined> {
@@ -76,8 +82,8 @@ function trySimulator(
     const { failure, symptoms, valid, unknown } = outcome;
     const failedElsewhere = runtime !== 'sim' && recorded !== undefined && options.runtime === undefined;
     if (failure === undefined && !failedElsewhere)
-      return { valid, unknown, message: nothingToShrink(outcome, scenario.seed, path) };
-    if (watch.signal.aborted) return unknownBecause(interruptedWords(path));
+      return { valid, unknown, message: formatNothingToShrink(outcome, scenario.seed, path) };
+    if (watch.signal.aborted) return unknownBecause(formatInterrupted(path));
     if (failure === undefined) {
       watch.observer.phase(`it does not fail in the simulator; going on where it failed, on ${runtime}`);
       return undefined;
@@ -92,15 +98,15 @@ function trySimulator(
 }
 
 async function tryClusters(
-  stored: Earlier,
+  stored: StoredRun,
   { testbed, watch, options }: Context,
 ): Promise<ShrunkFailure | NotShrunk> {
   const { scenario, failure, repro, path, results } = stored;
-  const runtime = await runtimeFor(testbed.target, testbed.modules.targetModule, {
+  const runtime = await resolveRuntime(testbed.target, testbed.modules.targetModule, {
     runtime: options.runtime ?? stored.runtime,
     variant: scenario.variant,
   });
-  requireAble(stored, testbed, runtime);
+  assertRuntimeSupports(stored, testbed, runtime);
   if (failure === undefined)
     return {
       valid: results?.valid ?? 'unknown',
@@ -113,9 +119,9 @@ async function tryClusters(
     return await shrinkFailure(found, { testbed, runtime, budgetMs, watch });
   } catch (error) {
     if (!(error instanceof NotRepeated)) throw error;
-    if (watch.signal.aborted) return unknownBecause(interruptedWords(path));
+    if (watch.signal.aborted) return unknownBecause(formatInterrupted(path));
     const { outcomes } = error;
-    const message = notRepeatedWords(outcomes, failure, runtime.name);
+    const message = formatNotRepeated(outcomes, failure, runtime.name);
     const verdict = outcomes.every(({ valid }) => valid === true)
       ? { valid: true, message }
       : unknownBecause(message);

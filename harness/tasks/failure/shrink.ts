@@ -1,6 +1,6 @@
 /** Shrinks a failure to a repro, in the simulator or on real clusters. The simulator also diagnoses it. */
 import assert from 'node:assert/strict';
-import { storyOf } from '../../../reports/story.ts';
+import { buildStory } from '../../../reports/story.ts';
 import { messageOf } from '../../base/errors.ts';
 import { formatDuration } from '../../base/time.ts';
 import { type DiagnoseOptions, type Diagnosed, diagnose } from '../../explore/diagnose/diagnose.ts';
@@ -12,8 +12,8 @@ import { failsAlike, reproOf, type ShrinkProgress } from '../../explore/shrink/s
 import { Tries, tryOf } from '../../explore/shrink/tries.ts';
 import type { Repro } from '../../run/repro/repro.ts';
 import { symptomsOf } from '../../store/results.ts';
-import { showing } from '../common/cluster-steps.ts';
-import { liveShrinking } from './messages.ts';
+import { withProgress } from '../common/cluster-steps.ts';
+import { formatShrinkProgress } from './messages.ts';
 import type { FailureContext, FoundFailure } from './store.ts';
 
 /** The least runs on real clusters in which a failure may show again before shrinking gives up. */
@@ -47,11 +47,11 @@ export async function shrinkFailure(found: FoundFailure, context: ShrinkContext)
   const begun = performance.now();
   let state: ShrinkProgress | undefined;
   const shrinking: Shrinking = { ...context, signal: watch.signal, progress: (now) => (state = now) };
-  const shrunk = await showing(
+  const shrunk = await withProgress(
     `shrinking it${runtime ? ` on ${runtime}` : ''} for ${formatDuration(budgetMs)} at most`,
     watch,
     () => (runtime ? shrinkOnClusters : shrinkSimulated)(found, shrinking),
-    (elapsedMs) => liveShrinking(state, elapsedMs, runtime ? 'run' : 'scenario'),
+    (elapsedMs) => formatShrinkProgress(state, elapsedMs, runtime ? 'run' : 'scenario'),
   );
   const repro = { ...reproOf(shrunk, found.failure), ...locateCertainEvent(shrunk), runtime };
   return { ...shrunk, repro, tookMs: performance.now() - begun };
@@ -74,7 +74,7 @@ function shrinkSimulated(found: FoundFailure, shrinking: Shrinking): Promise<Dia
 /** Small scenarios that the checker's evidence suggests. */
 function findLeads({ record, scenario, failure }: FoundFailure): DiagnoseOptions['leads'] {
   if (record === undefined || isFatal(failure.kind)) return undefined;
-  const story = storyOf(record);
+  const story = buildStory(record);
   const symptoms = symptomsOf(record.results);
   if (story === undefined || symptoms === undefined) return undefined;
   const problem = { ...story.problem, ...(story.scene.period && { window: story.scene.period }) };

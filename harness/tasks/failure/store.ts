@@ -9,16 +9,16 @@ import { isFatal } from '../../explore/evaluate/pool.ts';
 import { type WriteRunOptions, type WrittenRun, writeRun } from '../../explore/evaluate/write-run.ts';
 import type { Testbed } from '../../explore/testbed.ts';
 import { type Repro, writeRepro } from '../../run/repro/repro.ts';
-import { reproIn } from '../../run/repro/run-repro.ts';
+import { loadRunRepro } from '../../run/repro/run-repro.ts';
 import { type Scenario, asItRan } from '../../run/repro/scenario.ts';
 import { UnfinishedRun, createRun } from '../../run/run.ts';
 import { reporters } from '../../stock/reports.ts';
 import { loadRun } from '../../store/load.ts';
 import type { RunRecord } from '../../store/reporter.ts';
-import { type CheckResult, type Diagnosis, decisive } from '../../store/results.ts';
+import { type CheckResult, type Diagnosis, findDecidingCheck } from '../../store/results.ts';
 import { noteFacts } from '../../store/running.ts';
 import { saveRun, saveWarnings } from '../../store/save.ts';
-import { type Watch, showing } from '../common/cluster-steps.ts';
+import { type Watch, withProgress } from '../common/cluster-steps.ts';
 import { finishRun } from '../common/recheck.ts';
 
 export interface FailureContext {
@@ -72,7 +72,7 @@ export function storeSimulated(
   { testbed, evaluator, watch }: FailureContext,
   killsProcess = false,
 ): Promise<Written> {
-  return showing('writing its run directory', watch, async () => {
+  return withProgress('writing its run directory', watch, async () => {
     const run = destination.run ?? createRun(destination.store, testbed.target.name, scenario.seed);
     const { directory } = run;
     try {
@@ -115,14 +115,14 @@ export async function updateReports(
   reruns: readonly (readonly string[])[] = [],
 ): Promise<WrittenRun> {
   const { diagnosis: _older, ...before } = record.results;
-  const failure = decisive(before, false);
+  const failure = findDecidingCheck(before, false);
   if (failure === undefined) return { directory, record };
   const replays = {
     runs: reruns.length,
     same: reruns.filter((failed) => failed.includes(failure.kind)).length,
   };
   const results = { ...before, ...(diagnosis && { diagnosis }), ...(reruns.length > 0 && { replays }) };
-  return await writeReports(directory, { ...record, results, ...reproIn(directory, record) });
+  return await writeReports(directory, { ...record, results, ...loadRunRepro(directory, record) });
 }
 
 async function writeReports(directory: string, record: RunRecord): Promise<WrittenRun> {

@@ -1,14 +1,14 @@
 /** A failure as the summary of a search and the journal of a suite describe it. */
 import { join } from 'node:path';
 import type { ExplorationReport } from '../../../reports/index.ts';
-import { certainOf, storyOf } from '../../../reports/story.ts';
+import { describeDecidingEvent, buildStory } from '../../../reports/story.ts';
 import { defined } from '../../base/json.ts';
 import { fromHere, quoted } from '../../base/shell.ts';
 import type { Runtime } from '../../cluster/cluster.ts';
 import { varietyOf } from '../../history/variety.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import type { FollowedUp } from './follow-up.ts';
-import { onRuntime } from './messages.ts';
+import { runtimeFlag } from './messages.ts';
 import type { ShrunkFailure } from './shrink.ts';
 import type { StoredFailure } from './store.ts';
 
@@ -18,8 +18,8 @@ export function summarizeFailure(
   { scenario, failure, directory, record, file, shrunk, unrepeatable }: StoredFailure & FollowedUp,
   { simulates, name }: Runtime,
 ): FailureSummary {
-  const story = record?.results.valid === false ? storyOf(record) : undefined;
-  const args = quoted(fromHere(file)) + onRuntime(simulates ? undefined : name);
+  const story = record?.results.valid === false ? buildStory(record) : undefined;
+  const args = quoted(fromHere(file)) + runtimeFlag(simulates ? undefined : name);
   return {
     kind: failure.kind,
     summary: failure.summary,
@@ -30,7 +30,7 @@ export function summarizeFailure(
     ...defined({
       sentence: story?.problem.sentence,
       place: story?.problem.place,
-      certain: certainOf(story).at(0),
+      certain: describeDecidingEvent(story).at(0),
       report: record && fromHere(join(directory, 'report.html')),
       repro: simulates ? fromHere(file) : undefined,
       unrepeatable,

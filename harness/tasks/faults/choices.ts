@@ -25,7 +25,7 @@ export async function findChoices(reference: string | undefined): Promise<Choice
   const obstacles: string[] = [];
   for (const name of names) {
     try {
-      const runtime = await registry.runtimeFor(target, module, { runtime: name });
+      const runtime = await registry.resolveRuntime(target, module, { runtime: name });
       runtimes.push(runtime);
       const found = await runtime.probe();
       if (!found.available) obstacles.push(`${name} is not available here: ${found.detail}; ${found.remedy}`);

@@ -4,7 +4,7 @@
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import type { Abilities, Ability, Runtime, Way } from '../../cluster/cluster.ts';
-import { needsOf, wayOf, type FaultFamily } from '../../cluster/fault.ts';
+import { requiredAbilities, findInjectionMethod, type FaultFamily } from '../../cluster/fault.ts';
 import { messageOf, UsageError } from '../../base/errors.ts';
 
 export interface FaultRow {
@@ -31,9 +31,9 @@ export function faultRows(
       family: family.name,
       kind,
       summary,
-      needs: needsOf(family, kind),
+      needs: requiredAbilities(family, kind),
       ways: Object.fromEntries(
-        runtimes.map(({ name, abilities }) => [name, wayOf(family, kind, abilities) ?? null]),
+        runtimes.map(({ name, abilities }) => [name, findInjectionMethod(family, kind, abilities) ?? null]),
       ),
     }));
   });

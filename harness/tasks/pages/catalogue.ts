@@ -8,7 +8,7 @@
 import { existsSync, lstatSync, realpathSync, statSync } from 'node:fs';
 import { basename, dirname, join, sep } from 'node:path';
 import { html } from '../../../reports/html/report.ts';
-import { certainOf, storyOf } from '../../../reports/story.ts';
+import { describeDecidingEvent, buildStory } from '../../../reports/story.ts';
 import {
   distinctFailures,
   familiesOf,
@@ -74,7 +74,11 @@ export class Catalogue {
   }
 
   /** Lists only the runs that the gate judged. The store may also have older ones. */
-  async ofGate(gate: Gate, { runs: all, own }: Joined, progress?: (line: string) => void): Promise<Suite> {
+  async readGateSuite(
+    gate: Gate,
+    { runs: all, own }: Joined,
+    progress?: (line: string) => void,
+  ): Promise<Suite> {
     const placed = placeRuns(all, own);
     const stored = placed.flatMap(({ directory, failure }, place) => {
       progress?.(`reading run ${place + 1} of ${placed.length}`);
@@ -168,12 +172,12 @@ export class Catalogue {
     if (report === RUN_FILES.repro)
       return { sentence, cause: ['Only its repro is stored. Replay it for a report.'] };
     try {
-      const story = storyOf(await this.load(run));
+      const story = buildStory(await this.load(run));
       // The cause names the nodes and times of the small run, so the sentence must be about that run too.
       const headline = story?.diagnosis === undefined ? sentence : story.sentence;
       return {
         sentence: headline,
-        cause: [...(story?.cause ?? []), ...certainOf(story)],
+        cause: [...(story?.cause ?? []), ...describeDecidingEvent(story)],
         place: story?.problem.place,
       };
     } catch (error) {

@@ -20,7 +20,7 @@ interface Written {
 /** Returns the paths of both files. Throws a UsageError rather than overwrite a file of the user. */
 export async function writeSuite(store: string, baseline?: string): Promise<Written> {
   requireSigned(store, PAGE_FILES);
-  return writePage(store, await new Catalogue(store, { baseline }).suite(slowProgress()));
+  return writePage(store, await new Catalogue(store, { baseline }).suite(createProgressPrinter()));
 }
 
 /** Throws a UsageError if one of these files exists, and is the user's own. */
@@ -40,7 +40,7 @@ export function writePage(store: string, suite: Suite): Written {
 }
 
 /** Prints progress at intervals. The terminal's live line needs timers, and none fires while a store is read. */
-export function slowProgress(): (line: string) => void {
+export function createProgressPrinter(): (line: string) => void {
   let last = performance.now();
   return (line) => {
     if (performance.now() - last < PROGRESS_INTERVAL_MS) return;

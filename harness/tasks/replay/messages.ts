@@ -4,7 +4,7 @@
  */
 import { plural, printable } from '../../base/words.ts';
 import type { Failure } from '../../explore/evaluate/evaluate.ts';
-import type { Comparison, Earlier } from '../../explore/replay.ts';
+import type { Comparison, StoredRun } from '../../explore/replay.ts';
 import type { Validity } from '../../history/checker.ts';
 import { DEFAULT_SETTINGS, type SimSettings } from '../../runtimes/sim/options.ts';
 import { equal, type Json } from '../../base/json.ts';
@@ -19,9 +19,9 @@ export interface Repeated {
 }
 
 /** Tells whether the history equals the recorded one, or where they first differ and why that may be. */
-export function comparisonWords(
+export function formatComparison(
   comparison: Comparison,
-  { versions, complete }: Pick<Earlier, 'versions' | 'complete'>,
+  { versions, complete }: Pick<StoredRun, 'versions' | 'complete'>,
 ): string[] {
   if (comparison.same) {
     const entries = plural(comparison.entries, 'entry', 'entries');
@@ -32,8 +32,8 @@ export function comparisonWords(
   const { entry, before, now } = comparison;
   return [
     `NOT the history on record, from entry ${entry} on:`,
-    `  then: ${shown(before)}`,
-    `  now:  ${shown(now)}`,
+    `  then: ${formatEntry(before)}`,
+    `  now:  ${formatEntry(now)}`,
     'The target or splitbrain changed since',
     `(then splitbrain ${versions.splitbrain}, Node.js ${versions.node}),`,
     'or the target is not deterministic: --verify-determinism tells.',
@@ -41,7 +41,7 @@ export function comparisonWords(
 }
 
 /** Tells whether the run under a debugger was the same as the one without, and came to its stop. */
-export function debuggedWords(comparison: Comparison, isReached: boolean): string[] {
+export function formatDebugged(comparison: Comparison, isReached: boolean): string[] {
   const missed = isReached ? [] : ['The run did not stop at the chosen point.'];
   if (comparison.same)
     return [
@@ -50,21 +50,21 @@ export function debuggedWords(comparison: Comparison, isReached: boolean): strin
     ];
   return [
     `NOT the same history as without a debugger, from entry ${comparison.entry} on:`,
-    `  without: ${shown(comparison.before)}`,
-    `  with:    ${shown(comparison.now)}`,
+    `  without: ${formatEntry(comparison.before)}`,
+    `  with:    ${formatEntry(comparison.now)}`,
     'So this run has no verdict. An expression in the debugger changed a node,',
     'or the target is not deterministic: --verify-determinism tells.',
     ...missed,
   ];
 }
 
-function shown(line: string | undefined): string {
+function formatEntry(line: string | undefined): string {
   if (line === undefined) return 'nothing, it ended before';
   return printable(line.length <= LINE_MAX ? line : `${line.slice(0, LINE_MAX - 1)}…`);
 }
 
 /** Tells whether the recorded failure showed again. `found` is the failure of the repetition, if it failed. */
-export function failureWords(recorded: Failure, found: Failure | undefined): string[] {
+export function formatFailure(recorded: Failure, found: Failure | undefined): string[] {
   if (found?.kind === recorded.kind) return [`as on record: ${recorded.kind} fails`];
   const instead = found === undefined ? '' : `; ${found.kind} fails instead`;
   return [
@@ -73,7 +73,7 @@ export function failureWords(recorded: Failure, found: Failure | undefined): str
   ];
 }
 
-export function repeatedWords({ runs, failed, same }: Repeated): string[] {
+export function formatRepeated({ runs, failed, same }: Repeated): string[] {
   return [
     `${failed} of ${runs} runs failed, ` +
       (same ? 'all with the same history' : 'NOT all with the same history: the target is not deterministic'),
@@ -86,7 +86,11 @@ export interface RealRun {
 }
 
 /** Tells how often the violation showed on another runtime. */
-export function shareWords(recorded: Failure | undefined, runs: readonly RealRun[], runtime: string): string {
+export function formatFailureRate(
+  recorded: Failure | undefined,
+  runs: readonly RealRun[],
+  runtime: string,
+): string {
   const failed = runs.filter(({ valid }) => valid === false);
   const shown =
     recorded === undefined ? failed : failed.filter(({ failure }) => failure?.kind === recorded.kind);
@@ -101,7 +105,7 @@ export function shareWords(recorded: Failure | undefined, runs: readonly RealRun
 }
 
 /** Names of the simulator's settings that differ from their defaults. */
-export function settingsBeyond(settings: SimSettings): string[] {
+export function listIgnoredSettings(settings: SimSettings): string[] {
   const changed = Object.entries(settings).filter(
     ([name, value]) => !equal(value as Json, DEFAULT_SETTINGS[name as keyof SimSettings] as Json),
   );

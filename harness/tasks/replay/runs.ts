@@ -5,21 +5,21 @@
 import { HarnessError } from '../../base/errors.ts';
 import { fromHere, quoted } from '../../base/shell.ts';
 import type { Runtime } from '../../cluster/cluster.ts';
-import { CHECK_MS, decisive, recordedOf } from '../../explore/evaluate/evaluate.ts';
+import { CHECK_MS, recordedOf } from '../../explore/evaluate/evaluate.ts';
+import { type Diagnosis, type RunResults, findDecidingCheck } from '../../store/results.ts';
 import { judge, simulate } from '../../explore/evaluate/simulate.ts';
 import type { WrittenRun } from '../../explore/evaluate/write-run.ts';
-import { type Comparison, type Earlier, compareHistories } from '../../explore/replay.ts';
+import { type Comparison, type StoredRun, compareHistories } from '../../explore/replay.ts';
 import type { Testbed } from '../../explore/testbed.ts';
 import { formatLine } from '../../history/formats/jsonl.ts';
 import { loadRun } from '../../store/load.ts';
-import type { Diagnosis, RunResults } from '../../store/results.ts';
 import type { Watch } from '../common/cluster-steps.ts';
 import { runAndStore } from '../common/runs.ts';
 import { failedChecks, keepRepro, updateReports } from '../failure/store.ts';
 import type { RealRun, Repeated } from './messages.ts';
 
 export interface Replay {
-  readonly stored: Earlier;
+  readonly stored: StoredRun;
   readonly testbed: Testbed;
   readonly runtime: Runtime;
   readonly times: number;
@@ -40,7 +40,11 @@ interface SimulatedReplay extends WrittenRun {
 }
 
 function summarize(results: Pick<RunResults, 'valid' | 'checks' | 'claims'>): Judged {
-  return { valid: results.valid, failure: decisive(results, false), failed: failedChecks(results.checks) };
+  return {
+    valid: results.valid,
+    failure: findDecidingCheck(results, false),
+    failed: failedChecks(results.checks),
+  };
 }
 
 export async function replaySimulated(replay: Replay, trace: boolean): Promise<SimulatedReplay> {
@@ -111,11 +115,14 @@ export async function replayOnClusters(
 /** Adds to a failing run's reports the shrunk repro, and how the stored run and the other repetitions ended. */
 function reportReruns(
   run: WrittenRun,
-  { failure, repro }: Earlier,
+  { failure, repro }: StoredRun,
   others: readonly Judged[],
   diagnosis?: Diagnosis,
 ): Promise<WrittenRun> {
-  if (repro?.shrunk !== undefined && repro.failure.kind === decisive(run.record.results, false)?.kind)
+  if (
+    repro?.shrunk !== undefined &&
+    repro.failure.kind === findDecidingCheck(run.record.results, false)?.kind
+  )
     keepRepro(run.directory, repro);
   // Count the stored run only if it failed. If it passed, it may have run different code.
   const before = failure === undefined ? [] : [[failure.kind]];

@@ -7,25 +7,25 @@ import { revisionAt } from '../../suite/git.ts';
 import { JournalWriter } from '../../suite/journal.ts';
 import { version } from '../../base/version.ts';
 import type { PreparedExploration } from './plan.ts';
-import { aboutOf, requiring } from '../suite/entry.ts';
+import { describeTarget, toJournalRequirements } from '../suite/entry.ts';
 import { keptLine } from '../suite/failures.ts';
 import { simulatedFacts } from '../suite/lines.ts';
-import { contentOf, digestOf, reachOf } from '../suite/plan.ts';
+import { readSource, digest, coverageIdentity } from '../suite/plan.ts';
 
 export interface SearchJournal {
   readonly ended: NonNullable<ExploreRequest['ended']>;
   close(report: ExplorationReport): void;
 }
 
-export function searchJournal(prepared: PreparedExploration, assertions: Assertion[]): SearchJournal {
+export function openSearchJournal(prepared: PreparedExploration, assertions: Assertion[]): SearchJournal {
   const { fixed, flags, shard, testbed, firstSeed, runs, budgetMs, required, coverage } = prepared;
   const command = prepared.command();
   const entry = {
-    ...aboutOf(fixed.target, testbed, fixed.variant),
+    ...describeTarget(fixed.target, testbed, fixed.variant),
     name: command.replace('npx splitbrain ', ''),
     kind: 'test' as const,
     runtime: 'sim',
-    ...requiring(prepared.requirements),
+    ...toJournalRequirements(prepared.requirements),
     share: runs,
     command: `${command} --seeds`,
     assertions: assertions.length === 0 ? undefined : assertions,
@@ -34,7 +34,7 @@ export function searchJournal(prepared: PreparedExploration, assertions: Asserti
   };
   const journal = new JournalWriter(resolve(flags.out), {
     shard,
-    plan: digestOf([version(), command, flags.seeds, contentOf(fixed.target), ...reachOf(entry)]),
+    plan: digest([version(), command, flags.seeds, readSource(fixed.target), ...coverageIdentity(entry)]),
     checkout: revisionAt('.').checkout,
     seed: String(firstSeed),
     seedFrom: runs === undefined ? 'fresh' : 'given',

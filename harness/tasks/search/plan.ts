@@ -6,9 +6,9 @@ import { type ScannedProgram, programOf, requiredOf, scanProgram } from '../../e
 import type { RunOptions } from '../../plan/options.ts';
 import { type Subject, loadSubject } from '../../plan/plan.ts';
 import { type PlannedSearch, planSearch } from '../../plan/search.ts';
-import { duration, outDirectory, parseJobs } from '../../plan/values.ts';
+import { duration, prepareOutDirectory, parseJobs } from '../../plan/values.ts';
 import { type Shard, parseShard } from '../../suite/shards.ts';
-import { LCOV, requireLcovPlace } from '../common/coverage-files.ts';
+import { LCOV, prepareLcovFile } from '../common/coverage-files.ts';
 import type { Destination } from '../failure/store.ts';
 
 export interface ExploreOptions extends RunOptions {
@@ -66,7 +66,7 @@ export async function prepareExploration(
   const { first: firstSeed, count: runs } = splitSeeds(parseSeeds(flags.seeds), shard);
   const budgetMs = duration('--budget', flags.budget ?? (isReal ? REAL_SEARCH.budget : BUDGET));
   // Fails early: a search of a whole night must not discover at its end that it cannot write the failure.
-  outDirectory(flags.out);
+  prepareOutDirectory(flags.out);
   return {
     ...planSearch(subject, flags),
     flags,
@@ -106,7 +106,7 @@ async function planCoverage(
   const required = requireSometimes === undefined ? {} : { required: requiredOf(program, requireSometimes) };
   if (coverage === undefined) return required;
   const file = coverage === true ? join(out, LCOV) : coverage;
-  requireLcovPlace(file);
+  prepareLcovFile(file);
   return { ...required, coverage: { program, file } };
 }
 

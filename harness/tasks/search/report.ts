@@ -6,7 +6,7 @@ import type { ExplorationReport, ExplorationState } from '../../../reports/index
 import { BUDGET, type PreparedExploration } from './plan.ts';
 
 /** Commands for the next step, if there is one: repeat a run without a verdict, or continue the search. */
-function commandsAfter(
+function suggestCommands(
   { runs, next, interrupted, unjudged }: Exploration,
   { command, flags, firstSeed, runs: planned }: PreparedExploration,
 ): Pick<ExplorationReport, 'repeat' | 'goOn'> {
@@ -19,7 +19,7 @@ function commandsAfter(
   return { ...repeat, goOn: command({ seeds, budget, keepGoing: flags.keepGoing }) };
 }
 
-export function stateOf(exploration: Exploration): ExplorationState {
+export function summarizeProgress(exploration: Exploration): ExplorationState {
   const { runs, simulatedMs, elapsedMs, behaviours, found, unjudged } = exploration;
   return {
     runs,
@@ -31,7 +31,7 @@ export function stateOf(exploration: Exploration): ExplorationState {
   };
 }
 
-export function reportOf(
+export function buildReport(
   exploration: Exploration,
   valid: Validity,
   prepared: PreparedExploration,
@@ -45,7 +45,7 @@ export function reportOf(
     ...defined({ variant: values.variant, planned }),
     jobs,
     seeds: { first: firstSeed, last: firstSeed + Math.max(0, runs - 1) },
-    ...stateOf(exploration),
+    ...summarizeProgress(exploration),
     operations,
     claims: testbed.target.claims.map(({ property }) => ({
       property,
@@ -58,6 +58,6 @@ export function reportOf(
     notJudged: reasons,
     untested: untested.map(({ part }) => part),
     neverJudged: untested,
-    ...commandsAfter(exploration, prepared),
+    ...suggestCommands(exploration, prepared),
   };
 }

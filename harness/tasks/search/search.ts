@@ -14,10 +14,10 @@ import type { Watch } from '../common/cluster-steps.ts';
 import { writeCoverage } from '../common/coverage-files.ts';
 import { withEvaluator } from '../common/runs.ts';
 import { type SearchContext, followUpFailures, storeUnknownRun } from './failures.ts';
-import { searchJournal } from './journal.ts';
+import { openSearchJournal } from './journal.ts';
 import type { PreparedExploration } from './plan.ts';
 import { RealRuns } from './real.ts';
-import { reportOf, stateOf } from './report.ts';
+import { buildReport, summarizeProgress } from './report.ts';
 
 /** A real cluster that does not start takes a minute to say so. */
 const REAL_HOPELESS = 2;
@@ -38,7 +38,7 @@ export function runSearch(prepared: PreparedExploration, watch: Watch): Promise<
 }
 
 /** A failure outranks everything. */
-export function verdictOf({ found, runs, unjudged, interrupted }: Exploration): Validity {
+export function judgeSearch({ found, runs, unjudged, interrupted }: Exploration): Validity {
   if (found.length > 0) return false;
   return areEnoughJudged(runs, unjudged) && !interrupted ? true : 'unknown';
 }
@@ -52,7 +52,7 @@ async function searchAndJudge(context: SearchContext): Promise<SearchResult> {
   const { flags, testbed, coverage, required = [], shard, realRuns } = context;
   // The program is read while the search runs.
   const written = coverage?.program.assertions ?? writtenAssertions(programOf(testbed.target, flags.variant));
-  const journal = flags.shard === undefined ? undefined : searchJournal(context, await written);
+  const journal = flags.shard === undefined ? undefined : openSearchJournal(context, await written);
   const tally = new Tally();
   const checklist = new Checklist(context.requirements);
   const exploration = await search(context, (scenario, outcome, ms) => {
@@ -64,14 +64,14 @@ async function searchAndJudge(context: SearchContext): Promise<SearchResult> {
   // Shards meet the requirements together, so `merge` checks them.
   const missing = shard.count === 1 && exploration.found.length === 0 ? checklist.missing : [];
   const neverTrue = shard.count === 1 ? unmet(assertions, required) : [];
-  const verdict = verdictOf(exploration);
+  const verdict = judgeSearch(exploration);
   const lacksEvidence = neverTrue.length > 0 || missing.length > 0;
   const real = realRuns && {
     ...realRuns.reach,
     missing: missing.map(({ requirement }) => `the ${requirement}`),
   };
   const report = {
-    ...reportOf(exploration, verdict === true && lacksEvidence ? 'unknown' : verdict, context),
+    ...buildReport(exploration, verdict === true && lacksEvidence ? 'unknown' : verdict, context),
     ...defined({ real }),
     ...(missing.length > 0 && {
       missing: describeMissing(missing, 'raise --budget or --seeds, or change --nemesis'),
@@ -108,7 +108,7 @@ async function search(
   });
   observer.phase(`exploring from seed ${firstSeed} on, ${jobs} at a time`);
   observer.watch((columns) => {
-    const state = stateOf(explorer.state);
+    const state = summarizeProgress(explorer.state);
     return explorationLine(state, budgetMs === undefined ? undefined : budgetMs - state.elapsedMs, columns);
   });
   try {

@@ -23,7 +23,7 @@ import { UsageError, messageOf } from '../../base/errors.ts';
 import { listFiles, removeFromStore } from '../../store/list.ts';
 import { isRunning } from '../../store/load.ts';
 import { Catalogue } from '../pages/catalogue.ts';
-import { slowProgress } from '../pages/suite-page.ts';
+import { createProgressPrinter } from '../pages/suite-page.ts';
 import { SAFE_HEADERS, STORED_FILE_POLICY, checkRequest } from './guard.ts';
 import { ProgressReader } from './progress.ts';
 import { isRunDirectory } from '../../store/directory.ts';
@@ -42,7 +42,7 @@ export async function startServer(
 ): Promise<ServerType> {
   if (isRunDirectory(store)) throw new UsageError(`${store} is a single run; name the store that holds it`);
   const catalogue = new Catalogue(store, { baseline, served: true });
-  await catalogue.suite(slowProgress());
+  await catalogue.suite(createProgressPrinter());
   const app = new Hono();
   app.use(async (context, next) => {
     for (const [name, value] of Object.entries(SAFE_HEADERS)) context.header(name, value);

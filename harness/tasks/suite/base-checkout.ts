@@ -15,7 +15,7 @@ import { HarnessError } from '../../base/errors.ts';
 import { LOADED_FILES } from '../../base/loading/loaded-files.ts';
 import { entriesOf } from '../../store/list.ts';
 import { type Base, changedSince, checkOut, findFiles } from '../../suite/git.ts';
-import { type Launched, type Launching, launch } from './launch.ts';
+import { type Launched, type LaunchOptions, launch } from './launch.ts';
 
 export interface BaseSettings extends Base {
   /** The directory of the configuration, in which `setup` runs. */
@@ -80,7 +80,7 @@ function isInside(directory: string, path: string): boolean {
 /** Like `launch`, but rejects with a HarnessError if the run has loaded code that may belong to the change. */
 export async function launchOnBase(
   words: readonly string[],
-  launching: Launching,
+  launching: LaunchOptions,
   { base, scratch }: { readonly base: BaseSettings; readonly scratch: string },
 ): Promise<Launched> {
   const list = join(mkdtempSync(join(scratch, 'loaded-')), 'files');

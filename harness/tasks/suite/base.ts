@@ -16,7 +16,7 @@ import { RUN_FILES } from '../../store/directory.ts';
 import { type FailedRuns, groupFailures, isKept } from '../../suite/findings.ts';
 import { isUnchanged } from '../../suite/git.ts';
 import type { BaseLine, JournalWriter, RunLine } from '../../suite/journal.ts';
-import { showing, type Watch } from '../common/cluster-steps.ts';
+import { withProgress, type Watch } from '../common/cluster-steps.ts';
 import { type BaseSettings, type InBase, launchOnBase, prepareBase } from './base-checkout.ts';
 import type { PlannedEntry } from './entry.ts';
 import { LAUNCHER } from './launch.ts';
@@ -57,7 +57,7 @@ export async function tryOnBase(
       if (signal.aborted) return;
       const entry = entries[group.entry];
       const phase = `trying the failure of ${entry.name} on the base, ${base.commit.slice(0, 10)}`;
-      const found = await showing(phase, watch, async () => {
+      const found = await withProgress(phase, watch, async () => {
         const inBase = await (prepared ??= prepareBase(base, scratch, signal));
         return tryGroup(entry, group, { base, inBase, scratch, store: journal.store, jobs, signal });
       }).catch((error: unknown) => ({ tried: 0, same: 0, seen: [], doubt: messageOf(error) }));
@@ -71,25 +71,30 @@ export async function tryOnBase(
 async function tryGroup(
   entry: PlannedEntry,
   { runs, failure }: FailedRuns,
-  trying: BaseRequest,
+  request: BaseRequest,
 ): Promise<Omit<BaseLine, 'line' | 'entry' | 'failure'>> {
   const { target, runtime } = entry.about;
-  if (isPath(target) && trying.inBase(target) === undefined)
+  if (isPath(target) && request.inBase(target) === undefined)
     throw new HarnessError(`the base lacks ${target}`);
   // Try one run of each symptom first. The failure counts as old only if the base shows every symptom.
   const unlike = [...Map.groupBy(runs, ({ failures }) => String(failures)).values()].map(([first]) => first);
   const chosen = [...new Set([...unlike, ...runs])].slice(0, TRIED_MAX[runtime === 'sim' ? 'sim' : 'real']);
-  const width = runtime === 'running' ? 1 : trying.jobs;
+  const width = runtime === 'running' ? 1 : request.jobs;
   const shown: string[][] = [];
   for (let at = 0; at < chosen.length; at += width)
     shown.push(
-      ...(await Promise.all(chosen.slice(at, at + width).map((run) => tryRun(entry, run, failure, trying)))),
+      ...(await Promise.all(chosen.slice(at, at + width).map((run) => tryRun(entry, run, failure, request)))),
     );
   const same = shown.filter((kinds) => kinds.includes(failure)).length;
-  return { tried: chosen.length, same, seen: [...new Set(shown.flat())], doubt: doubtOf(entry, trying.base) };
+  return {
+    tried: chosen.length,
+    same,
+    seen: [...new Set(shown.flat())],
+    doubt: findDoubt(entry, request.base),
+  };
 }
 
-function doubtOf({ testbed }: PlannedEntry, base: BaseSettings): string | undefined {
+function findDoubt({ testbed }: PlannedEntry, base: BaseSettings): string | undefined {
   if (isUnchanged(base)) return 'the base is the very code that is tested';
   if (testbed.target.system === undefined || base.setup !== undefined) return undefined;
   return "an outside system may run this change's build there too; give the configuration a baseSetup";
@@ -100,9 +105,9 @@ async function tryRun(
   entry: PlannedEntry,
   run: RunLine,
   failure: string,
-  trying: BaseRequest,
+  request: BaseRequest,
 ): Promise<string[]> {
-  const { inBase, scratch, signal } = trying;
+  const { inBase, scratch, signal } = request;
   // If splitbrain is among the project's own files, the base must run its own copy.
   const there = {
     store: join(scratch, 'store'),
@@ -113,9 +118,9 @@ async function tryRun(
   const cwd = inBase('.');
   if (cwd === undefined) throw new HarnessError('the base lacks the working directory');
   const seen: string[] = [];
-  for (const words of commandsOf(entry, run, trying)) {
+  for (const words of listRepeatCommands(entry, run, request)) {
     signal.throwIfAborted();
-    const { run: made, code, error } = await launchOnBase(words, { ...there, cwd }, trying);
+    const { run: made, code, error } = await launchOnBase(words, { ...there, cwd }, request);
     if (made === undefined && code !== EXIT.invalid) throw new HarnessError(error);
     seen.push(
       ...(made === undefined ? [fatalName(RUN_AWAY, error)] : (symptomsOf(made.results)?.names ?? [])),
@@ -126,15 +131,19 @@ async function tryRun(
 }
 
 /** The commands that repeat a run. A shrunk run is tried too, because a short run survives more changes to the code. */
-function commandsOf(entry: PlannedEntry, { seed, directory }: RunLine, trying: BaseRequest): string[][] {
+function listRepeatCommands(
+  entry: PlannedEntry,
+  { seed, directory }: RunLine,
+  request: BaseRequest,
+): string[][] {
   if (entry.createScenario === undefined) return Array.from({ length: REAL_TRIES }, () => entry.words(seed));
-  const file = directory === undefined ? '' : join(trying.store, directory, RUN_FILES.repro);
+  const file = directory === undefined ? '' : join(request.store, directory, RUN_FILES.repro);
   const repro = existsSync(file) ? readRepro(file) : undefined;
   const scenarios = [entry.createScenario(seed), ...(repro?.shrunk === undefined ? [] : [repro.scenario])];
-  return scenarios.map((scenario) => ['replay', reproOnBase(scenario, trying)]);
+  return scenarios.map((scenario) => ['replay', writeBaseRepro(scenario, request)]);
 }
 
-function reproOnBase(scenario: Scenario, { inBase, scratch }: BaseRequest): string {
+function writeBaseRepro(scenario: Scenario, { inBase, scratch }: BaseRequest): string {
   const home = mkdtempSync(join(scratch, 'repro-'));
   const target = isPath(scenario.target) ? (inBase(scenario.target) ?? '') : scenario.target;
   const file = join(home, RUN_FILES.repro);

@@ -26,7 +26,7 @@ export interface PlannedEntry {
   readonly testbed: Testbed;
   /** The number of runs in all shards together. */
   readonly runs: number;
-  readonly seedOf: (run: number) => string;
+  readonly seedAt: (run: number) => string;
   /** Estimated real time of one run. */
   readonly runMs: number;
   /** Present for simulated runs and for regressions. Other runs start the command in `words`. */
@@ -49,13 +49,13 @@ const SEEDS_MAX = 1_000_000_000;
 const SEED_CHOICE = { tried: 200, runs: 20, planning: 2 };
 
 /** Rewrites a target's path from the configuration's directory to the working directory. */
-export function targetHere(home: string, target: string): string {
+export function resolveTarget(home: string, target: string): string {
   return isPath(target) ? targetFrom(process.cwd(), resolve(home, target)) : target;
 }
 
 /** Throws a UsageError that names the option by its command line flag. */
 export async function planEntry(entry: Entry, home: string, suiteSeed: string): Promise<PlannedEntry> {
-  const target = targetHere(home, entry.target);
+  const target = resolveTarget(home, entry.target);
   const { seed, shrink = true, ...rest } = entry;
   const fields: RunOptions = {
     ...rest,
@@ -69,22 +69,22 @@ export async function planEntry(entry: Entry, home: string, suiteSeed: string): 
     runtime.simulates === true && (entry.search ?? !listGiven(entry).some(([, row]) => row.fixesFaults));
   const { command, requirements, values, ...runs } = planRuns(subject, options, isSearched);
   const createScenario = runtime.simulates ? runs.createScenario : undefined;
-  const { counted, ...reach } = await reachOf(entry, testbed);
-  const first = String(seed ?? firstSeed(suiteSeed, entry, requirements, createScenario));
+  const { counted, ...reach } = await planCoverage(entry, testbed);
+  const first = String(seed ?? chooseFirstSeed(suiteSeed, entry, requirements, createScenario));
   return {
     about: {
-      ...aboutOf(target, testbed, entry.variant),
+      ...describeTarget(target, testbed, entry.variant),
       name: entry.name,
       kind: entry.expect === 'caught' ? 'caught' : 'test',
       runtime: runtime.name,
-      ...requiring(requirements),
+      ...toJournalRequirements(requirements),
       command,
       ...reach,
     },
     testbed,
     createScenario,
     runs: entry.runs,
-    seedOf: (run) => seedAfter(first, run),
+    seedAt: (run) => seedAfter(first, run),
     runMs: estimateRunMs(runtime.name, values.timeLimit),
     extras: defined({ verifyDeterminism: values.verifyDeterminism, counted, checkMs: values.checkLimit }),
     words: (runSeed) => ['test', target, ...toArguments({ ...options, seed: runSeed })],
@@ -98,14 +98,14 @@ export function estimateRunMs(runtime: string, timeLimitMs: number): number {
   return runtime === 'sim' ? timeLimitMs / SIM_SPEED : timeLimitMs + CLUSTER_MS;
 }
 
-export function requiring(
+export function toJournalRequirements(
   requirements: readonly Requirement[],
 ): Pick<JournalEntry, 'requires' | 'needsFault'> {
   return { requires: [...requirements], needsFault: requirements.some((one) => one.startsWith(ANY_FAULT)) };
 }
 
 /** What the entry's runs are to reach. A variant that must be caught stops early, so its assertions are not listed. */
-async function reachOf(
+async function planCoverage(
   { variant, expect, coverage = false, requireSometimes = false }: Entry,
   { target }: Testbed,
 ): Promise<Pick<JournalEntry, 'assertions' | 'required' | 'points'> & Pick<Extras, 'counted'>> {
@@ -159,7 +159,7 @@ function planRuns(
  * Picks a first seed from which on the runs plan every required fault. A run of a search leaves out many faults, so an
  * entry with few runs would otherwise lack one by chance.
  */
-function firstSeed(
+function chooseFirstSeed(
   suiteSeed: string,
   { name, runs }: Entry,
   requirements: readonly Requirement[],
@@ -193,7 +193,7 @@ export function plannedFaults({ faults }: Scenario): Set<Requirement> {
   return new Set(faults.flatMap(({ plan }) => metByPlan(plan)));
 }
 
-export function aboutOf(
+export function describeTarget(
   reference: string,
   { target }: Testbed,
   variant: string | undefined,

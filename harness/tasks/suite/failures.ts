@@ -30,10 +30,10 @@ export interface FirstFailure extends Pick<Found, 'scenario' | 'failure'> {
 const REPORTS_MAX = 10;
 const SHRUNK_MAX = 3;
 
-export async function keepFirstFailures(
+export async function followUpFirstFailures(
   firsts: readonly FirstFailure[],
   journal: JournalWriter,
-  evaluatorOf: (testbed: Testbed) => Evaluator,
+  getEvaluator: (testbed: Testbed) => Evaluator,
   watch: Watch,
 ): Promise<void> {
   const { store } = journal;
@@ -53,7 +53,7 @@ export async function keepFirstFailures(
     if (isShrunk) shrunk.add(bug);
     // The entry's command does not know the known failures, so its run would stop at one.
     const command = scenario.known === undefined ? commandFor(about, scenario.seed) : undefined;
-    const context = { testbed, runtime: simRuntime, evaluator: evaluatorOf(testbed), watch };
+    const context = { testbed, runtime: simRuntime, evaluator: getEvaluator(testbed), watch };
     watch.observer.phase(`following up the failure of ${about.name}, seed ${scenario.seed}`);
     const stored = await storeFailure(first, { store, run, command }, context).catch((error: unknown) => {
       watch.observer.phase(`no report: ${messageOf(error)}`);

@@ -3,8 +3,8 @@ import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { UsageError } from '../../base/errors.ts';
 import { isFatal, poolEvaluator } from '../../explore/evaluate/pool.ts';
-import { testbedFor } from '../../stock/testbed.ts';
-import { type Earlier, readEarlier } from '../../explore/replay.ts';
+import { loadStoredTestbed } from '../../stock/testbed.ts';
+import { type StoredRun, readStoredRun } from '../../explore/replay.ts';
 import { type Repro, reproFor, reproText } from '../../run/repro/repro.ts';
 import { failsAlike } from '../../explore/shrink/shrink.ts';
 import type { Testbed } from '../../explore/testbed.ts';
@@ -16,9 +16,9 @@ import { simRuntime } from '../../runtimes/sim/runtime.ts';
 import type { Watch } from '../common/cluster-steps.ts';
 import { duration } from '../../plan/values.ts';
 import { withEvaluator } from '../common/runs.ts';
-import { onRuntime } from '../failure/messages.ts';
+import { runtimeFlag } from '../failure/messages.ts';
 import { shrinkFailure } from '../failure/shrink.ts';
-import { digestOf, regressionsOf } from './plan.ts';
+import { digest, regressionsDirectory } from './plan.ts';
 import { regressionRequirements } from '../../explore/regression/regression.ts';
 import { type Shown, type Symptoms, symptomsOf } from '../../store/results.ts';
 
@@ -36,14 +36,17 @@ export async function keepRegression(path: string, options: KeepOptions, watch: 
   if (options.name !== undefined && !/^\w[\w.-]*$/.test(options.name))
     throw new UsageError(`--name: expected letters, digits, ".", "_" and "-", got "${options.name}"`);
   const config = findConfig(options.config);
-  const directory = regressionsOf({ config: await loadConfig(config), home: dirname(resolve(config)) });
-  const earlier = await readEarlier(path);
-  const testbed = await testbedFor(earlier);
-  const repro = reproFor(directory, await smallestOf(earlier, testbed, budgetMs, watch));
-  const usual = `${testbed.target.name}-${repro.failure.kind}-${digestOf(repro.scenario).slice(0, 6)}`;
-  const name = `${(options.name ?? usual.replaceAll(/[^\w.-]+/g, '-')).replace(/\.json$/, '')}.json`;
+  const directory = regressionsDirectory({
+    config: await loadConfig(config),
+    home: dirname(resolve(config)),
+  });
+  const stored = await readStoredRun(path);
+  const testbed = await loadStoredTestbed(stored);
+  const repro = reproFor(directory, await shrinkIfSimulated(stored, testbed, budgetMs, watch));
+  const defaultName = `${testbed.target.name}-${repro.failure.kind}-${digest(repro.scenario).slice(0, 6)}`;
+  const name = `${(options.name ?? defaultName.replaceAll(/[^\w.-]+/g, '-')).replace(/\.json$/, '')}.json`;
   const file = fromHere(join(directory, name));
-  const text = reproText(repro, `npx splitbrain replay ${quoted(file)}${onRuntime(repro.runtime)}`);
+  const text = reproText(repro, `npx splitbrain replay ${quoted(file)}${runtimeFlag(repro.runtime)}`);
   if (existsSync(file) && readFileSync(file, 'utf8') !== text)
     throw new UsageError(`${file} holds another regression; choose another --name`);
   makeDirectory(directory);
@@ -52,18 +55,23 @@ export async function keepRegression(path: string, options: KeepOptions, watch: 
 }
 
 /** Shrinks a simulated failure. A real run is kept unchanged, because the simulator may not show its failure. */
-async function smallestOf(earlier: Earlier, testbed: Testbed, budgetMs: number, watch: Watch): Promise<Kept> {
-  const { scenario, failure, repro, runtime = 'sim' } = earlier;
+async function shrinkIfSimulated(
+  stored: StoredRun,
+  testbed: Testbed,
+  budgetMs: number,
+  watch: Watch,
+): Promise<Kept> {
+  const { scenario, failure, repro, runtime = 'sim' } = stored;
   if (failure === undefined)
     throw new UsageError(
-      `${fromHere(earlier.path)} did not fail; name the directory or the repro.json of a failure`,
+      `${fromHere(stored.path)} did not fail; name the directory or the repro.json of a failure`,
     );
   const given: Kept = repro?.shrunk
     ? repro
     : { scenario, failure, runtime: runtime === 'sim' ? undefined : runtime };
-  const symptoms = earlier.results && symptomsOf(earlier.results);
+  const symptoms = stored.results && symptomsOf(stored.results);
   // The stored results tell what happened only in the run as it was before shrinking.
-  const shown = given.shrunk === undefined ? earlier.results?.shown : undefined;
+  const shown = given.shrunk === undefined ? stored.results?.shown : undefined;
   const asRecorded = noteEvidence(given, { symptoms, shown });
   if (given.runtime !== undefined || testbed.target.system !== undefined) return asRecorded;
   return await withEvaluator(poolEvaluator(testbed.modules), undefined, async (evaluator) => {

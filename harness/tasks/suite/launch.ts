@@ -33,7 +33,7 @@ export interface Launched {
   readonly error: string;
 }
 
-export interface Launching {
+export interface LaunchOptions {
   readonly store: string;
   readonly known?: TestPlan['known'] | undefined;
   /** Interrupts the command, which then removes its cluster. */
@@ -44,12 +44,12 @@ export interface Launching {
 }
 
 /** Never rejects. */
-export async function launch(words: readonly string[], launching: Launching): Promise<Launched> {
-  const { store, signal, cwd, env, launcher = LAUNCHER } = launching;
+export async function launch(words: readonly string[], options: LaunchOptions): Promise<Launched> {
+  const { store, signal, cwd, env, launcher = LAUNCHER } = options;
   const child = spawn(process.execPath, [launcher, ...words, '--json', `--out=${store}`], {
     cwd,
     // A suite shrinks within a budget of its own. The launcher of a base may be too old for the option.
-    env: { ...process.env, ...env, ...suiteRunEnvironment(launching.known), SPLITBRAIN_NO_SHRINK: '1' },
+    env: { ...process.env, ...env, ...suiteRunEnvironment(options.known), SPLITBRAIN_NO_SHRINK: '1' },
     stdio: ['ignore', 'pipe', 'pipe'],
   });
   const interrupt = (): void => void child.kill('SIGINT');

@@ -6,7 +6,7 @@ import { fatalName } from '../../history/failure-name.ts';
 import { keepRelevant } from '../../run/checks/requirements.ts';
 import { withMoreTime } from '../../history/time-up.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
-import { confirmedFamilies, promised, symptomsOf } from '../../store/results.ts';
+import { confirmedFamilies, claimedProperties, symptomsOf } from '../../store/results.ts';
 import type { JournalEntry, RunLine } from '../../suite/journal.ts';
 import type { Launched } from './launch.ts';
 
@@ -28,7 +28,7 @@ export function simulatedFacts(
     valid,
     workload: scenario.workload,
     families: [...confirmed],
-    succeeded: successesIn(outcome.counts),
+    succeeded: countSuccesses(outcome.counts),
     planned: valid === 'unknown' ? [...new Set(scenario.faults.map(({ plan }) => plan.family))] : undefined,
     tested: tested?.map((claim) => claims.indexOf(claim)),
     asserted,
@@ -61,8 +61,9 @@ export function launchedFacts(
     valid,
     workload: plan.workload,
     families: confirmedFamilies(faults),
-    succeeded: successesIn(results.counts),
-    tested: valid === true ? promised(results, true).map((claim) => claims.indexOf(claim)) : undefined,
+    succeeded: countSuccesses(results.counts),
+    tested:
+      valid === true ? claimedProperties(results, true).map((claim) => claims.indexOf(claim)) : undefined,
     asserted,
     failures: symptoms && [...symptoms.names],
     sentence:
@@ -75,7 +76,7 @@ export function launchedFacts(
   };
 }
 
-function successesIn(counts: Outcome['counts'] = {}): Record<string, number> {
+function countSuccesses(counts: Outcome['counts'] = {}): Record<string, number> {
   return Object.fromEntries(Object.entries(counts).map(([f, { ok }]) => [f, ok]));
 }
 

@@ -14,8 +14,8 @@ import { RUN_FILES } from '../../store/directory.ts';
 import { type Expected, joinAttempts } from '../../suite/attempts.ts';
 import { commitOf } from '../../suite/git.ts';
 import { type Journal, type Line, findJournals, readJournal, writeJournal } from '../../suite/journal.ts';
-import { outDirectory } from '../../plan/values.ts';
-import { slowProgress } from '../pages/suite-page.ts';
+import { prepareOutDirectory } from '../../plan/values.ts';
+import { createProgressPrinter } from '../pages/suite-page.ts';
 import { type WrittenVerdict, clearVerdict, writeVerdict } from './verdict.ts';
 
 export interface MergeOptions extends Pick<Expected, 'commit' | 'plan'> {
@@ -28,11 +28,11 @@ export interface MergeOptions extends Pick<Expected, 'commit' | 'plan'> {
 
 /** A missing directory counts as a shard without results, not as a usage error. */
 export function mergeShards(directories: readonly string[], options: MergeOptions): Promise<WrittenVerdict> {
-  const store = realpathSync(outDirectory(options.out));
+  const store = realpathSync(prepareOutDirectory(options.out));
   clearVerdict(store);
-  const progress = slowProgress();
+  const progress = createProgressPrinter();
   const { journals, unreadable } = readJournals(directories, progress);
-  const expected = { plan: options.plan, commit: commitWanted(options, journals) };
+  const expected = { plan: options.plan, commit: findExpectedCommit(options, journals) };
   const { own, foreign } = joinAttempts(journals, expected);
   const moved = own.map((journal, place) => {
     progress(`copying the runs of shard ${place + 1} of ${own.length}`);
@@ -68,7 +68,7 @@ function readJournals(
 }
 
 /** The commit that the shards must have tested; by default the project's HEAD. This rejects stale artefacts. */
-function commitWanted({ commit }: MergeOptions, journals: readonly Journal[]): string | undefined {
+function findExpectedCommit({ commit }: MergeOptions, journals: readonly Journal[]): string | undefined {
   if (commit !== undefined && !/^[\w./~^@{}-]+$/.test(commit))
     throw new UsageError(`--commit: expected the commit that the shards have tested, got "${commit}"`);
   if (commit !== undefined) return commitOf('.', commit) ?? commit;
@@ -81,7 +81,7 @@ function commitWanted({ commit }: MergeOptions, journals: readonly Journal[]): s
 function copyInto(store: string, journal: Journal): Journal {
   const { header } = journal;
   const copies = new Map<string, string | undefined>();
-  const copyOf = (directory: string, target: string): string | undefined => {
+  const copyOnce = (directory: string, target: string): string | undefined => {
     // Add a suffix, because two attempts that began the same run in the same second have the same directory name.
     const suffix = `-${header.id.slice(-8)}`;
     const name = directory.endsWith(suffix) ? directory : directory + suffix;
@@ -91,7 +91,7 @@ function copyInto(store: string, journal: Journal): Journal {
   };
   const lines = journal.lines.flatMap((line): Line | [] => {
     if (line.line === 'base' || line.directory === undefined) return line;
-    const directory = copyOf(line.directory, header.entries[line.entry].target);
+    const directory = copyOnce(line.directory, header.entries[line.entry].target);
     if (line.line === 'run') return { ...line, directory };
     return directory === undefined ? [] : { ...line, directory };
   });

@@ -20,7 +20,13 @@ import { type Shard, type Work, readDurations, sharesOf } from '../../suite/shar
 import { version } from '../../base/version.ts';
 import { rewriteForFields } from '../../plan/options.ts';
 import { duration } from '../../plan/values.ts';
-import { type PlannedEntry, planEntry, plannedFaults, requiring, targetHere } from './entry.ts';
+import {
+  type PlannedEntry,
+  planEntry,
+  plannedFaults,
+  toJournalRequirements,
+  resolveTarget,
+} from './entry.ts';
 import { findRegressions, planRegression } from './regressions.ts';
 
 export interface SuiteSource {
@@ -63,21 +69,21 @@ const DURATIONS = 'splitbrain.durations.json';
 /** Estimated number of runs until a variant is caught. */
 const RUNS_TO_CATCH = 5;
 
-export function regressionsOf({ config, home }: Pick<SuiteSource, 'config' | 'home'>): string {
+export function regressionsDirectory({ config, home }: Pick<SuiteSource, 'config' | 'home'>): string {
   return resolve(home, config.regressions ?? 'regressions');
 }
 
-export function digestOf(value: unknown): string {
+export function digest(value: unknown): string {
   return createHash('sha256').update(JSON.stringify(value)).digest('hex').slice(0, 16);
 }
 
 /** What shards must agree on for their coverage and assertions to add up. Paths may differ between machines. */
-export function reachOf({ required, points }: JournalEntry): unknown[] {
+export function coverageIdentity({ required, points }: JournalEntry): unknown[] {
   return [required, points?.map((file) => file.points)].filter((part) => part !== undefined);
 }
 
 /** The text of a target's own file, with normalised line endings. */
-export function contentOf(path: string): string | undefined {
+export function readSource(path: string): string | undefined {
   return isPath(path) && existsSync(path) ? readFileSync(path, 'utf8').replaceAll('\r\n', '\n') : undefined;
 }
 
@@ -89,13 +95,13 @@ export async function planSuite(source: SuiteSource, selection: Selection): Prom
   const settings: Profile = { ...config, ...config.profiles?.[profile] };
   const budget = selection.budget ?? settings.budget;
   const budgetMs = budget === undefined ? undefined : duration('--budget', budget);
-  const durations = durationsOf(source, selection);
-  const candidates = [...regressionsIn(source), ...testsIn(source, profile, settings)];
+  const durations = loadDurations(source, selection);
+  const candidates = [...listRegressions(source), ...listTests(source, profile, settings)];
   const revision = revisionAt(home);
-  const seeds = seedOf(selection, settings, revision, candidates);
+  const seeds = chooseSeed(selection, settings, revision, candidates);
   const chosen = await choose(candidates, selection, seeds.seed);
-  if (chosen.length === 0) throw new UsageError(nothingChosen(candidates, profile));
-  const work = chosen.map(({ entry }) => workOf(entry, durations));
+  if (chosen.length === 0) throw new UsageError(explainEmptySelection(candidates, profile));
+  const work = chosen.map(({ entry }) => estimateWork(entry, durations));
   const shares = sharesOf(work, shard);
   const entries = chosen.map(({ entry }, place) => ({
     ...entry,
@@ -105,18 +111,18 @@ export async function planSuite(source: SuiteSource, selection: Selection): Prom
     runMs: work[place].together === undefined ? work[place].costMs : entry.runMs,
     isExclusive: isExclusive(entry),
   }));
-  const rules = { oldFailures: settings.oldFailures ?? 'block', known: knownOf(source, entries) };
+  const rules = { oldFailures: settings.oldFailures ?? 'block', known: matchKnownFailures(source, entries) };
   const mayBeOld = selection.hasBase === true && rules.oldFailures === 'report';
   return {
     entries: entries.map((entry, place) => withKnown(entry, place, rules.known, mayBeOld)),
     header: {
       shard,
-      plan: digestOf([
+      plan: digest([
         version(),
         rules,
         work,
         chosen.map(({ content }) => content),
-        ...entries.flatMap(({ about }) => reachOf(about)),
+        ...entries.flatMap(({ about }) => coverageIdentity(about)),
       ]),
       config: file && fromHere(resolve(file)),
       profile: profile === DEFAULT_PROFILE ? undefined : profile,
@@ -148,18 +154,18 @@ function withKnown<Planned extends PlannedEntry>(
   };
 }
 
-function regressionsIn(source: SuiteSource): Candidate[] {
-  const directory = regressionsOf(source);
+function listRegressions(source: SuiteSource): Candidate[] {
+  const directory = regressionsDirectory(source);
   return (source.file === undefined ? [] : findRegressions(directory)).map((path) => {
     const file = join(directory, path);
     const name = `regression ${path}`;
-    return { name, content: [name, contentOf(file)], plan: () => planRegression(file, name) };
+    return { name, content: [name, readSource(file)], plan: () => planRegression(file, name) };
   });
 }
 
 /** A missing folder is not an error, because git keeps no empty one. */
 function warnOfMissingFolder(source: SuiteSource): string[] | undefined {
-  const directory = regressionsOf(source);
+  const directory = regressionsDirectory(source);
   if (source.file === undefined || existsSync(directory)) return undefined;
   let missing = directory;
   while (!existsSync(dirname(missing))) missing = dirname(missing);
@@ -170,7 +176,7 @@ function warnOfMissingFolder(source: SuiteSource): string[] | undefined {
   return [`${where}: the folder ${fromHere(directory)} does not exist${hint}, so no regression was run.`];
 }
 
-function testsIn({ config, home, place }: SuiteSource, profile: string, { scale }: Profile): Candidate[] {
+function listTests({ config, home, place }: SuiteSource, profile: string, { scale }: Profile): Candidate[] {
   const places = new Map<string, number>();
   return config.tests.flatMap((test, index) => {
     if (test.profiles?.includes(profile) === false) return [];
@@ -184,7 +190,7 @@ function testsIn({ config, home, place }: SuiteSource, profile: string, { scale 
       if (runs > LIMITS.runs.most)
         throw new UsageError(`${at(['runs'])}: scaled, they exceed ${LIMITS.runs.most}; lower the scale`);
       places.set(name, index);
-      const files = [targetHere(home, target), schedule && resolve(home, schedule)].map(contentOf);
+      const files = [resolveTarget(home, target), schedule && resolve(home, schedule)].map(readSource);
       const plan = (seed: string): Promise<PlannedEntry> =>
         planEntry(entry, home, seed).catch((error: unknown) => {
           throw rewriteForFields(error, (field) => at([field]));
@@ -213,20 +219,20 @@ async function choose(
     const again = {
       runs: seeds.length,
       seedOf: (run: number) => seeds[run],
-      about: { ...entry.about, ...requiring(requires ?? []), required: undefined },
+      about: { ...entry.about, ...toJournalRequirements(requires ?? []), required: undefined },
     };
     chosen.push({ entry: seeds.length === 0 ? entry : { ...entry, ...again }, content });
   }
   return chosen;
 }
 
-function nothingChosen(candidates: readonly Candidate[], profile: string): string {
+function explainEmptySelection(candidates: readonly Candidate[], profile: string): string {
   if (candidates.length === 0)
     return `--profile: no test belongs to the profile ${profile}; name another one`;
   return 'no entry fits the filters, so nothing would be tested; --list without them names all entries';
 }
 
-function seedOf(
+function chooseSeed(
   { seed }: Selection,
   { seeds }: Profile,
   { tree, checkout }: Revision,
@@ -237,10 +243,10 @@ function seedOf(
   if (seeds === 'fresh') return { seed: String(randomInt(2 ** 40)), seedFrom: 'fresh' };
   if (tree !== undefined) return { seed: tree.slice(0, 12), seedFrom: 'tree' };
   if (checkout !== undefined) return { seed: checkout.commit.slice(0, 12), seedFrom: 'commit' };
-  return { seed: digestOf(candidates.map(({ content }) => content)).slice(0, 12), seedFrom: 'plan' };
+  return { seed: digest(candidates.map(({ content }) => content)).slice(0, 12), seedFrom: 'plan' };
 }
 
-function durationsOf(
+function loadDurations(
   { config, home, file }: SuiteSource,
   { durations }: Selection,
 ): ReadonlyMap<string, number> {
@@ -259,7 +265,7 @@ function isExclusive({ about }: PlannedEntry): boolean {
  * The entry's cost, and which of its runs must share a shard. The runs of a broken variant must, so that they can stop
  * once it is caught. So must all runs on an already running cluster.
  */
-function workOf(entry: PlannedEntry, durations: ReadonlyMap<string, number>): Work {
+function estimateWork(entry: PlannedEntry, durations: ReadonlyMap<string, number>): Work {
   const { runs, runMs, about } = entry;
   const measured = durations.get(about.name);
   const together = isExclusive(entry)
@@ -273,16 +279,19 @@ function workOf(entry: PlannedEntry, durations: ReadonlyMap<string, number>): Wo
 }
 
 /** Refuses a known failure that matches no test: it is a typing mistake that would later turn the gate red. */
-function knownOf({ config, home, place }: SuiteSource, entries: readonly PlannedEntry[]): ShardPlan['known'] {
+function matchKnownFailures(
+  { config, home, place }: SuiteSource,
+  entries: readonly PlannedEntry[],
+): ShardPlan['known'] {
   const targets = config.tests.flatMap(({ target }) => target);
   return (config.knownFailures ?? []).flatMap(({ target, variant, failure, reason, expires }, index) => {
-    const here = targetHere(home, target);
+    const here = resolveTarget(home, target);
     const own = [...entries.keys()].filter((at) => {
       const { about } = entries[at];
       return about.target === here && about.variant === variant && about.kind !== 'caught';
     });
     if (own.length > 0) return { entries: own, failures: [failure].flat(), reason, expires };
-    if (targets.some((other) => targetHere(home, other) === here)) return [];
+    if (targets.some((other) => resolveTarget(home, other) === here)) return [];
     throw new UsageError(
       `${place(['knownFailures', index, 'target'])}: no test has the target "${target}"` +
         `${didYouMean(target, targets)}; write it as in the tests, or remove the known failure`,

@@ -1,16 +1,16 @@
 /** Finds the regressions of a suite, and turns each into runs: its replay, and then its neighbours. */
 import { existsSync, readdirSync, realpathSync, statSync } from 'node:fs';
 import { join, relative } from 'node:path';
-import { testbedFor } from '../../stock/testbed.ts';
+import { loadStoredTestbed } from '../../stock/testbed.ts';
 import { UsageError, messageOf } from '../../base/errors.ts';
 import { fromHere, quoted } from '../../base/shell.ts';
 import { countNeighbours, makeNeighbour } from '../../explore/regression/neighbours.ts';
 import { regressionRequirements } from '../../explore/regression/regression.ts';
-import { readEarlier } from '../../explore/replay.ts';
+import { readStoredRun } from '../../explore/replay.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { RUN_FILES, isRunDirectory, makeDirectory } from '../../store/directory.ts';
-import { runtimeFor } from '../../stock/registry.ts';
-import { type PlannedEntry, aboutOf, estimateRunMs, requiring } from './entry.ts';
+import { resolveRuntime } from '../../stock/registry.ts';
+import { type PlannedEntry, describeTarget, estimateRunMs, toJournalRequirements } from './entry.ts';
 import { writeRunFile } from '../../base/run-file.ts';
 import { fnv1a } from '../../base/fnv.ts';
 import { checkerInName } from '../../history/failure-name.ts';
@@ -45,12 +45,12 @@ function listDirectory(directory: string): string[] {
 
 /** Throws a UsageError that names the file if it is not a repro, or if its target has changed. */
 export async function planRegression(file: string, name: string): Promise<PlannedEntry> {
-  const earlier = await readEarlier(file);
+  const stored = await readStoredRun(file);
   // The suite's present list of known failures replaces the one with which the failure was found.
-  const { known: _known, ...scenario } = earlier.scenario;
-  const testbed = await testbedFor(earlier);
-  const { name: runtime } = await runtimeFor(testbed.target, testbed.modules.targetModule, {
-    runtime: earlier.runtime ?? (testbed.target.system === undefined ? 'sim' : undefined),
+  const { known: _known, ...scenario } = stored.scenario;
+  const testbed = await loadStoredTestbed(stored);
+  const { name: runtime } = await resolveRuntime(testbed.target, testbed.modules.targetModule, {
+    runtime: stored.runtime ?? (testbed.target.system === undefined ? 'sim' : undefined),
     variant: scenario.variant,
   });
   const isSimulated = runtime === 'sim';
@@ -62,18 +62,18 @@ export async function planRegression(file: string, name: string): Promise<Planne
     seed === scenario.seed ? scenario : makeNeighbour(scenario, Number(seed.split('-').at(-1)));
   return {
     about: {
-      ...aboutOf(scenario.target, testbed, scenario.variant),
-      ...requiring(regressionRequirements({ ...earlier.repro, scenario })),
+      ...describeTarget(scenario.target, testbed, scenario.variant),
+      ...toJournalRequirements(regressionRequirements({ ...stored.repro, scenario })),
       name,
       kind: 'regression',
       runtime,
-      kept: { seed: scenario.seed, failure: earlier.repro?.kept?.failure ?? earlier.failure?.kind ?? '' },
+      kept: { seed: scenario.seed, failure: stored.repro?.kept?.failure ?? stored.failure?.kind ?? '' },
       command: `npx splitbrain ${words.map(quoted).join(' ')}`,
     },
     testbed,
     runs: replays + neighbours,
     runMs: estimateRunMs(runtime, scenario.timeLimitMs) + 1,
-    seedOf: (run) => (run < replays ? scenario.seed : `${scenario.seed}-${run - replays + 1}`),
+    seedAt: (run) => (run < replays ? scenario.seed : `${scenario.seed}-${run - replays + 1}`),
     createScenario,
     words: () => words,
     failFast: true,

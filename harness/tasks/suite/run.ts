@@ -18,7 +18,7 @@ import type { Watch } from '../common/cluster-steps.ts';
 import { keepRepro } from '../failure/store.ts';
 import type { BaseSettings } from './base-checkout.ts';
 import { tryOnBase } from './base.ts';
-import { type FirstFailure, keepFirstFailures } from './failures.ts';
+import { type FirstFailure, followUpFirstFailures } from './failures.ts';
 import { launch } from './launch.ts';
 import { type RunFacts, inStore, launchedFacts, simulatedFacts, troubleFacts } from './lines.ts';
 import type { SuitePlan } from './plan.ts';
@@ -36,7 +36,7 @@ export class Simulators {
     this.jobs = jobs;
   }
 
-  of(modules: TestbedModules, coverage = false): Evaluator {
+  get(modules: TestbedModules, coverage = false): Evaluator {
     const pool = this.#pools.get(coverage) ?? poolEvaluator(modules, { jobs: this.jobs, warm: 0, coverage });
     this.#pools.set(coverage, pool);
     return {
@@ -51,7 +51,7 @@ export class Simulators {
   }
 }
 
-export interface Running {
+export interface ShardContext {
   readonly store: string;
   /** The caller closes the pool. */
   readonly simulators: Simulators;
@@ -60,31 +60,31 @@ export interface Running {
 }
 
 /** Rejects only if the journal cannot be written. After an interruption, the journal has no end. */
-export function runShard(plan: SuitePlan, running: Running): Promise<Journal> {
-  return new ShardRun(plan, { ...running, store: resolve(running.store) }).run();
+export function runShard(plan: SuitePlan, context: ShardContext): Promise<Journal> {
+  return new ShardRun(plan, { ...context, store: resolve(context.store) }).run();
 }
 
 class ShardRun {
   readonly #plan: SuitePlan;
-  readonly #running: Running;
+  readonly #context: ShardContext;
   readonly #journal: JournalWriter;
   readonly #queue: RunQueue;
   readonly #begun = performance.now();
   /** The first failure for each entry and kind of failure. */
   readonly #firsts = new Map<string, FirstFailure>();
-  readonly #told = new Set<string>();
+  readonly #announced = new Set<string>();
   readonly #underWay = new Set<QueuedRun>();
   #failed = 0;
 
-  constructor(plan: SuitePlan, running: Running) {
+  constructor(plan: SuitePlan, context: ShardContext) {
     this.#plan = plan;
-    this.#running = running;
-    this.#journal = new JournalWriter(running.store, plan.header);
+    this.#context = context;
+    this.#journal = new JournalWriter(context.store, plan.header);
     this.#queue = new RunQueue(plan.entries, plan.header.seed);
   }
 
   async run(): Promise<Journal> {
-    const { simulators, base, watch } = this.#running;
+    const { simulators, base, watch } = this.#context;
     // Stop the runs in progress, so that the user need not wait for them.
     const stop = (): void => void simulators.close();
     watch.signal.addEventListener('abort', stop);
@@ -95,10 +95,10 @@ class ShardRun {
         'entries',
       );
       this.#say(`running ${entries}, ${simulators.jobs} at a time, with seed ${this.#plan.header.seed}`);
-      await Promise.all(Array.from({ length: simulators.jobs }, () => this.#lane()));
+      await Promise.all(Array.from({ length: simulators.jobs }, () => this.#work()));
       watch.observer.end();
       const firsts = [...this.#firsts.values()];
-      await keepFirstFailures(firsts, this.#journal, ({ modules }) => simulators.of(modules), watch);
+      await followUpFirstFailures(firsts, this.#journal, ({ modules }) => simulators.get(modules), watch);
       if (base !== undefined)
         await tryOnBase(base, this.#plan, this.#journal, { jobs: simulators.jobs, watch });
       if (!watch.signal.aborted) this.#journal.close(this.#queue.left);
@@ -110,25 +110,25 @@ class ShardRun {
   }
 
   get #leftMs(): number {
-    if (this.#running.watch.signal.aborted) return 0;
+    if (this.#context.watch.signal.aborted) return 0;
     return (this.#plan.header.budgetMs ?? Infinity) - (performance.now() - this.#begun);
   }
 
-  async #lane(): Promise<void> {
+  async #work(): Promise<void> {
     for (
       let queued = this.#queue.take(this.#leftMs);
       queued !== undefined;
       queued = this.#queue.take(this.#leftMs)
     ) {
       const begun = performance.now();
-      const seed = this.#plan.entries[queued.entry].seedOf(queued.run);
+      const seed = this.#plan.entries[queued.entry].seedAt(queued.run);
       this.#underWay.add(queued);
       const facts = await this.#make(queued, seed).catch((error: unknown) =>
         troubleFacts(error instanceof UsageError ? 'usage' : 'harness', messageOf(error)),
       );
       this.#underWay.delete(queued);
       // An interrupted run counts only if it has failed.
-      if (this.#running.watch.signal.aborted && facts.valid === 'unknown') return;
+      if (this.#context.watch.signal.aborted && facts.valid === 'unknown') return;
       const line = {
         line: 'run',
         ...queued,
@@ -137,13 +137,13 @@ class ShardRun {
         ...facts,
       } as const;
       this.#journal.add(line);
-      this.#tell(line);
+      this.#announce(line);
       this.#queue.end(queued, line.ms, this.#isLast(line));
     }
   }
 
   async #make({ entry: place }: QueuedRun, seed: string): Promise<RunFacts> {
-    const { store, simulators, watch } = this.#running;
+    const { store, simulators, watch } = this.#context;
     const entry = this.#plan.entries[place];
     const { about, known } = entry;
     const scenario = entry.createScenario?.(seed);
@@ -151,7 +151,7 @@ class ShardRun {
       const words = scenario === undefined ? entry.words(seed) : writeReplay(scenario, about, store);
       return launchedFacts(about, await launch(words, { store, known, signal: watch.signal }), store);
     }
-    const evaluator = simulators.of(entry.testbed.modules, entry.extras?.counted !== undefined);
+    const evaluator = simulators.get(entry.testbed.modules, entry.extras?.counted !== undefined);
     const outcome = await evaluator.evaluate(scenario, entry.extras);
     const facts = simulatedFacts(about, scenario, outcome);
     const { failure } = outcome;
@@ -182,11 +182,11 @@ class ShardRun {
     const { status } = leadOf(this.#plan.header, line);
     return kind === 'caught'
       ? status === 'caught'
-      : failFast && status === 'failed' && this.#running.base === undefined;
+      : failFast && status === 'failed' && this.#context.base === undefined;
   }
 
   /** Names each kind of failure when it first shows. */
-  #tell(line: RunLine): void {
+  #announce(line: RunLine): void {
     const { name } = this.#plan.entries[line.entry];
     if (line.valid !== false) {
       if (line.trouble !== undefined) this.#say(`${name}: could not be run`);
@@ -195,12 +195,12 @@ class ShardRun {
     const { failure, status } = leadOf(this.#plan.header, line);
     if (status === 'failed') this.#failed++;
     const words = printable(`${name}: ${status}: ${failure}`);
-    if (!this.#told.has(words)) this.#say(`${words}, seed ${line.seed}`);
-    this.#told.add(words);
+    if (!this.#announced.has(words)) this.#say(`${words}, seed ${line.seed}`);
+    this.#announced.add(words);
   }
 
   #say(line: string): void {
-    const { observer } = this.#running.watch;
+    const { observer } = this.#context.watch;
     observer.phase(line);
     observer.watch((columns) => this.#liveLine().slice(0, columns));
   }

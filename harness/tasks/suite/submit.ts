@@ -12,11 +12,11 @@ import { commitWords } from '../../suite/attempts.ts';
 import type { Header } from '../../suite/journal.ts';
 import { readDurations } from '../../suite/shards.ts';
 import { withWatch } from '../common/cluster-steps.ts';
-import { duration, outDirectory, wholeNumber } from '../../plan/values.ts';
+import { duration, prepareOutDirectory, wholeNumber } from '../../plan/values.ts';
 import { terminalObserver } from '../common/terminal.ts';
 import { mergeShards } from './merge.ts';
 import { type SuitePlan, planSuite } from './plan.ts';
-import { type SuiteOptions, selectionOf, sourceOf } from './suite.ts';
+import { type SuiteOptions, parseSelection, loadSource } from './suite.ts';
 import { type WrittenVerdict, clearVerdict } from './verdict.ts';
 import { runJob } from './kubernetes/job.ts';
 import { readPodTemplate } from './kubernetes/manifest.ts';
@@ -51,22 +51,22 @@ export async function submitSuite(
   given: string | undefined,
   options: SubmitOptions,
 ): Promise<WrittenVerdict> {
-  const { kubectl, deadlineMs, ...settings } = settingsOf(options);
+  const { kubectl, deadlineMs, ...settings } = parseJobSettings(options);
   const observer = terminalObserver(options.json === true);
-  const source = await sourceOf(given);
+  const source = await loadSource(given);
   const config = pathInImage(source.file ?? '');
   observer.phase(`checking ${config}`);
-  const plan = await planSuite(source, selectionOf(options));
+  const plan = await planSuite(source, parseSelection(options));
   refuseContainers(plan);
   const { header } = plan;
-  const store = outDirectory(options.out);
+  const store = prepareOutDirectory(options.out);
   clearVerdict(store);
   observer.phase(`checking the namespace ${kubectl.namespace} of ${kubectl.context}`);
   await kubectl.requireContext();
   await kubectl.requireRights(RIGHTS);
   kubectl.detach();
   const name = `splitbrain-${randomBytes(5).toString('hex')}`;
-  const usualMs =
+  const defaultMs =
     header.budgetMs === undefined
       ? DEADLINE.withoutBudgetMs
       : DEADLINE.budgets * header.budgetMs + DEADLINE.extraMs;
@@ -75,7 +75,7 @@ export async function submitSuite(
     kubectl,
     name,
     suite: [...sharedFlags(options), `--seed=${header.seed}`, config],
-    deadlineMs: deadlineMs ?? settings.startTimeoutMs + usualMs,
+    deadlineMs: deadlineMs ?? settings.startTimeoutMs + defaultMs,
     // The directory is hidden, so that the store's pages and lists skip it.
     directory: join(store, `.${name}`),
     whyForeign: (theirs: Origin) => whyForeign(header, theirs, settings.image),
@@ -84,7 +84,7 @@ export async function submitSuite(
   return withWatch({ json: options.json, interruption }, async (watch) => {
     const { problems, notes } = await runJob(job, watch.observer, watch.signal);
     const expected = { plan: header.plan, ...(header.checkout && { commit: header.checkout.commit }) };
-    const all = { problems, notes: [...notes, ...doubtsAbout(header)] };
+    const all = { problems, notes: [...notes, ...listDoubts(header)] };
     const verdict = await mergeShards([job.directory], { out: store, ...expected, ...all });
     rmSync(job.directory, { recursive: true, force: true });
     return verdict;
@@ -92,7 +92,7 @@ export async function submitSuite(
 }
 
 /** Validates the options that need neither the configuration nor the cluster. */
-function settingsOf(options: SubmitOptions) {
+function parseJobSettings(options: SubmitOptions) {
   const { kubernetes, image, podTemplate, startTimeout = START_TIMEOUT, deadline, durations, jobs } = options;
   if (kubernetes === undefined)
     throw new UsageError(
@@ -122,7 +122,7 @@ function settingsOf(options: SubmitOptions) {
     refuse(`--shards: at most ${SHARDS_MAX}. Give each pod more cores with --pod-template`);
   if (jobs !== undefined) wholeNumber('--jobs', jobs, 1);
   return {
-    kubectl: kubectlAt(kubernetes),
+    kubectl: createKubectl(kubernetes),
     image,
     shards,
     template: podTemplate === undefined ? undefined : readPodTemplate(podTemplate),
@@ -170,14 +170,14 @@ function whyForeign(own: Origin, { plan, checkout }: Origin, image: string): str
   return `the image ${image} differs from this directory in configuration, targets or splitbrain. ${again}`;
 }
 
-function doubtsAbout({ checkout }: Origin): string[] {
+function listDoubts({ checkout }: Origin): string[] {
   const unchecked = 'Only the configuration and the files of the targets were compared with the image.';
   if (checkout === undefined) return [`This directory has no commit. ${unchecked}`];
   return checkout.dirty ? [`This directory has changes that are not committed. ${unchecked}`] : [];
 }
 
 /** `place` is `<context>/<namespace>`. The name of a context may have slashes of its own. */
-export function kubectlAt(place: string): Kubectl {
+export function createKubectl(place: string): Kubectl {
   const [, context = '', namespace = ''] = /^(.+)\/(.+)$/.exec(place) ?? [];
   if (NAMESPACE.test(namespace)) return new Kubectl({ context, namespace }, '--kubernetes');
   throw new UsageError(

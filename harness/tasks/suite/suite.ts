@@ -6,11 +6,11 @@ import { findConfig, loadConfig, placeIn } from '../../suite/config-shape.ts';
 import { findBase } from '../../suite/git.ts';
 import { parseShard } from '../../suite/shards.ts';
 import { withWatch } from '../common/cluster-steps.ts';
-import { outDirectory, parseJobs } from '../../plan/values.ts';
+import { prepareOutDirectory, parseJobs } from '../../plan/values.ts';
 import { terminalObserver } from '../common/terminal.ts';
 import { type Selection, type SuitePlan, type SuiteSource, planSuite } from './plan.ts';
-import { type Running, Simulators, runShard } from './run.ts';
-import { type WrittenVerdict, clearVerdict, lastFailed, writeVerdict } from './verdict.ts';
+import { type ShardContext, Simulators, runShard } from './run.ts';
+import { type WrittenVerdict, clearVerdict, readLastFailed, writeVerdict } from './verdict.ts';
 
 export interface SuiteOptions {
   readonly profile?: string;
@@ -28,17 +28,17 @@ export interface SuiteOptions {
   readonly json?: boolean;
 }
 
-export async function sourceOf(given: string | undefined): Promise<SuiteSource> {
+export async function loadSource(given: string | undefined): Promise<SuiteSource> {
   const file = findConfig(given);
   return { config: await loadConfig(file), home: dirname(resolve(file)), file, place: placeIn(file) };
 }
 
-export function selectionOf(options: SuiteOptions): Selection {
+export function parseSelection(options: SuiteOptions): Selection {
   const { profile, runtime, seed, budget, durations } = options;
-  const last = options.lastFailed === true ? lastFailed(options.out) : {};
+  const last = options.lastFailed === true ? readLastFailed(options.out) : {};
   return {
     shard: parseShard(options.shard),
-    grep: patternOf(options.grep),
+    grep: parsePattern(options.grep),
     only: last.only,
     profile: profile ?? last.profile,
     seed: seed ?? last.seed,
@@ -49,7 +49,7 @@ export function selectionOf(options: SuiteOptions): Selection {
   };
 }
 
-function patternOf(text: string | undefined): RegExp | undefined {
+function parsePattern(text: string | undefined): RegExp | undefined {
   try {
     return text === undefined ? undefined : new RegExp(text);
   } catch (error) {
@@ -57,12 +57,12 @@ function patternOf(text: string | undefined): RegExp | undefined {
   }
 }
 
-type PreparedSuite = SuitePlan & Pick<Running, 'base'> & { readonly jobs: number };
+type PreparedSuite = SuitePlan & Pick<ShardContext, 'base'> & { readonly jobs: number };
 
 export async function prepareSuite(given: string | undefined, options: SuiteOptions): Promise<PreparedSuite> {
   const jobs = parseJobs(options.jobs);
-  const selection = selectionOf(options);
-  const source = await sourceOf(given);
+  const selection = parseSelection(options);
+  const source = await loadSource(given);
   const { config, home } = source;
   // A pipeline passes an empty `--base` if the event that started it has no base commit.
   const base = options.base ? { ...findBase(home, options.base), home, setup: config.baseSetup } : undefined;
@@ -74,7 +74,7 @@ export function runSuite(
   { base, jobs, ...plan }: PreparedSuite,
   options: SuiteOptions,
 ): Promise<WrittenVerdict> {
-  const store = outDirectory(options.out);
+  const store = prepareOutDirectory(options.out);
   clearVerdict(store, options.lastFailed);
   const simulators = new Simulators(jobs);
   return withWatch(

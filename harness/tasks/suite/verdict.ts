@@ -17,7 +17,7 @@ import { placedGate } from '../../suite/places.ts';
 import { coverageOf } from '../../suite/reach.ts';
 import { readDurations } from '../../suite/shards.ts';
 import { Catalogue } from '../pages/catalogue.ts';
-import { PAGE_FILES, requireSigned, slowProgress, writePage } from '../pages/suite-page.ts';
+import { PAGE_FILES, requireSigned, createProgressPrinter, writePage } from '../pages/suite-page.ts';
 import { LCOV, writeCoverage } from '../common/coverage-files.ts';
 import type { Selection } from './plan.ts';
 
@@ -61,14 +61,16 @@ export async function writeVerdict(
   const page = await (async () => {
     writeRunJson(store, FILES.gate, data);
     writeRunFile(store, FILES.junit, gateJunit(gate));
-    writeRunJson(store, FILES.durations, durationsOf(gate, joined));
-    return fromHere(writePage(store, await new Catalogue(store).ofGate(gate, joined, slowProgress())).page);
+    writeRunJson(store, FILES.durations, measureDurations(gate, joined));
+    return fromHere(
+      writePage(store, await new Catalogue(store).readGateSuite(gate, joined, createProgressPrinter())).page,
+    );
   })().catch((error: unknown) => void process.stderr.write(`note: ${messageOf(error)}\n`));
   return { gate: data, page };
 }
 
 /** The mean time of a run; for a variant, the time until it was caught. */
-function durationsOf({ entries }: Gate, { own }: Joined): Record<string, number> {
+function measureDurations({ entries }: Gate, { own }: Joined): Record<string, number> {
   const kinds = new Map(own.at(0)?.header.entries.map(({ name, kind }) => [name, kind]));
   const measured = entries.flatMap(({ name, ms, runs: { passed, failed, unknown } }) => {
     if (passed + failed === 0) return [];
@@ -91,7 +93,7 @@ const lastShape = z.object({
 });
 
 /** The red entries of the last suite in this store. Throws a UsageError if there are none. */
-export function lastFailed(store: string): Pick<Selection, 'only' | 'seed' | 'profile'> {
+export function readLastFailed(store: string): Pick<Selection, 'only' | 'seed' | 'profile'> {
   const file = join(store, FILES.gate);
   const last = existsSync(file) ? lastShape.safeParse(readJson(file)).data : undefined;
   if (last === undefined)

@@ -7,7 +7,7 @@ import { poolEvaluator } from '../../explore/evaluate/pool.ts';
 import type { WrittenRun } from '../../explore/evaluate/write-run.ts';
 import type { Validity } from '../../history/checker.ts';
 import type { PlannedTest } from '../../plan/test.ts';
-import { decisive } from '../../store/results.ts';
+import { findDecidingCheck } from '../../store/results.ts';
 import type { Watch } from '../common/cluster-steps.ts';
 import { runAndStore, verifyDeterminism, withEvaluator } from '../common/runs.ts';
 import { followUp } from '../failure/follow-up.ts';
@@ -81,7 +81,7 @@ export async function runOnce(
   const scenario = createScenario(seed);
   const options = { store, runtime, requested, command: command(seed), checkLimitMs: values.checkLimit };
   const run = await runAndStore(scenario, testbed, options, watch);
-  const failure = decisive(run.record.results, false);
+  const failure = findDecidingCheck(run.record.results, false);
   if (failure === undefined || watch.signal.aborted) return run;
   const stored = { ...run, scenario, failure };
   const budget = shrinkMs === undefined && runtime.simulates ? QUICK : { budgetMs: shrinkMs || undefined };

@@ -1,13 +1,13 @@
 /** Checks the options of `splitbrain up` before anything starts, and makes the cluster's directory. */
 import { UsageError } from '../../base/errors.ts';
 import { createRunDirectory } from '../../store/directory.ts';
-import { type ClusterOptions, outDirectory } from '../../plan/values.ts';
+import { type ClusterOptions, prepareOutDirectory } from '../../plan/values.ts';
 import { parseOptions } from '../../plan/options.ts';
 import { planNodes, requireVariant } from '../../plan/plan.ts';
 import { parseNodeOptions } from './node-options.ts';
 import { loadTarget, targetModuleOf } from '../../run/load-target.ts';
-import { hostOf, type OwnCluster } from '../common/own-cluster.ts';
-import { runtimeFor, targets } from '../../stock/registry.ts';
+import { parseHost, type OwnCluster } from '../common/own-cluster.ts';
+import { resolveRuntime, targets } from '../../stock/registry.ts';
 
 export interface UpOptions extends ClusterOptions {
   readonly nodes?: string;
@@ -27,12 +27,12 @@ export async function planCluster(reference: string, options: UpOptions): Promis
     throw new UsageError(
       '--memory: an outside system sets its own limit, by memoryMiB or in its compose file',
     );
-  const host = hostOf(options, await runtimeFor(target, targetModule, options));
+  const host = parseHost(options, await resolveRuntime(target, targetModule, options));
   const { nodes: count, spares = 0 } = parseOptions(options, 'test');
   const nodes = planNodes(count, target, host.runtime).length;
   if (spares > 0 && target.membership === undefined)
     throw new UsageError(`--spares: the members of ${target.name} cannot change; use --nodes`);
   const configured = { ...target, options: parseNodeOptions(target, options.option) };
-  const directory = createRunDirectory(outDirectory(options.out), target.name, new Date(), 'up');
+  const directory = createRunDirectory(prepareOutDirectory(options.out), target.name, new Date(), 'up');
   return { ...options, ...host, target: configured, nodes, spares, directory };
 }

@@ -3,7 +3,7 @@
  * cluster.
  */
 import { Command, Option } from 'commander';
-import { clusterOptions } from '../../../harness/cli/common/options.ts';
+import { addClusterOptions } from '../../../harness/cli/common/options.ts';
 import type { JobOptions } from './plan.ts';
 import { runJob } from './run.ts';
 import { watchJobs } from './watch.ts';
@@ -57,7 +57,7 @@ function runCommand(): Command {
     )
     .option('--workers <number>', 'number of workers', '4');
   const at = new Option('--at <address>', 'use the running cluster whose master has this address');
-  return clusterOptions(command)
+  return addClusterOptions(command)
     .addOption(at.conflicts(['engine', 'module', 'runtime', 'workers', 'memory']))
     .addHelpText('after', RUN_EXAMPLES)
     .action(async (name: string, inputs: string[], options: JobOptions) => {

@@ -11,8 +11,13 @@ import { moduleBeside } from '../../../harness/base/module-url.ts';
 import { loadTarget } from '../../../harness/run/load-target.ts';
 import { writeRunFile } from '../../../harness/base/run-file.ts';
 import { createRunDirectory } from '../../../harness/store/directory.ts';
-import { hostOf, type OwnCluster } from '../../../harness/tasks/common/own-cluster.ts';
-import { type ClusterOptions, duration, outDirectory, wholeNumber } from '../../../harness/plan/values.ts';
+import { parseHost, type OwnCluster } from '../../../harness/tasks/common/own-cluster.ts';
+import {
+  type ClusterOptions,
+  duration,
+  prepareOutDirectory,
+  wholeNumber,
+} from '../../../harness/plan/values.ts';
 import { targets } from '../../../harness/stock/registry.ts';
 import { isJobFor } from '../submission.ts';
 import { requireInput } from './input.ts';
@@ -60,10 +65,11 @@ export async function planJob(
   };
   inputs.forEach(requireInput);
   if (output !== undefined) requireOutput(output);
-  const newDirectory = (): string => createRunDirectory(outDirectory(options.out), 'jobs', new Date(), name);
+  const newDirectory = (): string =>
+    createRunDirectory(prepareOutDirectory(options.out), 'jobs', new Date(), name);
   if (at !== undefined) return { request, inputs, output, directory: newDirectory(), cluster: at };
 
-  const host = hostOf(options);
+  const host = parseHost(options);
   const target = await loadTarget(targets[engine]);
   const nodes = 1 + wholeNumber('--workers', options.workers, (target.nodesMin ?? 2) - 1);
   await requireJob(name, module, engine);

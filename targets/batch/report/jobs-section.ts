@@ -18,7 +18,7 @@ import {
   type Stage,
   type Task,
 } from '../../../checkers/computation/jobs.ts';
-import { problemGroups } from '../../../reports/story.ts';
+import { groupProblems } from '../../../reports/story.ts';
 import { formatCount, plural } from '../../../harness/base/words.ts';
 import { cut } from '../../../reports/words.ts';
 import { chartLegend, jobChart } from './job-chart.ts';
@@ -82,7 +82,7 @@ type Blame = ReadonlyMap<string, string>;
 /** A problem names a job through an operation whose key is the job's id. */
 function blameIn({ results, history }: RunRecord): Blame {
   const blame = new Map<string, string>();
-  for (const [place, { problems }] of problemGroups(results).entries())
+  for (const [place, { problems }] of groupProblems(results).entries())
     for (const problem of problems)
       for (const { key } of callsAt(problem.operations ?? [], history).map(({ invoke }) => invoke))
         if (typeof key === 'string' && !blame.has(key))

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { appendFileSync, cpSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { readEarlier } from '../../../harness/explore/replay.ts';
+import { readStoredRun } from '../../../harness/explore/replay.ts';
 import { writeRepro } from '../../../harness/run/repro/repro.ts';
 import type { RunResults, TestPlan } from '../../../harness/store/results.ts';
 import { readHistory } from '../../../harness/history/formats/read.ts';
@@ -82,7 +82,7 @@ describe('splitbrain replay', function () {
   });
 
   it('should repeat a repro.json as often as requested, and prove that it is deterministic', async () => {
-    const { scenario, failure } = await readEarlier(first.directory);
+    const { scenario, failure } = await readStoredRun(first.directory);
     assert.ok(failure !== undefined);
     const repro = writeRepro(scratch.path, { scenario, failure });
     const { code, stdout, stderr } = await replay(repro, '--times', '3', '--verify-determinism');

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import { sleep } from '../../../harness/base/time.ts';
-import { choiceAt, parsePoint, usualChoices } from '../../../harness/tasks/debug/points.ts';
+import { chooseTurns, parsePoint, chooseDefaultTurns } from '../../../harness/tasks/debug/points.ts';
 import { rehearse, type Rehearsal } from '../../../harness/tasks/debug/rehearsal.ts';
 import { writeRun } from '../../../harness/explore/evaluate/write-run.ts';
 import { pairCalls } from '../../../harness/history/operation.ts';
@@ -34,7 +34,7 @@ describe('replay --debug', function () {
   const store = temporaryDirectory();
   let directory: string;
   let rehearsal: Rehearsal;
-  const turnAt = (text: string) => choiceAt(parsePoint(text), rehearsal).turns[0];
+  const turnAt = (text: string) => chooseTurns(parsePoint(text), rehearsal).turns[0];
 
   before(async () => {
     const testbed = await testbedOf(TARGET);
@@ -150,7 +150,7 @@ describe('replay --debug', function () {
 
   it("should fall back on the problem's operation, then on its time, then on the start", () => {
     const first = (more: object) =>
-      usualChoices(rehearsal, undefined, { title: '', explanation: '', ...more })[0].turns[0];
+      chooseDefaultTurns(rehearsal, undefined, { title: '', explanation: '', ...more })[0].turns[0];
     const turn = turnAt('n1@50ms');
     assert.equal(first({ culprit: 9 }), turnAt('9'));
     assert.equal(first({ window: [0, turn.time + 1], nodes: ['n1'] }), turn);
@@ -165,7 +165,7 @@ describe('replay --debug', function () {
       what,
     }));
     const first = (tied) =>
-      usualChoices({ turns }, { node: 'n1', time: 5, tied }, undefined)[0].turns[0].number;
+      chooseDefaultTurns({ turns }, { node: 'n1', time: 5, tied }, undefined)[0].turns[0].number;
     assert.deepEqual([first(0), first(1)], [1, 2]);
   });
 });

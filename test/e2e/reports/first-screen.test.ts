@@ -10,7 +10,7 @@ import { pathToFileURL } from 'node:url';
 import type { Page } from 'playwright-core';
 import { writeRun, type WrittenRun } from '../../../harness/explore/evaluate/write-run.ts';
 import { html } from '../../../harness/stock/html-report.ts';
-import { problemGroups } from '../../../reports/story.ts';
+import { groupProblems } from '../../../reports/story.ts';
 import { terminalSummary } from '../../../reports/terminal.ts';
 import { seriousFindings } from '../../support/accessibility.ts';
 import { frame, hiddenOperations, useBrowser } from '../../support/browser.ts';
@@ -134,7 +134,7 @@ describe('first screen in a browser', () => {
           const { y, height } = await page.locator('.first-screen:has(figure)').boundingBox();
           assert.ok(y + height <= DESKTOP.height, `the first screen ends at ${y + height}`);
         }
-        for (const [place, { problems }] of problemGroups(run.record.results).entries()) {
+        for (const [place, { problems }] of groupProblems(run.record.results).entries()) {
           const { operations = [] } = problems[0];
           if (operations.length === 0) continue;
           await page.locator('#problems article').nth(place).locator('.actions [data-operations]').click();

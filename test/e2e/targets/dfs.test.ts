@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { hostOf, withOwnCluster } from '../../../harness/tasks/common/own-cluster.ts';
+import { parseHost, withOwnCluster } from '../../../harness/tasks/common/own-cluster.ts';
 import { terminalObserver } from '../../../harness/tasks/common/terminal.ts';
 import target from '../../../targets/dfs/target.ts';
 import { sample } from '../../unit/targets/dfs/world.ts';
@@ -35,7 +35,7 @@ describe('splitbrain dfs', () => {
     ] as const;
     const results = await withOwnCluster(
       {
-        ...hostOf({ runtime: 'process' }),
+        ...parseHost({ runtime: 'process' }),
         target: { ...target, options: target.upOptions },
         nodes: 2,
         directory: directory.path,

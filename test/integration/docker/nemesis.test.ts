@@ -9,7 +9,7 @@
 import assert from 'node:assert/strict';
 import type { ClusterPlan } from '../../../harness/cluster/cluster.ts';
 import { dockerRuntime } from '../../../harness/runtimes/docker/runtime.ts';
-import { ableKinds, type FaultFamily, type FaultLedger } from '../../../harness/cluster/fault.ts';
+import { supportedKinds, type FaultFamily, type FaultLedger } from '../../../harness/cluster/fault.ts';
 import { createLedger } from '../../../harness/cluster/ledger.ts';
 import { moduleBeside } from '../../../harness/base/module-url.ts';
 import { AIMS } from '../../../nemesis/common/aim.ts';
@@ -78,7 +78,7 @@ class Trials {
 
   kinds(family: FaultFamily): string[] {
     const isAim = (kind: string): boolean => Object.hasOwn(AIMS, kind) && kind !== 'one';
-    return ableKinds(family, dockerRuntime.abilities).filter((kind) => !isAim(kind));
+    return supportedKinds(family, dockerRuntime.abilities).filter((kind) => !isAim(kind));
   }
 
   /** Runs all trials after `others` have settled. Callers get single results from `outcome`. */

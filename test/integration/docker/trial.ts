@@ -1,7 +1,7 @@
 /** Injects one kind of fault, confirms it and heals it, as the nemesis of a test does. */
 import type { Confirmation, FaultFamily, FaultLedger } from '../../../harness/cluster/fault.ts';
 import { createRandom } from '../../../harness/base/random.ts';
-import { confirmTwice, healTwice } from '../../../harness/run/faults/nemesis.ts';
+import { confirmWithRetry, healWithRetry } from '../../../harness/run/faults/nemesis.ts';
 
 /** The result of one kind. */
 export interface Trial {
@@ -32,8 +32,8 @@ export async function tryOut(family: FaultFamily, kind: string, ledger: FaultLed
   const fault = await aimed(family, kind, ledger);
   try {
     await fault.inject();
-    const held = await confirmTwice(fault, () => true);
-    return { description: fault.description, held, healed: await healTwice(fault) };
+    const held = await confirmWithRetry(fault, () => true);
+    return { description: fault.description, held, healed: await healWithRetry(fault) };
   } catch (error) {
     await fault.heal().catch(() => undefined);
     throw error;

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { HarnessError } from '../../../harness/base/errors.ts';
 import { findCertain } from '../../../harness/explore/diagnose/certainty.ts';
 import { diagnose } from '../../../harness/explore/diagnose/diagnose.ts';
-import { FUTURES, WORST, futureOf } from '../../../harness/explore/evaluate/future.ts';
+import { FUTURES, WORST, createFuture } from '../../../harness/explore/evaluate/future.ts';
 import { poolEvaluator } from '../../../harness/explore/evaluate/pool.ts';
 import { judge, simulate } from '../../../harness/explore/evaluate/simulate.ts';
 import { simulatedLeads } from '../../../harness/explore/shrink/leads.ts';
@@ -186,7 +186,7 @@ describe('diagnosis of a simulated failure', function () {
     };
     const [kept, own, ends] = [60, await eventsOf({}), new Set()];
     for (let number = 0; number < FUTURES; number++) {
-      const events = await eventsOf({ future: futureOf({ kept, number, isEndless: false }, scenario) });
+      const events = await eventsOf({ future: createFuture({ kept, number, isEndless: false }, scenario) });
       assert.deepEqual(events.slice(0, kept), own.slice(0, kept));
       ends.add(events.at(-1));
     }

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { findTestbed } from '../../../harness/stock/testbed.ts';
-import { runtimeFor } from '../../../harness/stock/registry.ts';
+import { resolveRuntime } from '../../../harness/stock/registry.ts';
 import { Tries } from '../../../harness/explore/shrink/tries.ts';
 import { ROOT } from '../../support/e2e/cli.ts';
 import { madeUp } from '../../unit/harness/explore/scenarios.ts';
@@ -11,7 +11,7 @@ describe('tries on a real service', () => {
   it('should share a cluster without seeing old data, until one needs a fresh cluster', async () => {
     const target = join(ROOT, 'test/fixtures/outside/tally/target.ts');
     const testbed = await findTestbed(target);
-    const runtime = await runtimeFor(testbed.target, testbed.modules.targetModule, {});
+    const runtime = await resolveRuntime(testbed.target, testbed.modules.targetModule, {});
     const clusters = [];
     const create = (plan) => clusters[clusters.push(runtime.create(plan)) - 1];
     const tries = new Tries(testbed, { ...runtime, create }, new AbortController().signal);

@@ -9,7 +9,7 @@ import { judge, simulate } from '../../../harness/explore/evaluate/simulate.ts';
 import { findTestbed } from '../../../harness/stock/testbed.ts';
 import { fromFunction } from '../../../harness/generator/index.ts';
 import { faultSpans, waitsIn } from '../../../harness/history/recovery.ts';
-import { decisive } from '../../../harness/store/results.ts';
+import { findDecidingCheck } from '../../../harness/store/results.ts';
 import type { Target } from '../../../harness/run/target.ts';
 import type { Ailment } from '../../fixtures/targets/ailing-target.ts';
 
@@ -44,7 +44,7 @@ async function tested(
   const told = [...judged.doubts, ...problems.map((each) => `${each.sentence} ${each.explanation}`)].join(
     '\n',
   );
-  return { ...judged, run, testbed, told, failed: decisive(judged, false)?.kind };
+  return { ...judged, run, testbed, told, failed: findDecidingCheck(judged, false)?.kind };
 }
 
 describe('evidence for a pass', () => {

@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { outcomeOf, recordedOf } from '../../../harness/explore/evaluate/evaluate.ts';
 import type { Testbed } from '../../../harness/explore/testbed.ts';
-import { compareHistories, readEarlier } from '../../../harness/explore/replay.ts';
+import { compareHistories, readStoredRun } from '../../../harness/explore/replay.ts';
 import type { Scenario } from '../../../harness/run/repro/scenario.ts';
 import { judge, simulate } from '../../../harness/explore/evaluate/simulate.ts';
 import { writeRun } from '../../../harness/explore/evaluate/write-run.ts';
@@ -86,7 +86,7 @@ describe('simulated runs with --fail-fast', function () {
     const { directory, record } = await writeRun(scenario('local-reads'), testbed, options);
     assert.equal(record.results.valid, false);
     assert.ok(record.results.stopped !== undefined);
-    const earlier = await readEarlier(directory);
+    const earlier = await readStoredRun(directory);
     assert.deepEqual(earlier.scenario, scenario('local-reads'));
     const repeated = await writeRun(earlier.scenario, testbed, options);
     assert.deepEqual(compareHistories(earlier, repeated.record.history), {

@@ -8,7 +8,7 @@ import { isJsonObject, type Json } from '../../../harness/base/json.ts';
 import { simulate, type SimulatedRun } from '../../../harness/explore/evaluate/simulate.ts';
 import type { Testbed } from '../../../harness/explore/testbed.ts';
 import { isClient, type Operation } from '../../../harness/history/operation.ts';
-import { applicable, runChecker } from '../../../harness/run/checks/check-run.ts';
+import { filterApplicable, runChecker } from '../../../harness/run/checks/check-run.ts';
 import { clusterNodes, nodeNames } from '../../../harness/run/cluster-nodes.ts';
 import type { Target, Workload } from '../../../harness/run/target.ts';
 import { SimCluster } from '../../../harness/runtimes/sim/cluster.ts';
@@ -74,7 +74,7 @@ async function addJudged(
   const context = { logs: run.logs, startedMs: run.startedMs, timeoutMs: 60_000 };
   const verdicts = async (history: readonly Operation[], wanted: boolean): Promise<number> => {
     const checks = await Promise.all(
-      applicable(own, history).map((each) => runChecker(each, history, context)),
+      filterApplicable(own, history).map((each) => runChecker(each, history, context)),
     );
     return checks.filter(({ valid }) => valid === wanted).length;
   };

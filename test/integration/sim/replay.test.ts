@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { recordedOf } from '../../../harness/explore/evaluate/evaluate.ts';
 import type { Testbed } from '../../../harness/explore/testbed.ts';
-import { compareHistories, readEarlier } from '../../../harness/explore/replay.ts';
+import { compareHistories, readStoredRun } from '../../../harness/explore/replay.ts';
 import type { Scenario } from '../../../harness/run/repro/scenario.ts';
 import { judge, simulate } from '../../../harness/explore/evaluate/simulate.ts';
 import {
@@ -65,7 +65,7 @@ describe('replaying simulated runs', function () {
     const slow = { ...calm, settings: { ...calm.settings, loss: 0.02, latencyMs: { constant: 3 } } };
     for (const scenario of [generated, written, slow]) {
       const { directory, record } = await write(scenario);
-      const earlier = await readEarlier(directory);
+      const earlier = await readStoredRun(directory);
       assert.deepEqual(earlier.scenario, scenario);
       const again = await write(earlier.scenario);
       assert.deepEqual(compareHistories(earlier, again.record.history), {
@@ -78,7 +78,7 @@ describe('replaying simulated runs', function () {
   it('should not repeat the run of another seed', async () => {
     const { directory } = await write(generated);
     const other = await simulate({ ...generated, seed: 'other' }, testbed);
-    assert.equal(compareHistories(await readEarlier(directory), other.history).same, false);
+    assert.equal(compareHistories(await readStoredRun(directory), other.history).same, false);
   });
 
   it('should trace a run without changing it', async () => {

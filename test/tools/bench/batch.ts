@@ -12,7 +12,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { Master } from '../../../targets/batch/command/master.ts';
-import { hostOf, withOwnCluster } from '../../../harness/tasks/common/own-cluster.ts';
+import { parseHost, withOwnCluster } from '../../../harness/tasks/common/own-cluster.ts';
 import { terminalObserver } from '../../../harness/tasks/common/terminal.ts';
 import type { Cluster, NodeState } from '../../../harness/cluster/cluster.ts';
 import { probeHealth } from '../../../harness/cluster/probe.ts';
@@ -218,7 +218,7 @@ async function measureOn(
   const name = `${subject.name} of ${(subject.bytes / 1e6).toFixed(1)} MB on ${engine}`;
   const directory = mkdtempSync(join(tmpdir(), 'splitbrain-bench-'));
   const target = await loadTarget(targets[engine]);
-  const own = { ...hostOf({ runtime: 'docker', memory: MEMORY }), target, nodes: WORKERS + 1, directory };
+  const own = { ...parseHost({ runtime: 'docker', memory: MEMORY }), target, nodes: WORKERS + 1, directory };
   const watch = { observer: terminalObserver(true), signal: new AbortController().signal };
   const measurements: Measurement[] = [];
   try {

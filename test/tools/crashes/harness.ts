@@ -5,7 +5,7 @@
  *   node test/tools/crashes/harness.ts <runtime> <run id> <directory> <seed>
  */
 import type { Fault } from '../../../harness/cluster/fault.ts';
-import { ableKinds } from '../../../harness/cluster/fault.ts';
+import { supportedKinds } from '../../../harness/cluster/fault.ts';
 import { createLedger } from '../../../harness/cluster/ledger.ts';
 import { findRuntime, faults } from '../../../harness/stock/registry.ts';
 import { messageOf } from '../../../harness/base/errors.ts';
@@ -35,11 +35,11 @@ const cluster = runtime.create({
 const ledger = createLedger(cluster, roster);
 const random = createRandom(seed);
 const inForce = new Set<{ readonly name: string; readonly fault: Fault }>();
-const able = faults.filter((family) => ableKinds(family, runtime.abilities).length > 0);
+const able = faults.filter((family) => supportedKinds(family, runtime.abilities).length > 0);
 
 async function begin(): Promise<void> {
   const family = random.pick(able);
-  const kind = random.pick(ableKinds(family, runtime.abilities));
+  const kind = random.pick(supportedKinds(family, runtime.abilities));
   const fault = await family.aim(family.plan(kind, NODES, random), ledger);
   if (typeof fault === 'string') return;
   const held = { name: `${family.name}:${kind}`, fault };

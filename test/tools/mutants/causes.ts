@@ -7,8 +7,8 @@ import { EXIT } from '../../../harness/base/errors.ts';
 import { readRepro } from '../../../harness/run/repro/repro.ts';
 import type { Diagnosis } from '../../../harness/store/results.ts';
 import { readResults } from '../../../harness/store/shapes.ts';
-import { needsWords } from '../../../reports/cause.ts';
-import { certainWords } from '../../../reports/certain.ts';
+import { describeNeeds } from '../../../reports/cause.ts';
+import { describeCertain } from '../../../reports/certain.ts';
 import type { ExplorationReport } from '../../../reports/index.ts';
 import { runsMistake, untruths } from './untruths.ts';
 import { splitbrain } from './command.ts';
@@ -71,10 +71,10 @@ async function resultsOf(row: Row, search: number, { out, signal, say }: Measuri
     const { scenario } = readRepro(join(found.directory, 'repro.json'));
     const wrong = await untruths(diagnosis, scenario, await findTestbed(scenario.target));
     const { needs, certain } = diagnosis;
-    for (const line of [...(needsWords(diagnosis) ?? []), ...wrong]) say(`  ${line}`);
+    for (const line of [...(describeNeeds(diagnosis) ?? []), ...wrong]) say(`  ${line}`);
     const cause = wrong.length > 0 ? 'untrue' : needs === undefined ? 'unproved' : 'proved';
     if (certain === undefined) return [cause, 'noEvent'];
-    say(`  ${certainWords(certain)}`);
+    say(`  ${describeCertain(certain)}`);
     if (runsMistake(certain.event)) return [cause, 'atEvent'];
     return [cause, certain.earlier.some(runsMistake) ? 'before' : 'elsewhere'];
   }

@@ -16,7 +16,7 @@ import {
   decodeFrame,
   parseJournalLines,
 } from '../../../harness/tasks/suite/kubernetes/frames.ts';
-import { kubectlAt } from '../../../harness/tasks/suite/submit.ts';
+import { createKubectl } from '../../../harness/tasks/suite/submit.ts';
 import type { Kubectl } from '../../../harness/engine/kubectl.ts';
 import type { Gate } from '../../../harness/suite/gate.ts';
 import { findJournals, readJournal } from '../../../harness/suite/journal.ts';
@@ -77,7 +77,7 @@ describe('a suite on Kubernetes', function () {
   before(async function () {
     if (!PLACE || !LOAD)
       skip(this, 'no cluster is named: set SPLITBRAIN_KUBERNETES and SPLITBRAIN_KUBERNETES_LOAD');
-    kubectl = kubectlAt(PLACE);
+    kubectl = createKubectl(PLACE);
     await kubectl.requireContext();
     mkdirSync(project, { recursive: true });
     const files = {

@@ -9,7 +9,7 @@ import { files } from '../../../checkers/models/files.ts';
 import { electionSafety } from '../../../checkers/replication/election-safety.ts';
 import { errorWords } from '../../../checkers/standard/errors.ts';
 import { counter } from '../../../checkers/workloads/counter.ts';
-import { mismatchWords } from '../../../harness/history/checker.ts';
+import { describeMismatch } from '../../../harness/history/checker.ts';
 import { callsAt } from '../../../harness/history/operation.ts';
 import { momentsIn } from '../../../reports/scene.ts';
 import { drawn } from './drawn.ts';
@@ -32,17 +32,17 @@ describe('evidence against a value', () => {
   it('should expect a sibling where a later value would not do', async () => {
     const entries = onKey(alone(1, 'write', 0, []), alone(2, 'write', 135, []), read([135]));
     const problem = await problemIn(durability({ siblings: true }), entries);
-    assert.equal(mismatchWords(problem), 'Expected siblings that include 0, got [135].');
+    assert.equal(describeMismatch(problem), 'Expected siblings that include 0, got [135].');
     const single = await problemIn(
       durability(),
       onKey(alone(2, 'write', 135), alone(1, 'write', 0), read(135)),
     );
-    assert.equal(mismatchWords(single), 'Expected 0 or a value written later, got 135.');
+    assert.equal(describeMismatch(single), 'Expected 0 or a value written later, got 135.');
   });
 
   it('should expect a value without its key', async () => {
     const problem = await problemIn(linearizable('kv'), onKey(alone(1, 'write', 22), read(24)));
-    assert.equal(mismatchWords(problem), 'Expected 22, got 24.');
+    assert.equal(describeMismatch(problem), 'Expected 22, got 24.');
   });
 
   it('should show the failed operation whose value was read', async () => {
@@ -130,7 +130,7 @@ describe('evidence against a sum', () => {
 
   it('should draw every addition since the last read', async () => {
     const problem = await problemIn(linearizable('counter'), ended(46));
-    assert.equal(mismatchWords(problem), 'Expected at most 45, got 46.');
+    assert.equal(describeMismatch(problem), 'Expected at most 45, got 46.');
     assert.deepEqual(drawn(problem.figures[0]), [
       'others | 5 operations added 5',
       'process 9 | read → 39 | !read → 46',
@@ -141,7 +141,7 @@ describe('evidence against a sum', () => {
 
   it('should suspect no addition of counting twice if the sum is too low', async () => {
     const problem = await problemIn(linearizable('counter'), ended(43));
-    assert.equal(mismatchWords(problem), 'Expected at least 44, got 43.');
+    assert.equal(describeMismatch(problem), 'Expected at least 44, got 43.');
     assert.doesNotMatch(JSON.stringify(problem), /counted/);
   });
 

@@ -14,7 +14,7 @@ import {
   models,
   oneOf,
 } from '../../../checkers/index.ts';
-import { weighed } from '../../../harness/history/examined.ts';
+import { requireEvidence } from '../../../harness/history/examined.ts';
 import { alone, history, type Entry } from './histories.ts';
 
 /** One client's operations, each as function, argument and result. */
@@ -25,7 +25,7 @@ const timedOut = (f, value = null): Entry[] => [
   [1, 'info', f, value],
 ];
 const verdictOf = async (checker, entries) =>
-  weighed(await checker.check(history(...entries), { logs: {}, timeoutMs: 60_000 }));
+  requireEvidence(await checker.check(history(...entries), { logs: {}, timeoutMs: 60_000 }));
 /** The model as a user would write it, without any declaration. */
 const bare = ({ name, summary, operations, init, step }) =>
   defineModel({ name, summary, operations, init, step });

@@ -4,7 +4,7 @@ import type { Fault, FaultFamily } from '../../../harness/cluster/fault.ts';
 import { createLedger } from '../../../harness/cluster/ledger.ts';
 import { createRandom } from '../../../harness/base/random.ts';
 import { parseNemesis } from '../../../harness/run/faults/nemesis-spec.ts';
-import { drawSchedule } from '../../../harness/run/faults/schedule.ts';
+import { generateSchedule } from '../../../harness/run/faults/schedule.ts';
 import { AIMS } from '../../../nemesis/common/aim.ts';
 import { faults } from '../../../nemesis/index.ts';
 import { FakeCluster } from '../../support/fake-cluster.ts';
@@ -273,7 +273,7 @@ describe('fault families', () => {
         });
       const runtime = { name: 'any', abilities: { has: () => true } };
       const parts = parseNemesis(text.join(), { families: faults, nodes: NODES, runtime });
-      const schedule = drawSchedule(parts, NODES, createRandom(1), { limitMs: 20_000, intervalMs: 1000 });
+      const schedule = generateSchedule(parts, NODES, createRandom(1), { limitMs: 20_000, intervalMs: 1000 });
       assert.equal(new Set(schedule.map(({ plan }) => plan.family)).size, text.length);
       for (const { plan } of schedule)
         assert.deepEqual(plan.parameters.nodes ?? plan.parameters, last, `${plan.family}:${plan.kind}`);

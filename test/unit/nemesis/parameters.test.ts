@@ -7,7 +7,7 @@ import type { FaultFamily } from '../../../harness/cluster/fault.ts';
 import type { Json } from '../../../harness/base/json.ts';
 import { createRandom } from '../../../harness/base/random.ts';
 import { withClientProxies } from '../../../harness/outside/client-proxies.ts';
-import { scheduleOf } from '../../../harness/run/faults/schedule.ts';
+import { buildSchedule } from '../../../harness/run/faults/schedule.ts';
 import { readSchedule } from '../../../harness/run/faults/schedule-file.ts';
 import { faults, kill } from '../../../nemesis/index.ts';
 import { temporaryDirectory } from '../../support/e2e/cli.ts';
@@ -32,7 +32,7 @@ describe('parameters of faults', () => {
           ...family.plan(kind, NODES, createRandom(seed)),
           start: 5,
         }));
-        const schedule = scheduleOf(read(plans), faults, NODES, createRandom(9), 10_000);
+        const schedule = buildSchedule(read(plans), faults, NODES, createRandom(9), 10_000);
         assert.deepEqual(
           schedule.map(({ plan }) => JSON.stringify(plan.parameters)),
           plans.map(({ parameters }) => JSON.stringify(parameters)),

@@ -9,7 +9,7 @@ import { createLedger } from '../../../harness/cluster/ledger.ts';
 import { UsageError } from '../../../harness/base/errors.ts';
 import type { JsonObject } from '../../../harness/base/json.ts';
 import { createRandom } from '../../../harness/base/random.ts';
-import { ableKinds } from '../../../harness/cluster/fault.ts';
+import { supportedKinds } from '../../../harness/cluster/fault.ts';
 import { simRuntime } from '../../../harness/runtimes/sim/runtime.ts';
 import { AIMS } from '../../../nemesis/common/aim.ts';
 import { faults } from '../../../nemesis/index.ts';
@@ -62,7 +62,7 @@ describe('fault families on simulated nodes', () => {
 
   // Membership has tests of its own.
   for (const family of faults.filter(({ asks }) => asks === undefined)) {
-    for (const kind of ableKinds(family, simRuntime.abilities)) {
+    for (const kind of supportedKinds(family, simRuntime.abilities)) {
       const name = `${family.name}:${kind}`;
       const module = moduleFor(family.name, kind);
       // Among three nodes, this shape cuts nothing.
@@ -160,7 +160,7 @@ describe('fault families on simulated nodes', () => {
   it('should name the nodes that it found, so that the fault can be repeated', async () => {
     const cluster = await started();
     for (const family of faults.filter(({ asks, name }) => asks === undefined && name !== 'hunt')) {
-      for (const kind of ableKinds(family, simRuntime.abilities).filter((name) => name !== 'flaky')) {
+      for (const kind of supportedKinds(family, simRuntime.abilities).filter((name) => name !== 'flaky')) {
         const ledger = createLedger(cluster);
         const fault = await family.aim(family.plan(kind, NODES, createRandom(1)), ledger);
         if (typeof fault === 'string') continue;

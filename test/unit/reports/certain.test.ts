@@ -1,12 +1,12 @@
 /** The sentences about the event of a stored diagnosis. */
 import assert from 'node:assert/strict';
 import { certainShape } from '../../../harness/store/diagnosis.ts';
-import { certainWords, futuresWords } from '../../../reports/certain.ts';
+import { describeCertain, describeFutures } from '../../../reports/certain.ts';
 
 function render(event, rest) {
   const stored = { event: { node: 'n2', code: [], ...event }, tied: 0, earlier: [], states: [], ...rest };
   const certain = certainShape.parse(stored);
-  return [certainWords(certain), futuresWords(certain)];
+  return [describeCertain(certain), describeFutures(certain)];
 }
 
 describe('the event of a diagnosis', () => {

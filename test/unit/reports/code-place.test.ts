@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join, resolve } from 'node:path';
-import { annotationLines, annotationsOf } from '../../../harness/tasks/common/annotations.ts';
+import { formatAnnotations, createAnnotations } from '../../../harness/tasks/common/annotations.ts';
 import { placeLines } from '../../../harness/history/code-place.ts';
 import { placedGate } from '../../../harness/suite/places.ts';
 import { firstScreen } from '../../../reports/html/first-screen.ts';
@@ -36,7 +36,7 @@ describe('the place of a problem', () => {
     terminal: (record) => terminalSummary(record, { colour: false, width: 100 }),
     Markdown: markdown.render,
     JUnit: junit.render,
-    annotations: (record) => annotationLines(annotationsOf(record), { GITHUB_ACTIONS: 'true' }),
+    annotations: (record) => formatAnnotations(createAnnotations(record), { GITHUB_ACTIONS: 'true' }),
   })) {
     it(`should be in the ${name} without controls, also if another problem comes first`, () => {
       for (const text of [true, false].map((isFirst) => render(recordWith(isFirst)))) {
@@ -75,13 +75,13 @@ describe('annotations', () => {
 
   it('should be one escaped line, with the path from the root of the repository', () => {
     const head = `::error file=${basename(resolve())}/a%2Cb.ts,line=2,title=a%3A%3Ab`;
-    assert.equal(annotationLines(at('a,b.ts'), github), `${head}::5%25%0A::add-mask::x%0Aa,b.ts:2\n`);
+    assert.equal(formatAnnotations(at('a,b.ts'), github), `${head}::5%25%0A::add-mask::x%0Aa,b.ts:2\n`);
   });
 
   it('should name no file of a package, and be absent outside GitHub Actions and for a pass', () => {
-    assert.match(annotationLines(at('node_modules/a/b.js'), github), /^::error title=/);
-    assert.equal(annotationLines(at('a.ts'), {}), '');
-    assert.deepEqual(annotationsOf(sampleRecord({ valid: true, operations: 300 })), []);
+    assert.match(formatAnnotations(at('node_modules/a/b.js'), github), /^::error title=/);
+    assert.equal(formatAnnotations(at('a.ts'), {}), '');
+    assert.deepEqual(createAnnotations(sampleRecord({ valid: true, operations: 300 })), []);
   });
 });
 

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { firstProblems } from '../../../checkers/common/findings.ts';
 import { set } from '../../../checkers/workloads/set.ts';
 import { problemsSection } from '../../../reports/html/problems.ts';
-import { storyOf } from '../../../reports/story.ts';
+import { buildStory } from '../../../reports/story.ts';
 import { sampleRecord } from '../../support/run-record.ts';
 import { alone, history } from '../checkers/histories.ts';
 
@@ -23,7 +23,7 @@ function losing(sizes, reader = 1) {
       .map((entry) => [...entry, { key }]),
   );
   const entries = history(...calls);
-  return storyOf(run(set.check(entries, { logs: {} }), entries));
+  return buildStory(run(set.check(entries, { logs: {} }), entries));
 }
 
 describe('evidence in a story', () => {

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { marked } from 'marked';
 import { firstScreen } from '../../../reports/html/first-screen.ts';
 import { markdown } from '../../../reports/markdown.ts';
-import { problemGroups, reasonsToBelieve, buildRepeatCommand, storyOf } from '../../../reports/story.ts';
+import { groupProblems, reasonsToBelieve, buildRepeatCommand, buildStory } from '../../../reports/story.ts';
 import { fold } from '../../../harness/cli/check/output.ts';
 import { terminalSummary } from '../../../reports/terminal.ts';
 import { sampleRecord } from '../../support/run-record.ts';
@@ -50,16 +50,16 @@ function run({ problems = [STALE], faults = [CUT], replays, plan, repro } = {}) 
 }
 
 describe('story of a run', () => {
-  const causeOf = (faults, repro?) => storyOf(run({ faults, repro })).cause.slice(1).join(' ');
+  const causeOf = (faults, repro?) => buildStory(run({ faults, repro })).cause.slice(1).join(' ');
   const earlier = fault('kill', 'n5 killed', 1, 2);
 
   it('should have none for a pass, though a check that does not count has failed', () => {
-    assert.equal(storyOf(sampleRecord({ valid: true, operations: 500 })), undefined);
-    assert.equal(storyOf(run()).sentence, STALE.sentence);
+    assert.equal(buildStory(sampleRecord({ valid: true, operations: 500 })), undefined);
+    assert.equal(buildStory(run()).sentence, STALE.sentence);
   });
 
   it('should name the node that answered and the fault in force, and no earlier or later fault', () => {
-    assert.deepEqual(storyOf(run({ faults: [earlier, CUT, fault('pause', 'n5 paused', 7, 8)] })).cause, [
+    assert.deepEqual(buildStory(run({ faults: [earlier, CUT, fault('pause', 'n5 paused', 7, 8)] })).cause, [
       'n5 answered at 6.3 s.',
       'n5 was cut off from the other four from 5.8 s to 7.4 s.',
     ]);
@@ -69,7 +69,7 @@ describe('story of a run', () => {
     const late = fault('pause', 'n5 paused', 6.15, 8);
     const named = (end) => {
       const problems = [{ ...STALE, culprit: undefined, window: [6 * SECOND, end * SECOND] }];
-      return storyOf(run({ problems, faults: [late] })).suspects;
+      return buildStory(run({ problems, faults: [late] })).suspects;
     };
     assert.deepEqual([named(6.1), named(6.2)], [[], [late]]);
   });
@@ -132,11 +132,11 @@ describe('story of a run', () => {
     }));
     const record = run({ problems: [STALE, { ...STALE, kind: 'lost write' }, ...others] });
     assert.deepEqual(
-      problemGroups(record.results).map(({ problems }) => problems.length),
+      groupProblems(record.results).map(({ problems }) => problems.length),
       [4, 1],
     );
-    assert.equal(storyOf(record).also, 'Also seen 3 more times, on 3 keys in all');
-    assert.equal(storyOf(run()).also, undefined);
+    assert.equal(buildStory(record).also, 'Also seen 3 more times, on 3 keys in all');
+    assert.equal(buildStory(run()).also, undefined);
   });
 
   it('should tell the cause and group the problems where nodes have any names', () => {
@@ -145,13 +145,14 @@ describe('story of a run', () => {
     assert.equal(causeOf([flaky]), 'etcd-1 was cut off from the other two again and again from 6 s to 7 s.');
     const problems = nodes.map((node) => ({ ...STALE, title: `A rapid end of ${node}.`, nodes: [node] }));
     assert.deepEqual(
-      problemGroups(run({ problems }).results).map(({ kind }) => kind),
+      groupProblems(run({ problems }).results).map(({ kind }) => kind),
       ['A rapid end of ….'],
     );
   });
 
   it('should give as reasons to believe it only what was done', () => {
-    const holds = (parts) => reasonsToBelieve(run(parts), storyOf(run(parts))).map((reason) => reason.holds);
+    const holds = (parts) =>
+      reasonsToBelieve(run(parts), buildStory(run(parts))).map((reason) => reason.holds);
     const second = (valid) => [{ ...STALE, secondOpinion: { algorithm: 'wgl', valid } }];
     assert.deepEqual(holds({ faults: [] }), ['unknown', 'unknown', 'unknown']);
     assert.deepEqual(holds({ problems: second(false), replays: { runs: 1, same: 1 } }), [true, true, true]);

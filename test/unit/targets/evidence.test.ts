@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import type { Json } from '../../../harness/base/json.ts';
 import { leadLines, type Checker } from '../../../harness/history/checker.ts';
 import type { Operation } from '../../../harness/history/operation.ts';
-import { kindOf } from '../../../harness/history/problem-kind.ts';
-import { sceneOf } from '../../../reports/scene.ts';
+import { problemKind } from '../../../harness/history/problem-kind.ts';
+import { buildScene } from '../../../reports/scene.ts';
 import { availability } from '../../../targets/maelstrom/availability.ts';
 import { echo } from '../../../targets/maelstrom/stateless.ts';
 import { handover } from '../../../targets/raft/handovers.ts';
@@ -25,10 +25,10 @@ async function told(checker: Checker, ...steps: Step[]) {
     .map((entry, index) => ({ index, time: index, process: 0, node: 'n1', ...entry }));
   const { problems } = await checker.check(history, { logs, timeoutMs: 1000 });
   return problems.map((problem) => {
-    const { period, figures } = sceneOf(problem, { history });
+    const { period, figures } = buildScene(problem, { history });
     const [figure] = figures;
     const drawn = figure.rows ?? figure.lanes[0].marks.map(({ label, to }) => `${label} until ${to}`);
-    return { kind: kindOf(problem), line: leadLines(problem)[0], period, drawn };
+    return { kind: problemKind(problem), line: leadLines(problem)[0], period, drawn };
   });
 }
 

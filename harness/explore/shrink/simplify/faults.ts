@@ -1,5 +1,5 @@
 /** Shrinking passes for faults: fewer faults, simpler kinds, rounder numbers, shorter durations. */
-import { ableKinds, type FaultFamily, type FaultPlan } from '../../../cluster/fault.ts';
+import { supportedKinds, type FaultFamily, type FaultPlan } from '../../../cluster/fault.ts';
 import { canonical, type Json } from '../../../base/json.ts';
 import type { NodeId } from '../../../node/program.ts';
 import { createRandom } from '../../../base/random.ts';
@@ -66,7 +66,7 @@ function replaced(scenario: Scenario, index: number, fault: ScheduledFault): Sce
 /** Simpler faults that the family draws, the simplest first. */
 function instead(plan: FaultPlan, family: FaultFamily, nodes: readonly NodeId[]): FaultPlan[] {
   const random = createRandom('simpler');
-  const drawn = ableKinds(family, simRuntime.abilities).flatMap((kind) =>
+  const drawn = supportedKinds(family, simRuntime.abilities).flatMap((kind) =>
     Array.from({ length: DRAWS }, (_, draw) => family.plan(kind, nodes, random.fork(`${kind}/${draw}`))),
   );
   const different = [...new Map(drawn.map((other) => [canonical(other as unknown as Json), other])).values()];

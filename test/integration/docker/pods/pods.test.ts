@@ -4,7 +4,7 @@ import { readFileSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { allLinks } from '../../../../harness/cluster/cluster.ts';
 import { findEngine } from '../../../../harness/engine/docker/engine.ts';
-import { ableKinds } from '../../../../harness/cluster/fault.ts';
+import { supportedKinds } from '../../../../harness/cluster/fault.ts';
 import { createLedger } from '../../../../harness/cluster/ledger.ts';
 import { probeLinks } from '../../../../harness/cluster/probe.ts';
 import { SHAPES } from '../../../../harness/outside/pods/deployment.ts';
@@ -135,7 +135,7 @@ describe('pods', function () {
   const trials = [
     ...[kill, pause, slowLink].map((family) => ({ family, kinds: ['one'] })),
     { family: partition, kinds: ['one', 'one-way'] },
-    ...[packets, connections].map((family) => ({ family, kinds: ableKinds(family, abilities) })),
+    ...[packets, connections].map((family) => ({ family, kinds: supportedKinds(family, abilities) })),
   ];
   for (const { family, kinds } of trials) {
     for (const kind of kinds) {

@@ -13,11 +13,11 @@
  */
 import assert from 'node:assert/strict';
 import { simulate } from '../../../../harness/explore/evaluate/simulate.ts';
-import { checkersOf, type Testbed } from '../../../../harness/explore/testbed.ts';
+import { listCheckers, type Testbed } from '../../../../harness/explore/testbed.ts';
 import { nothing, type Generator } from '../../../../harness/generator/index.ts';
 import { worst, type Checker, type Validity } from '../../../../harness/history/checker.ts';
 import { moduleBeside } from '../../../../harness/base/module-url.ts';
-import { applicable, runChecker } from '../../../../harness/run/checks/check-run.ts';
+import { filterApplicable, runChecker } from '../../../../harness/run/checks/check-run.ts';
 import type { CheckResult } from '../../../../harness/store/results.ts';
 import type { Workload } from '../../../../harness/run/target.ts';
 import { NANOS_PER_MS } from '../../../../harness/base/time.ts';
@@ -96,7 +96,7 @@ function checksOf(checkers: readonly Checker[], { history, logs }: Run): Promise
 
 /** A run to which no checker applies has tested nothing. */
 async function verdictOf(checkers: readonly Checker[], run: Run): Promise<Validity> {
-  const checks = await checksOf(applicable(checkers, run.history), run);
+  const checks = await checksOf(filterApplicable(checkers, run.history), run);
   return checks.length === 0 ? 'unknown' : worst(checks.map(({ valid }) => valid));
 }
 
@@ -167,8 +167,8 @@ describe('the checkers of stock workloads', () => {
       it('should pass the whole run, and say what they examined', async () => {
         for (const { checker, valid, summary } of await checksOf(checkers, run))
           assert.equal(valid, true, `${checker}: ${summary}`);
-        const all = testbed === undefined ? checkers : checkersOf(testbed, workload);
-        const passed = (await checksOf(applicable(all, run.history), run)).filter(
+        const all = testbed === undefined ? checkers : listCheckers(testbed, workload);
+        const passed = (await checksOf(filterApplicable(all, run.history), run)).filter(
           ({ valid }) => valid === true,
         );
         assert.deepEqual(

@@ -1,7 +1,7 @@
 /** The checker of `always` and of the invariants over all nodes. */
 import assert from 'node:assert/strict';
 import { assertions } from '../../../../checkers/standard/assertions.ts';
-import { withErrorsExplained } from '../../../../harness/run/checks/check-run.ts';
+import { downgradeExpectedErrors } from '../../../../harness/run/checks/check-run.ts';
 import { history } from '../histories.ts';
 
 const logged = (name, held, more = {}) => ({
@@ -48,7 +48,7 @@ describe('assertions', () => {
 
   it('should fail although a fault explains errors of the node', () => {
     const logs = { n1: [logged('no ENOSPC', false)] };
-    assert.equal(check(withErrorsExplained(logs, [{ nodes: ['n1'], errors: ['ENOSPC'] }])).valid, false);
+    assert.equal(check(downgradeExpectedErrors(logs, [{ nodes: ['n1'], errors: ['ENOSPC'] }])).valid, false);
   });
 
   it('should fail by the history if the log was lost, and otherwise tell of the failure once', () => {

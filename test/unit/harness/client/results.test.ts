@@ -1,12 +1,12 @@
 /** A client that always returns the wrong type is the user's mistake. Garbage after right results is the system's. */
 import assert from 'node:assert/strict';
-import { Results } from '../../../../harness/client/results.ts';
+import { ResultValidator } from '../../../../harness/client/results.ts';
 import { getSignatures } from '../../../../harness/run/define-workload.ts';
 import { append, bank, counter, listAppend, register } from '../../../../targets/workloads/index.ts';
 
 function watching(workload, f, value = null) {
   const state = { ms: 0, isCalm: true, found: [] };
-  const results = new Results(getSignatures(workload), {
+  const results = new ResultValidator(getSignatures(workload), {
     time: { now: () => state.ms * 1e6 },
     isCalm: () => state.isCalm,
     found: (mistake) => state.found.push(mistake),

@@ -5,7 +5,7 @@ import type { Evaluator, Outcome } from '../../../../harness/explore/evaluate/ev
 import { Explorer, type Exploration, type ExploreRequest } from '../../../../harness/explore/explore.ts';
 import { drawScenario } from '../../../../harness/explore/swarm.ts';
 import type { Scenario } from '../../../../harness/run/repro/scenario.ts';
-import { didHarnessFail, verdictOf } from '../../../../harness/tasks/search/search.ts';
+import { didHarnessFail, judgeSearch } from '../../../../harness/tasks/search/search.ts';
 
 const RIGHT: Outcome = {
   valid: true,
@@ -84,7 +84,7 @@ describe('exploring', () => {
       ['5: 2', '2: 1'],
     );
     const uncaught = await search('agree');
-    assert.deepEqual([uncaught.runs, verdictOf(uncaught)], [20, false]);
+    assert.deepEqual([uncaught.runs, judgeSearch(uncaught)], [20, false]);
   });
 
   it('should stop at the first failure, and report its time', async () => {
@@ -172,8 +172,10 @@ describe('exploring', () => {
 });
 
 describe('the verdict on a search', () => {
-  const outcomes = async (answer: (seed: number) => Outcome | Error): Promise<ReturnType<typeof verdictOf>> =>
-    verdictOf(await explore(evaluatorOf(answer), { keepGoing: true }));
+  const outcomes = async (
+    answer: (seed: number) => Outcome | Error,
+  ): Promise<ReturnType<typeof judgeSearch>> =>
+    judgeSearch(await explore(evaluatorOf(answer), { keepGoing: true }));
   const unknown: Outcome = { ...RIGHT, valid: 'unknown', unknown: 'out of time' };
 
   it('should be valid if nothing was found', async () => assert.equal(await outcomes(() => RIGHT), true));
@@ -196,7 +198,7 @@ describe('the verdict on a search', () => {
   it('should be unknown if all runs of a workload lack a verdict', async () => {
     const draw = (seed: string): Scenario => scenario(Number(seed) % 2 === 0 ? 'even' : 'odd', seed);
     const of = async (judged: number): Promise<unknown> =>
-      verdictOf(
+      judgeSearch(
         await explore(
           evaluatorOf((seed) => (seed % 2 === 0 && seed > judged ? unknown : RIGHT)),
           { draw },
@@ -216,7 +218,7 @@ describe('the verdict on a search', () => {
 
   it('should be unknown without runs', async () =>
     assert.equal(
-      verdictOf(
+      judgeSearch(
         await explore(
           evaluatorOf(() => RIGHT),
           { budgetMs: 0 },

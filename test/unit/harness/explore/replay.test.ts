@@ -5,12 +5,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DEFAULT_SETTINGS } from '../../../../harness/runtimes/sim/options.ts';
 import { UsageError } from '../../../../harness/base/errors.ts';
-import { testbedFor } from '../../../../harness/stock/testbed.ts';
+import { loadStoredTestbed } from '../../../../harness/stock/testbed.ts';
 import {
   compareHistories,
-  readEarlier,
-  requireFitting,
-  type Earlier,
+  readStoredRun,
+  assertTargetMatches,
+  type StoredRun,
 } from '../../../../harness/explore/replay.ts';
 import { formatLine } from '../../../../harness/history/formats/jsonl.ts';
 import type { Operation } from '../../../../harness/history/operation.ts';
@@ -43,7 +43,7 @@ describe('reading an earlier run', () => {
   it('should return the scenario of a simulated run, which generates its operations again', async () => {
     const settings = { ...DEFAULT_SETTINGS, loss: 0.25 };
     write({ settings, progressLimitMs: 7000 });
-    const { scenario, history, complete, asked, failure } = await readEarlier(directory);
+    const { scenario, history, complete, asked, failure } = await readStoredRun(directory);
     assert.deepEqual(scenario.faults, SCHEDULE);
     assert.deepEqual(scenario.settings, settings);
     const { seed, variant, rate, final, progressLimitMs, operations } = scenario;
@@ -57,17 +57,17 @@ describe('reading an earlier run', () => {
   it('should keep operations that were written in the plan', async () => {
     const operations = [{ at: 5, thread: 2, f: 'read', value: null, key: 'x' }];
     write({ operations, final: false, intervalMs: 0 });
-    const { scenario, asked } = await readEarlier(directory);
+    const { scenario, asked } = await readStoredRun(directory);
     assert.deepEqual([scenario.operations, scenario.final, scenario.rate], [operations, false, undefined]);
     assert.equal(asked, undefined);
   });
 
   it('should ask for a confirmed fault only if a repro of real nodes has faults', async () => {
     write({});
-    const { scenario, failure } = await readEarlier(directory);
+    const { scenario, failure } = await readStoredRun(directory);
     const askedOf = async (runtime, faults = SCHEDULE) => {
       const file = writeRepro(directory, { scenario: { ...scenario, faults }, failure, runtime });
-      const { asked } = await readEarlier(file);
+      const { asked } = await readStoredRun(file);
       return asked !== undefined && asksForFaults(asked);
     };
     assert.deepEqual(
@@ -78,7 +78,7 @@ describe('reading an earlier run', () => {
 
   it('should take the operations of a run in containers from its history, and not promise the same bytes', async () => {
     write({ runtime: 'docker' });
-    const { scenario, history, notes } = await readEarlier(directory);
+    const { scenario, history, notes } = await readStoredRun(directory);
     const invoked = record.history.filter(({ type }) => type === 'invoke');
     assert.deepEqual(
       scenario.operations?.map(({ f, value }) => [f, value]),
@@ -94,7 +94,7 @@ describe('reading an earlier run', () => {
     symlinkSync(directory, link);
     try {
       for (const path of [join(directory, 'test.json'), link])
-        assert.equal((await readEarlier(path)).path, directory);
+        assert.equal((await readStoredRun(path)).path, directory);
     } finally {
       rmSync(link);
     }
@@ -102,7 +102,7 @@ describe('reading an earlier run', () => {
 
   it('should recognise a run that was killed by its missing results', async () => {
     write({}, { results: false });
-    const { complete, failure } = await readEarlier(directory);
+    const { complete, failure } = await readStoredRun(directory);
     assert.deepEqual([complete, failure], [false, undefined]);
   });
 
@@ -118,28 +118,28 @@ describe('reading an earlier run', () => {
     it(`should refuse a plan with ${what}, and name the field`, async () => {
       write(changes);
       await assert.rejects(
-        readEarlier(directory),
+        readStoredRun(directory),
         (error) => error instanceof UsageError && message.test(error.message),
       );
     });
   }
 
   it('should refuse a path without a run, and say what it expects', async () => {
-    await assert.rejects(readEarlier(directory), { name: 'UsageError', message: /has no test\.json/ });
+    await assert.rejects(readStoredRun(directory), { name: 'UsageError', message: /has no test\.json/ });
     const path = join(directory, 'nowhere');
-    await assert.rejects(readEarlier(path), { name: 'UsageError', message: /nothing at .*nowhere; name/ });
+    await assert.rejects(readStoredRun(path), { name: 'UsageError', message: /nothing at .*nowhere; name/ });
     const file = join(directory, 'repro.json');
     writeFileSync(file, '{"splitbrainRepro":');
-    await assert.rejects(readEarlier(file), { name: 'UsageError', message: /repro\.json/ });
+    await assert.rejects(readStoredRun(file), { name: 'UsageError', message: /repro\.json/ });
     mkdirSync(join(directory, 'empty'));
-    await assert.rejects(readEarlier(join(directory, 'empty')), { name: 'UsageError' });
+    await assert.rejects(readStoredRun(join(directory, 'empty')), { name: 'UsageError' });
   });
 
   it('should refuse a missing schedule', async () => {
     const { ...plan } = { ...record.plan, runtime: 'sim' };
     writeFileSync(join(directory, 'test.json'), JSON.stringify(plan));
     writeFileSync(join(directory, 'history.jsonl'), HISTORY);
-    await assert.rejects(readEarlier(directory), {
+    await assert.rejects(readStoredRun(directory), {
       name: 'UsageError',
       message: /test\.json: schedule: is missing/,
     });
@@ -147,19 +147,19 @@ describe('reading an earlier run', () => {
 
   it('should require that the target still has everything that the scenario names', async () => {
     write({ target: 'raft', workload: 'kv' });
-    const earlier = await readEarlier(directory);
+    const earlier = await readStoredRun(directory);
     const testbed = await testbedOf('raft');
-    requireFitting(earlier, testbed);
+    assertTargetMatches(earlier, testbed);
     const { scenario } = earlier;
     const [fault = assert.fail()] = scenario.faults;
     const alien = { ...fault, plan: { ...fault.plan, family: 'flood' } };
-    const refused: readonly [Earlier['scenario'], RegExp][] = [
+    const refused: readonly [StoredRun['scenario'], RegExp][] = [
       [{ ...scenario, variant: 'gone' }, /variant: raft has no variant "gone" now; it has .*local-reads/],
       [{ ...scenario, workload: 'gone' }, /workload: raft has no workload "gone" now; it has kv/],
       [{ ...scenario, faults: [alien] }, /faults: there is no fault family "flood"; there are partition/],
     ];
     for (const [changed, message] of refused)
-      assert.throws(() => requireFitting({ ...earlier, scenario: changed }, testbed), {
+      assert.throws(() => assertTargetMatches({ ...earlier, scenario: changed }, testbed), {
         name: 'UsageError',
         message,
       });
@@ -167,15 +167,15 @@ describe('reading an earlier run', () => {
 
   it('should return a testbed, or an error with the file that names a missing part', async () => {
     write({ target: 'raft', workload: 'kv' });
-    const earlier = await readEarlier(directory);
-    assert.equal((await testbedFor(earlier)).target.name, 'raft');
+    const earlier = await readStoredRun(directory);
+    assert.equal((await loadStoredTestbed(earlier)).target.name, 'raft');
     for (const [changes, message] of [
       [{ target: 'gone' }, /test\.json: target: there is no target "gone"/],
       [{ target: './gone.ts' }, /test\.json: target: there is no file .*gone\.ts/],
       [{ variant: 'gone' }, /test\.json: variant: raft has no variant "gone"/],
     ] as const) {
       const changed = { ...earlier, scenario: { ...earlier.scenario, ...changes } };
-      await assert.rejects(testbedFor(changed), { name: 'UsageError', message });
+      await assert.rejects(loadStoredTestbed(changed), { name: 'UsageError', message });
     }
   });
 });

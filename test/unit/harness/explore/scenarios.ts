@@ -4,7 +4,7 @@ import type { Evaluator, Outcome } from '../../../../harness/explore/evaluate/ev
 import type { Scenario } from '../../../../harness/run/repro/scenario.ts';
 import { nodeNames } from '../../../../harness/run/cluster-nodes.ts';
 import { createRandom } from '../../../../harness/base/random.ts';
-import { drawSchedule } from '../../../../harness/run/faults/schedule.ts';
+import { generateSchedule } from '../../../../harness/run/faults/schedule.ts';
 import type { ScheduledOperation } from '../../../../harness/run/operations.ts';
 import { kill, partition } from '../../../../nemesis/index.ts';
 
@@ -22,7 +22,7 @@ export function madeUp(seed: string): Scenario {
     timeLimitMs: 20_000,
     operationTimeoutMs: 1000,
     settings: parseSettings({ loss: 0.1, delays: [{ from: 'n1', to: 'n2', nth: 3, ms: 70 }] }),
-    faults: drawSchedule(parts, nodes, random.fork('faults'), { limitMs: 20_000, intervalMs: 1000 }),
+    faults: generateSchedule(parts, nodes, random.fork('faults'), { limitMs: 20_000, intervalMs: 1000 }),
     operations: Array.from({ length: 200 }, (_, index) => operation(index, random)),
     final: true,
     progressLimitMs: 1000,

@@ -3,7 +3,7 @@ import { fileURLToPath } from 'node:url';
 import { evaluatorHere } from '../../../../harness/explore/evaluate/evaluate.ts';
 import { findTestbed } from '../../../../harness/stock/testbed.ts';
 import type { Testbed } from '../../../../harness/explore/testbed.ts';
-import { trialOf, type TrialOptions, type TrialResult } from '../../../../harness/explore/trial.ts';
+import { createTrial, type TrialOptions, type TrialResult } from '../../../../harness/explore/trial.ts';
 import { servedShare } from '../../../../harness/history/availability.ts';
 import { nodeNames } from '../../../../harness/run/cluster-nodes.ts';
 import { bitFlip, clients, kill, partition } from '../../../../nemesis/index.ts';
@@ -22,7 +22,7 @@ describe('a trial', () => {
 
   const measured = async (testbed: Testbed, fault?: TrialOptions['fault']): Promise<TrialResult> => {
     const { name, workloads } = testbed.target;
-    const scenario = trialOf({
+    const scenario = createTrial({
       target: name,
       workload: workloads[0].name,
       seed: '1',

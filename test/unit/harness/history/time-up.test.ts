@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
-import { advised, withMoreTime, withTimeUp } from '../../../../harness/history/time-up.ts';
+import { addTimeoutAdvice, withMoreTime, withTimeUp } from '../../../../harness/history/time-up.ts';
 
 describe('a check whose time was up', () => {
   const undecided = { valid: 'unknown', summary: 'I gave up', problems: [] };
   const summaryOf = (isLate, command) =>
-    advised([withTimeUp(undecided, isLate)], `npx splitbrain ${command} raft`)[0].summary;
+    addTimeoutAdvice([withTimeUp(undecided, isLate)], `npx splitbrain ${command} raft`)[0].summary;
 
   it("should name the option of the user's command", () => {
     assert.equal(summaryOf(true, 'test'), 'I gave up. The time was up. Raise --check-limit.');

@@ -10,7 +10,7 @@ import { createRandom } from '../../../../harness/base/random.ts';
 import { createLedger } from '../../../../harness/cluster/ledger.ts';
 import { hostAndPort, running } from '../../../../harness/index.ts';
 import { runtimeOfSystem } from '../../../../harness/outside/runtimes.ts';
-import { abilitiesOf, parseNemesis } from '../../../../harness/run/faults/nemesis-spec.ts';
+import { collectAbilities, parseNemesis } from '../../../../harness/run/faults/nemesis-spec.ts';
 import { simRuntime } from '../../../../harness/runtimes/sim/runtime.ts';
 import { clients } from '../../../../nemesis/index.ts';
 import { clientOn, listening, release } from '../../../fixtures/outside/loopback.ts';
@@ -213,7 +213,7 @@ describe('lost answers', () => {
     assert.deepEqual(parse('clients', simRuntime)[0].kinds, cutOffs);
     assert.deepEqual(parse('clients', outside)[0].kinds, ['drop', 'delay', 'cut']);
     assert.deepEqual(parse('clients:twice@a', outside)[0].kinds, ['twice@a']);
-    assert.deepEqual(abilitiesOf(parse('clients:one', outside)), PROXIES);
+    assert.deepEqual(collectAbilities(parse('clients:one', outside)), PROXIES);
     assert.deepEqual(parse('clients:all', outside)[0].kinds, ['all']);
     assert.throws(() => parse('clients:drop', simRuntime), /lacks: client-proxy/);
     assert.throws(() => clients.plan('one', ['a'], createRandom(1), 'leader'), /leave "@leader" out/);

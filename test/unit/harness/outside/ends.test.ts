@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { OutputLog } from '../../../../harness/outside/output-log.ts';
 import { Outages } from '../../../../harness/outside/pods/outages.ts';
-import { withErrorsExplained } from '../../../../harness/run/checks/check-run.ts';
+import { downgradeExpectedErrors } from '../../../../harness/run/checks/check-run.ts';
 import { readNodeLogs } from '../../../../harness/store/node-logs.ts';
 import { temporaryDirectory } from '../../../support/e2e/cli.ts';
 
@@ -16,7 +16,7 @@ describe('the end of a program', () => {
         log.output(output);
         log.ended('error', 'exit code 1');
       }
-      const logs = withErrorsExplained(readNodeLogs(directory.path, ['a']), [
+      const logs = downgradeExpectedErrors(readNodeLogs(directory.path, ['a']), [
         { nodes: ['a'], errors: ['ENOSPC'] },
       ]);
       assert.deepEqual(

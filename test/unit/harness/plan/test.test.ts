@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { duration, seedsOf, wholeNumber } from '../../../../harness/plan/values.ts';
+import { duration, listSeeds, wholeNumber } from '../../../../harness/plan/values.ts';
 import { parseOptions } from '../../../../harness/plan/options.ts';
 import { loadSubject } from '../../../../harness/plan/plan.ts';
 import { planTest } from '../../../../harness/plan/test.ts';
@@ -136,8 +136,8 @@ describe('plan', () => {
   });
 
   it('should give consecutive seeds, each of which repeats its run alone', () => {
-    assert.deepEqual(seedsOf('7', 3), ['7', '8', '9']);
-    assert.deepEqual(seedsOf('x', 2), ['x', 'x+1']);
-    assert.equal(new Set(seedsOf(undefined, 4)).size, 4);
+    assert.deepEqual(listSeeds('7', 3), ['7', '8', '9']);
+    assert.deepEqual(listSeeds('x', 2), ['x', 'x+1']);
+    assert.equal(new Set(listSeeds(undefined, 4)).size, 4);
   });
 });

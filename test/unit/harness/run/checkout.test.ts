@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { locateTarget, originOf, targetFrom } from '../../../../harness/run/checkout.ts';
+import { locateTarget, readOrigin, targetFrom } from '../../../../harness/run/checkout.ts';
 import { temporaryDirectory } from '../../../support/e2e/cli.ts';
 
 describe('the origin of a run', () => {
@@ -16,14 +16,14 @@ describe('the origin of a run', () => {
 
   it('should have the commit, and be dirty only if the commit lacks a change or the target', () => {
     git('init -q');
-    assert.deepEqual(originOf('raft', cwd), { cwd });
+    assert.deepEqual(readOrigin('raft', cwd), { cwd });
     git('add mine.ts');
     git('-c user.name=test -c user.email=test@example.org -c commit.gpgsign=false commit -q -m first');
     writeFileSync(join(cwd, 'new.ts'), '');
-    assert.deepEqual(originOf('./mine.ts', cwd).checkout, { commit: git('rev-parse HEAD'), dirty: false });
-    assert.equal(originOf('./new.ts', cwd).checkout.dirty, true);
+    assert.deepEqual(readOrigin('./mine.ts', cwd).checkout, { commit: git('rev-parse HEAD'), dirty: false });
+    assert.equal(readOrigin('./new.ts', cwd).checkout.dirty, true);
     writeFileSync(join(cwd, 'mine.ts'), 'changed');
-    assert.equal(originOf('raft', cwd).checkout.dirty, true);
+    assert.equal(readOrigin('raft', cwd).checkout.dirty, true);
   });
 
   it('should find the target from another directory, and in another checkout', () => {

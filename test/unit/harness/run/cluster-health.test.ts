@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { SimCluster } from '../../../../harness/runtimes/sim/cluster.ts';
 import { moduleBeside } from '../../../../harness/base/module-url.ts';
-import { findHealthProblem, requireWhole } from '../../../../harness/run/cluster-health.ts';
+import { findHealthProblem, assertHealthy } from '../../../../harness/run/cluster-health.ts';
 import { FakeCluster } from '../../../support/fake-cluster.ts';
 
 const THERE = { from: 'n1', to: 'n2' };
@@ -20,7 +20,7 @@ describe('a healthy cluster', () => {
   it('should have nodes that answer and hear each other', async () => {
     const cluster = new FakeCluster(['n1', 'n2', 'n3']);
     assert.equal(await findHealthProblem(cluster), undefined);
-    await requireWhole(cluster);
+    await assertHealthy(cluster);
   });
 
   it('should be denied with the names of nodes that do not answer', async () => {
@@ -28,7 +28,7 @@ describe('a healthy cluster', () => {
     cluster.states.set('n1', 'down');
     cluster.states.set('n3', 'paused');
     assert.match((await findHealthProblem(cluster)) ?? '', /^n1, n3 did not answer/);
-    await assert.rejects(requireWhole(cluster), {
+    await assert.rejects(assertHealthy(cluster), {
       name: 'HarnessError',
       message: /before the test began n1/,
     });
@@ -46,10 +46,10 @@ describe('a healthy cluster', () => {
   it('should be allowed to have a slow network, but not a link that a fault has left slow', async () => {
     const cluster = await simulated();
     await cluster.links.shape([THERE], { delayMs: 2000 });
-    await requireWhole(cluster);
+    await assertHealthy(cluster);
     assert.match((await findHealthProblem(cluster)) ?? '', /^no message came through on n1>n2 within/);
     await cluster.links.cut([THERE]);
-    await assert.rejects(requireWhole(cluster), /before the test began no message came through on n1>n2/);
+    await assert.rejects(assertHealthy(cluster), /before the test began no message came through on n1>n2/);
     await cluster.stop();
   });
 });

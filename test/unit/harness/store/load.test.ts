@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { UsageError } from '../../../../harness/base/errors.ts';
 import { loadRun } from '../../../../harness/store/load.ts';
-import { areWhole, readNodeLogs } from '../../../../harness/store/node-logs.ts';
+import { areLogsComplete, readNodeLogs } from '../../../../harness/store/node-logs.ts';
 import { reporters } from '../../../../harness/stock/reports.ts';
 import { sampleRecord } from '../../../support/run-record.ts';
 
@@ -130,13 +130,13 @@ describe('loading a run', () => {
     write('nodes/n1/node.log', `\0\0\n\0\n${'x'.repeat(20_000)}\n{"time":5,"level":"info","event":"up"}\n`);
     const logs = readNodeLogs(directory, ['n1']);
     const [binary, long, entry] = logs.n1;
-    assert.deepEqual([binary.bytes, entry.event, areWhole(logs)], [4, 'up', true]);
+    assert.deepEqual([binary.bytes, entry.event, areLogsComplete(logs)], [4, 'up', true]);
     assert.match(long.text, /x … and 10000 more bytes$/);
     for (const max of [
       { bytes: 100, lines: 100 },
       { bytes: 100_000, lines: 3 },
     ])
-      assert.equal(areWhole(readNodeLogs(directory, ['n1'], max)), false);
+      assert.equal(areLogsComplete(readNodeLogs(directory, ['n1'], max)), false);
   });
 
   it('should keep output that is not an entry, with the time of the previous entry', () => {

@@ -8,8 +8,8 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { recheck } from '../../../../harness/tasks/common/recheck.ts';
 import { simRuntime } from '../../../../harness/runtimes/sim/runtime.ts';
-import { testbedFor } from '../../../../harness/stock/testbed.ts';
-import { compareHistories, readEarlier } from '../../../../harness/explore/replay.ts';
+import { loadStoredTestbed } from '../../../../harness/stock/testbed.ts';
+import { compareHistories, readStoredRun } from '../../../../harness/explore/replay.ts';
 import { simulate } from '../../../../harness/explore/evaluate/simulate.ts';
 import { readSchedule } from '../../../../harness/run/faults/schedule-file.ts';
 import { withRepro } from '../../../../harness/run/repro/run-repro.ts';
@@ -42,9 +42,9 @@ describe('a run that was stored in format 1', () => {
 
   it('should be ready to be repeated, from its directory and from its repro.json', async () => {
     for (const path of [directory, join(directory, 'repro.json')]) {
-      const earlier = await readEarlier(path);
+      const earlier = await readStoredRun(path);
       assert.equal(earlier.failure?.kind, 'linearizable');
-      assert.equal((await testbedFor(earlier)).target.name, 'raft');
+      assert.equal((await loadStoredTestbed(earlier)).target.name, 'raft');
     }
   });
 
@@ -69,8 +69,8 @@ describe('a run that passed before passes needed evidence', () => {
   });
 
   it('should be repeated byte for byte, without a wait for recovery', async () => {
-    const earlier = await readEarlier(directory);
-    const { history } = await simulate(earlier.scenario, await testbedFor(earlier));
+    const earlier = await readStoredRun(directory);
+    const { history } = await simulate(earlier.scenario, await loadStoredTestbed(earlier));
     assert.deepEqual(compareHistories(earlier, history), { same: true, entries: history.length });
   });
 });

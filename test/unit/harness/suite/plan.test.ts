@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
-import { planText } from '../../../../harness/cli/suite/list.ts';
+import { formatPlan } from '../../../../harness/cli/suite/list.ts';
 import { type Selection, planSuite } from '../../../../harness/tasks/suite/plan.ts';
 import { placeIn, requireConfig } from '../../../../harness/suite/config-shape.ts';
 import { findBase } from '../../../../harness/suite/git.ts';
@@ -89,7 +89,7 @@ describe('the plan of a suite', () => {
     assert.deepEqual(await namesOf(config), ['raft on sim']);
     const night = await plan(config, { profile: 'night' });
     assert.match(
-      planText(night, false),
+      formatPlan(night, false),
       /search +50 .* raft on sim\ntest +3 .* paxos on process\n.*budget 120 m/,
     );
     assert.deepEqual(await namesOf(config, { profile: 'night', runtime: 'process' }), ['paxos on process']);
@@ -101,7 +101,7 @@ describe('the plan of a suite', () => {
   it("should derive seeds from the commit's tree, and draw fresh ones for the same plan", async () => {
     const seeded = async (more = {}, selection = {}) => {
       const { entries, header } = await plan({ tests: [RAFT], ...more }, selection);
-      return { first: entries[0].seedOf(0), ...header };
+      return { first: entries[0].seedAt(0), ...header };
     };
     const before = await seeded();
     project.commit();
@@ -118,7 +118,7 @@ describe('the plan of a suite', () => {
   it('should begin every search with a run that has faults', async () => {
     for (const seed of 'abcdefgh') {
       const [entry] = (await plan({ tests: [{ ...RAFT, nemesis: 'kill' }] }, { seed })).entries;
-      assert.notEqual(entry.createScenario?.(entry.seedOf(0)).faults.length, 0);
+      assert.notEqual(entry.createScenario?.(entry.seedAt(0)).faults.length, 0);
     }
   });
 

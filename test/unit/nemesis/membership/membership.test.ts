@@ -8,7 +8,7 @@ import { parseSettings } from '../../../../harness/runtimes/sim/options.ts';
 import type { JsonObject } from '../../../../harness/base/json.ts';
 import { moduleBeside } from '../../../../harness/base/module-url.ts';
 import { createRandom } from '../../../../harness/base/random.ts';
-import { drawSchedule } from '../../../../harness/run/faults/schedule.ts';
+import { generateSchedule } from '../../../../harness/run/faults/schedule.ts';
 import { standardCheckers } from '../../../../checkers/standard/index.ts';
 import { ALIVE, createOutage } from '../../../../nemesis/common/outage.ts';
 import { kill } from '../../../../nemesis/process/kill.ts';
@@ -204,7 +204,7 @@ describe('membership', () => {
           timeLimitMs: times.limitMs,
           operationTimeoutMs: 500,
           settings: parseSettings({}),
-          faults: drawSchedule(parts, NODES, createRandom(String(seed)), times),
+          faults: generateSchedule(parts, NODES, createRandom(String(seed)), times),
           final: true,
           progressLimitMs: 0,
         },

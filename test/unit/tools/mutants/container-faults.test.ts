@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { needsOf } from '../../../../harness/cluster/fault.ts';
+import { requiredAbilities } from '../../../../harness/cluster/fault.ts';
 import type { Ability, Runtime } from '../../../../harness/cluster/cluster.ts';
 import { faults } from '../../../../nemesis/index.ts';
 import { abilitiesNamed } from '../../../support/fake-cluster.ts';
@@ -11,7 +11,7 @@ function runtimeWith(...abilities: readonly Ability[]): Pick<Runtime, 'abilities
 }
 
 const ABLE = runtimeWith(
-  ...faults.flatMap((family) => Object.keys(family.kinds).flatMap((kind) => needsOf(family, kind))),
+  ...faults.flatMap((family) => Object.keys(family.kinds).flatMap((kind) => requiredAbilities(family, kind))),
 );
 
 describe('faultsOfTry', () => {

@@ -1,20 +1,20 @@
 import assert from 'node:assert/strict';
-import { exitCodeOf } from '../../../../../harness/cli/common/exit-code.ts';
+import { toExitCode } from '../../../../../harness/cli/common/exit-code.ts';
 
-describe('exitCodeOf', () => {
+describe('toExitCode', () => {
   it('should be 0 only when every run was valid', () => {
-    assert.equal(exitCodeOf([true, true], false), 0);
-    assert.equal(exitCodeOf([true, 'unknown'], false), 2);
+    assert.equal(toExitCode([true, true], false), 0);
+    assert.equal(toExitCode([true, 'unknown'], false), 2);
   });
 
   it('should let a violation outrank everything, whatever came before or after it', () => {
-    assert.equal(exitCodeOf([true, false, 'unknown'], false), 1);
-    assert.equal(exitCodeOf([false], true), 1);
+    assert.equal(toExitCode([true, false, 'unknown'], false), 1);
+    assert.equal(toExitCode([false], true), 1);
   });
 
   it('should be 255 when the harness failed and no violation was found', () => {
-    assert.equal(exitCodeOf([true], true), 255);
-    assert.equal(exitCodeOf(['unknown'], true), 255);
-    assert.equal(exitCodeOf([], true), 255);
+    assert.equal(toExitCode([true], true), 255);
+    assert.equal(toExitCode(['unknown'], true), 255);
+    assert.equal(toExitCode([], true), 255);
   });
 });

@@ -8,8 +8,8 @@ import {
   type Flags,
   WORKLOADS,
   addFlags,
-  repeatOf,
-  withDashesMended,
+  formatRepeatCommand,
+  fixDashes,
 } from '../../../../../harness/cli/maelstrom/flags.ts';
 import { translate } from '../../../../../harness/cli/maelstrom/translate.ts';
 import { loadTarget } from '../../../../../harness/run/load-target.ts';
@@ -27,8 +27,12 @@ describe("Maelstrom's flags", () => {
     command.exitOverride().configureOutput({ writeErr() {} });
     command.parse(['--bin', process.execPath, ...line.split(' ').filter(Boolean), ...more], { from: 'user' });
     const notes: string[] = [];
-    const args = withDashesMended(command, command.args, (note) => notes.push(note));
-    return { ...translate(command.opts<Flags>(), args), notes, repeat: repeatOf(command, args, '7') };
+    const args = fixDashes(command, command.args, (note) => notes.push(note));
+    return {
+      ...translate(command.opts<Flags>(), args),
+      notes,
+      repeat: formatRepeatCommand(command, args, '7'),
+    };
   }
 
   function fileOf(text: string, name = `${files++}.mjs`): string {

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { TraceWriter } from '../../../../../harness/explore/evaluate/trace-writer.ts';
 import type { TraceEntry } from '../../../../../harness/store/results.ts';
-import { traceIn } from '../../../../../harness/store/load.ts';
+import { openTrace } from '../../../../../harness/store/load.ts';
 
 describe('trace.jsonl', () => {
   let directory = '';
@@ -16,7 +16,7 @@ describe('trace.jsonl', () => {
   });
   afterEach(() => rmSync(directory, { recursive: true, force: true }));
 
-  const read = (): TraceEntry[] => [...(traceIn(directory).trace ?? [])];
+  const read = (): TraceEntry[] => [...(openTrace(directory).trace ?? [])];
   const timer = (time: number): TraceEntry => ({ time, what: 'timer', node: 'n1' });
 
   it('should count time from the start of the test, and keep earlier entries', () => {
@@ -59,7 +59,7 @@ describe('trace.jsonl', () => {
   });
 
   it('should be absent if the run was not traced', () => {
-    assert.deepEqual(traceIn(directory), {});
+    assert.deepEqual(openTrace(directory), {});
   });
 
   it('should be read up to a torn last line, and refused with any other invalid line', () => {

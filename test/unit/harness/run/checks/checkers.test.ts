@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { logPatterns } from '../../../../../checkers/standard/log-patterns.ts';
 import { standardCheckers } from '../../../../../checkers/standard/index.ts';
-import { checkersOfRun } from '../../../../../harness/run/checks/checkers.ts';
+import { collectCheckers } from '../../../../../harness/run/checks/checkers.ts';
 
 describe('the checkers of a run', () => {
   it("should run a user's checker beside the standard one of the same name", async () => {
     const own = logPatterns([{ what: 'a split', event: 'split' }]);
-    const named = checkersOfRun({ checkers: [own] }, { checkers: [] }, standardCheckers).filter(
+    const named = collectCheckers({ checkers: [own] }, { checkers: [] }, standardCheckers).filter(
       ({ name }) => name === own.name,
     );
     assert.equal(named.length, 1);
@@ -20,7 +20,7 @@ describe('the checkers of a run', () => {
 
   it("should let a target's checker replace that of its workload", () => {
     const [ofWorkload, ofTarget] = [logPatterns(), logPatterns()];
-    assert.deepEqual(checkersOfRun({ checkers: [ofTarget] }, { checkers: [ofWorkload] }), [ofTarget]);
-    assert.deepEqual(checkersOfRun({}, { checkers: [ofWorkload] }), [ofWorkload]);
+    assert.deepEqual(collectCheckers({ checkers: [ofTarget] }, { checkers: [ofWorkload] }), [ofTarget]);
+    assert.deepEqual(collectCheckers({}, { checkers: [ofWorkload] }), [ofWorkload]);
   });
 });

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import type { LogEntry } from '../../../../../harness/history/checker.ts';
-import { withErrorsExplained } from '../../../../../harness/run/checks/check-run.ts';
+import { downgradeExpectedErrors } from '../../../../../harness/run/checks/check-run.ts';
 
 const entry = (level: LogEntry['level'], message: string): LogEntry => ({
   time: 0,
@@ -13,7 +13,7 @@ const LOG = [entry('info', 'EMFILE'), entry('error', 'open: EMFILE'), entry('err
 /** The levels of the log entries on n1 after this fault. */
 const levels = (nodes: readonly string[], errors?: readonly string[]): (string | undefined)[] => {
   const fault = { nodes, ...(errors === undefined ? {} : { errors }) };
-  return withErrorsExplained({ n1: LOG }, [fault])['n1']?.map(({ level }) => level) ?? [];
+  return downgradeExpectedErrors({ n1: LOG }, [fault])['n1']?.map(({ level }) => level) ?? [];
 };
 
 describe('errors that faults explain', () => {
@@ -25,7 +25,7 @@ describe('errors that faults explain', () => {
   it('should include a full disk only if the harness has run out of space too', () => {
     const logs = { n1: [entry('error', 'write: ENOSPC'), entry('error', 'no such field')] };
     const after = (explanation) =>
-      withErrorsExplained(logs, [], [{ explanation }]).n1.map(({ level }) => level);
+      downgradeExpectedErrors(logs, [], [{ explanation }]).n1.map(({ level }) => level);
     assert.deepEqual(after('the disk is full (ENOSPC)'), ['warn', 'error']);
     assert.deepEqual(after('the generator is stuck'), ['error', 'error']);
   });

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import type { Operation } from '../../../../../harness/history/operation.ts';
 import {
-  deciding,
+  selectDecidingCheckers,
   type Found,
   describeViolation,
   OnlineChecks,
@@ -65,7 +65,9 @@ describe('online checks', () => {
   it('should be those that count under the faults of the run', () => {
     const names = (nemesis: string, claims?: 'all'): string[] => {
       const checkers = ['strict', 'content', 'none'].map((name) => following(name));
-      return deciding(target, { checkers }, { nemesis, ...(claims && { claims }) }).map(({ name }) => name);
+      return selectDecidingCheckers(target, { checkers }, { nemesis, ...(claims && { claims }) }).map(
+        ({ name }) => name,
+      );
     };
     assert.deepEqual(names('partition'), ['strict', 'content', 'none']);
     assert.deepEqual(names('partition,kill'), ['content', 'none'], 'what is not claimed does not stop a run');

@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { withPlaces } from '../../../../../harness/run/checks/places.ts';
+import { addCodeLocations } from '../../../../../harness/run/checks/places.ts';
 import asserting from '../../../../fixtures/targets/asserting-target.ts';
 
 const FILES = {
@@ -16,7 +16,7 @@ const FILES = {
   'node_modules/dep/index.js': '"secret"',
 };
 
-describe('withPlaces', () => {
+describe('addCodeLocations', () => {
   let [home, run] = [];
   before(() => {
     home = realpathSync(mkdtempSync(join(tmpdir(), 'splitbrain-places-')));
@@ -30,8 +30,12 @@ describe('withPlaces', () => {
   after(() => rmSync(home, { recursive: true }));
 
   const placed = async (problem, more = {}) =>
-    (await withPlaces([{ problems: [{ title: '', explanation: '', ...problem }] }], { ...run, ...more }))[0]
-      .problems[0];
+    (
+      await addCodeLocations([{ problems: [{ title: '', explanation: '', ...problem }] }], {
+        ...run,
+        ...more,
+      })
+    )[0].problems[0];
   const placeOf = async (stack, more?) => (await placed({ stack }, more)).place;
 
   it("should take the innermost frame of the user's code, and drop the frames of others", async () => {

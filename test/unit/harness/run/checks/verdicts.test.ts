@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import type { Checker, Validity } from '../../../../../harness/history/checker.ts';
 import { worst } from '../../../../../harness/history/checker.ts';
 import { type Operation, countOutcomes } from '../../../../../harness/history/operation.ts';
-import { applicable, runChecker } from '../../../../../harness/run/checks/check-run.ts';
+import { filterApplicable, runChecker } from '../../../../../harness/run/checks/check-run.ts';
 import type { CheckResult, FaultRecord } from '../../../../../harness/store/results.ts';
 import type { Claim } from '../../../../../harness/run/target.ts';
 import { asksForFaults } from '../../../../../harness/run/checks/requirements.ts';
@@ -128,7 +128,7 @@ describe('verdicts', () => {
     const always: Checker = { name: 'always', check: () => ({ valid: true, summary: '', problems: [] }) };
     const picky: Checker = { ...always, name: 'picky', applies: (history) => history.length > 0 };
     const names = (...history: readonly Operation[]): string[] =>
-      applicable([always, picky], history).map(({ name }) => name);
+      filterApplicable([always, picky], history).map(({ name }) => name);
     assert.deepEqual([names(), names(entry('invoke'))], [['always'], ['always', 'picky']]);
   });
 

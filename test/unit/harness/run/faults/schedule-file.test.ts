@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { UsageError } from '../../../../../harness/base/errors.ts';
 import type { Json } from '../../../../../harness/base/json.ts';
 import { createRandom } from '../../../../../harness/base/random.ts';
-import { scheduleOf } from '../../../../../harness/run/faults/schedule.ts';
+import { buildSchedule } from '../../../../../harness/run/faults/schedule.ts';
 import { partsOf, readSchedule, formatSchedule } from '../../../../../harness/run/faults/schedule-file.ts';
 import { faults } from '../../../../../nemesis/index.ts';
 import { temporaryDirectory } from '../../../../support/e2e/cli.ts';
@@ -48,8 +48,8 @@ describe('faults from a file', () => {
       { family: 'kill', kind: 'one', start: 100, lastsMs: 50 },
       { family: 'clock', kind: 'jump', aim: 'n2', trigger: { operations: 5 }, lastsMs: 70 },
     );
-    const drawn = (seed: string): ReturnType<typeof scheduleOf> =>
-      scheduleOf(given, faults, NODES, createRandom(seed), 10_000);
+    const drawn = (seed: string): ReturnType<typeof buildSchedule> =>
+      buildSchedule(given, faults, NODES, createRandom(seed), 10_000);
     assert.deepEqual(drawn('1'), drawn('1'));
     assert.notDeepEqual(drawn('1'), drawn('2'));
     const [slow, kill, clock] = drawn('1');

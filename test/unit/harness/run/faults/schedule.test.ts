@@ -5,7 +5,7 @@ import { canonical } from '../../../../../harness/base/json.ts';
 import { createRandom } from '../../../../../harness/base/random.ts';
 import {
   type ScheduledFault,
-  drawSchedule,
+  generateSchedule,
   scheduleGenerator,
 } from '../../../../../harness/run/faults/schedule.ts';
 import { NANOS_PER_MS } from '../../../../../harness/base/time.ts';
@@ -17,7 +17,7 @@ function draw(seed: number, names: readonly string[], limitMs = 30_000): Schedul
   const parts = faults
     .filter((family) => names.includes(family.name))
     .map((family) => ({ family, kinds: Object.keys(family.kinds) }));
-  return drawSchedule(parts, NODES, createRandom(seed), { limitMs, intervalMs: 5000 });
+  return generateSchedule(parts, NODES, createRandom(seed), { limitMs, intervalMs: 5000 });
 }
 
 describe('scheduleGenerator', () => {
@@ -59,7 +59,7 @@ describe('scheduleGenerator', () => {
   });
 });
 
-describe('drawSchedule', () => {
+describe('generateSchedule', () => {
   it('should give the same faults at the same times for the same seed, and others for another', () => {
     assert.deepEqual(draw(1, ['partition', 'kill']), draw(1, ['partition', 'kill']));
     assert.notDeepEqual(draw(1, ['partition', 'kill']), draw(2, ['partition', 'kill']));

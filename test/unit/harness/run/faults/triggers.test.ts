@@ -7,7 +7,7 @@ import { timedOf } from '../../../../../harness/explore/evaluate/evaluate.ts';
 import { formatLine } from '../../../../../harness/history/formats/jsonl.ts';
 import type { JsonObject } from '../../../../../harness/base/json.ts';
 import { scheduleGenerator, type ScheduledFault } from '../../../../../harness/run/faults/schedule.ts';
-import { Triggers, triggerWords, type Trigger } from '../../../../../harness/run/faults/triggers.ts';
+import { Triggers, describeTrigger, type Trigger } from '../../../../../harness/run/faults/triggers.ts';
 import { Bell, NANOS_PER_MS, type Time } from '../../../../../harness/base/time.ts';
 import { quickOutcomes, simulate as generate } from '../../../../../harness/generator/index.ts';
 import { FakeCluster } from '../../../../support/fake-cluster.ts';
@@ -125,7 +125,7 @@ describe('triggers', () => {
         { state: 'new-leader' as const, nth: 2, afterMs: 30 },
         { state: 'no-leader' as const },
         { point: 'after-append', node: 'leader' },
-      ].map(triggerWords),
+      ].map(describeTrigger),
       [
         'after 9 operations',
         '30 ms after time 2 of a new leader',

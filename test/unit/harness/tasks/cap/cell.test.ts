@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { cellOf, validityOf, type Trial } from '../../../../../harness/tasks/cap/cell.ts';
+import { buildCell, judgeCells, type Trial } from '../../../../../harness/tasks/cap/cell.ts';
 import type { Outcome } from '../../../../../harness/explore/evaluate/evaluate.ts';
 import type { TrialResult } from '../../../../../harness/explore/trial.ts';
 import { madeUp, outcomeOf } from '../../explore/scenarios.ts';
@@ -21,7 +21,7 @@ const trial = (result: Partial<TrialResult> = {}, outcome: Partial<Outcome> = {}
 };
 
 describe('a cell of the table', () => {
-  const verdictOf = (...trials: readonly Trial[]): string => cellOf('kill', trials).verdict;
+  const verdictOf = (...trials: readonly Trial[]): string => buildCell('kill', trials).verdict;
 
   it('should count a promise as kept if the fault was confirmed and enough happened', () => {
     assert.equal(verdictOf(trial()), 'kept');
@@ -29,7 +29,7 @@ describe('a cell of the table', () => {
     assert.equal(verdictOf(trial({ succeeded: 3 })), 'not tested');
     assert.equal(verdictOf(trial({ claims: [{ ...KEPT, valid: 'unknown', untested: true }] })), 'not tested');
     assert.equal(verdictOf(trial({ succeeded: 3 }), trial()), 'kept', 'one run tested it');
-    const { finding } = cellOf('kill', [
+    const { finding } = buildCell('kill', [
       trial({ fault: { ...SEEN, confirmed: false, evidence: 'n1 answers' } }),
     ]);
     assert.equal(finding, 'n1 answers');
@@ -43,7 +43,7 @@ describe('a cell of the table', () => {
   it('should be broken by a single run, and name what was found', () => {
     const failure = { kind: 'linearizable', summary: 'two values at once' };
     const broken = trial({ claims: [{ ...KEPT, valid: false }] }, { valid: false, failure });
-    const { verdict, finding, claims } = cellOf('kill', [trial(), broken]);
+    const { verdict, finding, claims } = buildCell('kill', [trial(), broken]);
     assert.deepEqual(
       [verdict, finding, claims.map((claim) => claim.verdict)],
       ['broken', 'two values at once', ['broken']],
@@ -52,7 +52,7 @@ describe('a cell of the table', () => {
 
   it('should tell promises that are not made from those that are, and whether they would have held', () => {
     const unclaimed = { ...KEPT, claimed: 'no', valid: false } as const;
-    const { verdict, claims } = cellOf('kill', [trial({ claims: [unclaimed] })]);
+    const { verdict, claims } = buildCell('kill', [trial({ claims: [unclaimed] })]);
     assert.deepEqual([verdict, claims[0].failedUnclaimed], ['not claimed', true]);
     const other = { ...unclaimed, property: 'durable' };
     assert.equal(verdictOf(trial({ claims: [KEPT, other] })), 'kept');
@@ -60,17 +60,17 @@ describe('a cell of the table', () => {
 
   it('should not apply if the fault struck in no run, and say why', () => {
     const skipped = trial({ skipped: 'no node says that it leads' });
-    assert.equal(cellOf('hunt', [skipped, skipped]).notApplicable, 'no node says that it leads');
-    assert.equal(cellOf('hunt', [skipped, trial()]).notApplicable, undefined);
+    assert.equal(buildCell('hunt', [skipped, skipped]).notApplicable, 'no node says that it leads');
+    assert.equal(buildCell('hunt', [skipped, trial()]).notApplicable, undefined);
     const failure = { kind: 'linearizable', summary: 'two values at once' };
     const broken = { ...skipped, outcome: { ...skipped.outcome, valid: false, failure } as const };
-    assert.equal(cellOf('hunt', [skipped, broken]).verdict, 'broken', 'a violation counts in any case');
+    assert.equal(buildCell('hunt', [skipped, broken]).verdict, 'broken', 'a violation counts in any case');
   });
 
   it('should show a minority without service even if the majority gets more done than before', () => {
     const busy = { ...CLIENT, quiet: 0.4, fault: 0.8, side: 'majority' as const };
     const refused = { ...CLIENT, quiet: 0.4, fault: 0, backMs: null, side: 'minority' as const };
-    const { served, majority, minority, recoveryMs } = cellOf('partition', [
+    const { served, majority, minority, recoveryMs } = buildCell('partition', [
       trial({ clients: [busy, busy, busy, refused] }),
     ]);
     assert.deepEqual([served, majority, minority, recoveryMs], [0.75, 1, 0, null]);
@@ -80,15 +80,15 @@ describe('a cell of the table', () => {
     const [kept, unclaimed, untested] = (['kept', 'not claimed', 'not tested'] as const).map((verdict) => ({
       verdict,
     }));
-    assert.equal(validityOf([kept, unclaimed]), true);
-    assert.equal(validityOf([kept, untested]), 'unknown');
-    assert.equal(validityOf([unclaimed]), 'unknown');
-    assert.equal(validityOf([kept, untested, { verdict: 'broken' }]), false);
+    assert.equal(judgeCells([kept, unclaimed]), true);
+    assert.equal(judgeCells([kept, untested]), 'unknown');
+    assert.equal(judgeCells([unclaimed]), 'unknown');
+    assert.equal(judgeCells([kept, untested, { verdict: 'broken' }]), false);
   });
 
   it('should give the median time of the runs, where a client that never returns takes longest', () => {
     const after = (backMs: number | null): Trial => trial({ clients: [{ ...CLIENT, backMs }] });
-    assert.equal(cellOf('kill', [after(null), after(50), after(20)]).recoveryMs, 50);
-    assert.equal(cellOf('kill', [after(null), after(50), after(null)]).recoveryMs, null);
+    assert.equal(buildCell('kill', [after(null), after(50), after(20)]).recoveryMs, 50);
+    assert.equal(buildCell('kill', [after(null), after(50), after(null)]).recoveryMs, null);
   });
 });

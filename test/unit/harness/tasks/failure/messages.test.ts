@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import {
-  interruptedWords,
-  liveShrinking,
-  nothingToShrink,
+  formatInterrupted,
+  formatShrinkProgress,
+  formatNothingToShrink,
   shrunkJson,
-  shrunkWords,
+  formatShrunk,
 } from '../../../../../harness/tasks/failure/messages.ts';
 import { madeUp, outcomeOf } from '../../explore/scenarios.ts';
 
@@ -24,15 +24,15 @@ const ABOUT = {
 
 describe('the words of splitbrain shrink', () => {
   it('should say how far it has come', () => {
-    assert.equal(liveShrinking(undefined, 900), 'shrinking: 1 s, running it as it is');
+    assert.equal(formatShrinkProgress(undefined, 900), 'shrinking: 1 s, running it as it is');
     assert.equal(
-      liveShrinking(SHRUNK, 61_000),
+      formatShrinkProgress(SHRUNK, 61_000),
       'shrinking: 61 s, 1 client operation, 0 faults and 5 nodes left; 1,234 scenarios tried, 56 taken',
     );
   });
 
   it('should say what came of it, with the scenario as a table and a command that can be pasted', () => {
-    const words = shrunkWords(SHRUNK, ABOUT);
+    const words = formatShrunk(SHRUNK, ABOUT);
     assert.match(
       words,
       /^Shrunk in 12\.3 s to 1 client operation, 0 faults and 5 nodes; 1,234 scenarios tried/,
@@ -45,13 +45,13 @@ describe('the words of splitbrain shrink', () => {
 
   it('should say so when there was no time left', () => {
     assert.match(
-      shrunkWords({ ...SHRUNK, finished: false }, ABOUT),
+      formatShrunk({ ...SHRUNK, finished: false }, ABOUT),
       /To go on: npx splitbrain shrink '\/runs\/a b\/repro\.json'$/m,
     );
   });
 
   it('should say how often a result fails on real clusters, and offer no test for mocha', () => {
-    const words = (fails) => shrunkWords({ ...SHRUNK, fails }, { ...ABOUT, runtime: 'docker' });
+    const words = (fails) => formatShrunk({ ...SHRUNK, fails }, { ...ABOUT, runtime: 'docker' });
     assert.match(words({ times: 3, of: 5 }), /^It fails in 3 of 5 runs\.$.*repro\.json' --runtime docker$/ms);
     assert.match(words({ times: 0, of: 10 }), /failed once, and then in 0 of 10 runs/);
     assert.match(words(undefined), /not measured/);
@@ -75,16 +75,16 @@ describe('the words of splitbrain shrink', () => {
 
   it('should distinguish a run that passes from one without a verdict', () => {
     const outcome = outcomeOf(SCENARIO, undefined);
-    assert.match(nothingToShrink(outcome, '7', '/runs/1'), /does not fail in the simulator/);
+    assert.match(formatNothingToShrink(outcome, '7', '/runs/1'), /does not fail in the simulator/);
     const unknown = { ...outcome, valid: 'unknown' as const, unknown: 'out of time' };
     assert.equal(
-      nothingToShrink(unknown, '7', '/runs/1'),
+      formatNothingToShrink(unknown, '7', '/runs/1'),
       'The run with seed 7 has no verdict, so there is nothing to shrink: out of time\n' +
         'To see more: npx splitbrain replay /runs/1',
     );
   });
 
   it('should say with which command to begin again when it was interrupted', () => {
-    assert.match(interruptedWords('/runs/a b'), /begin again: npx splitbrain shrink '\/runs\/a b'$/);
+    assert.match(formatInterrupted('/runs/a b'), /begin again: npx splitbrain shrink '\/runs\/a b'$/);
   });
 });

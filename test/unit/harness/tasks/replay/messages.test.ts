@@ -1,11 +1,11 @@
 /** What `splitbrain replay` says. */
 import assert from 'node:assert/strict';
 import {
-  comparisonWords,
-  failureWords,
-  repeatedWords,
-  settingsBeyond,
-  shareWords,
+  formatComparison,
+  formatFailure,
+  formatRepeated,
+  listIgnoredSettings,
+  formatFailureRate,
   type RealRun,
 } from '../../../../../harness/tasks/replay/messages.ts';
 import { DEFAULT_SETTINGS } from '../../../../../harness/runtimes/sim/options.ts';
@@ -17,15 +17,15 @@ const election = { kind: 'election-safety', summary: 'Two leaders in term 4.' };
 describe("replay's words", () => {
   it('should say that a history is the same, and how far', () => {
     const same = { same: true, entries: 1234 } as const;
-    assert.deepEqual(comparisonWords(same, earlier), [
+    assert.deepEqual(formatComparison(same, earlier), [
       'the same history as on record, byte for byte: 1,234 entries',
     ]);
-    const part = comparisonWords({ same: true, entries: 1 }, { ...earlier, complete: false });
+    const part = formatComparison({ same: true, entries: 1 }, { ...earlier, complete: false });
     assert.deepEqual(part, ['the same history as on record, as far as that goes: 1 entry']);
   });
 
   it('should show where a history leaves the one on record, and what may be why', () => {
-    const lines = comparisonWords(
+    const lines = formatComparison(
       { same: false, entry: 17, before: 'x'.repeat(500), now: undefined },
       earlier,
     );
@@ -38,20 +38,20 @@ describe("replay's words", () => {
   });
 
   it('should say whether the failure on record shows', () => {
-    assert.deepEqual(failureWords(linearizable, linearizable), ['as on record: linearizable fails']);
+    assert.deepEqual(formatFailure(linearizable, linearizable), ['as on record: linearizable fails']);
     assert.match(
-      failureWords(linearizable, undefined).join(),
+      formatFailure(linearizable, undefined).join(),
       /^not as on record: linearizable failed then, and does not now,/,
     );
-    assert.match(failureWords(linearizable, election).join(), /election-safety fails instead/);
+    assert.match(formatFailure(linearizable, election).join(), /election-safety fails instead/);
   });
 
   it('should count failures, and tell when repetitions differ', () => {
-    assert.deepEqual(repeatedWords({ runs: 100, failed: 100, same: true }), [
+    assert.deepEqual(formatRepeated({ runs: 100, failed: 100, same: true }), [
       '100 of 100 runs failed, all with the same history',
     ]);
     assert.match(
-      repeatedWords({ runs: 3, failed: 1, same: false }).join(),
+      formatRepeated({ runs: 3, failed: 1, same: false }).join(),
       /1 of 3 .*NOT all with the same history/,
     );
   });
@@ -65,22 +65,25 @@ describe("replay's words", () => {
       { valid: false, failure: linearizable },
     ];
     assert.equal(
-      shareWords(linearizable, runs, 'docker'),
+      formatFailureRate(linearizable, runs, 'docker'),
       'The violation (linearizable) showed in 2 of 5 runs on docker; another one in 1; 1 without a verdict',
     );
     assert.equal(
-      shareWords(undefined, runs.slice(0, 3), 'process'),
+      formatFailureRate(undefined, runs.slice(0, 3), 'process'),
       'A violation showed in 2 of 3 runs on process',
     );
     assert.equal(
-      shareWords(linearizable, [{ valid: true }], 'docker'),
+      formatFailureRate(linearizable, [{ valid: true }], 'docker'),
       'The violation (linearizable) showed in 0 of 1 run on docker',
     );
   });
 
   it('should name the settings that only the simulator has', () => {
-    assert.deepEqual(settingsBeyond(DEFAULT_SETTINGS), []);
+    assert.deepEqual(listIgnoredSettings(DEFAULT_SETTINGS), []);
     const delays = [{ from: 'n1', to: 'n2', nth: 3, ms: 40 }];
-    assert.deepEqual(settingsBeyond({ ...DEFAULT_SETTINGS, loss: 0.1, delays }).sort(), ['delays', 'loss']);
+    assert.deepEqual(listIgnoredSettings({ ...DEFAULT_SETTINGS, loss: 0.1, delays }).sort(), [
+      'delays',
+      'loss',
+    ]);
   });
 });

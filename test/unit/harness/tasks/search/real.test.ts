@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { searchRequirements } from '../../../../../harness/plan/search.ts';
 import { prepareExploration } from '../../../../../harness/tasks/search/plan.ts';
-import { needsOf } from '../../../../../harness/cluster/fault.ts';
+import { requiredAbilities } from '../../../../../harness/cluster/fault.ts';
 import { drawScenario } from '../../../../../harness/explore/swarm.ts';
 import { ROOT, temporaryDirectory } from '../../../../support/e2e/cli.ts';
 
@@ -39,7 +39,7 @@ describe('a search on real clusters', () => {
       scenarios.every(({ faults, settings }) => faults.length > 0 && settings.loss === 0 && !settings.late),
     );
     for (const { family, kind } of plans) {
-      const needs = needsOf(
+      const needs = requiredAbilities(
         testbed.families.find(({ name }) => name === family),
         kind,
       );

@@ -1,7 +1,7 @@
 /** With which command a search goes on that ended without a verdict. */
 import assert from 'node:assert/strict';
 import { prepareExploration, type ExploreOptions } from '../../../../../harness/tasks/search/plan.ts';
-import { reportOf } from '../../../../../harness/tasks/search/report.ts';
+import { buildReport } from '../../../../../harness/tasks/search/report.ts';
 import type { Exploration } from '../../../../../harness/explore/explore.ts';
 import { temporaryDirectory } from '../../../../support/e2e/cli.ts';
 
@@ -32,7 +32,7 @@ describe('the command after a search', () => {
       ...more,
     };
     const prepared = await prepareExploration('raft', options);
-    return reportOf({ ...CALM, ...exploration }, 'unknown', prepared);
+    return buildReport({ ...CALM, ...exploration }, 'unknown', prepared);
   }
 
   it('should repeat the first run that was not judged, of what was never tested before all others', async () => {
