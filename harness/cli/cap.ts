@@ -11,7 +11,7 @@ import { EXIT } from '../base/errors.ts';
 import { type CapOptions, planCap } from '../plan/cap.ts';
 import { measureTargets, writeCapPage } from '../tasks/cap/run.ts';
 import { withWatch } from '../tasks/common/cluster-steps.ts';
-import { terminalWidth, useColour } from '../tasks/common/terminal.ts';
+import { terminalStyle } from '../tasks/common/terminal.ts';
 import { toExitCode } from './common/exit-code.ts';
 import { addRunOptions } from './common/options.ts';
 import { print } from './common/print.ts';
@@ -61,9 +61,7 @@ async function cap(references: readonly string[], options: CapOptions): Promise<
   const { targets, valid } = report;
   if (targets.length === 0) return EXIT.unknown;
   const page = writeCapPage(report, plan.out);
-  print(
-    json ? { ...report, page } : capSummary(report, { colour: useColour(), width: terminalWidth(), page }),
-  );
+  print(json ? { ...report, page } : capSummary(report, { ...terminalStyle(), page }));
   const runs = targets.flatMap(({ cells }) => cells.flatMap((cell) => cell.runs));
   const failed = runs.filter(({ harnessFailed }) => harnessFailed === true).length;
   return toExitCode([valid], 2 * failed > runs.length);

@@ -6,6 +6,7 @@ import { Command } from 'commander';
 import { EXIT } from '../base/errors.ts';
 import type { Finding } from '../runtimes/docker/diagnose.ts';
 import { diagnose, fix, NODE_FINDING } from '../tasks/doctor.ts';
+import { print } from './common/print.ts';
 
 const HELP = `
 Examples:
@@ -41,7 +42,7 @@ async function runDoctor(options: { readonly fix?: boolean; readonly json?: bool
   }
   const findings = await diagnose();
   process.exitCode = chooseExitCode(findings);
-  process.stdout.write(`${options.json === true ? JSON.stringify(findings, null, 2) : render(findings)}\n`);
+  print(options.json === true ? JSON.stringify(findings, null, 2) : render(findings));
 }
 
 export function doctorCommand(): Command {

@@ -7,7 +7,7 @@ import { Command } from 'commander';
 import { explorationSummary } from '../../reports/index.ts';
 import { annotate } from '../tasks/common/annotations.ts';
 import { withWatch } from '../tasks/common/cluster-steps.ts';
-import { terminalWidth, useColour } from '../tasks/common/terminal.ts';
+import { terminalStyle } from '../tasks/common/terminal.ts';
 import { type ExploreOptions, prepareExploration } from '../tasks/search/plan.ts';
 import { runSearch } from '../tasks/search/search.ts';
 import { toExitCode } from './common/exit-code.ts';
@@ -91,7 +91,7 @@ async function explore(target: string, options: ExploreOptions): Promise<void> {
       annotate(
         report.found.map((one) => ({ ...one, title: one.kind, sentence: one.sentence ?? one.summary })),
       );
-    print(json ? report : explorationSummary(report, { colour: useColour(), width: terminalWidth() }));
+    print(json ? report : explorationSummary(report, terminalStyle()));
     process.exitCode = toExitCode([report.valid], harnessFailed);
   });
 }

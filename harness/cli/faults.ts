@@ -2,6 +2,7 @@
 import { Command } from 'commander';
 import { faultRows, formatFaultsMarkdown, formatFaultsText, writeSection } from '../tasks/faults/table.ts';
 import { findChoices } from '../tasks/faults/choices.ts';
+import { print, printNote } from './common/print.ts';
 
 const EXAMPLES = `
 Examples:
@@ -25,11 +26,10 @@ async function show(target: string | undefined, { json, markdown }: FaultsOption
   const { faults, runtimes, obstacles = [] } = await findChoices(target);
   const rows = faultRows(faults, runtimes);
   if (typeof markdown === 'string') writeSection(markdown, formatFaultsMarkdown(rows, runtimes));
-  else if (markdown === true) process.stdout.write(`${formatFaultsMarkdown(rows, runtimes)}\n`);
-  else if (json === true) process.stdout.write(`${JSON.stringify(rows, null, 2)}\n`);
-  else process.stdout.write(`${[formatFaultsText(rows, runtimes), ...obstacles].join('\n\n')}\n`);
-  if (markdown !== undefined || json === true)
-    for (const line of obstacles) process.stderr.write(`note: ${line}\n`);
+  else if (markdown === true) print(formatFaultsMarkdown(rows, runtimes));
+  else if (json === true) print(JSON.stringify(rows, null, 2));
+  else print([formatFaultsText(rows, runtimes), ...obstacles].join('\n\n'));
+  if (markdown !== undefined || json === true) for (const line of obstacles) printNote(line);
 }
 
 export function faultsCommand(): Command {

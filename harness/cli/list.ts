@@ -3,6 +3,7 @@ import { Command } from 'commander';
 import { UsageError, didYouMean } from '../base/errors.ts';
 import { formatTable } from '../base/words.ts';
 import { listSections, type Section } from '../tasks/list.ts';
+import { print } from './common/print.ts';
 
 const EXAMPLES = `
 Examples:
@@ -49,8 +50,8 @@ export function listCommand(): Command {
     .addHelpText('after', EXAMPLES)
     .action(async (name: string | undefined, { json }: { json?: boolean }) => {
       const sections = await listSections();
-      if (name !== undefined) process.stdout.write(`${renderNamed(name, sections)}\n`);
-      else if (json === true) process.stdout.write(`${renderJson(sections)}\n`);
-      else process.stdout.write(`${sections.map(render).join('\n\n')}\n`);
+      if (name !== undefined) print(renderNamed(name, sections));
+      else if (json === true) print(renderJson(sections));
+      else print(sections.map(render).join('\n\n'));
     });
 }

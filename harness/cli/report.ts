@@ -4,6 +4,7 @@ import { HarnessError } from '../base/errors.ts';
 import { saveWarnings } from '../store/save.ts';
 import { openInBrowser } from '../tasks/pages/browser.ts';
 import { isPage, rewriteReports, type ReportOptions } from '../tasks/pages/rewrite.ts';
+import { print, printNote } from './common/print.ts';
 
 const EXAMPLES = `
 Examples:
@@ -28,8 +29,8 @@ export function reportCommand(): Command {
 async function report(path: string, options: ReportOptions): Promise<void> {
   const say = (line: string): void => void process.stderr.write(`· ${line}\n`);
   const { paths, notes, problems } = await rewriteReports(path, options, say);
-  for (const note of notes) process.stderr.write(`note: ${note}\n`);
-  for (const written of paths) process.stdout.write(`${written}\n`);
+  for (const note of notes) printNote(note);
+  for (const written of paths) print(written);
   const page = paths.find(isPage);
   if (options.open === true && page !== undefined) await openInBrowser(page);
   if (problems.length > 0) throw new HarnessError(saveWarnings({ notes: [], problems }).join('\n'));

@@ -17,6 +17,7 @@ import { NANOS_PER_MS } from '../base/time.ts';
 import type { Invocation } from './client.ts';
 import { LEAST_MS, LEAST_TIMES, type TargetBugWatch } from './mistakes.ts';
 import type { Shape, Signatures } from './signature.ts';
+import { attempt } from '../base/attempt.ts';
 
 /** Fewer doubtful results get no note, unless a violation has ended the run. */
 const DOUBTFUL_TIMES = 10;
@@ -55,7 +56,7 @@ export class ResultValidator {
       return;
     }
     // A driver's class for numbers becomes a number in the history.
-    const stored = storedOf(result);
+    const stored = attempt<unknown>(() => JSON.parse(JSON.stringify(result)));
     if (wanted.fits(stored) && isTelling(stored, value)) {
       this.#prove(f);
       return;
@@ -113,15 +114,6 @@ function isTelling(result: unknown, given: Json | undefined): boolean {
   if (typeof result !== 'object' || result === null) return Boolean(result) && result !== given;
   const parts: Readonly<Partial<Record<string, Json>>> = Object(given) as Record<string, Json>;
   return Object.entries(result).some(([name, part]) => isTelling(part, parts[name]));
-}
-
-/** The result as the history would have it. Undefined if JSON cannot hold it. */
-function storedOf(result: unknown): unknown {
-  try {
-    return JSON.parse(JSON.stringify(result));
-  } catch {
-    return undefined;
-  }
 }
 
 function mistakeOf({ words }: Suspicion): UsageError {

@@ -4,20 +4,15 @@ import { dockerRuntime } from '../runtimes/docker/runtime.ts';
 import { processRuntime } from '../runtimes/process/runtime.ts';
 import { simRuntime } from '../runtimes/sim/runtime.ts';
 import { UsageError, didYouMean } from '../base/errors.ts';
-import { moduleBeside } from '../base/module-url.ts';
 import { runtimeOfSystem } from '../outside/runtimes.ts';
 import type { Target } from '../run/target.ts';
 
 export { faults } from '../../nemesis/index.ts';
 export { reporters } from './reports.ts';
-export { standardCheckers } from '../../checkers/standard/index.ts';
 export { targets } from '../../targets/index.ts';
 
 /** All runtimes, the preferred first. */
 export const runtimes: readonly Runtime[] = [dockerRuntime, processRuntime, simRuntime];
-
-/** URL of the module with the checkers that run with every workload. */
-export const STANDARD_CHECKERS = moduleBeside(import.meta.url, '../../checkers/standard/index');
 
 /** Throws a UsageError that lists all runtimes if there is none of this name. */
 export function findRuntime(name: string): Runtime {

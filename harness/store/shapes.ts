@@ -2,7 +2,6 @@
  * Reads the JSON files of a run and checks their shapes. They may come from another version or another machine, and
  * reports rely on their types.
  */
-import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { UsageError } from '../base/errors.ts';
@@ -15,6 +14,7 @@ import { examinedShape, validityShape as validity, sanitizeProblem } from './pro
 import type { ClaimResult, Diagnosis, FaultRecord, RunResults, TestPlan } from './results.ts';
 import { RUN_FILES } from './directory.ts';
 import type { RunFacts } from './running.ts';
+import { tryParseJson, tryReadFile } from '../base/attempt.ts';
 
 /** Throws a UsageError that names the file and the field. */
 export function readPlan(directory: string): TestPlan {
@@ -36,13 +36,9 @@ export function readResults(directory: string): RunResults {
 
 /** All lines of `running.jsonl` together, except torn ones. */
 export function readFacts(directory: string): RunFacts {
-  let text: string;
-  try {
-    text = readFileSync(join(directory, RUN_FILES.running), 'utf8');
-  } catch {
-    // A run removes the file when it ends, which may be at any moment.
-    return {};
-  }
+  // A run removes the file when it ends, which may be at any moment.
+  const text = tryReadFile(join(directory, RUN_FILES.running));
+  if (text === '') return {};
   const isFacts = (value: unknown): value is RunFacts => factsShape.safeParse(value).success;
   const lines = text.split('\n').flatMap((line) => parseLine(line, isFacts) ?? []);
   const faults = Object.fromEntries(lines.flatMap((line) => Object.entries(line.faults ?? {})));
@@ -51,12 +47,8 @@ export function readFacts(directory: string): RunFacts {
 
 /** The entry on this line. Undefined for other output, and for a line that was torn when its writer died. */
 export function parseLine<T>(line: string, isEntry: (value: unknown) => value is T): T | undefined {
-  try {
-    const value: unknown = JSON.parse(line);
-    return isEntry(value) ? value : undefined;
-  } catch {
-    return undefined;
-  }
+  const value: unknown = tryParseJson(line);
+  return value !== undefined && isEntry(value) ? value : undefined;
 }
 
 /** Reads a JSON file and checks its shape. Keeps fields that the shape does not mention. */

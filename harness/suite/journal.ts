@@ -17,6 +17,7 @@ import { makeDirectory } from '../store/directory.ts';
 import { entriesOf, isRunName } from '../store/list.ts';
 import { version } from '../base/version.ts';
 import { shownShape } from '../store/shapes.ts';
+import { tryParseJson } from '../base/attempt.ts';
 
 /** Raise this when an older version could not read the file. Files of all versions must stay readable. */
 const VERSION = 1;
@@ -246,7 +247,7 @@ export function readJournal(file: string): Journal {
   const [first, ...others] = readText(file)
     .split('\n')
     .filter((text) => text.trim() !== '')
-    .map(parsed);
+    .map(tryParseJson);
   const header = headerShape.safeParse(first).data;
   if (header === undefined) throw new UsageError(`${file}: ${whyUnreadable(first)}`);
   const all = others.flatMap((value) => lineShape.safeParse(value).data ?? []);
@@ -256,14 +257,6 @@ export function readJournal(file: string): Journal {
   const end = all.find((line) => line.line === 'end');
   const isWhole = end?.lines === lines.length && others.length === lines.length + 1;
   return { store: dirname(dirname(file)), header, lines, end: isWhole ? end : undefined };
-}
-
-function parsed(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }
 
 function whyUnreadable(first: unknown): string {

@@ -6,7 +6,7 @@ import { quoted } from '../../base/shell.ts';
 import { printable } from '../../base/words.ts';
 import { annotate } from '../../tasks/common/annotations.ts';
 import { withWatch } from '../../tasks/common/cluster-steps.ts';
-import { terminalWidth, useColour } from '../../tasks/common/terminal.ts';
+import { terminalStyle } from '../../tasks/common/terminal.ts';
 import { type KeepOptions, keepRegression } from '../../tasks/suite/keep.ts';
 import { runPod } from '../../tasks/suite/kubernetes/pod.ts';
 import { type MergeOptions, mergeShards } from '../../tasks/suite/merge.ts';
@@ -94,7 +94,7 @@ async function runHere(config: string | undefined, options: SuiteOptions): Promi
 }
 
 function printVerdict({ gate, page }: WrittenVerdict, json = false, annotates = true): void {
-  print(json ? gate : gateSummary(gate, { colour: useColour(), width: terminalWidth(), page }));
+  print(json ? gate : gateSummary(gate, { ...terminalStyle(), page }));
   const blocking = gate.findings.filter(({ blocks }) => blocks);
   if (annotates) annotate(blocking.map((one) => ({ ...one, title: findingTitle(one) })));
   process.exitCode = gate.exitCode;

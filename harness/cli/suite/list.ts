@@ -5,12 +5,12 @@ import type { SuitePlan } from '../../tasks/suite/plan.ts';
 
 export function formatPlan({ header, entries }: SuitePlan, json: boolean): string {
   const own = entries.filter(({ share }) => share.count > 0);
-  const listed = own.map(({ about, kind, isSearched, share, seedAt: seedOf, runMs }) => ({
+  const listed = own.map(({ about, kind, isSearched, share, seedAt, runMs }) => ({
     name: about.name,
     runtime: about.runtime,
     kind: kind === 'test' && isSearched === true ? 'search' : kind,
     runs: share.count,
-    firstSeed: seedOf(share.first),
+    firstSeed: seedAt(share.first),
     runMs: Math.round(runMs),
   }));
   const { shard, plan, profile, checkout, seed, seedFrom, budgetMs } = header;

@@ -20,6 +20,7 @@ import {
   claimedProperties,
   symptomsOf,
   type Failure,
+  type RunResults,
   type Shown,
   type Symptoms,
 } from '../../store/results.ts';
@@ -241,45 +242,48 @@ export function outcomeOf(
   extras: Extras,
   features: readonly number[] = [],
 ): Outcome {
-  const failure = findDecidingCheck(judgement, false);
-  const symptoms = symptomsOf(judgement);
-  const timed = extras.timed === true ? timedOf(run) : undefined;
-  const unknown = judgement.valid === 'unknown' ? whyUnknown(judgement) : undefined;
-  const harnessFailed = judgement.valid === 'unknown' && judgement.problems.length > 0;
-  const faults = run.faults.filter(({ family }) => family !== PROGRESS);
+  const outcome = summarizeRun({ ...run, ...judgement });
+  const { symptoms } = outcome;
+  const isUnknown = judgement.valid === 'unknown';
   const notPassed = judgement.checks.filter(({ valid }) => valid !== true).map(({ checker }) => checker);
   return {
-    valid: judgement.valid,
-    ...(judgement.valid === true ? { tested: claimedProperties(judgement, true) } : {}),
+    ...outcome,
     ...(notPassed.length > 0 && { notPassed }),
     ...(symptoms && isKnownFailure(run.plan.known ?? [], symptoms.names[0]) && { isKnown: true }),
-    shown: judgement.shown,
-    ...defined({ failure, symptoms, unknown, asserted: assertedIn(run.logs) }),
-    ...(isThin(run.history, judgement) ? { thin: true } : {}),
-    ...(harnessFailed ? { harnessFailed } : {}),
-    operations: run.history.filter((entry) => entry.type === 'invoke' && isClient(entry)).length,
+    ...(isUnknown && defined({ unknown: whyUnknown(judgement) })),
+    ...(isUnknown && judgement.problems.length > 0 && { harnessFailed: true }),
     counts: countOutcomes(run.history),
-    faults: faults.map(({ description }) => description),
-    families: faults.map(({ family }) => family),
-    confirmed: confirmedFamilies(faults),
     simulatedMs: run.simulatedNs / NANOS_PER_MS,
     checksum: run.checksum,
     features,
-    ...(extras.recorded === true ? { recorded: recordedOf(run) } : {}),
-    ...(extras.unrolled === true ? { unrolled: unrolledOf(run) } : {}),
-    ...(timed === undefined ? {} : { timed }),
-    ...(extras.trial === true ? { trial: measure({ ...run, claims: judgement.claims }) } : {}),
+    ...(extras.recorded && { recorded: recordedOf(run) }),
+    ...(extras.unrolled && { unrolled: unrolledOf(run) }),
+    ...(extras.timed && defined({ timed: timedOf(run) })),
+    ...(extras.trial && { trial: measure({ ...run, claims: judgement.claims }) }),
   };
 }
 
-export function isThin(
-  history: History,
-  {
+type JudgedRun = Pick<SimulatedRun, 'history' | 'logs' | 'faults'> &
+  Pick<RunResults, 'valid' | 'checks' | 'claims' | 'shown'> & { readonly problems: readonly unknown[] };
+
+/** The part of an outcome that is the same on every runtime. */
+export function summarizeRun(run: JudgedRun): Omit<Outcome, 'simulatedMs' | 'checksum' | 'features'> {
+  const { valid, shown, history, logs } = run;
+  const faults = run.faults.filter(({ family }) => family !== PROGRESS);
+  const failure = findDecidingCheck(run, false);
+  return {
     valid,
-    claims,
-    problems,
-  }: Pick<Judgement, 'valid' | 'claims'> & { readonly problems: readonly unknown[] },
-): boolean {
+    ...defined({ failure, symptoms: symptomsOf(run), shown, asserted: assertedIn(logs) }),
+    ...(valid === true && { tested: claimedProperties(run, true) }),
+    ...(isThin(run) && { thin: true }),
+    operations: history.filter((entry) => entry.type === 'invoke' && isClient(entry)).length,
+    faults: faults.map(({ description }) => description),
+    families: faults.map(({ family }) => family),
+    confirmed: confirmedFamilies(faults),
+  };
+}
+
+function isThin({ history, valid, claims, problems }: JudgedRun): boolean {
   if (valid !== 'unknown' || problems.length > 0) return false;
   const undecided = claims.some(
     (claim) => claim.claimed === 'yes' && claim.valid === 'unknown' && claim.untested !== true,

@@ -2,14 +2,9 @@
  * An evaluator that runs scenarios on real clusters, one after another. Each run leaves its directory in the store, as
  * after `splitbrain test`.
  */
-import { isClient } from '../../history/operation.ts';
 import { NANOS_PER_MS } from '../../base/time.ts';
-import { defined } from '../../base/json.ts';
-import { PROGRESS } from '../../history/progress.ts';
 import type { RunRecord } from '../../store/reporter.ts';
-import { isThin, type Evaluator, type Outcome } from './evaluate.ts';
-import { confirmedFamilies, claimedProperties, symptomsOf, findDecidingCheck } from '../../store/results.ts';
-import { assertedIn } from '../coverage/tally.ts';
+import { summarizeRun, type Evaluator, type Outcome } from './evaluate.ts';
 import type { Testbed } from '../testbed.ts';
 import { measure } from '../trial.ts';
 import { writeRun, type WriteRunOptions } from './write-run.ts';
@@ -29,23 +24,10 @@ export function evaluatorOn(testbed: Testbed, options: WriteRunOptions): Evaluat
 
 export function outcomeOfRun({ results, history, logs }: Omit<RunRecord, 'plan'>): Outcome {
   const { valid, harnessProblems: problems } = results;
-  const faults = results.faults.filter(({ family }) => family !== PROGRESS);
   return {
-    valid,
-    ...defined({
-      failure: findDecidingCheck(results, false),
-      symptoms: symptomsOf(results),
-      shown: results.shown,
-      asserted: assertedIn(logs),
-    }),
-    ...(valid === true && { tested: claimedProperties(results, true) }),
+    ...summarizeRun({ ...results, history, logs, problems }),
     ...(valid === 'unknown' && { unknown: results.summary }),
     ...(problems.length > 0 && { harnessFailed: true }),
-    ...(isThin(history, { ...results, problems }) && { thin: true }),
-    operations: history.filter((entry) => entry.type === 'invoke' && isClient(entry)).length,
-    faults: faults.map(({ description }) => description),
-    families: faults.map(({ family }) => family),
-    confirmed: confirmedFamilies(faults),
     simulatedMs: results.durationNs / NANOS_PER_MS,
     checksum: '',
     features: [],

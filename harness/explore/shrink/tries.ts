@@ -5,7 +5,6 @@ import { join } from 'node:path';
 import { z } from 'zod';
 import { HarnessError, messageOf } from '../../base/errors.ts';
 import { readJson } from '../../base/json-file.ts';
-import { version } from '../../base/version.ts';
 import type { Runtime } from '../../cluster/cluster.ts';
 import type { FaultPlan } from '../../cluster/fault.ts';
 import { asItRan, type Scenario } from '../../run/repro/scenario.ts';
@@ -61,7 +60,7 @@ export class Tries implements Trier {
     try {
       if (needsFresh || !keeps) await this.#kept.release();
       const runtime = keeps ? this.#kept.runtime : this.#runtime;
-      const options = { store, runtime, version: version(), reporters: [], signal: this.#signal };
+      const options = { store, runtime, reporters: [], signal: this.#signal };
       const run = await writeRun(scenario, this.#testbed, options);
       isClean = leftClean(run.record);
       const isFresh = !this.#kept.wasUsed;

@@ -22,8 +22,8 @@ const { history, startedMs, watched, gaps = [] } = work;
 const deadline = performance.now() + data.timeoutMs;
 shortenOwnImports();
 // Static imports would be resolved before the shortcut is there.
-const { filterApplicable: applicable, runChecker } = await import('./check-run.ts');
-const { collectCheckers: checkersOfRun } = await import('./checkers.ts');
+const { filterApplicable, runChecker } = await import('./check-run.ts');
+const { collectCheckers } = await import('./checkers.ts');
 const { findWorkload, loadTarget } = await import('../load-target.ts');
 const { checkPastKnown } = await import('./known-failures.ts');
 const { isPrefixClosed } = await import('./online-checks.ts');
@@ -32,12 +32,12 @@ const workload = findWorkload(target, work.workload);
 const { standardCheckers } = (await import(work.standardModule)) as {
   standardCheckers: readonly Checker[];
 };
-const checkers = checkersOfRun(target, workload, standardCheckers);
+const checkers = collectCheckers(target, workload, standardCheckers);
 post({ kind: 'plan', checkers: checkers.map(({ name }) => name) });
 for (const checker of checkers.slice(data.first)) {
   post({ kind: 'begun', checker: checker.name });
   const result =
-    applicable([checker], history, work.logs, watched).length === 0
+    filterApplicable([checker], history, work.logs, watched).length === 0
       ? undefined
       : asJson(await check(checker));
   await flushOutput();

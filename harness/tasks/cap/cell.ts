@@ -1,8 +1,9 @@
 /**
- * Merges the runs of one target under one family of faults into a cell of the table. A promise counts as kept only if a
+ * Merges the runs of one target under one family of faults into a cell of the table. A claim counts as kept only if a
  * run tested it: a probe confirmed the fault, and enough requests succeeded for the checks to find something. One run
- * that breaks a promise is enough to break it.
+ * that breaks a claim is enough to break it.
  */
+import { defined } from '../../base/json.ts';
 import type { Outcome } from '../../explore/evaluate/evaluate.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import type { TrialResult } from '../../explore/trial.ts';
@@ -34,15 +35,11 @@ export function buildCell(family: string, trials: readonly Trial[]): CapCell {
   const claims = mergeClaims(trials);
   const verdicts = claims.map(({ verdict }) => verdict);
   const verdict = failed === undefined ? mostSevere(BETWEEN_CLAIMS, verdicts) : 'broken';
-  const struck = results.flatMap((trial) =>
-    trial !== undefined && wasInjected(trial) ? [trial.clients] : [],
-  );
+  const injected = results.flatMap((trial) => (trial && wasInjected(trial) ? [trial.clients] : []));
   return {
     family,
     verdict,
-    ...(struck.length === 0
-      ? {}
-      : { ...computeShares(struck.flat()), recoveryMs: median(struck.map(recoveryMs)) }),
+    ...computeFigures(injected),
     claims,
     runs,
     ...(failed === undefined ? explainUnknown(verdict, runs) : { finding: failed.summary }),
@@ -52,16 +49,16 @@ export function buildCell(family: string, trials: readonly Trial[]): CapCell {
 /** Explains a verdict of `unknown` or `not tested`. */
 function explainUnknown(verdict: Kept, runs: readonly CapRun[]): Pick<CapCell, 'finding'> {
   if (verdict !== 'unknown' && verdict !== 'not tested') return {};
-  const told =
+  const reason =
     runs.find(({ why }) => why !== undefined)?.why ?? runs.find(({ evidence }) => evidence)?.evidence;
-  return { finding: told ?? `fewer than ${ENOUGH} requests succeeded in each run` };
+  return { finding: reason ?? `fewer than ${ENOUGH} requests succeeded in each run` };
 }
 
 export function notApplicable(family: string, why: string, runs: readonly CapRun[] = []): CapCell {
   return { family, verdict: 'not claimed', notApplicable: why, claims: [], runs };
 }
 
-/** The verdict of a table: valid if promises were kept, and none was broken, undecided or not tested. */
+/** The verdict of a table: valid if claims were kept, and none was broken, unknown or not tested. */
 export function judgeCells(cells: readonly Pick<CapCell, 'verdict'>[]): Validity {
   const verdicts = new Set(cells.map(({ verdict }) => verdict));
   if (verdicts.has('broken')) return false;
@@ -80,12 +77,9 @@ function summarizeRun({ scenario: { seed }, outcome }: Trial): CapRun {
   return {
     seed,
     valid,
-    ...(trial === undefined || !wasInjected(trial)
-      ? {}
-      : { ...computeShares(trial.clients), recoveryMs: recoveryMs(trial.clients) }),
-    ...(trial?.fault === undefined ? {} : { fault: trial.fault.description, evidence: trial.fault.evidence }),
-    ...(why === undefined ? {} : { why }),
-    ...(harnessFailed === true ? { harnessFailed } : {}),
+    ...(trial && wasInjected(trial) && computeFigures([trial.clients])),
+    ...defined({ fault: trial?.fault?.description, evidence: trial?.fault?.evidence, why }),
+    ...(harnessFailed && { harnessFailed }),
   };
 }
 
@@ -94,7 +88,9 @@ function summarizeRun({ scenario: { seed }, outcome }: Trial): CapRun {
  * majority may get more done than before, for example because fewer clients compete for a lock. That must not hide a
  * minority without service.
  */
-function computeShares(clients: Clients): CapFigures {
+function computeFigures(runs: readonly Clients[]): CapFigures {
+  if (runs.length === 0) return {};
+  const clients = runs.flat();
   const sides = (['majority', 'minority'] as const).flatMap((side) => {
     const own = clients.filter((client) => client.side === side);
     const share = own.length === 0 ? undefined : servedShare(own);
@@ -105,8 +101,9 @@ function computeShares(clients: Clients): CapFigures {
       ? servedShare(clients)
       : sides.reduce((sum, { share, weight }) => sum + share * weight, 0);
   return {
-    ...(served === undefined ? {} : { served }),
+    ...defined({ served }),
     ...Object.fromEntries(sides.map(({ side, share }) => [side, share])),
+    recoveryMs: median(runs.map(recoveryMs)),
   };
 }
 
@@ -122,18 +119,13 @@ function mergeClaims(trials: readonly Trial[]): CapClaim[] {
   );
   const byName = Map.groupBy(seen, ({ claim: { property, checker } }) => `${property}\n${checker}`);
   return [...byName.values()].map((results) => {
-    const [{ claim }] = results;
+    const { property, checker } = results[0].claim;
     const verdict = mostSevere(
       BETWEEN_RUNS,
       results.map((result) => result.verdict),
     );
     const failed = verdict === 'not claimed' && results.some((result) => result.claim.valid === false);
-    return {
-      property: claim.property,
-      checker: claim.checker,
-      verdict,
-      ...(failed ? { failedUnclaimed: true } : {}),
-    };
+    return { property, checker, verdict, ...(failed && { failedUnclaimed: true }) };
   });
 }
 

@@ -15,26 +15,21 @@ export interface Watch {
   readonly signal: AbortSignal;
 }
 
-/** Throws a HarnessError with the remedy when the runtime is not available here. */
-async function requireRuntime(runtime: Runtime): Promise<void> {
-  const availability = await runtime.probe();
-  if (availability.available) return;
-  const others = runtimes.filter((other) => other !== runtime).map((other) => `--runtime ${other.name}`);
-  // An outside system has runtimes of its own, and may not run on the others.
-  const instead = runtimes.includes(runtime) ? `, or use ${others.join(' or ')}` : '';
-  throw new HarnessError(
-    `the ${runtime.name} runtime cannot be used: ${availability.detail}; ${availability.remedy}${instead}`,
-  );
-}
-
-/** Removes containers, networks and processes of runs whose harness is dead, and says so. */
-export async function reapLeftovers(runtime: Runtime, say: (line: string) => void): Promise<void> {
-  for (const line of await runtime.reap()) say(`cleaned up after a dead run: ${line}`);
-}
-
+/**
+ * Removes containers, networks and processes of runs whose harness is dead. Throws a HarnessError with the remedy if
+ * the runtime is not available here.
+ */
 export async function prepareRuntime(runtime: Runtime, observer: TerminalObserver): Promise<void> {
-  await requireRuntime(runtime);
-  await reapLeftovers(runtime, (line) => observer.phase(line));
+  const availability = await runtime.probe();
+  if (!availability.available) {
+    const others = runtimes.filter((other) => other !== runtime).map((other) => `--runtime ${other.name}`);
+    // An external system has runtimes of its own, and may not run on the others.
+    const instead = runtimes.includes(runtime) ? `, or use ${others.join(' or ')}` : '';
+    throw new HarnessError(
+      `the ${runtime.name} runtime cannot be used: ${availability.detail}; ${availability.remedy}${instead}`,
+    );
+  }
+  for (const line of await runtime.reap()) observer.phase(`cleaned up after a dead run: ${line}`);
 }
 
 interface WatchOptions {

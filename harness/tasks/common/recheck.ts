@@ -24,7 +24,8 @@ import { areLogsComplete } from '../../store/node-logs.ts';
 import { releaseDiskSpace } from '../../store/running.ts';
 import { saveRun, saveWarnings } from '../../store/save.ts';
 import { readFacts } from '../../store/shapes.ts';
-import { STANDARD_CHECKERS, targets } from '../../stock/registry.ts';
+import { targets } from '../../stock/registry.ts';
+import { stockTestbed } from '../../stock/testbed.ts';
 import { withSystemKeys } from '../../../reports/system-keys.ts';
 
 export interface Rechecked {
@@ -102,9 +103,8 @@ async function gatherEvidence(run: LoadedRun, timeoutMs: number): Promise<Eviden
   const targetModule = targetModuleOf(locateTarget(plan, run.directory), targets);
   const target = await loadTarget(targetModule);
   const found = await checkRun({
-    targetModule,
+    ...stockTestbed(target, targetModule).modules,
     workload: findWorkload(target, plan.workload).name,
-    standardModule: STANDARD_CHECKERS,
     history,
     logs: downgradeExpectedErrors(logs, faults, problems),
     faults,

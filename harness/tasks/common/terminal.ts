@@ -13,18 +13,17 @@ const PLAIN_INTERVAL_MS = 5000;
 const PLAIN_COLUMNS = 160;
 const CLEAR_LINE = '\r\u001b[2K';
 
-/** Whether to colour standard output: only on a terminal, and not if NO_COLOR is set. */
-export function useColour(): boolean {
-  return process.stdout.isTTY && process.env['NO_COLOR'] === undefined;
-}
-
-export function terminalWidth(): number {
-  return knownWidth() ?? 100;
+/** Standard output has colours only on a terminal, and not if NO_COLOR is set. */
+export function terminalStyle(): { readonly colour: boolean; readonly width: number } {
+  return {
+    colour: process.stdout.isTTY && process.env['NO_COLOR'] === undefined,
+    width: knownWidth() ?? 100,
+  };
 }
 
 /** Options for the summary of the run in this directory. A relative path usually fits on one line. */
 export function summaryOptions(directory: string): TerminalOptions {
-  return { colour: useColour(), width: terminalWidth(), directory: fromHere(directory) };
+  return { ...terminalStyle(), directory: fromHere(directory) };
 }
 
 /** Filters a file's control characters, so that they do not reach the terminal. */

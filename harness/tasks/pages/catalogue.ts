@@ -33,6 +33,7 @@ import type { Gate } from '../../suite/gate.ts';
 import { type Journal, findJournals, readJournal } from '../../suite/journal.ts';
 import { faults } from '../../../nemesis/index.ts';
 import { placeRuns, unstoredRows } from './unstored.ts';
+import { attempt } from '../../base/attempt.ts';
 
 export interface CatalogueOptions {
   /** Another store. A failure is new if that store lacks it. */
@@ -138,9 +139,9 @@ export class Catalogue {
       .join();
     if (this.#unstored?.version !== version) {
       // Count each journal once. A merged store may lie beside its shards' stores, and has copies of their journals.
-      const journals = [
-        ...new Map(files.flatMap(tryReadJournal).map((journal) => [journal.header.id, journal])).values(),
-      ];
+      // The page of a store gives no verdict on shards, so it can do without a damaged journal.
+      const readable = files.flatMap((file) => attempt(() => readJournal(file)) ?? []);
+      const journals = [...new Map(readable.map((journal) => [journal.header.id, journal])).values()];
       const runs = journals.flatMap(({ header, lines }) =>
         lines.flatMap((run) => (run.line === 'run' ? { header, run } : [])),
       );
@@ -188,15 +189,6 @@ export class Catalogue {
 
 function newestFirst(left: ListedRun, right: ListedRun): number {
   return right.started.localeCompare(left.started);
-}
-
-/** Skips a damaged journal. The page of a store gives no verdict on shards, so it can do without one. */
-function tryReadJournal(file: string): Journal[] {
-  try {
-    return [readJournal(file)];
-  } catch {
-    return [];
-  }
 }
 
 /** A version stamp that changes when a file of the run is added or removed, or when its facts are written. */

@@ -16,6 +16,7 @@ import { LOADED_FILES } from '../../base/loading/loaded-files.ts';
 import { entriesOf } from '../../store/list.ts';
 import { type Base, changedSince, checkOut, findFiles } from '../../suite/git.ts';
 import { type Launched, type LaunchOptions, launch } from './launch.ts';
+import { tryParseJson, tryReadFile } from '../../base/attempt.ts';
 
 export interface BaseSettings extends Base {
   /** The directory of the configuration, in which `setup` runs. */
@@ -118,14 +119,8 @@ function findProjectCode(paths: readonly string[], base: Base): string | undefin
 
 /** `name@version`. Undefined for a manifest that cannot be read, such as one in an archive of Yarn. */
 function readPackageId(manifest: string): string | undefined {
-  try {
-    const { name = '', version = '' } = JSON.parse(readFileSync(manifest, 'utf8').trim()) as Partial<
-      Record<string, string>
-    >;
-    return `${name}@${version}`;
-  } catch {
-    return undefined;
-  }
+  const fields = tryParseJson(tryReadFile(manifest).trim()) as Partial<Record<string, string>> | undefined;
+  return fields ? `${fields['name'] ?? ''}@${fields['version'] ?? ''}` : undefined;
 }
 
 async function setUp(command: string, cwd: string, signal: AbortSignal): Promise<void> {

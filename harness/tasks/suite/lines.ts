@@ -1,6 +1,7 @@
 /** Turns the outcome of a run into a line of the journal, for simulated runs and for launched commands. */
 import { relative, sep } from 'node:path';
 import { EXIT } from '../../base/errors.ts';
+import { defined } from '../../base/json.ts';
 import type { Outcome } from '../../explore/evaluate/evaluate.ts';
 import { fatalName } from '../../history/failure-name.ts';
 import { keepRelevant } from '../../run/checks/requirements.ts';
@@ -18,66 +19,47 @@ export function inStore(store: string, directory: string): string {
   return relative(store, directory).split(sep).join('/');
 }
 
-export function simulatedFacts(
+export function simulatedFacts(entry: JournalEntry, scenario: Scenario, outcome: Outcome): RunFacts {
+  const planned = [...new Set(scenario.faults.map(({ plan }) => plan.family))];
+  return { ...toFacts(entry, scenario.workload, outcome), ...(outcome.valid === 'unknown' && { planned }) };
+}
+
+export function launchedFacts(entry: JournalEntry, { run, code, error }: Launched, store: string): RunFacts {
+  if (run === undefined) return troubleFacts(code === EXIT.usage ? 'usage' : 'harness', error);
+  const { directory, plan, results, asserted } = run;
+  const { valid, counts, shown } = results;
+  const problem = results.harnessProblems.at(0);
+  const outcome = defined({
+    symptoms: valid === false ? symptomsOf(results) : undefined,
+    tested: valid === true ? claimedProperties(results, true) : undefined,
+    confirmed: confirmedFamilies(results.faults),
+    unknown: valid === true ? undefined : results.summary,
+    ...(problem && { unknown: `${problem.title}: ${problem.explanation}`, harnessFailed: true }),
+  });
+  const facts = toFacts(entry, plan.workload, { ...outcome, valid, counts, ...defined({ shown, asserted }) });
+  return { ...facts, directory: inStore(store, directory) };
+}
+
+function toFacts(
   { claims, requires = [] }: JournalEntry,
-  scenario: Scenario,
-  outcome: Outcome,
+  workload: string,
+  outcome: Partial<Outcome> & Pick<Outcome, 'valid'>,
 ): RunFacts {
-  const { valid, failure, symptoms, unknown, confirmed = [], tested, asserted, covered } = outcome;
+  const { valid, failure, symptoms, unknown, confirmed = [], counts = {}, asserted, covered } = outcome;
+  const sentence = symptoms?.sentence ?? failure?.summary ?? (unknown && withMoreTime(unknown, 'suite'));
   return {
     valid,
-    workload: scenario.workload,
+    workload,
     families: [...confirmed],
-    succeeded: countSuccesses(outcome.counts),
-    planned: valid === 'unknown' ? [...new Set(scenario.faults.map(({ plan }) => plan.family))] : undefined,
-    tested: tested?.map((claim) => claims.indexOf(claim)),
+    succeeded: Object.fromEntries(Object.entries(counts).map(([f, { ok }]) => [f, ok])),
+    tested: outcome.tested?.map((claim) => claims.indexOf(claim)),
     asserted,
     covered,
-    failures: failure && [...(symptoms?.names ?? [fatalName(failure.kind, failure.summary)])],
-    sentence: (symptoms?.sentence ?? failure?.summary ?? (unknown && withMoreTime(unknown, 'suite')))?.slice(
-      0,
-      SENTENCE_MAX,
-    ),
+    failures: symptoms ? [...symptoms.names] : failure && [fatalName(failure.kind, failure.summary)],
+    sentence: sentence?.slice(0, SENTENCE_MAX),
     shown: keepRelevant(outcome.shown ?? { met: [] }, requires),
     trouble: outcome.harnessFailed === true ? 'harness' : undefined,
   };
-}
-
-export function launchedFacts(
-  { claims, requires = [] }: JournalEntry,
-  { run, code, error }: Launched,
-  store: string,
-): RunFacts {
-  if (run === undefined) return troubleFacts(code === EXIT.usage ? 'usage' : 'harness', error);
-  const { directory, plan, results, asserted } = run;
-  const { valid, faults, harnessProblems } = results;
-  const symptoms = valid === false ? symptomsOf(results) : undefined;
-  const problem = harnessProblems.at(0);
-  const doubt =
-    problem === undefined
-      ? withMoreTime(results.summary, 'suite')
-      : `${problem.title}: ${problem.explanation}`;
-  return {
-    valid,
-    workload: plan.workload,
-    families: confirmedFamilies(faults),
-    succeeded: countSuccesses(results.counts),
-    tested:
-      valid === true ? claimedProperties(results, true).map((claim) => claims.indexOf(claim)) : undefined,
-    asserted,
-    failures: symptoms && [...symptoms.names],
-    sentence:
-      valid === true && problem === undefined
-        ? undefined
-        : (symptoms?.sentence ?? doubt).slice(0, SENTENCE_MAX),
-    shown: keepRelevant(results.shown ?? { met: [] }, requires),
-    trouble: problem && 'harness',
-    directory: inStore(store, directory),
-  };
-}
-
-function countSuccesses(counts: Outcome['counts'] = {}): Record<string, number> {
-  return Object.fromEntries(Object.entries(counts).map(([f, { ok }]) => [f, ok]));
 }
 
 export function troubleFacts(trouble: 'harness' | 'usage', message: string): RunFacts {

@@ -216,9 +216,9 @@ async function choose(
     const requires = entry.about.requires?.filter((one) =>
       planned.some((faults) => faults?.has(one) !== false),
     );
-    const again = {
+    const again: Partial<PlannedEntry> = {
       runs: seeds.length,
-      seedOf: (run: number) => seeds[run],
+      seedAt: (run: number) => seeds[run],
       about: { ...entry.about, ...toJournalRequirements(requires ?? []), required: undefined },
     };
     chosen.push({ entry: seeds.length === 0 ? entry : { ...entry, ...again }, content });

@@ -1,7 +1,7 @@
 /** Removes what dead runs left behind, and nothing else. */
 import assert from 'node:assert/strict';
 import { hostname } from 'node:os';
-import { reapLeftovers } from '../../../harness/tasks/common/cluster-steps.ts';
+import { prepareRuntime } from '../../../harness/tasks/common/cluster-steps.ts';
 import { findEngine } from '../../../harness/engine/docker/engine.ts';
 import { imageName } from '../../../harness/engine/image/image.ts';
 import { dockerRuntime } from '../../../harness/runtimes/docker/runtime.ts';
@@ -42,7 +42,7 @@ describe('docker reap', () => {
   it('should remove everything that a dead owner left behind', async () => {
     await leave('dead', { 'splitbrain.owner': DEAD });
     const removed: string[] = [];
-    await reapLeftovers(dockerRuntime, (line) => removed.push(line));
+    await prepareRuntime(dockerRuntime, { phase: (line) => removed.push(line) });
     for (const kind of ['container', 'network', 'volume']) {
       assert.ok(
         removed.includes(`cleaned up after a dead run: ${kind} ${name('dead')}`),

@@ -9,6 +9,7 @@ import { createHash } from 'node:crypto';
 import { brotliCompressSync, brotliDecompressSync, constants } from 'node:zlib';
 import { z } from 'zod';
 import type { Header, Line, RunLine } from '../../../suite/journal.ts';
+import { tryParseJson } from '../../../base/attempt.ts';
 
 /** Begins each frame. The number changes with the format. */
 export const FRAME_MARK = 'splitbrain-results/1 ';
@@ -78,17 +79,8 @@ export type JournalLine = Partial<
 >;
 
 export function parseJournalLines(body: Buffer): JournalLine[] {
-  return body
-    .toString()
-    .trimEnd()
-    .split('\n')
-    .map((text) => {
-      try {
-        return { ...(JSON.parse(text) as JournalLine) };
-      } catch {
-        return {};
-      }
-    });
+  const lines = body.toString().trimEnd().split('\n');
+  return lines.map((text) => ({ ...(tryParseJson(text) as JournalLine | undefined) }));
 }
 
 function checksum(number: string, packed: string): string {

@@ -43,23 +43,23 @@ describe('reading an earlier run', () => {
   it('should return the scenario of a simulated run, which generates its operations again', async () => {
     const settings = { ...DEFAULT_SETTINGS, loss: 0.25 };
     write({ settings, progressLimitMs: 7000 });
-    const { scenario, history, complete, asked, failure } = await readStoredRun(directory);
+    const { scenario, history, complete, requested, failure } = await readStoredRun(directory);
     assert.deepEqual(scenario.faults, SCHEDULE);
     assert.deepEqual(scenario.settings, settings);
     const { seed, variant, rate, final, progressLimitMs, operations } = scenario;
     assert.deepEqual([seed, variant, rate, final], ['1', 'local-reads', 200, true]);
     assert.deepEqual([progressLimitMs, operations], [7000, undefined]);
     assert.deepEqual([history, complete], [HISTORY, true]);
-    assert.deepEqual(asked, { nemesis: 'partition,kill,pause', intervalMs: 5000 });
+    assert.deepEqual(requested, { nemesis: 'partition,kill,pause', intervalMs: 5000 });
     assert.equal(failure?.kind, 'linearizable');
   });
 
   it('should keep operations that were written in the plan', async () => {
     const operations = [{ at: 5, thread: 2, f: 'read', value: null, key: 'x' }];
     write({ operations, final: false, intervalMs: 0 });
-    const { scenario, asked } = await readStoredRun(directory);
+    const { scenario, requested } = await readStoredRun(directory);
     assert.deepEqual([scenario.operations, scenario.final, scenario.rate], [operations, false, undefined]);
-    assert.equal(asked, undefined);
+    assert.equal(requested, undefined);
   });
 
   it('should ask for a confirmed fault only if a repro of real nodes has faults', async () => {
@@ -67,8 +67,8 @@ describe('reading an earlier run', () => {
     const { scenario, failure } = await readStoredRun(directory);
     const askedOf = async (runtime, faults = SCHEDULE) => {
       const file = writeRepro(directory, { scenario: { ...scenario, faults }, failure, runtime });
-      const { asked } = await readStoredRun(file);
-      return asked !== undefined && asksForFaults(asked);
+      const { requested } = await readStoredRun(file);
+      return requested !== undefined && asksForFaults(asked);
     };
     assert.deepEqual(
       [await askedOf('docker'), await askedOf('docker', []), await askedOf()],

@@ -115,6 +115,12 @@ describe('the plan of a suite', () => {
     assert.equal((await seeded({}, { seed: one.seed })).first, one.first);
   });
 
+  it('should repeat exactly the seeds that are selected', async () => {
+    const only = new Map([['raft on sim', ['41', '7']]]);
+    const [{ runs, seedAt }] = (await plan({ tests: [RAFT] }, { only })).entries;
+    assert.deepEqual([runs, seedAt(0), seedAt(1)], [2, '41', '7']);
+  });
+
   it('should begin every search with a run that has faults', async () => {
     for (const seed of 'abcdefgh') {
       const [entry] = (await plan({ tests: [{ ...RAFT, nemesis: 'kill' }] }, { seed })).entries;
