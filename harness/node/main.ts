@@ -13,7 +13,7 @@ import { EXIT_PORT_TAKEN, readNodeConfig, type NodeConfig } from './config.ts';
 import { openNode } from './embedded.ts';
 import { DIED_AT_MOMENT, DYING_OF_FAULT } from './fault-state.ts';
 import { NodeFaults } from './faults.ts';
-import { FunctionThread, serveFunctions } from './function-thread.ts';
+import { FunctionThread, serveFunctions } from './functions/function-thread.ts';
 import { createLog } from './log.ts';
 import type { NodeClock, NodeId, NodeLog, NodeProgram } from './program.ts';
 import { hasFunctions, unstartedWords } from './start.ts';

@@ -20,7 +20,7 @@ import { HarnessError, messageOf } from '../base/errors.ts';
 import { loadRunRepro } from './repro/run-repro.ts';
 import { type Recorder, openRecorder } from '../history/recorder.ts';
 import type { History } from '../history/operation.ts';
-import { writeRunFile } from '../base/run-file.ts';
+import { writeRunFile } from '../base/files/run-file.ts';
 import { RUN_FILES, createRunDirectory, linkLatest, writeRunJson } from '../store/directory.ts';
 import { openTrace } from '../store/load.ts';
 import { areLogsComplete, readNodeLogs } from '../store/node-logs.ts';

@@ -4,7 +4,7 @@
  */
 import { existsSync, mkdirSync, renameSync, rmSync, statSync, symlinkSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve } from 'node:path';
-import { noRoom, writeRunFile } from '../base/run-file.ts';
+import { noRoom, writeRunFile } from '../base/files/run-file.ts';
 
 export const RUN_FILES = {
   plan: 'test.json',

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { messageOf } from '../base/errors.ts';
 import type { Problem } from '../history/checker.ts';
 import type { Reporter, RunRecord } from './reporter.ts';
-import { writeRunFile } from '../base/run-file.ts';
+import { writeRunFile } from '../base/files/run-file.ts';
 import { RUN_FILES, writeRunJson } from './directory.ts';
 import { releaseDiskSpace } from './running.ts';
 

@@ -5,7 +5,7 @@
 import { join } from 'node:path';
 import { z } from 'zod';
 import { UsageError } from '../base/errors.ts';
-import { readJson } from '../base/json-file.ts';
+import { readJson } from '../base/files/json-file.ts';
 import type { FaultEffect } from '../cluster/fault.ts';
 import type { Habits } from '../history/habits.ts';
 import { certainShape, needShape } from './diagnosis.ts';

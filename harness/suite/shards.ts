@@ -4,7 +4,7 @@
  */
 import { z } from 'zod';
 import { UsageError } from '../base/errors.ts';
-import { readJson } from '../base/json-file.ts';
+import { readJson } from '../base/files/json-file.ts';
 
 export interface Shard {
   /** Counted from 1. */

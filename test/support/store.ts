@@ -3,7 +3,7 @@ import { relative } from 'node:path';
 import type { Validity } from '../../harness/history/checker.ts';
 import { formatLine } from '../../harness/history/formats/jsonl.ts';
 import type { RunResults, TestPlan } from '../../harness/store/results.ts';
-import { writeRunFile } from '../../harness/base/run-file.ts';
+import { writeRunFile } from '../../harness/base/files/run-file.ts';
 import { createRunDirectory, linkLatest, writeRunJson } from '../../harness/store/directory.ts';
 import { sampleRecord } from './run-record.ts';
 

@@ -8,7 +8,7 @@ import type { AgentOptions } from 'node:https';
 import { join } from 'node:path';
 import { attempt } from '../../base/attempt.ts';
 import { UsageError, messageOf } from '../../base/errors.ts';
-import { readText } from '../../base/json-file.ts';
+import { readText } from '../../base/files/json-file.ts';
 import { ensureHome } from '../../base/home.ts';
 import { isJsonObject } from '../../base/json.ts';
 

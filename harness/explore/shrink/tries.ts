@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { HarnessError, messageOf } from '../../base/errors.ts';
-import { readJson } from '../../base/json-file.ts';
+import { readJson } from '../../base/files/json-file.ts';
 import type { Runtime } from '../../cluster/cluster.ts';
 import type { FaultPlan } from '../../cluster/fault.ts';
 import { asItRan, type Scenario } from '../../run/repro/scenario.ts';

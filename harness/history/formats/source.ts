@@ -4,7 +4,7 @@
  * not even fit into memory.
  */
 import { UsageError } from '../../base/errors.ts';
-import { encodingFault, Utf8Converter } from '../../base/encoding.ts';
+import { encodingFault, Utf8Converter } from '../../base/files/encoding.ts';
 import { withNewlines, withoutUnseen } from './plain-text.ts';
 
 const NEWLINE = 0x0a;

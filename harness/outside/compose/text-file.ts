@@ -1,7 +1,7 @@
 /** Reads a compose file or a file of variables, in the encodings in which editors save it. */
 import { readFileSync, statSync } from 'node:fs';
 import { UsageError, messageOf } from '../../base/errors.ts';
-import { Utf8Converter, encodingFault } from '../../base/encoding.ts';
+import { Utf8Converter, encodingFault } from '../../base/files/encoding.ts';
 
 const MIB_MAX = 1;
 

@@ -5,7 +5,7 @@
 import { z } from 'zod';
 import type { FaultFamily } from '../../cluster/fault.ts';
 import { UsageError } from '../../base/errors.ts';
-import { readJson } from '../../base/json-file.ts';
+import { readJson } from '../../base/files/json-file.ts';
 import { isJsonObject, type Json, type JsonObject } from '../../base/json.ts';
 import type { NodeId } from '../../node/program.ts';
 import { createRandom } from '../../base/random.ts';

@@ -7,7 +7,7 @@ import { basename, dirname, join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { z } from 'zod';
 import { UsageError } from '../../base/errors.ts';
-import { readJson } from '../../base/json-file.ts';
+import { readJson } from '../../base/files/json-file.ts';
 import { defined } from '../../base/json.ts';
 import { version } from '../../base/version.ts';
 import { printable } from '../../base/words.ts';
@@ -15,7 +15,7 @@ import { isPath } from '../load-target.ts';
 import { targetFrom } from '../checkout.ts';
 import type { RunRepro } from '../../store/reporter.ts';
 import type { Failure } from '../../store/results.ts';
-import { writeRunFile } from '../../base/run-file.ts';
+import { writeRunFile } from '../../base/files/run-file.ts';
 import { RUN_FILES } from '../../store/directory.ts';
 import { parseScenario, type Scenario } from './scenario.ts';
 

@@ -7,7 +7,7 @@ import { basename, join } from 'node:path';
 import { findOnPath } from '../../engine/executable.ts';
 import { HAS_PROC } from '../../engine/process-table.ts';
 import type { NodeId } from '../../node/program.ts';
-import { writeRunFile } from '../../base/run-file.ts';
+import { writeRunFile } from '../../base/files/run-file.ts';
 import { bundleNode } from '../../engine/bundle.ts';
 import {
   emulated,

@@ -5,7 +5,7 @@
 import { mkdirSync } from 'node:fs';
 import { dirname, basename } from 'node:path';
 import { HarnessError } from '../../base/errors.ts';
-import { writeRunFile } from '../../base/run-file.ts';
+import { writeRunFile } from '../../base/files/run-file.ts';
 import { LOOPBACK } from '../../cluster/ports.ts';
 import type { Address } from '../../node/config.ts';
 import type { NodeId } from '../../node/program.ts';

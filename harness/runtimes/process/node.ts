@@ -4,7 +4,7 @@ import { appendFileSync, existsSync, mkdirSync, readFileSync, readdirSync, rmSyn
 import { join } from 'node:path';
 import { HarnessError } from '../../base/errors.ts';
 import { eventually } from '../../base/polling.ts';
-import { writeRunFile } from '../../base/run-file.ts';
+import { writeRunFile } from '../../base/files/run-file.ts';
 import { DESCRIPTOR_SCRIPTS } from '../../engine/descriptors.ts';
 import { runCommand } from '../../engine/run-command.ts';
 import { LocalNode } from '../../engine/process/local-node.ts';

@@ -2,7 +2,7 @@
  * The functions of a simulated node. A function really runs within one event, under the same guard as the program. Its
  * outcome arrives after a virtual time that depends only on its steps, and the node goes on meanwhile.
  */
-import { copyOf, FunctionRunner } from '../../node/function-runner.ts';
+import { copyOf, FunctionRunner } from '../../node/functions/function-runner.ts';
 import type { FunctionOutcome, NodeFunction, NodeFunctions } from '../../node/program.ts';
 import { runUnwatched } from './guard/blame.ts';
 import { supervisor } from './guard/supervisor.ts';

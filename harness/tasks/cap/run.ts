@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { type CapCell, type CapReport, type CapTarget, capPage } from '../../../reports/index.ts';
 import { HarnessError, messageOf } from '../../base/errors.ts';
-import { writeRunFile } from '../../base/run-file.ts';
+import { writeRunFile } from '../../base/files/run-file.ts';
 import { fromHere } from '../../base/shell.ts';
 import { version } from '../../base/version.ts';
 import type { Evaluator, Outcome } from '../../explore/evaluate/evaluate.ts';

@@ -10,7 +10,7 @@ import type { ModelSource } from '../../../checkers/index.ts';
 import { models } from '../../../checkers/models/index.ts';
 import { loadModel } from '../../../checkers/models/load.ts';
 import { UsageError } from '../../base/errors.ts';
-import { parseJson } from '../../base/json-file.ts';
+import { parseJson } from '../../base/files/json-file.ts';
 import type { LeftOut, Validity } from '../../history/checker.ts';
 import { onlyForm } from '../../history/formats/edn/reader.ts';
 import { parseExact } from '../../history/formats/entries/json-reader.ts';

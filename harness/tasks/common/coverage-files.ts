@@ -3,7 +3,7 @@ import { accessSync, constants, mkdirSync, statSync } from 'node:fs';
 import { basename, dirname, join, parse, resolve } from 'node:path';
 import { type CoverageReport, coverageReport, lcovText, unreachedText } from '../../../reports/coverage.ts';
 import { UsageError, messageOf } from '../../base/errors.ts';
-import { writeRunFile } from '../../base/run-file.ts';
+import { writeRunFile } from '../../base/files/run-file.ts';
 import { fromHere } from '../../base/shell.ts';
 import type { FileCoverage } from '../../explore/coverage/tally.ts';
 

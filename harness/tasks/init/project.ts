@@ -8,7 +8,7 @@ import { existsSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve, sep } from 'node:path';
 import { z } from 'zod';
 import { UsageError, messageOf } from '../../base/errors.ts';
-import { readJson } from '../../base/json-file.ts';
+import { readJson } from '../../base/files/json-file.ts';
 import { quoted } from '../../base/shell.ts';
 import { version } from '../../base/version.ts';
 

@@ -6,7 +6,7 @@ import type { Suite } from '../../../reports/suite/suite.ts';
 import { suiteSummary } from '../../../reports/suite/summary.ts';
 import { SIGNATURE, viewPage } from '../../../reports/suite/view.ts';
 import { UsageError } from '../../base/errors.ts';
-import { writeRunFile } from '../../base/run-file.ts';
+import { writeRunFile } from '../../base/files/run-file.ts';
 import { Catalogue } from './catalogue.ts';
 
 export const PAGE_FILES = ['index.html', 'summary.md'] as const;

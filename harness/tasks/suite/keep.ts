@@ -9,7 +9,7 @@ import { type Repro, reproFor, reproText } from '../../run/repro/repro.ts';
 import { failsAlike } from '../../explore/shrink/shrink.ts';
 import type { Testbed } from '../../explore/testbed.ts';
 import { fromHere, quoted } from '../../base/shell.ts';
-import { writeRunFile } from '../../base/run-file.ts';
+import { writeRunFile } from '../../base/files/run-file.ts';
 import { makeDirectory } from '../../store/directory.ts';
 import { findConfig, loadConfig } from '../../suite/config-shape.ts';
 import { simRuntime } from '../../runtimes/sim/runtime.ts';

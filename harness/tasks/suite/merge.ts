@@ -9,7 +9,7 @@ import { reproText } from '../../run/repro/repro.ts';
 import { storedRepro } from '../../run/repro/run-repro.ts';
 import { targetFrom } from '../../run/checkout.ts';
 import { isPath } from '../../run/load-target.ts';
-import { writeRunFile } from '../../base/run-file.ts';
+import { writeRunFile } from '../../base/files/run-file.ts';
 import { RUN_FILES } from '../../store/directory.ts';
 import { type Expected, joinAttempts } from '../../suite/attempts.ts';
 import { commitOf } from '../../suite/git.ts';

@@ -11,7 +11,7 @@ import type { Scenario } from '../../run/repro/scenario.ts';
 import { RUN_FILES, isRunDirectory, makeDirectory } from '../../store/directory.ts';
 import { resolveRuntime } from '../../stock/registry.ts';
 import { type PlannedEntry, describeTarget, estimateRunMs, toJournalRequirements } from './entry.ts';
-import { writeRunFile } from '../../base/run-file.ts';
+import { writeRunFile } from '../../base/files/run-file.ts';
 import { fnv1a } from '../../base/fnv.ts';
 import { checkerInName } from '../../history/failure-name.ts';
 import { reproFor, reproText } from '../../run/repro/repro.ts';

@@ -1,6 +1,6 @@
 /** `up --option name=value`: settings of a target's nodes. A name that the target does not list is a mistake. */
 import { didYouMean, UsageError } from '../../base/errors.ts';
-import { parseJson } from '../../base/json-file.ts';
+import { parseJson } from '../../base/files/json-file.ts';
 import type { Json, JsonObject } from '../../base/json.ts';
 import type { Target } from '../../run/target.ts';
 

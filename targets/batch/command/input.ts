@@ -5,7 +5,7 @@
 import { accessSync, constants, createReadStream, statSync } from 'node:fs';
 import { printable } from '../../../harness/base/words.ts';
 import { messageOf, UsageError } from '../../../harness/base/errors.ts';
-import { encodingFault, Utf8Converter } from '../../../harness/base/encoding.ts';
+import { encodingFault, Utf8Converter } from '../../../harness/base/files/encoding.ts';
 import { withNewlines } from '../../../harness/history/formats/plain-text.ts';
 
 const NEWLINE = 0x0a;

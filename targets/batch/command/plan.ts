@@ -4,12 +4,12 @@ import { dirname, join, resolve } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { examples } from '../../lib/batch-jobs/index.ts';
 import { importUserModule, whyNotLoaded } from '../../../harness/base/entry-points.ts';
-import { parseJson } from '../../../harness/base/json-file.ts';
+import { parseJson } from '../../../harness/base/files/json-file.ts';
 import { didYouMean, messageOf, UsageError } from '../../../harness/base/errors.ts';
 import type { Json, JsonObject } from '../../../harness/base/json.ts';
 import { moduleBeside } from '../../../harness/base/module-url.ts';
 import { loadTarget } from '../../../harness/run/load-target.ts';
-import { writeRunFile } from '../../../harness/base/run-file.ts';
+import { writeRunFile } from '../../../harness/base/files/run-file.ts';
 import { createRunDirectory } from '../../../harness/store/directory.ts';
 import { parseHost, type OwnCluster } from '../../../harness/tasks/common/own-cluster.ts';
 import {

@@ -14,7 +14,7 @@ import { cut } from '../../../reports/words.ts';
 import type { Cluster } from '../../../harness/cluster/cluster.ts';
 import { EXIT, HarnessError, messageOf, UsageError } from '../../../harness/base/errors.ts';
 import { fromHere } from '../../../harness/base/shell.ts';
-import { writeRunFile } from '../../../harness/base/run-file.ts';
+import { writeRunFile } from '../../../harness/base/files/run-file.ts';
 import { sleep } from '../../../harness/base/time.ts';
 import { interruptibly, type Watch } from '../../../harness/tasks/common/cluster-steps.ts';
 import { untilAborted, withOwnCluster } from '../../../harness/tasks/common/own-cluster.ts';

@@ -13,7 +13,7 @@ import {
   decodeFrame,
   parseJournalLines,
 } from './frames.ts';
-import { noRoom } from '../../../base/run-file.ts';
+import { noRoom } from '../../../base/files/run-file.ts';
 
 const PLAIN_LINES_MAX = 12;
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { readJson } from '../../../../harness/base/json-file.ts';
+import { readJson } from '../../../../harness/base/files/json-file.ts';
 import { LIMITS } from '../../../../harness/base/limits.ts';
 import { duration, wholeNumber } from '../../../../harness/plan/values.ts';
 import { ROOT, temporaryDirectory } from '../../../support/e2e/cli.ts';

@@ -13,7 +13,7 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
-import { writeRunFile } from '../../../../harness/base/run-file.ts';
+import { writeRunFile } from '../../../../harness/base/files/run-file.ts';
 import {
   createRunDirectory,
   isRunDirectory,

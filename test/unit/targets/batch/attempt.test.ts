@@ -1,6 +1,6 @@
 /** An attempt whose task pauses, with a runner that may stop a call at its very end and start it again. */
 import assert from 'node:assert/strict';
-import { FunctionRunner } from '../../../../harness/node/function-runner.ts';
+import { FunctionRunner } from '../../../../harness/node/functions/function-runner.ts';
 import { Attempt } from '../../../../targets/batch/attempt.ts';
 import { functionsOf } from '../../../../targets/batch/functions.ts';
 import { mapReduce } from '../../../../targets/mapreduce/rounds.ts';

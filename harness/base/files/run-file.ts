@@ -1,7 +1,7 @@
 /** Writes files into the directory of a run, for the store and the runtimes. */
 import { existsSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { HarnessError, messageOf } from './errors.ts';
+import { HarnessError, messageOf } from '../errors.ts';
 
 /** Writes a file of the run, whole or not at all. Throws a HarnessError with a remedy if the disk is full. */
 export function writeRunFile(directory: string, name: string, text: string): void {

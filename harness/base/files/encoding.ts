@@ -3,7 +3,7 @@
  * while it is read. Other encodings are refused, because a wrong guess could make two different values equal.
  */
 import { isUtf8 } from 'node:buffer';
-import { UsageError } from './errors.ts';
+import { UsageError } from '../errors.ts';
 
 type Encoding = 'utf-8' | 'utf-16le' | 'utf-16be' | 'utf-32';
 

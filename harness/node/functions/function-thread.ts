@@ -3,11 +3,11 @@
  * heap is limited, so that a function that uses up memory ends the thread and not the node. The next call starts a new
  * thread.
  */
-import { oneAtATime } from '../base/settle.ts';
-import { insideThread, startThread, type Thread } from '../base/threads/thread.ts';
-import type { Logged } from './assertions.ts';
+import { oneAtATime } from '../../base/settle.ts';
+import { insideThread, startThread, type Thread } from '../../base/threads/thread.ts';
+import type { Logged } from '../assertions.ts';
 import { copyOf, FunctionRunner, type FunctionCall } from './function-runner.ts';
-import type { FunctionData, FunctionOutcome, NodeFunctions, NodeProgram } from './program.ts';
+import type { FunctionData, FunctionOutcome, NodeFunctions, NodeProgram } from '../program.ts';
 
 /** The thread's share of the node's memory. The rest is for Node.js, the main thread, and buffers. */
 const HEAP_SHARE = 5 / 16;

@@ -1,10 +1,10 @@
 /** Reads JSON files that people keep and edit, however their editor has saved them. */
 import { readFileSync } from 'node:fs';
-import { UsageError, messageOf } from './errors.ts';
+import { UsageError, messageOf } from '../errors.ts';
 import { encodingFault, Utf8Converter } from './encoding.ts';
-import type { Json } from './json.ts';
-import { LIMITS, withinLimit } from './limits.ts';
-import { plural, printable } from './words.ts';
+import type { Json } from '../json.ts';
+import { LIMITS, withinLimit } from '../limits.ts';
+import { plural, printable } from '../words.ts';
 
 /** The text of a file in UTF-8 or UTF-16, without a byte order mark. Throws a UsageError that begins with `name`. */
 export function readText(file: string, name = file): string {

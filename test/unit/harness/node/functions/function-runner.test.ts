@@ -1,6 +1,6 @@
 /** The deadline of a function counts processor time. test/integration/node-context.ts has the rest. */
 import assert from 'node:assert/strict';
-import { FunctionRunner } from '../../../../harness/node/function-runner.ts';
+import { FunctionRunner } from '../../../../../harness/node/functions/function-runner.ts';
 
 describe('the deadline of a function', () => {
   const run = (code) =>

@@ -7,11 +7,11 @@
  * the function starts again with a longer timeout.
  */
 import { createContext, Script } from 'node:vm';
-import { messageOf } from '../base/errors.ts';
-import { received } from '../base/json.ts';
-import { formatDuration, timerMs } from '../base/time.ts';
-import { usedCpuMs } from './clock.ts';
-import type { FunctionData, FunctionOutcome, NodeFunction } from './program.ts';
+import { messageOf } from '../../base/errors.ts';
+import { received } from '../../base/json.ts';
+import { formatDuration, timerMs } from '../../base/time.ts';
+import { usedCpuMs } from '../clock.ts';
+import type { FunctionData, FunctionOutcome, NodeFunction } from '../program.ts';
 
 /** V8's timeout for the first attempt, as a multiple of the deadline. */
 const FIRST_LIMIT = 1.5;
