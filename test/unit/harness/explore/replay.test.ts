@@ -68,7 +68,7 @@ describe('reading an earlier run', () => {
     const askedOf = async (runtime, faults = SCHEDULE) => {
       const file = writeRepro(directory, { scenario: { ...scenario, faults }, failure, runtime });
       const { requested } = await readStoredRun(file);
-      return requested !== undefined && asksForFaults(asked);
+      return requested !== undefined && asksForFaults(requested);
     };
     assert.deepEqual(
       [await askedOf('docker'), await askedOf('docker', []), await askedOf()],
