@@ -30,7 +30,7 @@ import { isRunning, loadOutline, loadRun, type LoadedRun } from '../../store/loa
 import { readPlan } from '../../store/shapes.ts';
 import type { Joined } from '../../suite/attempts.ts';
 import type { Gate } from '../../suite/gate.ts';
-import { type Journal, findJournals, readJournal } from '../../suite/journal.ts';
+import { findJournals, readJournal } from '../../suite/journal.ts';
 import { faults } from '../../../nemesis/index.ts';
 import { placeRuns, unstoredRows } from './unstored.ts';
 import { attempt } from '../../base/attempt.ts';
