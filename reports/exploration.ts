@@ -126,7 +126,16 @@ export interface FoundFailure {
   readonly further?: string;
 }
 
-const LINES_MAX = { screen: 24, summary: 3, reason: 2, reasons: 4, failures: 3, drawn: 4, code: 4 } as const;
+const LINES_MAX = {
+  screen: 24,
+  summary: 3,
+  reason: 2,
+  reasons: 4,
+  failures: 3,
+  drawn: 4,
+  code: 4,
+  event: 4,
+} as const;
 const FAULTS_NAMED = 3;
 const UNREPEATABLE =
   'It did not fail when it ran again, so the program depends on something besides the seed. ' +
@@ -284,7 +293,9 @@ function foundLines(found: FoundFailure, isOnly: boolean, spare: number, room: n
   const { kind, summary, seed, after, directory, report, command, shrunk, further, drawn = [] } = found;
   const words = `${kind} in run ${formatCount(after)}, seed ${seed}: ${found.sentence ?? summary}`;
   const code = placeLines(found.place, room, Math.min(spare, isOnly ? LINES_MAX.code : 1));
-  const certain = wrap(found.certain ?? '', room, isOnly && spare - code.length > 2 ? 2 : 0);
+  // One line stays for what was drawn, and an event does not fit on a single one.
+  const eventMax = Math.min(spare - code.length - 1, LINES_MAX.event);
+  const certain = wrap(found.certain ?? '', room, isOnly && eventMax > 1 ? eventMax : 0);
   const drawnMax = spare - code.length - certain.length;
   return [
     ...labelled('Found', wrap(words, room, isOnly ? LINES_MAX.summary : LINES_MAX.reason)),
