@@ -75,7 +75,9 @@ describe('clusterProperty and the search space of a target', () => {
       .flat();
 
   it('should pass a correct target that needs timely messages', async () => {
-    await fc.assert(clusterProperty(threePhaseCommit), { seed: 1, numRuns: 10, endOnFailure: true });
+    // Without timely messages, run 29 commits too early.
+    const property = clusterProperty(threePhaseCommit, { timeLimit: '2s' });
+    await fc.assert(property, { seed: 1, numRuns: 40, endOnFailure: true });
   });
 
   it('should lose and hold back messages only if the target can bear that', () => {
