@@ -7,6 +7,7 @@ import { verdictWords } from '../../../reports/words.ts';
 import { fromHere } from '../../base/shell.ts';
 import type { Evaluator, Outcome } from '../../explore/evaluate/evaluate.ts';
 import { outcomeOfRun } from '../../explore/evaluate/real-evaluator.ts';
+import type { Missing } from '../../run/checks/requirements.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { createRun } from '../../run/run.ts';
 import type { Watch } from '../common/cluster-steps.ts';
@@ -58,4 +59,16 @@ export class RealRuns implements Evaluator {
       unconfirmed: families.filter((name) => !this.#confirmed.has(name)),
     };
   }
+}
+
+/** `real.missing` of the JSON report. Programs read it, so its words and their order do not change. */
+export function listMissing(missing: readonly Missing[]): string[] {
+  const names = (prefix: string): string[] =>
+    missing.flatMap(({ requirement }) =>
+      requirement.startsWith(prefix) ? requirement.slice(prefix.length) : [],
+    );
+  return [
+    ...names('workload ').map((name) => `the workload ${name}`),
+    ...names('fault ').map((name) => `a confirmed fault of the family ${name}`),
+  ];
 }

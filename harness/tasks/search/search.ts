@@ -16,7 +16,7 @@ import { withEvaluator } from '../common/runs.ts';
 import { type SearchContext, followUpFailures, storeUnknownRun } from './failures.ts';
 import { openSearchJournal } from './journal.ts';
 import type { PreparedExploration } from './plan.ts';
-import { RealRuns } from './real.ts';
+import { RealRuns, listMissing } from './real.ts';
 import { buildReport, summarizeProgress } from './report.ts';
 
 /** A real cluster that does not start takes a minute to say so. */
@@ -66,10 +66,7 @@ async function searchAndJudge(context: SearchContext): Promise<SearchResult> {
   const neverTrue = shard.count === 1 ? unmet(assertions, required) : [];
   const verdict = judgeSearch(exploration);
   const lacksEvidence = neverTrue.length > 0 || missing.length > 0;
-  const real = realRuns && {
-    ...realRuns.reach,
-    missing: missing.map(({ requirement }) => `the ${requirement}`),
-  };
+  const real = realRuns && { ...realRuns.reach, missing: listMissing(missing) };
   const report = {
     ...buildReport(exploration, verdict === true && lacksEvidence ? 'unknown' : verdict, context),
     ...defined({ real }),

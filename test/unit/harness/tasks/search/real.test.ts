@@ -6,6 +6,8 @@ import { prepareExploration } from '../../../../../harness/tasks/search/plan.ts'
 import { requiredAbilities } from '../../../../../harness/cluster/fault.ts';
 import { drawScenario } from '../../../../../harness/explore/swarm.ts';
 import { ROOT, temporaryDirectory } from '../../../../support/e2e/cli.ts';
+import { Checklist } from '../../../../../harness/run/checks/requirements.ts';
+import { listMissing } from '../../../../../harness/tasks/search/real.ts';
 
 const TALLY = join(ROOT, 'test/fixtures/outside/tally/target.ts');
 
@@ -77,5 +79,16 @@ describe('a search on real clusters', () => {
     assert.deepEqual(await required(undefined), ['fault', ...workloads]);
     assert.deepEqual(await required('kill,pause'), ['fault kill', 'fault pause', ...workloads]);
     assert.deepEqual(await required('none'), ['workload a', 'workload b']);
+  });
+});
+
+describe('the JSON report of a search on real clusters', () => {
+  it('should list missing workloads and faults in the released words', () => {
+    const checklist = new Checklist(['fault', 'fault pause', 'workload lock under a confirmed fault']);
+    assert.deepEqual(listMissing(checklist.missing), [
+      'the workload lock under a confirmed fault',
+      'a confirmed fault of the family pause',
+    ]);
+    assert.deepEqual(listMissing([]), []);
   });
 });
