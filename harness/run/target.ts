@@ -1,6 +1,6 @@
 /**
  * The contract of a target: the system under test, the clients' operations, the promises it makes, and broken variants.
- * docs/guides/own-system.md describes each part.
+ * docs/guides/node-programs.md describes each part.
  */
 import type { ClientFactory } from '../client/client.ts';
 import type { Membership } from '../cluster/membership.ts';
@@ -187,7 +187,7 @@ interface OutsideParts<Connection, Port extends string> extends Driver<Connectio
   readonly client?: Operations<Connection, Port> | ClientFactory;
 }
 
-/** A target whose system was not written for splitbrain: see docs/guides/outside-systems.md. */
+/** A target whose system was not written for splitbrain: see docs/guides/external-systems.md. */
 export interface OutsideTarget<Connection = unknown, Port extends string = string>
   extends
     OutsideParts<Connection, Port>,

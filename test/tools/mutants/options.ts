@@ -17,7 +17,7 @@ tests at least.
 Each measured row replaces its predecessor in test/tools/mutants/results.json at once. The tables in
 docs/broken-variants.md are made from that file. After an interruption, continue with "--missing".
 
-With --catalogue, it searches once for each planted mistake (docs/planted-mistakes.md), and records that in
+With --catalogue, it searches once for each planted mistake (docs/mutants.md), and records that in
 test/tools/mutants/catalogue/results.json. --missing, --quick, --tables and --out work there too.
 
 With --causes, it searches once for each variant, and tests its report. The repro is replayed without each fault that

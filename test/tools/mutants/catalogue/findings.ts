@@ -11,7 +11,7 @@ import { withTables } from '../table.ts';
 import { HALVES, type Planted } from './halves.ts';
 
 const RESULTS = new URL('./results.json', import.meta.url);
-const PAGE = new URL('../../../../docs/planted-mistakes.md', import.meta.url);
+const PAGE = new URL('../../../../docs/mutants.md', import.meta.url);
 
 const searchShape = z.strictObject({
   /** Only `found` counts. A mistake is `unusable` if its patch does not apply or load, or fails without faults. */
