@@ -2,6 +2,6 @@
  * Preload this module to run files that import `splitbrain` where it is not installed, as in this repository:
  * `mocha --require harness/register.ts`.
  */
-import { leadNamesHere } from './base/entry-points.ts';
+import { registerLoader } from './base/loading/loader.ts';
 
-leadNamesHere();
+registerLoader();

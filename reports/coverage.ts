@@ -63,35 +63,48 @@ function missed({ reached, all }: Share): number {
 
 /** The tracefile of lcov. Its counts are runs. */
 export function lcovText(coverage: readonly FileCoverage[]): string {
-  const records = coverage.flatMap(({ file, points }) => {
-    const of = (kind: PointKind): FileCoverage['points'] => points.filter(({ point }) => point[0] === kind);
-    const alike = Map.groupBy(of('function'), ({ point }) => point[3]);
-    // Readers know a function by its name, so the name must be unique in its file.
-    const named = of('function').map(({ point: [, line, column, name], runs }) => ({
-      line,
-      runs,
-      name: alike.get(name)?.length === 1 ? name : `${name}@${line}:${column}`,
-    }));
-    const { lines, functions, branches } = sharesOf(points);
-    return [
-      'TN:',
-      `SF:${file}`,
-      ...named.map(({ line, name }) => `FN:${line},${name}`),
-      ...named.map(({ runs, name }) => `FNDA:${runs},${name}`),
-      `FNF:${functions.all}`,
-      `FNH:${functions.reached}`,
-      ...[...Map.groupBy(of('branch'), ({ point }) => point[1])].flatMap(([line, own]) =>
-        own.map(({ runs }, branch) => `BRDA:${line},0,${branch},${runs}`),
-      ),
-      `BRF:${branches.all}`,
-      `BRH:${branches.reached}`,
-      ...of('line').map(({ point, runs }) => `DA:${point[1]},${runs}`),
-      `LF:${lines.all}`,
-      `LH:${lines.reached}`,
-      'end_of_record',
-    ];
+  return coverage
+    .flatMap(formatLcovRecord)
+    .map((line) => `${line}\n`)
+    .join('');
+}
+
+function formatLcovRecord({ file, points }: FileCoverage): string[] {
+  const { function: defined = [], line = [], branch = [] } = Object.groupBy(points, ({ point }) => point[0]);
+  const alike = Map.groupBy(defined, ({ point }) => point[3]);
+  // Readers know a function by its name, so the name must be unique in its file.
+  const functions = defined.map(({ point: [, number, column, name], runs }) => ({
+    number,
+    runs,
+    name: alike.get(name)?.length === 1 ? name : `${name}@${number}:${column}`,
+  }));
+  // genhtml requires a line record for every branch, also on a line without other code, such as `} else {`.
+  const lines = [...Map.groupBy([...line, ...branch], ({ point }) => point[1])].map(([number, own]) => ({
+    number,
+    runs: Math.max(...own.map(({ runs }) => runs)),
+    taken: own.filter(({ point }) => point[0] === 'branch').map(({ runs }) => runs),
+  }));
+  const branches = lines.flatMap(({ number, runs, taken }) => {
+    // genhtml also requires that a line that ran took a branch. If it took no written one, it took the implicit `else`.
+    const all = runs > 0 && Math.max(...taken) === 0 ? [...taken, runs] : taken;
+    return all.map((count, index) => ({ number, index, runs: count }));
   });
-  return records.map((line) => `${line}\n`).join('');
+  const totals = (prefix: string, all: readonly { readonly runs: number }[]): string[] => [
+    `${prefix}F:${all.length}`,
+    `${prefix}H:${all.filter(({ runs }) => runs > 0).length}`,
+  ];
+  return [
+    'TN:',
+    `SF:${file}`,
+    ...functions.map(({ number, name }) => `FN:${number},${name}`),
+    ...functions.map(({ runs, name }) => `FNDA:${runs},${name}`),
+    ...totals('FN', functions),
+    ...branches.map(({ number, index, runs }) => `BRDA:${number},0,${index},${runs}`),
+    ...totals('BR', branches),
+    ...lines.map(({ number, runs }) => `DA:${number},${runs}`),
+    ...totals('L', lines),
+    'end_of_record',
+  ];
 }
 
 /** Every unreached place on a line of its own, in the form that editors follow. */

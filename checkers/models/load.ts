@@ -42,7 +42,7 @@ function builtIn(name: string): Model {
 }
 
 async function fromModule(reference: ModelReference): Promise<Model> {
-  const { importUserModule, whyNotLoaded } = await import('../../harness/base/entry-points.ts');
+  const { importUserModule, whyNotLoaded } = await import('../../harness/base/loading/loader.ts');
   const name = reference.export ?? 'default';
   let exports: Readonly<Record<string, unknown>>;
   try {

@@ -3,7 +3,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { targets } from '../../targets/index.ts';
-import { importUserModule } from '../base/entry-points.ts';
+import { importUserModule } from '../base/loading/loader.ts';
 import { LIMITS, withinLimit } from '../base/limits.ts';
 import { UsageError } from '../base/errors.ts';
 import type { JsonObject } from '../base/json.ts';

@@ -7,7 +7,7 @@ import { fileURLToPath, pathToFileURL } from 'node:url';
 import fc from 'fast-check';
 import { supportedKinds, type FaultFamily } from '../cluster/fault.ts';
 import { simRuntime } from '../runtimes/sim/runtime.ts';
-import { importUserModule } from '../base/entry-points.ts';
+import { importUserModule } from '../base/loading/loader.ts';
 import { LIMITS, withinLimit } from '../base/limits.ts';
 import { checkFields, listFields } from '../base/loading/unknown-fields.ts';
 import { guardExit, guardExitSync } from '../base/threads/exit-guard.ts';

@@ -10,21 +10,14 @@ import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import type { BuildFailure, BuildOptions, Message, OnResolveResult, Plugin } from 'esbuild';
-import { ENTRY_POINTS, unknownPart } from '../base/entry-points.ts';
 import { messageOf, UsageError } from '../base/errors.ts';
+import { REQUIRE_BANNER, TARGET, keepLocations } from '../base/loading/compile.ts';
+import { ENTRY_POINTS, explainUnknownEntry } from '../base/loading/entry-points.ts';
 import { recordLoadedFile } from '../base/loading/loaded-files.ts';
 import { moduleBeside } from '../base/module-url.ts';
 
 /** Root of this installation. Everything under it except its node_modules belongs to splitbrain. */
 const ROOT = fileURLToPath(new URL('../../', import.meta.url));
-
-/**
- * Bundled CommonJS packages call `require` for Node's built-in modules, which an ES module lacks. The banner must not
- * declare any other name, because esbuild does not see the banner and cannot rename a program's own variable of that
- * name.
- */
-const BANNER =
-  "const require = globalThis.process.getBuiltinModule('module').createRequire(import.meta.url);";
 
 /**
  * Returns the text of an ES module that runs the program that `nodeModule` exports as `node` (harness/node/main.ts).
@@ -70,7 +63,7 @@ async function bundle(entry: Pick<BuildOptions, 'stdin' | 'entryPoints'>): Promi
     metafile: true,
     platform: 'node',
     format: 'esm',
-    target: 'node22',
+    target: TARGET,
     keepNames: true,
     sourcemap: 'inline',
     sourcesContent: false,
@@ -78,8 +71,8 @@ async function bundle(entry: Pick<BuildOptions, 'stdin' | 'entryPoints'>): Promi
     outfile: join(ROOT, 'node.mjs'),
     sourceRoot: pathToFileURL(ROOT).href,
     logLevel: 'silent',
-    banner: { js: BANNER },
-    plugins: [thisInstallation],
+    banner: { js: REQUIRE_BANNER },
+    plugins: [thisInstallation, keepLocations],
   });
   for (const input of Object.keys(result.metafile.inputs)) recordLoadedFile(resolve(ROOT, input));
   return result.outputFiles.map(({ text }) => text).join('');
@@ -94,7 +87,7 @@ const thisInstallation: Plugin = {
       if (entry !== undefined) {
         return { path: fileURLToPath(entry), sideEffects: false };
       }
-      return { errors: [{ text: unknownPart(path) }] };
+      return { errors: [{ text: explainUnknownEntry(path) }] };
     });
     // A node uses none of the harness's packages, such as the Docker client. But the index modules import them, and
     // bundling them would take seconds.

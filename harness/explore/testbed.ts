@@ -2,7 +2,7 @@
  * A testbed is everything that scenarios run with: a target, the fault families and the standard checkers. This layer
  * gets it from its callers (api/testbed.ts). Each process of a pool loads its own copy from the URLs in `modules`.
  */
-import { importUserModule } from '../base/entry-points.ts';
+import { importUserModule } from '../base/loading/loader.ts';
 import type { FaultFamily } from '../cluster/fault.ts';
 import type { Checker } from '../history/checker.ts';
 import { loadTarget, requireClaims } from '../run/load-target.ts';

@@ -9,7 +9,7 @@ import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { z } from 'zod';
-import { importUserModule, requireUserModule, whyNotLoaded } from '../base/entry-points.ts';
+import { importUserModule, requireUserModule, whyNotLoaded } from '../base/loading/loader.ts';
 import { LIMITS, atMost } from '../base/limits.ts';
 import { UsageError, didYouMean } from '../base/errors.ts';
 import { pathOf } from '../base/stack.ts';
@@ -80,14 +80,17 @@ function targetIn(module: Readonly<Record<string, unknown>>, url: string): Targe
 const shape = z.object({
   name: z
     .string()
-    .regex(/^\w[\w.-]*$/, 'expected letters, digits, ".", "_" and "-", for it names directories'),
+    .regex(
+      /^\w[\w.-]*$/,
+      'expected letters, digits, ".", "_" and "-", because the name is used for directories',
+    ),
   summary: z.string(),
   nodeModule: z.string(),
   nodes: z
     .int()
     .min(1)
     .max(...atMost(LIMITS.nodes)),
-  nemesis: z.string("expected a text as after --nemesis, such as 'partition,kill'").optional(),
+  nemesis: z.string("expected a string in the format of --nemesis, such as 'partition,kill'").optional(),
   workloads: z
     .array(
       z.object({
@@ -115,7 +118,7 @@ const shape = z.object({
       checker: z.string(),
       under: z.union(
         [z.literal('any'), z.array(z.string()), z.strictObject({ except: z.array(z.string()) })],
-        "expected 'any', a list of fault families, or { except: [...] }",
+        "expected 'any', a list of fault types, or { except: [...] }",
       ),
       needs: z.array(z.object({ unmet: z.string(), isMet: FUNCTION })).optional(),
     }),
@@ -141,10 +144,10 @@ const outsideShape = only({
   nodeModule: z.literal('', 'expected either a nodeModule or a system, inside defineTarget({ … })'),
   system: SYSTEM,
   variants: z.record(z.string(), VARIANT).optional(),
-  searchOptions: z.undefined('only node programs have options').optional(),
-  invariants: z.undefined('only node programs have a status').optional(),
-  unrecorded: z.undefined('only node programs have a status').optional(),
-  membership: z.undefined('the members of an outside system cannot be changed').optional(),
+  searchOptions: z.undefined('only a target with a nodeModule can have this field; remove it').optional(),
+  invariants: z.undefined('only a target with a nodeModule can have this field; remove it').optional(),
+  unrecorded: z.undefined('only a target with a nodeModule can have this field; remove it').optional(),
+  membership: z.undefined('membership changes are not supported for an external system').optional(),
 });
 
 function requireTarget(value: unknown, url: string): asserts value is Target {
@@ -156,7 +159,9 @@ function requireTarget(value: unknown, url: string): asserts value is Target {
       [fileURLToPath(url), issue.path.join('.'), issue.message].filter(Boolean).join(': '),
     );
   const what =
-    issue.path.length === 0 ? 'the default export is no target' : `${issue.path.join('.')}: ${issue.message}`;
+    issue.path.length === 0
+      ? 'the default export is not a target'
+      : `${issue.path.join('.')}: ${issue.message}`;
   throw new UsageError(
     `${fileURLToPath(url)}: ${what}. A target's module exports ` +
       'defineTarget({ name, summary, nodeModule, nodes, workloads, claims }) as its default',
@@ -167,7 +172,7 @@ function requireTarget(value: unknown, url: string): asserts value is Target {
 export function requireNodeProgram({ name, system }: Target, what: string): void {
   if (system === undefined) return;
   throw new UsageError(
-    `${what} needs a program that is written for splitbrain (\`nodeModule\`), and ${name} is an outside system, ` +
+    `${what} needs a program that is written for splitbrain (\`nodeModule\`), and ${name} is an external system, ` +
       'which cannot be simulated; use `splitbrain test` with --test-count',
   );
 }

@@ -7,7 +7,7 @@ import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { inspect } from 'node:util';
 import { z } from 'zod';
-import { importUserModule, whyNotLoaded } from '../base/entry-points.ts';
+import { importUserModule, whyNotLoaded } from '../base/loading/loader.ts';
 import { LIMITS } from '../base/limits.ts';
 import { UsageError, didYouMean } from '../base/errors.ts';
 import { isFatal } from '../explore/evaluate/pool.ts';

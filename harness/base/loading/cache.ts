@@ -12,10 +12,10 @@ export function readCached<T>(name: string, parse: (bytes: Buffer) => T): T | un
   return ifPossible(name, (file) => parse(readFileSync(file)));
 }
 
-/** Other processes see the whole file or none. */
+/** Other processes see the whole file or none. Other users cannot read it, because it may hold a user's code. */
 export function writeCached(name: string, content: string | Buffer): void {
   ifPossible(name, (file) => {
-    writeFileSync(`${file}.${process.pid}`, content, { flag: 'wx', flush: true });
+    writeFileSync(`${file}.${process.pid}`, content, { flag: 'wx', flush: true, mode: 0o600 });
     renameSync(`${file}.${process.pid}`, file);
   });
 }

@@ -8,16 +8,20 @@
 import { readFileSync } from 'node:fs';
 import type { Profiler } from 'node:inspector';
 import { Session } from 'node:inspector/promises';
-import { dirname } from 'node:path';
-import { fileURLToPath, pathToFileURL } from 'node:url';
+import { pathToFileURL } from 'node:url';
+import { getOrInsert } from '../../base/collections.ts';
 import { UsageError } from '../../base/errors.ts';
-import { bundleOfLives, loadProgram } from '../../runtimes/sim/instances.ts';
+import { getCompiledSource } from '../../base/loading/loader.ts';
+import { bundleUrl, loadProgram } from '../../runtimes/sim/instances.ts';
 import { type Counted, scanProgram } from './program.ts';
 import { Bundle, type ProbedPoint } from './syntax.ts';
 import { keyOf, packed } from './tally.ts';
 
 /** For each script, the offsets that stand for points, the lowest first. */
 type Probes = ReadonlyMap<string, readonly { readonly offset: number; readonly index: number }[]>;
+
+/** Finds the offset of a point in a script as V8 runs it. */
+type Locator = (point: ProbedPoint) => number | undefined;
 
 interface Prepared {
   readonly probes: Probes;
@@ -55,7 +59,7 @@ export class Counters {
     const program = await scanProgram(nodeModule, true);
     if (program.counted.digest !== digest)
       throw new UsageError(`The node program ${nodeModule} has changed during the search; start it again`);
-    const probes = await probesOf(nodeModule, program.probed);
+    const probes = locateProbes(nodeModule, program.probed);
     const prepared = {
       probes,
       loaded: reachedIn(
@@ -74,22 +78,13 @@ export class Counters {
   }
 }
 
-/** A user's files run in the bundle of the lives. Other files run as they are: stripping types moves no character. */
-async function probesOf(nodeModule: string, points: readonly ProbedPoint[]): Promise<Probes> {
-  const lives = await bundleOfLives(nodeModule);
-  const bundle = lives && new Bundle(lives.text, dirname(fileURLToPath(nodeModule)));
-  const nameOf = ({ point, probe }: ProbedPoint): string => `${probe.file} ${keyOf(point)}`;
-  const inLives = Map.groupBy(bundle?.pointsIn(bundle.program.body) ?? [], nameOf);
-  const lineStarts = new Map<string, number[]>();
+function locateProbes(nodeModule: string, points: readonly ProbedPoint[]): Probes {
+  const bundle = bundleUrl(nodeModule);
+  const locators = new Map<string, Locator>();
   const probes = points.flatMap((point, index) => {
-    if (lives !== undefined) {
-      const offset = inLives.get(nameOf(point))?.[0].probe.offset;
-      return offset === undefined ? [] : [{ url: lives.url, offset, index }];
-    }
-    const { file, line, column } = point.probe;
-    const starts = lineStarts.get(file) ?? lineStartsOf(file);
-    lineStarts.set(file, starts);
-    return [{ url: pathToFileURL(file).href, offset: starts[line - 1] + column - 1, index }];
+    const url = getCompiledSource(bundle) === undefined ? pathToFileURL(point.probe.file).href : bundle;
+    const offset = getOrInsert(locators, url, () => createLocator(url))(point);
+    return offset === undefined ? [] : [{ url, offset, index }];
   });
   return Map.groupBy(
     probes.sort((left, right) => left.offset - right.offset),
@@ -97,9 +92,18 @@ async function probesOf(nodeModule: string, points: readonly ProbedPoint[]): Pro
   );
 }
 
-function lineStartsOf(file: string): number[] {
-  const breaks = readFileSync(file, 'utf8').matchAll(/\r\n|[\n\r\u2028\u2029]/g);
-  return [0, ...[...breaks].map((found) => found.index + found[0].length)];
+function createLocator(url: string): Locator {
+  const compiled = getCompiledSource(url);
+  if (compiled === undefined) {
+    // The file runs as it is, because stripping types moves no character.
+    const breaks = readFileSync(new URL(url), 'utf8').matchAll(/\r\n|[\n\r\u2028\u2029]/g);
+    const starts = [0, ...[...breaks].map((found) => found.index + found[0].length)];
+    return ({ probe }) => starts[probe.line - 1] + probe.column - 1;
+  }
+  const script = new Bundle(compiled, url);
+  const identify = ({ point, probe }: ProbedPoint): string => `${probe.file} ${keyOf(point)}`;
+  const inScript = Map.groupBy(script.pointsIn(script.program.body), identify);
+  return (point) => inScript.get(identify(point))?.[0].probe.offset;
 }
 
 /** V8 lists outer ranges before inner ones, and the innermost range has the count of an offset. */

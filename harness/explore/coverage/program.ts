@@ -8,6 +8,7 @@ import { fileURLToPath } from 'node:url';
 import type { AnyNode, CallExpression } from 'acorn';
 import type { Plugin } from 'esbuild';
 import { UsageError, didYouMean, messageOf } from '../../base/errors.ts';
+import { keepLocations } from '../../base/loading/compile.ts';
 import { fromHere } from '../../base/shell.ts';
 import type { Target } from '../../run/target.ts';
 import { AS_NODE_LOADS, leavingOutside } from '../../runtimes/sim/instances.ts';
@@ -98,7 +99,7 @@ async function scan(nodeModule: string, withPoints: boolean): Promise<ScannedPro
   const text = await bundled(file);
   if (!withPoints && !/\b(sometimes|always)(\d*\(| as )/.test(text)) return NOTHING;
   const { Bundle, allIn } = await import('./syntax.ts');
-  const bundle = new Bundle(text, dirname(file));
+  const bundle = new Bundle(text, nodeModule);
   const code = bundle.reachable();
   const found = withPoints
     ? bundle.pointsIn(code).filter(({ probe }) => !probe.file.endsWith('<stdin>'))
@@ -136,7 +137,7 @@ async function bundled(file: string): Promise<string> {
       resolveDir: dirname(file),
     },
     outfile: `${file}.js`,
-    plugins: [foreignOutside(file)],
+    plugins: [foreignOutside(file), keepLocations],
   });
   return outputFiles[0].text;
 }

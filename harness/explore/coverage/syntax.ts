@@ -3,7 +3,7 @@
  * They come from the syntax and not from V8, because V8 does not know code that it has never compiled.
  */
 import module, { type SourceMapPayload, type SourceMapping } from 'node:module';
-import { resolve } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { type AnyNode, type Function as FunctionNode, type Program, parse } from 'acorn';
 import type { Point, PointKind } from './tally.ts';
 
@@ -29,14 +29,14 @@ export class Bundle {
   readonly program: Program;
   readonly #text: string;
   readonly #map: module.SourceMap;
-  readonly #directory: string;
+  readonly #url: string;
 
-  /** @param text has an inline source map, whose paths are relative to `directory` */
-  constructor(text: string, directory: string) {
+  /** @param text has an inline source map, whose paths are relative to `url` */
+  constructor(text: string, url: string) {
     const map = text.slice(text.lastIndexOf('//# sourceMappingURL=')).split(/[,\n]/)[1];
     this.#map = new module.SourceMap(JSON.parse(Buffer.from(map, 'base64').toString()) as SourceMapPayload);
     this.#text = text;
-    this.#directory = directory;
+    this.#url = url;
     this.program = parse(text, { ecmaVersion: 'latest', sourceType: 'module', locations: true });
   }
 
@@ -66,7 +66,7 @@ export class Bundle {
     const entry = this.#map.findEntry(line - 1, column) as SourceMapping & { readonly name?: string };
     if (entry.generatedLine !== line - 1) return undefined;
     return {
-      file: resolve(this.#directory, decodeURIComponent(entry.originalSource)),
+      file: fileURLToPath(new URL(entry.originalSource, this.#url)),
       line: entry.originalLine + 1,
       column: entry.originalColumn + 1,
       offset: start,
@@ -155,7 +155,7 @@ function labelOf(node: AnyNode): AnyNode | undefined {
 /** A statement that esbuild adds for `keepNames`. It maps to the function that it names. */
 function isNaming(node: AnyNode): boolean {
   if (node.type !== 'ExpressionStatement' || node.expression.type !== 'CallExpression') return false;
-  return node.expression.callee.type === 'Identifier' && node.expression.callee.name === '__name';
+  return node.expression.callee.type === 'Identifier' && /^__name\d*$/.test(node.expression.callee.name);
 }
 
 /** The branches for which V8 has a counter. It has none for an `else` that is not written. */

@@ -9,7 +9,7 @@ import { Session, type Profiler } from 'node:inspector';
 import { pathOf, sourceOf } from '../../base/stack.ts';
 import type { CodePlace } from '../../history/code-place.ts';
 import { placeAt } from '../../run/checks/places.ts';
-import { bundleOfLives } from '../../runtimes/sim/instances.ts';
+import { getCompiledSource } from '../../base/loading/loader.ts';
 import type { SimJournal } from '../../runtimes/sim/world.ts';
 import { isOfProgram } from '../coverage/program.ts';
 import type { Handled } from './events.ts';
@@ -62,10 +62,7 @@ export class CallCounter implements SimJournal {
   }
 
   /** The event's handler, and then its other functions, the rarest first. `alike` counts the events of its type. */
-  async codeOf(
-    { turns, what, name = what === 'start' ? what : '' }: Handled,
-    alike: number,
-  ): Promise<CodePlace[]> {
+  codeOf({ turns, what, name = what === 'start' ? what : '' }: Handled, alike: number): CodePlace[] {
     const ranIn = (turn: number): Called[] => this.#byTurn.get(turn) ?? [];
     const all = [...new Set(turns.flatMap(ranIn))];
     const ranked = all
@@ -74,9 +71,8 @@ export class CallCounter implements SimJournal {
     const first = ranked.filter((one) => ranIn(turns[0]).includes(one));
     const handler = handlerAmong(first, name.slice(name.lastIndexOf('.') + 1), Math.max(1, alike));
     const told = [...new Set(handler === undefined ? ranked : [handler, ...ranked])].slice(0, FUNCTIONS_MAX);
-    const places = await Promise.all(told.map(placeOf));
-    return places
-      .flat()
+    return told
+      .flatMap(placeOf)
       .map(({ source, ...place }, index) => (index === 0 && source ? { ...place, source } : place));
   }
 
@@ -131,10 +127,10 @@ function lettersOf(name: string): string {
 }
 
 /** Empty for a function that the bundler has added. */
-async function placeOf({ url, name, start }: Called): Promise<CodePlace[]> {
-  const lives = url.endsWith('?lives') ? await bundleOfLives(url.replace(/\?lives$/, '')) : undefined;
-  if (lives !== undefined && name.startsWith('__')) return [];
-  const lines = (lives?.text ?? readFileSync(pathOf(url), 'utf8')).slice(0, start).split('\n');
+function placeOf({ url, name, start }: Called): CodePlace[] {
+  const compiled = getCompiledSource(url);
+  if (compiled !== undefined && name.startsWith('__')) return [];
+  const lines = (compiled ?? readFileSync(pathOf(url), 'utf8')).slice(0, start).split('\n');
   const { file, line } = sourceOf(url, { lineNumber: lines.length - 1, columnNumber: lines.at(-1)?.length });
   return [placeAt({ file, line, function: name }, performance.timeOrigin, BODY)];
 }

@@ -101,17 +101,17 @@ export async function witnessEvent(
   const again = await simulate(scenario, testbed, { journal: counter }).finally(() => counter.stop());
   if (again.checksum !== checksum) return undefined;
   const all = [...new Set(log.byTurn.values())];
-  const describe = async (one: Handled): Promise<NodeEvent> => {
+  const describe = (one: Handled): NodeEvent => {
     const { turns: _turns, cause: _cause, time, ...about } = one;
     // Timers have no type.
     const alike = all.filter(({ what, name }) => what !== 'timer' && what === one.what && name === one.name);
-    return { ...about, time: time - startedNs, code: await counter.codeOf(one, alike.length) };
+    return { ...about, time: time - startedNs, code: counter.codeOf(one, alike.length) };
   };
   const last = event.what === 'start' ? Math.max(...event.turns) : turn;
   return {
-    event: await describe(event),
+    event: describe(event),
     tied: all.filter(({ node, time }) => node === event.node && time === event.time).indexOf(event),
-    earlier: await Promise.all(earlier.map(describe)),
+    earlier: earlier.map(describe),
     states: log.statesAfter(event, last, [...scenario.nodes, ...(scenario.spares ?? [])]),
   };
 }

@@ -9,6 +9,7 @@ import { readFileSync, statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Plugin } from 'esbuild';
+import { SCRIPT } from '../../base/loading/compile.ts';
 import { definitionOf } from '../../base/mistake.ts';
 import { fromHere } from '../../base/shell.ts';
 import { framesIn, isOfHarness, isOfPackage, pathOf, type StackFrame } from '../../base/stack.ts';
@@ -20,7 +21,6 @@ import type { Target } from '../target.ts';
 
 /** The folder of the stock targets, and of the library on which users' programs build. */
 const STOCK = fileURLToPath(new URL('../../../targets/', import.meta.url));
-const SCRIPT = /\.[cm]?[jt]sx?$/;
 /** Lines of source around a place. The condition that led there stands before it. */
 const AROUND = { before: 3, after: 2 };
 /** Characters of a line of source. A minified file is one line. */

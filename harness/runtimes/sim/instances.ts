@@ -7,13 +7,16 @@
  * and line in all messages. splitbrain and installed packages stay outside the bundle: their classes must be those of
  * the harness, and loading them for each incarnation would take longer than the run.
  */
-// A named import that an old Node.js lacks would fail before splitbrain can say which version it needs.
-import module from 'node:module';
-import { dirname, join, sep } from 'node:path';
+import { realpathSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { dirname } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import type { BuildOptions, OnResolveResult, Plugin } from 'esbuild';
-import { ENTRY_POINTS, importUserModule, whyNotLoaded } from '../../base/entry-points.ts';
+import { TARGET, keepLocations } from '../../base/loading/compile.ts';
+import { ENTRY_POINTS, isSplitbrainFile } from '../../base/loading/entry-points.ts';
+import { importUserModule, whyNotLoaded } from '../../base/loading/loader.ts';
 import { UsageError } from '../../base/errors.ts';
+import { isOfPackage } from '../../base/stack.ts';
 import type { NodeProgram } from '../../node/program.ts';
 import { programIn } from '../../node/start.ts';
 import { guardedLoad } from './guard/guard.ts';
@@ -22,18 +25,9 @@ import { standStill } from './world.ts';
 /** Makes the program of one incarnation. The result is a promise only if a module has a top-level await. */
 export type Instantiate = () => NodeProgram | Promise<NodeProgram>;
 
-/** The user's modules as one script. */
-export interface TopLevel {
-  readonly url: string;
-  readonly text: string;
-  /** Runs their top-level code, and calls `give` with the program at its end. */
-  readonly run: (give: (program: NodeProgram) => void) => Promise<void>;
-}
+/** Runs the top-level code of the user's modules, and calls `give` with the program at its end. */
+type TopLevel = (give: (program: NodeProgram) => void) => Promise<void>;
 
-const ROOT = fileURLToPath(new URL('../../../', import.meta.url));
-const OWN_FOLDERS = ['harness', 'targets', 'checkers', 'nemesis', 'reports'].map((name) =>
-  join(ROOT, name, sep),
-);
 /** An import as esbuild prints it. A bundle imports only what stays outside. */
 const IMPORT = /^import (?:[^;"]+ from )?"[^"]+"[^;]*;$/gm;
 const GIVE = 'splitbrainGive';
@@ -44,6 +38,9 @@ export const AS_NODE_LOADS = {
   write: false,
   platform: 'node',
   format: 'esm',
+  target: TARGET,
+  // Node.js runs every module, also if its package.json says that it has no side effects.
+  ignoreAnnotations: true,
   // Without these two, esbuild would choose other files of a package than Node.js does.
   conditions: [],
   mainFields: ['main'],
@@ -67,30 +64,30 @@ export async function loadProgram(nodeModule: string): Promise<Instantiate> {
     nodeModule,
   );
   if (isShared(fileURLToPath(nodeModule))) return () => shared;
-  if (!topLevels.has(nodeModule)) topLevels.set(nodeModule, topLevelOf(nodeModule));
+  if (!topLevels.has(nodeModule)) topLevels.set(nodeModule, bundleTopLevel(nodeModule));
   const topLevel = await topLevels.get(nodeModule)?.catch(notLoaded);
   if (topLevel === undefined) return () => shared;
   return () => {
     const made: NodeProgram[] = [];
-    const ended = topLevel.run((program) => made.push(program));
+    const ended = topLevel((program) => made.push(program));
     return made.at(0) ?? standStill(ended).then(() => made[0], notLoaded);
   };
 }
 
-/** The script in which the incarnations of a loaded program run. Undefined if they share its modules. */
-export async function bundleOfLives(nodeModule: string): Promise<TopLevel | undefined> {
-  return topLevels.get(nodeModule);
+/** The URL of the script in which the incarnations of a program run, unless they share its modules. */
+export function bundleUrl(nodeModule: string): string {
+  return `${pathToFileURL(realpathSync(fileURLToPath(nodeModule))).href}?lives`;
 }
 
 function isShared(file: string): boolean {
-  return file.includes(`${sep}node_modules${sep}`) || OWN_FOLDERS.some((folder) => file.startsWith(folder));
+  return isOfPackage({ file }) || isSplitbrainFile(file);
 }
 
 /**
  * Bundles the user's modules into one function. Undefined if they import `splitbrain/explore`, as a test file does:
  * each incarnation would then start the file's simulations again.
  */
-async function topLevelOf(nodeModule: string): Promise<TopLevel | undefined> {
+async function bundleTopLevel(nodeModule: string): Promise<TopLevel | undefined> {
   const { build } = await import('esbuild');
   const file = fileURLToPath(nodeModule);
   const { outputFiles } = await build({
@@ -105,17 +102,17 @@ async function topLevelOf(nodeModule: string): Promise<TopLevel | undefined> {
     // Chrome's debugger does not read the original files.
     sourcesContent: true,
     outfile: `${file}.js`,
-    plugins: [leavingOutside(isShared)],
+    plugins: [leavingOutside(isShared), keepLocations],
   });
   const [{ text }] = outputFiles;
   const imports = (text.match(IMPORT) ?? []).join('\n');
   if (imports.includes(`"${ENTRY_POINTS['splitbrain/explore'] ?? ''}"`)) return undefined;
   // A function cannot contain imports. They move to the end, so that all other lines still match the source map.
   const body = text.replace(IMPORT, (statement) => statement.replace(/[^\n]/g, ''));
-  const script = { url: `${pathToFileURL(file).href}?lives`, text: `${body}\n${imports}` };
-  const run = await importText(script.url, script.text);
-  const require = module.createRequire(file);
-  return { ...script, run: (give) => run(give, require) };
+  const script = await importUserModule(bundleUrl(nodeModule), `${body}\n${imports}`);
+  const run = script['default'] as (give: unknown, require: NodeJS.Require) => Promise<void>;
+  const require = createRequire(file);
+  return (give) => run(give, require);
 }
 
 /** Leaves the imports of these files to Node.js. */
@@ -130,7 +127,8 @@ export function leavingOutside(isOutside: (file: string) => boolean): Plugin {
         const name = url.startsWith('file:') ? fileURLToPath(url) : path;
         const found = await bundler.resolve(name, { kind, resolveDir, pluginData: isOutside });
         if (found.external || found.errors.length > 0) return { path, external: true };
-        if (!isOutside(found.path)) return { path: found.path };
+        // esbuild applies tsconfig.json and package.json only to files that it has resolved itself.
+        if (!isOutside(found.path)) return name === path ? undefined : { path: found.path };
         return {
           path: kind === 'require-call' ? found.path : pathToFileURL(found.path).href,
           external: true,
@@ -138,18 +136,4 @@ export function leavingOutside(isOutside: (file: string) => boolean): Plugin {
       });
     },
   };
-}
-
-/** The default export of a module with this text. */
-async function importText(url: string, source: string): Promise<(...given: unknown[]) => Promise<void>> {
-  module.setSourceMapsSupport(true);
-  const hooks = module.registerHooks({
-    load: (asked, context, next) =>
-      asked === url ? { format: 'module', source, shortCircuit: true } : next(asked, context),
-  });
-  try {
-    return (await importUserModule(url))['default'] as () => Promise<void>;
-  } finally {
-    hooks.deregister();
-  }
 }

@@ -3,7 +3,7 @@ import { accessSync, constants, existsSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { examples } from '../../lib/batch-jobs/index.ts';
-import { importUserModule, whyNotLoaded } from '../../../harness/base/entry-points.ts';
+import { importUserModule, whyNotLoaded } from '../../../harness/base/loading/loader.ts';
 import { parseJson } from '../../../harness/base/files/json-file.ts';
 import { didYouMean, messageOf, UsageError } from '../../../harness/base/errors.ts';
 import type { Json, JsonObject } from '../../../harness/base/json.ts';

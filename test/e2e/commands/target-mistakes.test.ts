@@ -76,8 +76,8 @@ const MISTAKES: readonly (readonly [string, readonly [string, string], RegExp])[
     /'splitbrain\/workload' is not a part of splitbrain \(did you mean workloads\?\).* \(at .*:2\)/,
   ],
   [
-    'a type that is imported as a value',
-    ['import { Refusal', 'import { Json, Refusal'],
+    'a type that is used as a value',
+    ['import { Refusal', "import { Json } from 'splitbrain'; String(Json); import { Refusal"],
     /does not provide an export named 'Json' \(at .*:1\); if it is a type, write "type Json"/,
   ],
 ];

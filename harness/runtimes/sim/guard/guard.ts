@@ -10,6 +10,7 @@
  */
 import { syncBuiltinESMExports } from 'node:module';
 import { UsageError } from '../../../base/errors.ts';
+import { isSplitbrainFile } from '../../../base/loading/entry-points.ts';
 import { interceptExit } from '../../../base/threads/exit-guard.ts';
 import { culpritNow, type Culprit } from './blame.ts';
 import { forbidden, type Forbidden } from './forbidden.ts';
@@ -136,7 +137,7 @@ function refuseNow(thing: Forbidden): void {
     throw error;
   }
   const inModule = stack.some(({ file }) => file.startsWith('node:internal/modules/'));
-  if (caller === undefined || isOfPackage(caller) || !inModule) return;
+  if (caller === undefined || isOfPackage(caller) || isSplitbrainFile(caller.file) || !inModule) return;
   const error = refusalOf(placeName(caller), 'the program, as it is loaded,', thing);
   for (const load of loads) load.refusal ??= error;
   throw error;

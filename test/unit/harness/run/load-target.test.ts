@@ -100,7 +100,7 @@ describe('loadTarget', () => {
     [
       'a claim with an exception that is no list',
       { claims: `[{ property: 'p', checker: 'c', under: { except: 'kill' } }]` },
-      /claims\.0\.under: expected 'any', a list of fault families, or \{ except/,
+      /claims\.0\.under: expected 'any', a list of fault types, or \{ except/,
     ],
   ];
   for (const [what, changes, message] of mistakes) {
@@ -110,7 +110,7 @@ describe('loadTarget', () => {
   }
 
   it('should refuse a module without a target, with a syntax error, and a missing one', async () => {
-    const none = { name: 'UsageError', message: /the default export is no target/ };
+    const none = { name: 'UsageError', message: /the default export is not a target/ };
     await assert.rejects(loadTarget(moduleOf('export const x = 1;')), none);
     await assert.rejects(loadTarget(moduleOf('export default 7;')), none);
     const unloadable = { name: 'UsageError', message: /cannot load the target/ };

@@ -43,8 +43,8 @@ describe('the coverage of a suite', () => {
     ].map((flags, entry) => ({ entry, valid: true, covered: packed(flags) }));
     assert.equal(
       lcovText(coverageOf({ entries }, runs)).replaceAll('\n', ' '),
-      'TN: SF:a.ts FN:1,f@1:1 FN:1,f@1:9 FNDA:1,f@1:1 FNDA:0,f@1:9 FNF:2 FNH:1 BRDA:1,0,0,0 BRF:1 BRH:0 ' +
-        'DA:1,2 LF:1 LH:1 end_of_record ',
+      'TN: SF:a.ts FN:1,f@1:1 FN:1,f@1:9 FNDA:1,f@1:1 FNDA:0,f@1:9 FNF:2 FNH:1 ' +
+        'BRDA:1,0,0,0 BRDA:1,0,1,2 BRF:2 BRH:1 DA:1,2 LF:1 LH:1 end_of_record ',
     );
   });
 });

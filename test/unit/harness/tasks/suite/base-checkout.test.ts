@@ -10,7 +10,7 @@ import { Project } from '../../../../support/e2e/gate-project.ts';
 const LAUNCHER = `
 const app = new URL('app/index.js', import.meta.url).href;
 const { bundleNode } = await import('${ROOT}harness/engine/bundle.ts');
-const { importUserModule } = await import('${ROOT}harness/base/entry-points.ts');
+const { importUserModule } = await import('${ROOT}harness/base/loading/loader.ts');
 if (process.argv[2] === 'bundle') await bundleNode(app);
 else console.error('splitbrain:', await importUserModule(app).then(({ node }) => node, String));`;
 const STORE = 'node_modules/.pnpm/counter@1/node_modules';

@@ -1,0 +1,130 @@
+/**
+ * Compiles a user's file with esbuild, for Node.js and for the bundles of node programs.
+ *
+ * A file's syntax decides its format, and not `type` in package.json: a target needs `import.meta.url`, and may have a
+ * top-level await, in a CommonJS project too. As in Vitest, an ES module also gets the variables of CommonJS.
+ */
+import { hash } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { dirname } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import type * as Esbuild from 'esbuild';
+import { attempt } from '../attempt.ts';
+import { readCached, writeCached } from './cache.ts';
+import { isSplitbrainFile } from './entry-points.ts';
+import { readTsconfig } from './tsconfig.ts';
+
+export interface Compiled {
+  readonly format: 'module' | 'commonjs';
+  /** Ends with its source map. */
+  readonly source: string;
+}
+
+/** The oldest supported version. esbuild rewrites the syntax that it lacks, such as decorators. */
+export const TARGET = 'node22';
+export const SCRIPT = /\.[cm]?[jt]sx?$/;
+export const TYPESCRIPT = /\.[cm]?tsx?$/;
+/** A line that only an ES module can have. */
+export const ESM_SYNTAX = /^\s*(?:import(?:\s+\w|\s*[{*'"])|export\b)/m;
+/**
+ * Gives an ES module `require`. A banner must not declare any other name, because esbuild does not see it and cannot
+ * rename a program's own variable of that name.
+ */
+export const REQUIRE_BANNER =
+  "const require = globalThis.process.getBuiltinModule('module').createRequire(import.meta.url);";
+
+/** esbuild ends a file with this line if it had to wrap CommonJS code. */
+const WRAPPED_COMMONJS = /^export default require_\w+\(\);$/m;
+const USES_LOCATION = /__dirname|__filename|import\.meta|require\.main/;
+
+const load = createRequire(import.meta.url);
+let esbuild: typeof Esbuild | undefined;
+
+/** Undefined for a file that Node.js runs as it is. Throws a SyntaxError whose stack names the line. */
+export function compileModule(file: string): Compiled | undefined {
+  if (!SCRIPT.test(file) || file.endsWith('.cjs')) return undefined;
+  const text = readFileSync(file, 'utf8');
+  if (file.endsWith('.js') && !ESM_SYNTAX.test(text)) return undefined;
+  return compile(file, text, { keepNames: true, banner: REQUIRE_BANNER });
+}
+
+/** Lets each file in a bundle keep its own `__dirname` and `import.meta.url`. */
+export const keepLocations: Esbuild.Plugin = {
+  name: 'keep-locations',
+  setup(bundler) {
+    bundler.onLoad({ filter: SCRIPT, namespace: 'file' }, ({ path }) => {
+      const text = isSplitbrainFile(path) ? '' : readFileSync(path, 'utf8');
+      if (!USES_LOCATION.test(text)) return undefined;
+      const { keepNames = false } = bundler.initialOptions;
+      // After a syntax error, the bundler reads the file itself and reports the error.
+      const code = attempt(() => compile(path, text, { keepNames }));
+      // Only in TypeScript does the bundler accept a re-exported type.
+      return code && { contents: code.source, loader: TYPESCRIPT.test(path) ? 'ts' : 'js' };
+    });
+  },
+};
+
+function compile(file: string, text: string, extra: Esbuild.TransformOptions): Compiled {
+  const options = { ...compileOptions(file), ...extra };
+  if (!/\.c[jt]s$/.test(file)) {
+    const source = transform(file, text, { ...options, format: 'esm' });
+    if (!WRAPPED_COMMONJS.test(source)) return { format: 'module', source };
+  }
+  return { format: 'commonjs', source: transform(file, text, { ...options, format: 'cjs', banner: '' }) };
+}
+
+function compileOptions(file: string): Esbuild.TransformOptions {
+  const url = pathToFileURL(file).href;
+  const { compilerOptions = {} } = readTsconfig(file);
+  const values = {
+    __filename: file,
+    __dirname: dirname(file),
+    'import.meta.url': url,
+    'import.meta.filename': file,
+    'import.meta.dirname': dirname(file),
+    // For `require.main === module`. esbuild leaves the `module` of a CommonJS file as it is.
+    module: false,
+  };
+  return {
+    loader: `${TYPESCRIPT.test(file) ? 'ts' : 'js'}${file.endsWith('x') ? 'x' : ''}`,
+    target: TARGET,
+    platform: 'node',
+    tsconfigRaw: { compilerOptions },
+    define: Object.fromEntries(Object.entries(values).map(([name, value]) => [name, JSON.stringify(value)])),
+    sourcemap: 'inline',
+    sourcefile: url,
+  };
+}
+
+/** Results are cached on disk, because every worker loads the target again, and starting esbuild takes 0.1 s. */
+function transform(file: string, text: string, options: Esbuild.TransformOptions): string {
+  const { version } = load('esbuild/package.json') as { version: string };
+  const name = `module-${hash('sha1', JSON.stringify([version, options]))}`;
+  const digest = hash('sha1', text);
+  const cached = readCached(name, String);
+  if (cached?.startsWith(digest) === true) return cached.slice(digest.length);
+  try {
+    const { code } = (esbuild ??= loadPrivateEsbuild()).transformSync(text, options);
+    writeCached(name, digest + code);
+    return code;
+  } catch (error) {
+    const first = (error as Partial<Esbuild.TransformFailure>).errors?.at(0);
+    if (!first?.location) throw error;
+    const stack = `SyntaxError: ${first.text}\n    at ${file}:${first.location.line}`;
+    throw Object.assign(new SyntaxError(first.text), { stack });
+  }
+}
+
+/**
+ * An instance of esbuild keeps a child process, which Ctrl-C ends for good. An interrupted run still needs the shared
+ * instance to write its report.
+ */
+function loadPrivateEsbuild(): typeof Esbuild {
+  const path = load.resolve('esbuild');
+  const shared = load.cache[path];
+  load.cache[path] = undefined;
+  const instance = load(path) as typeof Esbuild;
+  load.cache[path] = shared;
+  return instance;
+}

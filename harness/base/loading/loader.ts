@@ -1,0 +1,168 @@
+/**
+ * Loads users' code: targets, node programs, models, jobs and configurations, in every process and thread.
+ *
+ * The hooks compile only the modules that are loaded through this file, and what those import. So a test runner keeps
+ * its own loader for its own files.
+ */
+import { once } from 'node:events';
+// A named import that an old Node.js lacks would fail before splitbrain can say which version it needs.
+import module, {
+  createRequire,
+  type ResolveFnOutput,
+  type ResolveHookContext,
+  type ResolveHookSync,
+} from 'node:module';
+import { fileURLToPath, pathToFileURL } from 'node:url';
+import { types } from 'node:util';
+import { tryReadFile } from '../attempt.ts';
+import { UsageError } from '../errors.ts';
+import { describeThrown } from '../mistake.ts';
+import { isOfPackage, userPlaceIn } from '../stack.ts';
+import { guardExit, guardExitSync } from '../threads/exit-guard.ts';
+import { type Compiled, TYPESCRIPT, compileModule } from './compile.ts';
+import { ENTRY_POINTS, explainUnknownEntry, isSplitbrainFile } from './entry-points.ts';
+import { createFacade } from './interop.ts';
+import { recordLoadedFile } from './loaded-files.ts';
+import { findSource, resolveSource } from './resolve.ts';
+import { readTsconfig } from './tsconfig.ts';
+
+// The command's launcher finds a newer Node. A program that imports splitbrain skips the launcher, so check here too.
+if (!('registerHooks' in module))
+  throw new UsageError(
+    `splitbrain needs Node 22.22 or newer, and this is ${process.versions.node}: run this program with a newer one`,
+  );
+
+type Exports = Readonly<Record<string, unknown>>;
+
+/** The users' modules by URL. A module that Node.js runs as it is has no code here. */
+const modules = new Map<string, Compiled | undefined>();
+/** The code that Node.js got from the hook. It lacks the modules that a test runner had loaded before. */
+const loaded = new Map<string, string>();
+let isRegistered = false;
+
+/**
+ * Imports a user's module. Rejects like `import`, and also if the module calls `process.exit()` or never finishes
+ * loading.
+ *
+ * @param source output of esbuild to run instead of the file
+ */
+export async function importUserModule(url: string, source?: string): Promise<Exports> {
+  registerLoader();
+  if (source !== undefined) modules.set(url, { format: 'module', source });
+  // An import cannot be aborted, and has nothing to clean up.
+  const exports = await guardExit<unknown>((refused) => Promise.race([once(refused, 'abort'), import(url)]));
+  return unwrapCommonJs(exports as Exports);
+}
+
+/** Loads a user's module synchronously, which works if it has no top-level await. Throws like `require`. */
+export function requireUserModule(url: string): Exports {
+  registerLoader();
+  const exports = guardExitSync(() => createRequire(import.meta.url)(fileURLToPath(url)) as Exports);
+  return unwrapCommonJs(types.isModuleNamespaceObject(exports) ? exports : { default: exports });
+}
+
+/** If an ES module was compiled to CommonJS, Node.js gives all its exports as the default export. */
+function unwrapCommonJs(exports: Exports): Exports {
+  const inner = exports['default'] as Exports | null | undefined;
+  return inner?.['__esModule'] === true ? inner : exports;
+}
+
+/** The code that V8 runs for a module, if that differs from its file. */
+export function getCompiledSource(url: string): string | undefined {
+  return loaded.get(url);
+}
+
+/** Explains why a module could not be loaded, with file and line. */
+export function whyNotLoaded(error: unknown): string {
+  const message = describeThrown(error);
+  const name = / does not provide an export named '(\w+)'/.exec(message)?.[1];
+  const place = error instanceof Error ? userPlaceIn(error.stack ?? '') : undefined;
+  const hint = name === undefined ? undefined : `if it is a type, write "type ${name}" in the import`;
+  return [message, hint, place && readTsconfig(place.file).problem].filter(Boolean).join('; ');
+}
+
+/** From this call on, every import of `splitbrain` and `splitbrain/…` in this thread gets this installation. */
+export function registerLoader(): void {
+  if (isRegistered) return;
+  isRegistered = true;
+  module.registerHooks({
+    resolve(specifier, context, next) {
+      const entry = ENTRY_POINTS[specifier];
+      if (entry !== undefined) return { url: entry, shortCircuit: true };
+      const found = withImportLine(specifier, context.parentURL, () => resolve(specifier, context, next));
+      if (!found.url.startsWith('file:')) return found;
+      recordLoadedFile(fileURLToPath(found.url));
+      const { parentURL = '' } = context;
+      if (parentURL !== import.meta.url && !modules.has(parentURL)) return found;
+      compileUserModule(found.url);
+      return redirectToFacade(specifier, context, found) ?? found;
+    },
+    load(url, context, next) {
+      const code = modules.get(url);
+      if (code === undefined) return next(url, context);
+      module.setSourceMapsSupport(true, module.getSourceMapsSupport());
+      loaded.set(url, code.source);
+      return { ...code, shortCircuit: true };
+    },
+  });
+}
+
+const resolve: ResolveHookSync = (specifier, context, next) => {
+  // Without this error, Node.js would report that the package splitbrain does not exist.
+  if (/^splitbrain\/(?!package\.json$)/.test(specifier)) throw new Error(explainUnknownEntry(specifier));
+  const { parentURL = '' } = context;
+  if (!modules.has(parentURL) || module.isBuiltin(specifier)) return next(specifier, context);
+  const resolveFile = (file: string): ResolveFnOutput =>
+    next(isImport(context) ? pathToFileURL(file).href : file, context);
+  const source = resolveSource(specifier, fileURLToPath(parentURL));
+  if (source !== undefined) return resolveFile(source);
+  try {
+    return next(specifier, context);
+  } catch (error) {
+    // Node.js has found the package, but the path in it is incomplete: `lodash/debounce`.
+    const { url } = error as { url?: string };
+    const file = url === undefined ? undefined : findSource(fileURLToPath(url));
+    if (file === undefined) throw error;
+    return resolveFile(file);
+  }
+};
+
+function isImport({ conditions }: ResolveHookContext): boolean {
+  return [...conditions].includes('import');
+}
+
+/** Installed packages count as the user's only if they are TypeScript, which Node.js refuses to run there. */
+function compileUserModule(url: string): Compiled | undefined {
+  const file = fileURLToPath(url);
+  if (isSplitbrainFile(file) || (isOfPackage({ file }) && !TYPESCRIPT.test(file))) return undefined;
+  if (!modules.has(url)) modules.set(url, compileModule(file));
+  return modules.get(url);
+}
+
+function redirectToFacade(
+  specifier: string,
+  context: ResolveHookContext,
+  found: ResolveFnOutput,
+): ResolveFnOutput | undefined {
+  const { parentURL = '' } = context;
+  const code = modules.get(parentURL);
+  if (code === undefined || !isImport(context) || context.importAttributes.type !== undefined)
+    return undefined;
+  const request = { specifier, importer: fileURLToPath(parentURL), code };
+  const facade = createFacade(request, found, (file) => compileUserModule(pathToFileURL(file).href));
+  return facade === undefined ? undefined : { url: `data:text/javascript,${encodeURIComponent(facade)}` };
+}
+
+/** If `find` throws, adds the line of the import to the stack, because Node.js omits it. */
+function withImportLine<T>(specifier: string, importer: string | undefined, find: () => T): T {
+  try {
+    return find();
+  } catch (error) {
+    if (error instanceof Error && importer?.startsWith('file:') === true) {
+      const lines = tryReadFile(fileURLToPath(importer)).split('\n');
+      const index = lines.findIndex((line) => line.replaceAll('"', "'").includes(`'${specifier}'`));
+      error.stack = `    at ${importer}:${1 + Math.max(0, index)}\n${error.stack ?? ''}`;
+    }
+    throw error;
+  }
+}
