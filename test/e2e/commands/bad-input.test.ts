@@ -117,7 +117,7 @@ describe('bad input', function () {
     [
       'a target that is none',
       ['test', file('none.ts', 'export default 7;'), '--runtime', 'process'],
-      /none\.ts: the default export is no target/,
+      /none\.ts: the default export is not a target/,
     ],
     [
       'a target that does not parse',

@@ -72,7 +72,7 @@ const MISTAKES: readonly (readonly [string, readonly [string, string], RegExp])[
   ],
   [
     'an import of no part of splitbrain',
-    ["'splitbrain/workloads'", "'splitbrain/workload'"],
+    ["'splitbrain/workloads'", "'splitbrain/workloads'; import 'splitbrain/workload'"],
     /'splitbrain\/workload' is not a part of splitbrain \(did you mean workloads\?\).* \(at .*:2\)/,
   ],
   [

@@ -91,7 +91,7 @@ describe('bundleNode', () => {
     const broken = moduleOf("export { node } from 'splitbrain/magic';");
     await assert.rejects(
       bundleNode(broken),
-      usageError(/'splitbrain\/magic' is not a part of splitbrain; there are/),
+      usageError(/'splitbrain\/magic' is not a part of splitbrain; import one of/),
     );
   });
 });

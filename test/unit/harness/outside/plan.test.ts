@@ -89,7 +89,7 @@ describe('plan for an outside system', () => {
     const file = fileOf(BOTH);
     const { code, stderr } = await splitbrain(['cap', file], { cwd: directory.path });
     assert.equal(code, 254);
-    assert.match(stderr, /cap needs a program .* db is an outside system/);
+    assert.match(stderr, /cap needs a program .* db is an external system/);
     const { stdout } = await splitbrain(['faults', file]);
     assert.match(stdout, /docker +process\n +partition/);
     assert.doesNotMatch(stdout, /crash-point/);
