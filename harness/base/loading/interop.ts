@@ -92,10 +92,10 @@ function readLinks(code: Compiled): Links {
     const { source } = code;
     const imports = new Map<string, Binding[]>();
     for (const match of source.matchAll(IMPORT)) {
-      const [first, namespace, list = '']: (string | undefined)[] = match.slice(1);
+      const [first = '', namespace = '', list = '']: (string | undefined)[] = match.slice(1);
       getOrInsert(imports, JSON.parse(match[4]) as string, () => []).push(
-        ...(first === undefined ? [] : [{ from: 'default', to: first }]),
-        ...(namespace === undefined ? parseBindings(list) : findMembers(source, namespace)),
+        ...(first === '' ? [] : [{ from: 'default', to: first }]),
+        ...(namespace === '' ? parseBindings(list) : findMembers(source, namespace)),
       );
     }
     const exported = [...source.matchAll(/^export \{([^}]*)\};$/gm)].flatMap(([, list]) =>

@@ -33,7 +33,7 @@ export function checkFields(value: unknown, known: readonly string[], place: str
     if (known.includes(name) || name.startsWith('_')) continue;
     const meant = findSimilarName(name, known);
     const hint = meant === undefined ? '' : ` (did you mean ${meant}?)`;
-    const remedy = `If it is your own, name it "_${name}"`;
+    const remedy = `If the field is intentional, rename it to "_${name}"`;
     if (meant !== undefined && isNearMiss(value, name, meant))
       throw new UsageError(`${place}: there is no field "${name}"${hint}. ${remedy}`);
     if (!isInstance) warnOnce(`${place}: the unknown field "${name}" is ignored${hint}. ${remedy}`);

@@ -83,7 +83,7 @@ export function requiredOf(
       `the call at ${unnamed[0]} computes its name; write a plain string there, or name the required ones`,
     );
   if (asked === true && names.length === 0)
-    refuse("the node program has no sometimes(condition, 'name'); add one, or require none");
+    refuse("the node program has no sometimes(condition, 'name'); add one, or omit this option");
   const absent = asked === true ? undefined : asked.find((name) => !names.includes(name));
   if (absent !== undefined)
     refuse(

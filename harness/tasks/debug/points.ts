@@ -58,10 +58,10 @@ export function chooseTurns(point: Point, rehearsal: Rehearsal): Choice {
   if ('index' in point) return chooseAtOperation(point.index, node, { ...rehearsal, turns });
   const whose = node ?? 'any node';
   if (last.time < point.time)
-    throw unreachedPointError(`the last turn of ${whose} is at ${formatBreakTime(last.time)}`);
+    throw unreachedPointError(`the last event of ${whose} is at ${formatBreakTime(last.time)}`);
   return {
     turns: turns.filter(({ time }) => time >= point.time),
-    why: `in the first turn of ${whose} from ${formatBreakTime(point.time)} on`,
+    why: `in the first event of ${whose} from ${formatBreakTime(point.time)} on`,
   };
 }
 
@@ -72,7 +72,7 @@ function chooseAtOperation(index: number, node: string | undefined, rehearsal: R
   const call = callsAt([index], history).at(0);
   const remedy = `use its time, --break-at ${formatBreakTime((call?.invoke ?? entry).time)}`;
   if (call === undefined)
-    throw unreachedPointError(`entry ${index} (${entry.f}) is of the nemesis; ${remedy}`);
+    throw unreachedPointError(`entry ${index} (${entry.f}) is a fault, not a client operation; ${remedy}`);
   const turns = findHandlingTurns(call, rehearsal);
   if (turns.length > 0) return { turns, why: `at ${describeCall(call)}` };
   throw unreachedPointError(`no request of ${describeCall(call)} reaches ${node ?? 'a node'}; ${remedy}`);

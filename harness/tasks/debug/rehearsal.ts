@@ -90,11 +90,11 @@ function describeCause(cause: TurnCause): string {
     case 'timer':
       return 'handles a timer';
     case 'disk':
-      return 'goes on after a disk operation';
+      return 'resumes after a disk operation';
     case 'message':
       return `handles a message from ${cause.from} (${typeOf(cause.message)})`;
     case 'answer':
-      return `has answered "${cause.path}", and its client goes on`;
+      return `has responded to "${cause.path}", and its client resumes`;
     case 'request':
       return `handles the request "${cause.path}"`;
   }

@@ -75,7 +75,7 @@ describe('replay --debug', function () {
     attached.detach();
     const { stdout, stderr } = await ended;
     assert.match(paused.file, /targets\/coordination\/session\.ts$/);
-    assert.match(stderr, /reruns fail\n.* has answered "children", and its client goes on/);
+    assert.match(stderr, /reruns fail\n.* has responded to "children", and its client resumes/);
     assert.match(stdout, SAME);
   });
 
@@ -100,7 +100,7 @@ describe('replay --debug', function () {
     ]);
     assert.match((await (await Attached.to(url)).paused()).file, /targets\/redlock\/server\.ts$/);
     const refusals = [
-      [['--debug-port', new URL(url).port], /is taken or not allowed; name another with --debug-port/],
+      [['--debug-port', new URL(url).port], /is in use or not permitted; choose another with --debug-port/],
       [['--debug-port', '70000'], /expected a port from 1 to 65535/],
       [
         ['--debug', '--runtime', 'process'],
@@ -138,7 +138,7 @@ describe('replay --debug', function () {
 
   it('should say why a point is never reached', () => {
     const read = rehearsal.run.history.find(({ f }) => f === 'read');
-    assert.throws(() => turnAt('n1@1h'), /never reaches this point: the last turn of n1 is at 0\.\d+s/);
+    assert.throws(() => turnAt('n1@1h'), /never reaches this point: the last event of n1 is at 0\.\d+s/);
     assert.throws(() => turnAt('n7@0s'), /no node "n7", only n1, n2/);
     assert.throws(() => turnAt('9999'), /history ends before index/);
     assert.throws(
