@@ -18,7 +18,7 @@ export interface Effort {
   readonly everyWorkload: boolean;
 }
 
-/** For the tables. */
+/** For results.json. */
 export const FULL: Effort = {
   searches: 10,
   goal: 8,

@@ -14,11 +14,11 @@ Tries to find every variant of every registered target, like a user would:
 Correct targets must not fail in 500 simulated runs, nor in containers: half a minute for each workload, and three
 tests at least.
 
-Each measured row replaces its predecessor in test/tools/mutants/results.json at once. The tables in
-docs/broken-variants.md are made from that file. After an interruption, continue with "--missing".
+Each measured row replaces its predecessor in test/tools/mutants/results.json at once. After an interruption,
+continue with "--missing".
 
-With --catalogue, it searches once for each planted mistake (docs/mutants.md), and records that in
-test/tools/mutants/catalogue/results.json. --missing, --quick, --tables and --out work there too.
+With --catalogue, it searches once for each mutant (docs/mutants.md), and records that in
+test/tools/mutants/catalogue/results.json. --missing, --quick and --out work there too.
 
 With --causes, it searches once for each variant, and tests its report. The repro is replayed without each fault that
 the report calls a cause. It also counts how often the event that the report names runs the variant's own code, and
@@ -33,8 +33,7 @@ Examples:
   npm run mutants -- --target raft --only stale-vote,correct   these rows, on both runtimes
   npm run mutants -- --missing                                 only variants without a row
   npm run mutants -- --runtime sim --quick                     a quick look: one search for each variant, writes nothing
-  npm run mutants -- --tables                                  write the tables again, after a variant got another text
-  npm run mutants -- --catalogue --half second                 the planted mistakes that the search has not seen
+  npm run mutants -- --catalogue --half second                 the mutants that the search has not seen
   npm run mutants -- --catalogue raft --prove                  those in raft, with a longer search for each miss
 
 Exit codes:
@@ -49,9 +48,8 @@ export interface MutantsOptions extends Choice {
   readonly quick?: boolean;
   readonly causes?: boolean;
   readonly search?: string;
-  readonly tables?: boolean;
   readonly out: string;
-  /** Names of planted mistakes or their targets; empty for all. Absent if variants are measured. */
+  /** Names of mutants or their targets; empty for all. Absent if variants are measured. */
   readonly catalogue?: readonly string[];
   readonly half?: string;
   readonly budget?: string;
@@ -76,14 +74,12 @@ export function parseOptions(argv: readonly string[]): MutantsOptions {
         Array.from({ length: FULL.searches }, (_, index) => String(index + 1)),
       ),
     )
-    .option('--tables', 'write the tables and measure nothing')
     .addOption(
       new Option('--causes', 'test the causes that the reports name').conflicts([
         'budget',
         'jobs',
         'seed',
         'prove',
-        'tables',
         'runtime',
         'missing',
         'quick',
@@ -91,7 +87,7 @@ export function parseOptions(argv: readonly string[]): MutantsOptions {
     )
     .option('--out <directory>', 'the store for runs of correct targets', 'store')
     .addOption(
-      new Option('--catalogue [names...]', 'measure planted mistakes: all, or by name or target').conflicts([
+      new Option('--catalogue [names...]', 'measure mutants: all, or by name or target').conflicts([
         'target',
         'only',
         'runtime',

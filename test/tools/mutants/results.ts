@@ -1,6 +1,6 @@
 /**
- * `results.json`: the measured rows with all their tries, one row for each target, variant and runtime. The tables of
- * docs/broken-variants.md are made from this file, so a row can be measured again without the others.
+ * `results.json`: the measured rows with all their tries, one row for each target, variant and runtime, so that a row
+ * can be measured again without the others.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { format } from 'oxfmt';

@@ -1,7 +1,6 @@
 /**
  * `npm run mutants`: measures how often each broken variant of each target is found, and whether the correct targets
- * pass. `--help` describes it, and docs/broken-variants.md has the results. With `--catalogue`, it measures planted
- * mistakes instead.
+ * pass. `--help` describes it, and results.json has the results. With `--catalogue`, it measures mutants instead.
  */
 import { execFileSync } from 'node:child_process';
 import { CommanderError } from 'commander';
@@ -25,7 +24,6 @@ import {
   type MeasuredRow,
 } from './results.ts';
 import { chooseRows, nameOf, type Row } from './row.ts';
-import { writeTables } from './table.ts';
 import { triesOf } from './tries.ts';
 
 const say = (line: string): void => void process.stdout.write(`${line}\n`);
@@ -46,17 +44,11 @@ async function mutants(options: MutantsOptions): Promise<number> {
     return interruptibly(say, (signal) =>
       measureCauses(chosen, { signal, say }, Number(options.search ?? 2)),
     );
-  if (options.tables === true) {
-    writeTables(targets, readResults());
-    return EXIT.valid;
-  }
   const rows = options.missing === true ? missingRows(readResults(), chosen) : chosen;
   const keep = async (row: MeasuredRow): Promise<void> => {
     if (options.quick === true) return;
     // Read the file again each time, because another such command may be measuring other rows.
-    const measured = withRow(readResults(), row, known);
-    await writeResults(measured);
-    writeTables(targets, measured);
+    await writeResults(withRow(readResults(), row, known));
   };
   return interruptibly(say, (signal) => measureAll(rows, options, { out: options.out, signal, say }, keep));
 }

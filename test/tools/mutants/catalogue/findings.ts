@@ -1,17 +1,14 @@
 /**
- * `results.json` of the catalogue: one finding for each mistake, and the words and the table that are made from it.
+ * `results.json` of the catalogue: one finding for each mutant, and the summaries that are made from it.
  */
-import { readFileSync, writeFileSync } from 'node:fs';
 import { z } from 'zod';
 import { duration } from '../../../../harness/plan/values.ts';
 import { plural } from '../../../../harness/base/words.ts';
 import { ASSERTIONS } from '../../../../harness/history/assertions.ts';
 import { readRows, writeResults } from '../results.ts';
-import { withTables } from '../table.ts';
 import { HALVES, type Planted } from './halves.ts';
 
 const RESULTS = new URL('./results.json', import.meta.url);
-const PAGE = new URL('../../../../docs/mutants.md', import.meta.url);
 
 const searchShape = z.strictObject({
   /** Only `found` counts. A mistake is `unusable` if its patch does not apply or load, or fails without faults. */
@@ -125,23 +122,4 @@ export function rates(all: readonly Planted[], findings: readonly Finding[]): st
     const share = `${found.length} of ${mistakes.length} found (${percent}%)`;
     return `The ${half} half: ${share} within ${[...efforts].join(' or ')}${details.join('')}.`;
   });
-}
-
-export function table(all: readonly Planted[], findings: readonly Finding[]): string {
-  const lines = all.map(({ half, name, mistake, after }) => {
-    const finding = findings.find((one) => one.name === name);
-    const cells = [
-      half,
-      name,
-      after === undefined ? mistake : `${mistake} After: ${after}`,
-      finding === undefined ? 'not measured' : findingWords(finding),
-    ];
-    return `| ${cells.map((cell) => cell.replaceAll('|', '\\|').replace(/\s+/g, ' ')).join(' | ')} |`;
-  });
-  const head = ['| half | name | mistake | search |', '|---|---|---|---|'];
-  return [...rates(all, findings).map((line) => `- ${line}`), '', ...head, ...lines].join('\n');
-}
-
-export function writeTable(all: readonly Planted[]): void {
-  writeFileSync(PAGE, withTables(readFileSync(PAGE, 'utf8'), table(all, readFindings())));
 }

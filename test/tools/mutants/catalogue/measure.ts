@@ -8,7 +8,7 @@ import { duration, wholeNumber } from '../../../../harness/plan/values.ts';
 import type { Measuring } from '../measure.ts';
 import type { MutantsOptions } from '../options.ts';
 import { measureEvents } from './events.ts';
-import { findingWords, keepFinding, rates, readFindings, writeTable, type Finding } from './findings.ts';
+import { findingWords, keepFinding, rates, readFindings, type Finding } from './findings.ts';
 import { chooseMistakes, readCatalogue } from './halves.ts';
 import type { Mistake } from './mistake.ts';
 import { searchFor, type Searching } from './search.ts';
@@ -28,10 +28,6 @@ export async function measureCatalogue(
   { out, signal, say }: Measuring,
 ): Promise<number> {
   const all = await readCatalogue();
-  if (options.tables === true) {
-    writeTable(all);
-    return EXIT.valid;
-  }
   const known = options.missing === true ? readFindings().map(({ name }) => name) : [];
   const chosen = chooseMistakes(all, options.catalogue ?? [], options.half).filter(
     ({ name }) => !known.includes(name),

@@ -1,6 +1,5 @@
 /**
- * A planted mistake: a small patch that puts a real bug into a correct target. Unlike a broken variant, it is not part
- * of the product, and the search is not tuned to it.
+ * A mutant: a small patch that puts a bug into a correct target. Unlike a broken variant, it is not part of the product.
  */
 export interface Mistake {
   readonly name: string;
