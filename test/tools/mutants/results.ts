@@ -72,7 +72,7 @@ export function withRow(
   return [...own, ...others];
 }
 
-export function findRow(rows: readonly MeasuredRow[], name: RowName): MeasuredRow | undefined {
+function findRow(rows: readonly MeasuredRow[], name: RowName): MeasuredRow | undefined {
   return rows.find((row) => isSameRow(row, name));
 }
 

@@ -62,7 +62,7 @@ export function chooseRows(registered: readonly Target[], { targets, only, runti
 }
 
 /** The correct target comes last. */
-export function rowsOf(target: Target, runtime: RowRuntime): Row[] {
+function rowsOf(target: Target, runtime: RowRuntime): Row[] {
   const broken = Object.entries(target.variants ?? {}).map(([name, variant]) => ({
     target,
     broken: { ...variant, name },

@@ -1,5 +1,5 @@
 /**
- * A mutant: a small patch that puts a bug into a correct target. Unlike a broken variant, it is not part of the product.
+ * A mutant: a patch that puts a bug into a correct target. Unlike a broken variant, it is not part of the product.
  */
 export interface Mistake {
   readonly name: string;
