@@ -153,11 +153,11 @@ function describe({ offsetMs, driftMs, strobe }: ClockSkew): string {
 
 export const clock = defineNodeFamily({
   name: 'clock',
-  summary: 'wall clocks of some nodes are wrong; monotonic clocks stay correct',
+  summary: 'makes the wall clock of some nodes wrong; their monotonic clock stays correct',
   kinds: {
-    jump: 'ahead or behind, by half a second to some minutes',
-    drift: 'too fast or too slow, by a tenth to a half',
-    strobe: 'jumping to and fro, many times a second',
+    jump: 'sets the clock forward or back by half a second to several minutes',
+    drift: 'makes the clock run 10% to 50% too fast or too slow',
+    strobe: 'switches the clock between the correct time and a wrong time, many times per second',
   },
   aimed: AIMING,
   needs: ['clock'],

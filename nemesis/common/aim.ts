@@ -20,11 +20,11 @@ export const AIMED = { aim: z.string(), nodes: NODES };
 
 /** Node specs that are drawn, each with a description for `splitbrain list`. */
 export const AIMS: Readonly<Record<string, string>> = {
-  one: 'one node, drawn',
-  minority: 'the largest number of nodes that leaves a majority',
-  majority: 'the smallest majority',
-  all: 'every node',
-  leader: 'the node that leads when the fault begins',
+  one: 'affects one node, picked at random',
+  minority: 'affects the largest minority of the nodes, such as 2 of 5, and at least one node',
+  majority: 'affects the smallest majority of the nodes, such as 3 of 5',
+  all: 'affects every node',
+  leader: 'affects the node that is the leader when the fault starts',
 };
 
 /** Node specs that are used only on request. They are never drawn, because `AIMS` sometimes selects the same nodes. */
@@ -76,15 +76,15 @@ export function aimProblem(text: string, nodes: readonly NodeId[]): string | und
   const unknown = named.find((name) => !nodes.includes(name));
   if (unknown !== undefined)
     return named.length === 1
-      ? `"${text}" is neither a node spec nor one of ${nodes.join(' ')}`
-      : `there is no node "${unknown}" among ${nodes.join(' ')}`;
+      ? `"${text}" is not a node selector (such as leader or minority) or a node name (${nodes.join(' ')})`
+      : `there is no node "${unknown}"; the nodes are ${nodes.join(' ')}`;
   const twice = named.find((name, index) => named.indexOf(name) !== index);
-  return twice === undefined ? undefined : `node ${twice} is named twice`;
+  return twice === undefined ? undefined : `node ${twice} is named twice; list each node only once`;
 }
 
 /** For families whose kinds name an action: a node spec follows the `@`. */
 export const AIMING: Aiming = {
-  form: `${[...Object.keys(AIMS), ...FURTHER_AIMS].join(', ')}, or nodes by name, as n1-n3`,
+  form: `${[...Object.keys(AIMS), ...FURTHER_AIMS].join(', ')}, or node names such as n1-n3`,
   problem: aimProblem,
 };
 
@@ -92,7 +92,7 @@ export const AIMING: Aiming = {
 export const AIMED_KINDS = {
   kinds: AIMS,
   favourites: FAVOURITES,
-  explicit: { form: `${FURTHER_AIMS.join(', ')}, or nodes by name, as n1-n3`, problem: aimProblem },
+  explicit: { form: `${FURTHER_AIMS.join(', ')}, or node names such as n1-n3`, problem: aimProblem },
 } satisfies Partial<FaultFamily>;
 
 /** Returns the nodes of this spec, drawn where it leaves a choice. `strikeable` finds leaders and followers later. */

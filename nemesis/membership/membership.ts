@@ -138,15 +138,17 @@ async function findLeaver(node: NodeId | null, ledger: FaultLedger): Promise<{ n
 
 export const membership = defineFamily({
   name: 'membership',
-  summary: 'nodes join the cluster, leave it, or replace a dead one',
+  summary: 'changes the cluster membership: adds nodes, removes nodes, or replaces a killed node',
   kinds: {
-    join: 'a node that was not there is added, and later removed',
-    leave: 'a node is removed and shut down, and later comes back',
-    'leave-leader': 'the same with the node that leads',
-    replace: 'a node dies, another is added in its place, and later gives it back',
-    'replace-leader': 'the same with the node that leads',
-    swap: 'as replace, but in one change of members if the target can do that',
-    [RIVALS]: 'two leaders, one after the other, each remove a member, unknown to the other',
+    join: 'adds a spare node to the cluster, and removes it later',
+    leave: 'removes a node from the cluster and shuts it down, and adds it back later',
+    'leave-leader': 'removes the leader from the cluster and shuts it down, and adds it back later',
+    replace: 'kills a node and replaces it with a spare node, and restores the original node later',
+    'replace-leader':
+      'kills the leader and replaces it with a spare node, and restores the original node later',
+    swap: 'kills a node and replaces it with a spare node, in a single membership change if the target supports that',
+    [RIVALS]:
+      'makes two successive leaders each remove a member, while a partition hides each change from the other leader',
   },
   needs: {
     join: ['spares', 'kill'],

@@ -70,13 +70,15 @@ function cutClientsOff(nodes: readonly NodeId[], ledger: FaultLedger): Fault {
 
 const cutOff = defineNodeFamily({
   name: 'clients',
-  summary: 'clients cannot reach some nodes while other nodes can, or lose the answers of an outside system',
+  summary:
+    'cuts clients off from some nodes, while nodes still reach each other; ' +
+    'on an external system, can also drop or delay responses',
   ...AIMED_KINDS,
   needs: [],
   parameters: NODES,
   draw(kind, nodes, random, aim) {
     if (aim === undefined) return drawNodes(kind, nodes, random);
-    throw new UsageError(`clients:${kind} names its nodes already; leave "@${aim}" out`);
+    throw new UsageError(`the fault clients:${kind} already selects its nodes; remove "@${aim}"`);
   },
   states: ['running'],
   strike: (nodes, _, ledger) =>

@@ -301,12 +301,13 @@ const CLOSE_MS: Range = [1500, 6000];
 
 export const connections = defineNodeFamily({
   name: 'connections',
-  summary: 'connections of some nodes are reset, half open or slow to close, or cannot be made',
+  summary:
+    'disrupts the connections between nodes: resets, half-open connections, slow closes, or failed host name lookups',
   kinds: {
-    reset: 'broken again and again',
-    'half-open': 'forgotten by their receiver, while the sender goes on, again and again',
-    'slow-close': 'closed or broken without the other end learning of it for seconds',
-    names: 'closed, and no new ones: names of peers are not found',
+    reset: 'resets the connections repeatedly',
+    'half-open': 'repeatedly drops the connections at the receiver, while the sender keeps using them',
+    'slow-close': 'closes the connections, but the other end is not notified for several seconds',
+    names: 'closes the connections and makes host name lookups fail, so nodes cannot reconnect',
   },
   aimed: AIMING,
   needs: mapValues(METHODS, ({ needs }) => [needs]),

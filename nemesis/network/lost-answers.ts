@@ -66,10 +66,11 @@ export const lostAnswers = defineNodeFamily({
   name: 'clients',
   summary: '',
   kinds: {
-    drop: 'outside systems: a request arrives, and its connection falls silent',
-    delay: 'outside systems: a request arrives, and its answer comes late',
-    cut: 'outside systems: a request arrives, and its connection is reset before or within the answer',
-    twice: 'outside systems, only if named: a plain HTTP request arrives a second time',
+    drop: "delivers a client's request but drops the response (external systems only)",
+    delay: "delivers a client's request but delays the response (external systems only)",
+    cut: "delivers a client's request but resets the connection before or during the response (external systems only)",
+    twice:
+      'delivers a plain HTTP request twice (external systems only; injected only if you specify clients:twice)',
   },
   needs: [],
   parameters: z.strictObject({

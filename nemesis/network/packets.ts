@@ -217,14 +217,15 @@ async function confirmNearer(
 
 export const packets = defineNodeFamily({
   name: 'packets',
-  summary: 'messages to and from some nodes are lost, duplicated, reordered, damaged or limited',
+  summary:
+    'drops, duplicates, reorders, corrupts or throttles the network traffic between some nodes and their peers',
   kinds: {
-    loss: 'a share is lost',
-    duplicate: 'a share arrives twice',
-    reorder: 'a share is held back, and overtaken',
-    mixed: 'some are lost, some doubled, some overtaken',
-    corrupt: 'a share arrives damaged, and with each a connection breaks',
-    rate: 'a limited number of bytes per second',
+    loss: 'drops some messages (IP packets, on an external system)',
+    duplicate: 'delivers some messages twice (IP packets, on an external system)',
+    reorder: 'delays some messages so that later ones arrive first (IP packets, on an external system)',
+    mixed: 'drops, duplicates and reorders messages at the same time (IP packets, on an external system)',
+    corrupt: 'corrupts some messages; each corrupt message breaks its connection',
+    rate: 'limits the bandwidth between nodes',
   },
   aimed: AIMING,
   needs: {

@@ -65,7 +65,10 @@ const FLAKY = 'flaky';
 const LINK = z.strictObject({ from: z.string(), to: z.string() });
 const FLAKY_PARAMETERS = z.strictObject({ links: z.array(LINK), beats: BEATS });
 /** Links, or nodes in drawn order for kinds whose links depend on the leader. */
-const PARAMETERS = z.union([z.array(LINK), z.array(z.string())], 'expected a list of links, or one of nodes');
+const PARAMETERS = z.union(
+  [z.array(LINK), z.array(z.string())],
+  'expected a list of links or a list of nodes',
+);
 type Links = z.infer<typeof LINK>[];
 type Parameters = z.infer<typeof PARAMETERS | typeof FLAKY_PARAMETERS>;
 
@@ -99,16 +102,21 @@ function isSpec(text: string, nodes: readonly NodeId[]): boolean {
 }
 
 function explicitProblem(text: string, nodes: readonly NodeId[]): string | undefined {
-  if (isSpec(text, nodes)) return text === 'all' ? 'it cuts nothing' : undefined;
+  if (isSpec(text, nodes))
+    return text === 'all'
+      ? 'the partition cuts no link; specify groups of nodes, such as n1-n2/n3'
+      : undefined;
   const parts = text.split('/');
   if (isOneWay(text) && !parts.every((part) => part.split('>').length === 2))
-    return 'if one part has the form "a>b", all parts must';
+    return 'a partition cannot mix one-way links and groups: if one part has the form "a>b", all parts must';
   const named = text.split(/[/>]/).flatMap((group) => namesIn(group, nodes));
   const unknown = named.find((node) => !nodes.includes(node));
-  if (unknown !== undefined) return `there is no node "${unknown}" among ${nodes.join(' ')}`;
+  if (unknown !== undefined) return `there is no node "${unknown}"; the nodes are ${nodes.join(' ')}`;
   const twice = isOneWay(text) ? undefined : named.find((node, index) => named.indexOf(node) !== index);
-  if (twice !== undefined) return `node ${twice} is in two groups`;
-  return explicitLinks(text, nodes).length === 0 ? 'it cuts nothing' : undefined;
+  if (twice !== undefined) return `node ${twice} is in two groups of the partition; list each node only once`;
+  return explicitLinks(text, nodes).length === 0
+    ? 'the partition cuts no link; specify groups of nodes, such as n1-n2/n3'
+    : undefined;
 }
 
 async function linksOf(kind: string, drawn: Parameters, ledger: FaultLedger): Promise<Links | string> {
@@ -202,20 +210,20 @@ export function flappingCut(links: readonly Link[], beats: readonly Beat[], ledg
 
 export const partition = defineFamily<Parameters>({
   name: 'partition',
-  summary: 'links between nodes silently drop everything',
+  summary: 'partitions the network: silently blocks all traffic between some nodes',
   kinds: {
-    halves: 'two halves',
-    'random-halves': 'two groups of drawn sizes',
-    one: 'one node alone',
-    ring: 'every node sees a majority, each another one',
-    bridge: 'two halves with one node between',
-    'one-way': 'one half unheard by the other, which it hears',
-    leader: 'the leader alone',
-    'leader-minority': 'the leader with a minority, cut off from the majority',
-    [FLAKY]: 'one node alone, or two halves, again and again for a second or so',
+    halves: 'splits the cluster into two halves',
+    'random-halves': 'splits the cluster into two groups of random size',
+    one: 'isolates one node from all other nodes',
+    ring: 'cuts links so that every node reaches a majority, but each a different one',
+    bridge: 'splits the cluster into two halves, except for one node that reaches both',
+    'one-way': 'blocks traffic from one half of the cluster to the other, in one direction only',
+    leader: 'isolates the leader from all other nodes',
+    'leader-minority': 'cuts off a minority that includes the leader from the majority',
+    [FLAKY]: 'repeatedly isolates one node or splits the cluster in half, for about a second each time',
   },
   explicit: {
-    form: 'n1-n2/n3-n4-n5, one way as n1>n2-n3/n4>n1, or a node spec such as minority or same-one',
+    form: 'groups such as n1-n2/n3-n4-n5, one-way cuts such as n1>n2-n3/n4>n1, or a node selector such as minority',
     problem: explicitProblem,
   },
   favourites: FAVOURITES,

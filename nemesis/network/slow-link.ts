@@ -52,7 +52,7 @@ async function confirmSlow(
 
 export const slowLink = defineNodeFamily({
   name: 'slow-link',
-  summary: 'every message to and from some nodes is late',
+  summary: 'adds network latency between some nodes and their peers',
   ...AIMED_KINDS,
   needs: ['delay'],
   parameters: z.strictObject({ delayMs: z.number(), nodes: NODES }),

@@ -68,7 +68,9 @@ async function relay(
 }
 
 interface Kind {
-  /** Continues "a node dies at a moment, …". */
+  /** The help text. Continues "crashes a node right after an event, and …". */
+  readonly summary: string;
+  /** Continues "a node dies at a moment, …" in the history, which must stay the same for replays. */
   readonly words: string;
   /** True if the chain kills other nodes than those at which it is aimed. */
   readonly spreads?: boolean;
@@ -77,12 +79,14 @@ interface Kind {
 
 const KINDS = {
   'then-restart': {
+    summary: 'restarts it within milliseconds',
     words: 'and is back within milliseconds',
     async steps(chain) {
       if ((await crashFirst(chain)) !== undefined) await chain.pause(BRIEFLY_MS);
     },
   },
   'then-others': {
+    summary: 'crashes a majority or all of the other nodes with it',
     words: 'and a majority or all others die in the same instant',
     spreads: true,
     async steps(chain) {
@@ -98,6 +102,7 @@ const KINDS = {
     },
   },
   'then-recovery': {
+    summary: 'crashes it once or twice more while it recovers',
     words: 'and once or twice more while it recovers',
     async steps(chain) {
       const victim = await crashFirst(chain);
@@ -105,6 +110,7 @@ const KINDS = {
     },
   },
   'then-successor': {
+    summary: 'crashes each next leader as it takes over; starts with the current leader, if any',
     words: 'the leader if there is one, and its successors die while they take over',
     spreads: true,
     async steps(chain) {
@@ -115,6 +121,7 @@ const KINDS = {
     },
   },
   'then-next': {
+    summary: 'restarts it only after another node has crashed',
     words: 'and comes back when the next node has died',
     spreads: true,
     async steps(chain) {
@@ -122,6 +129,7 @@ const KINDS = {
     },
   },
   'compaction-then-restart': {
+    summary: 'restarts it immediately; prefers the moment after a file is replaced or removed',
     words: 'if possible when it has replaced or removed a file, and restarts at once',
     async steps(chain) {
       const { random } = chain;
@@ -135,6 +143,7 @@ const KINDS = {
   },
   // Only the last survivor knows how things ended (Skeen, "Determining the Last Process to Fail", TOCS 1985).
   'then-all-in-turn': {
+    summary: 'then crashes the other nodes in turn; the last one crashes seconds later and restarts last',
     words: 'the others follow, and the last survivor dies seconds later and returns last',
     spreads: true,
     async steps(chain) {
@@ -160,6 +169,7 @@ const KINDS = {
   },
   // The frequent moments are soon used up, so the node lives to see the rare ones.
   'then-every-moment': {
+    summary: 'restarts it immediately; repeats this for every other type of event',
     words: 'restarts at once, and does the same at each of its other moments',
     async steps(chain) {
       const { random } = chain;
@@ -204,18 +214,20 @@ export function withChains(
 }
 
 function defineChains(name: string, kinds: ReadonlyMap<string, Kind>, torn: boolean): FaultFamily {
+  const crashes = `${torn ? 'cuts the power of' : 'crashes'} a node right after an event such as a disk write`;
   const dies = `dies at a moment${torn ? ', with torn writes' : ''}`;
   return defineFamily({
     name,
     summary: '',
-    kinds: Object.fromEntries([...kinds].map(([kind, { words }]) => [kind, `a node ${dies}, ${words}`])),
+    kinds: Object.fromEntries([...kinds].map(([kind, { summary }]) => [kind, `${crashes}, and ${summary}`])),
     needs: [],
     /** The seed decides the moments and the pauses. */
     parameters: z.strictObject({ ...AIMED, seed: z.number() }),
     draw(kind, nodes, random, aim = 'all') {
       if (aim.startsWith(SAME) && kinds.get(kind)?.spreads === true)
         throw new UsageError(
-          `${name}:${kind} kills other nodes too, so it cannot keep to ${aim}; choose a kind such as then-restart`,
+          `the fault ${name}:${kind} also kills other nodes, so it cannot be limited to ${aim}; ` +
+            'choose a kind such as then-restart',
         );
       return { ...drawAim(nodes, random, aim), seed: random.int(2 ** 30) };
     },

@@ -1,7 +1,7 @@
 /**
- * Builds the families whose nodes die at once (kill, power, memory) and are restarted later with their old disk,
- * without writes that were not synced. Confirmed when the runtime says that the node is down and its client port
- * does not answer. Each cause of death is a family of its own, so that such faults can overlap.
+ * Builds the families whose nodes die at once (kill, power, memory) and are restarted later with their old disk.
+ * Confirmed when the runtime says that the node is down and its client port does not answer. Each cause of death is a
+ * family of its own, so that such faults can overlap.
  */
 import type { Ability, NodeState } from '../../harness/cluster/cluster.ts';
 import type { Confirmation, FaultFamily } from '../../harness/cluster/fault.ts';

@@ -91,12 +91,18 @@ function crashes(
 
 const atMarkedPoints = defineFamily({
   name: 'crash-point',
-  summary: 'nodes die at a marked point or at a delicate moment, and are restarted later',
-  kinds: { [ANY]: 'one of the points that the node says it passes' },
+  summary:
+    'crashes nodes at a failPoint() call in their code, or right after an event such as a send or a ' +
+    'disk write, and restarts them later',
+  kinds: {
+    [ANY]: 'crashes a node at one of the failPoint() calls that it has executed before, picked at random',
+  },
   explicit: {
-    form: 'the name of a point',
+    form: 'the name of a fail point',
     problem: (text) =>
-      /^[A-Za-z0-9._-]+$/.test(text) ? undefined : `"${text}" is no name of a point: letters, digits and ._-`,
+      /^[A-Za-z0-9._-]+$/.test(text)
+        ? undefined
+        : `"${text}" is not a valid fail point name; use only letters, digits, ".", "_" and "-"`,
   },
   aimed: AIMING,
   needs: ['crash-point'],

@@ -26,7 +26,9 @@ async function canOpen(node: NodeId, cluster: Cluster): Promise<boolean> {
 
 export const descriptors = defineNodeFamily({
   name: 'descriptors',
-  summary: 'nodes cannot open files or connections; nodes that die of this are restarted later',
+  summary:
+    'exhausts the file descriptors of some nodes, so they cannot open files or connections; ' +
+    'nodes that crash are restarted later',
   ...AIMED_KINDS,
   needs: ['descriptors'],
   parameters: NODES,

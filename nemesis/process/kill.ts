@@ -1,4 +1,7 @@
-/** Kills nodes as by SIGKILL. They lose what they had not synced, and are restarted later with their old disk. */
+/**
+ * Kills nodes as SIGKILL does, and restarts them later with their old disk. A node program loses its unsynced writes,
+ * because they wait in its own memory. Those of an external system are in the kernel's page cache, and survive.
+ */
 import type { FaultFamily } from '../../harness/cluster/fault.ts';
 import { crashFamily } from './crash-family.ts';
 import { ALIVE } from '../common/outage.ts';
@@ -6,7 +9,9 @@ import { ALIVE } from '../common/outage.ts';
 export const kill: FaultFamily = {
   ...crashFamily({
     name: 'kill',
-    summary: 'nodes die at once, lose unsynced data, and are restarted later',
+    summary:
+      'kills nodes as SIGKILL does, and restarts them later; ' +
+      'node programs lose unsynced writes, but external systems keep them (use power to test that loss)',
     needs: ['kill'],
     word: 'killed',
     states: ALIVE,

@@ -4,7 +4,7 @@ import { crashFamily } from './crash-family.ts';
 
 export const memory: FaultFamily = crashFamily({
   name: 'memory',
-  summary: 'nodes use up their memory and die',
+  summary: 'makes nodes run out of memory until they are killed, and restarts them later',
   needs: ['memory'],
   word: 'out of memory',
   // The last allocations may be refused before the system kills the node.

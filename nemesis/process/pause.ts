@@ -26,11 +26,12 @@ async function isFrozen(node: NodeId, { cluster }: FaultLedger): Promise<Observa
 
 export const pause = defineFamily({
   name: 'pause',
-  summary: 'nodes freeze, and continue later without noticing',
+  summary: 'freezes nodes as SIGSTOP does, and resumes them later',
   ...AIMED_KINDS,
   kinds: {
     ...AIMED_KINDS.kinds,
-    [PAST_LEASE]: 'the leader, until another leads: it wakes up with a lease that is over',
+    [PAST_LEASE]:
+      'freezes the leader until another node is elected, so that it resumes with an expired lease',
   },
   needs: ['pause'],
   parameters: NODES,

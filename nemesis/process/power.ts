@@ -33,7 +33,8 @@ async function confirmLosses(died: readonly NodeId[], cluster: Cluster): Promise
 export const power: FaultFamily = withChains(
   crashFamily({
     name: 'power',
-    summary: 'nodes lose power, which leaves a torn part of their unsynced data',
+    summary:
+      'simulates a power failure, and restarts the nodes later; unsynced writes may be lost or only partly written',
     needs: ['power'],
     word: 'without power',
     states: ALIVE,

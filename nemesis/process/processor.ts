@@ -43,7 +43,7 @@ async function isStretched(node: NodeId, share: number, cluster: Cluster): Promi
 
 export const processor = defineNodeFamily({
   name: 'processor',
-  summary: 'nodes get less of a processor than they need',
+  summary: 'limits the CPU time of some nodes',
   ...AIMED_KINDS,
   needs: ['cpu'],
   parameters: z.strictObject({ share: z.number(), nodes: NODES }),

@@ -11,7 +11,7 @@ import { RestartRounds } from './restart-rounds.ts';
 
 export const restartStorm = defineNodeFamily({
   name: 'restart-storm',
-  summary: 'nodes are killed and restarted again and again',
+  summary: 'repeatedly kills and restarts nodes',
   ...AIMED_KINDS,
   needs: ['kill'],
   parameters: z.strictObject({ nodes: NODES, beats: BEATS }),

@@ -32,7 +32,7 @@ async function fastestMs(cluster: Cluster, node: NodeId): Promise<number> {
 
 export const slowNode = defineNodeFamily({
   name: 'slow-node',
-  summary: 'nodes handle every event slowly',
+  summary: 'slows down some nodes by adding a delay to every event that they handle',
   ...AIMED_KINDS,
   needs: ['slow-node'],
   parameters: z.strictObject({ busyMs: z.number(), nodes: NODES }),

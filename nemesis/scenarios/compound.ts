@@ -72,7 +72,8 @@ async function healAll(faults: readonly Fault[]): Promise<Confirmation> {
 }
 
 export const datacentreLoss = defineScenario({
-  summary: 'half of the nodes lose power, and clients there get no answer, not even a refusal',
+  summary:
+    'cuts the power of half of the nodes; client requests to those nodes time out instead of being rejected',
   needs: ['power'],
   parameters: z.strictObject({ away: NODES }),
   draw: (nodes, random) => ({ away: random.shuffle(nodes).slice(0, Math.floor(nodes.length / 2)) }),
@@ -90,7 +91,7 @@ export const datacentreLoss = defineScenario({
 });
 
 export const grayFailure = defineScenario({
-  summary: 'one node is slow, and some of what it says and hears is lost or late',
+  summary: 'slows down one node, and drops or delays some of the messages that it sends and receives',
   needs: ['slow-node', 'loss', 'delay'],
   parameters: z.strictObject({
     node: z.string(),
@@ -124,7 +125,7 @@ export const grayFailure = defineScenario({
 });
 
 export const flappingLink = defineScenario({
-  summary: 'the link between two nodes fails and is whole again, again and again',
+  summary: 'repeatedly cuts and restores the network link between two nodes',
   needs: ['cut'],
   parameters: z.strictObject({ pair: NODES, beats: BEATS }),
   draw: (nodes, random) => ({ pair: random.shuffle(nodes).slice(0, 2), beats: drawBeats(random) }),
@@ -141,7 +142,7 @@ export const flappingLink = defineScenario({
 });
 
 export const powerCut = defineScenario({
-  summary: 'all nodes lose power at once',
+  summary: 'cuts the power of all nodes at the same time',
   needs: ['power'],
   parameters: z.strictObject({ nodes: NODES }),
   draw: (nodes) => ({ nodes }),
@@ -149,7 +150,7 @@ export const powerCut = defineScenario({
 });
 
 export const leaderHunt = defineScenario({
-  summary: 'each new leader is killed, cut off or frozen soon after it was elected',
+  summary: 'kills, isolates or pauses each new leader soon after its election',
   needs: LEADER_HUNT.needs,
   parameters: HUNT,
   draw: (nodes, random) => drawHunt(LEADER_HUNT, nodes, random),

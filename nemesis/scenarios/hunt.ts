@@ -270,14 +270,16 @@ export async function hunt(
 export const leaderHunt = defineFamily({
   name: 'hunt',
   takesMs: { deserted: 6000, overhearing: 6000 },
-  summary: 'each new leader is killed or cut off, again and again',
+  summary: 'repeatedly kills or isolates whichever node becomes the leader',
   kinds: {
-    'crash-elected': 'each new leader is killed at once',
-    'isolate-elected': 'each new leader is cut off at once',
-    'crash-unreplicated': 'each leader is killed when what it appended has reached few others',
-    alternate: 'so that leaders of old come back just when the new one goes',
-    deserted: 'rivals campaign, and then the leader is cut off while its followers restart',
-    overhearing: 'a replaced leader is unheard, and hears all nodes but its successor',
+    'crash-elected': 'kills each new leader immediately after its election',
+    'isolate-elected': 'isolates each new leader immediately after its election',
+    'crash-unreplicated': 'kills each leader when its newest log entries have reached only a few nodes',
+    alternate:
+      'takes down each leader before its newest log entries are fully replicated, and restores the previous leader',
+    deserted: 'makes a minority start an election, then isolates the leader while its followers restart',
+    overhearing:
+      "blocks each leader's outgoing messages, while it still receives messages from all nodes except its successor",
   },
   needs: mapValues(STRATEGIES, ({ needs }) => needs),
   parameters: HUNT,

@@ -145,7 +145,8 @@ class Turns extends RepeatingFault<z.infer<typeof PARAMETERS>> {
 }
 
 export const leadersInTurn = defineScenario({
-  summary: 'each new leader is cut off before anybody has its first entry, and those before it come back',
+  summary:
+    'isolates each new leader before it replicates its first log entry, and reconnects earlier leaders',
   needs: ['cut', 'delay'],
   parameters: PARAMETERS,
   draw: (nodes, random) => ({ turns: drawRounds(random, TURNS_DRAWN, PHASES), order: random.shuffle(nodes) }),

@@ -24,7 +24,7 @@ function drawRolling(nodes: readonly NodeId[], random: Random): z.infer<typeof R
 }
 
 export const rollingRestart = defineScenario({
-  summary: 'one node after another is restarted',
+  summary: 'restarts the nodes one at a time',
   needs: ['kill'],
   parameters: RESTARTS,
   draw: drawRolling,
@@ -37,7 +37,8 @@ export const rollingRestart = defineScenario({
 });
 
 export const rollingUpgrade = defineScenario({
-  summary: 'one node after another is restarted with another version, and at the end with its own again',
+  summary:
+    'restarts the nodes one at a time with a different version of the program, and restores the original version later',
   needs: ['kill', 'upgrade'],
   parameters: UPGRADE,
   draw: (nodes, random, version = CURRENT) => ({ ...drawRolling(nodes, random), version }),

@@ -29,11 +29,15 @@ const find = (kind: string): ScenarioKind => SCENARIOS[kind.replace(UPGRADE_TO, 
 
 export const scenario = defineFamily({
   name: 'scenario',
-  summary: 'sequences of faults: restarts, upgrades, loss of a data centre, no lasting leader',
+  summary:
+    'runs a predefined sequence of faults, such as a rolling restart, a rolling upgrade or a data centre outage',
   kinds: mapValues(SCENARIOS, ({ summary }) => summary),
   explicit: {
-    form: 'rolling-upgrade=version, for a variant of the target',
-    problem: (text) => (UPGRADE_TO.test(text) ? undefined : `there is no scenario "${text}"`),
+    form: 'rolling-upgrade=VARIANT to upgrade to a variant of the target',
+    problem: (text) =>
+      UPGRADE_TO.test(text)
+        ? undefined
+        : `there is no scenario "${text}"; run \`splitbrain faults\` to list the scenarios`,
     needs: rollingUpgrade.needs,
   },
   needs: mapValues(SCENARIOS, ({ needs }) => needs),

@@ -92,7 +92,7 @@ class Storms extends RepeatingFault<z.infer<typeof PARAMETERS>> {
 }
 
 export const splitVoteStorm = defineScenario({
-  summary: 'elections collide: votes are lost while there is no leader',
+  summary: 'causes split votes by cutting network links during leader elections',
   needs: ['cut'],
   parameters: PARAMETERS,
 

@@ -189,10 +189,10 @@ function confirmRestored({ nodes, flips, ledger }: Struck): Promise<Confirmation
 
 export const bitFlip = defineNodeFamily({
   name: 'bit-flip',
-  summary: 'bits on the disks of some nodes change',
+  summary: 'corrupts the files of some nodes by flipping bits',
   kinds: {
-    running: 'beneath nodes that run on, and see it when they read',
-    restart: 'beneath nodes that are killed, and start from it',
+    running: "flips bits in a node's files while the node keeps running",
+    restart: 'kills a node, flips bits in its files, and restarts it',
   },
   aimed: AIMING,
   needs: ['bit-flip', 'kill'],

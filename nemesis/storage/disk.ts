@@ -140,14 +140,15 @@ function describe({ full, failing, failingOn, slowMs }: DiskTrouble): string {
 
 export const disk = defineNodeFamily({
   name: 'disk',
-  summary: 'disks of some nodes are full or slow, or fail; nodes that die of this are restarted later',
+  summary: 'makes the disks of some nodes full, slow or faulty; nodes that crash are restarted later',
   kinds: {
-    full: 'nothing can be written',
-    failing: 'some reads and syncs fail, and lose what they were to write',
-    slow: 'every read and sync takes longer',
-    'failing-reads': 'some reads fail',
-    'failing-writes': 'some writes fail, and what they were to write is lost',
-    'failing-syncs': 'some syncs fail, and what they were to make durable is lost, though later ones succeed',
+    full: 'makes disk writes fail because no space is left (ENOSPC)',
+    failing: 'makes some disk operations fail (EIO); data that they should have written is lost',
+    slow: 'delays every disk read and sync',
+    'failing-reads': 'makes some disk reads fail (EIO)',
+    'failing-writes': 'makes some disk writes fail (EIO); their data is lost',
+    'failing-syncs':
+      'makes some fsync calls fail (EIO); the unsynced data is lost even if a later fsync succeeds',
   },
   aimed: AIMING,
   needs: {

@@ -144,11 +144,11 @@ function spoil(
 
 export const files = defineNodeFamily({
   name: 'files',
-  summary: 'nodes are killed, and restarted with truncated, mixed up or old files',
+  summary: 'kills nodes, and restarts them with truncated, scrambled or outdated data files',
   kinds: {
-    truncate: 'files lost their end',
-    swap: 'blocks of files changed places',
-    rollback: 'the whole disk is as it was before: acknowledged writes are gone',
+    truncate: "cuts off the end of a node's data files",
+    swap: "swaps blocks of a node's data files",
+    rollback: "restores an earlier snapshot of a node's data files, so even synced writes are lost",
   },
   aimed: AIMING,
   needs: mapValues(KINDS, ({ needs }) => needs),

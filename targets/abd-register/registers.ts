@@ -162,11 +162,11 @@ export class Registers implements RunningNode {
 
 /** The key in a client's request. Any JSON can be a key. */
 function keyIn({ key }: Partial<JsonObject>): string {
-  if (key === undefined) throw new Refusal('the body must have a "key"');
+  if (key === undefined) throw new Refusal('the request body must have a "key"');
   return canonical(key);
 }
 
 function valueIn({ value }: Partial<JsonObject>): Json {
-  if (value === undefined) throw new Refusal('the body must have a "value"');
+  if (value === undefined) throw new Refusal('the request body must have a "value"');
   return value;
 }

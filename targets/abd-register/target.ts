@@ -13,7 +13,8 @@ const variant = variantsBeside(import.meta.url);
 
 export default defineTarget({
   name: 'abd-register',
-  summary: 'Registers without a leader, by Attiya, Bar-Noy and Dolev, with three owners for each key.',
+  summary:
+    'Leaderless read/write registers (the Attiya, Bar-Noy and Dolev algorithm), with three replicas per key.',
   nodeModule: moduleBeside(import.meta.url, './node'),
   nodes: 5,
   hasNoElections: true,
@@ -33,10 +34,14 @@ export default defineTarget({
     progressOf('majority'),
   ],
   variants: {
-    ...variant('no-write-back', 'A read does not store at a majority what it returns.', 'linearizable'),
+    ...variant(
+      'no-write-back',
+      'A read returns a value without first writing it back to a majority of the replicas.',
+      'linearizable',
+    ),
     ...variant(
       'racy-compare',
-      'An owner compares versions, waits for its disk, and only then replaces the value.',
+      'A replica waits for its disk between comparing versions and replacing the value, so writes can race.',
       'linearizable',
     ),
   },

@@ -95,11 +95,15 @@ export class Driver {
 
   /** Defines a stage without running it. Returns its number. */
   stage(plan: StagePlan, open: OpenTask): number {
-    if (this.#user !== undefined) throw new Error('only the driver can start an action');
+    if (this.#user !== undefined)
+      throw new Error(
+        "an action such as collect() cannot run inside a task; call it from the job's driver function",
+      );
     if (this.#isSuspended) throw SUSPENDED;
     if (!Number.isInteger(plan.tasks) || plan.tasks < 1 || plan.tasks > TASKS_MAX)
       throw new RangeError(`${plan.name} has ${plan.tasks} partitions or splits: expected 1 to ${TASKS_MAX}`);
-    if (this.#stages.length === STAGES_MAX) throw new RangeError(`a job can have ${STAGES_MAX} stages`);
+    if (this.#stages.length === STAGES_MAX)
+      throw new RangeError(`a job can have at most ${STAGES_MAX} stages; split it into several jobs`);
     return this.#stages.push({ plan, open }) - 1;
   }
 
@@ -119,7 +123,8 @@ export class Driver {
     const defined = this.#stages.at(stage);
     if (defined === undefined)
       throw new JobError(
-        `the driver of ${this.job.name} is not deterministic: it made other stages this time`,
+        `the driver of ${this.job.name} is not deterministic: it created different stages when it was run again; ` +
+          'do not use random numbers or the time in it',
       );
     this.enter(task);
     return defined.open(task);
@@ -133,12 +138,20 @@ export class Driver {
   #accumulator(name: string): Accumulator {
     return {
       add: (amount = 1) => {
-        if (this.#user === undefined) throw new Error(`only tasks can add to the accumulator '${name}'`);
-        if (!Number.isFinite(amount)) throw new TypeError(`the accumulator '${name}' takes finite numbers`);
+        if (this.#user === undefined)
+          throw new Error(
+            `only tasks can add to the accumulator '${name}'; ` +
+              "call add() inside a function such as map, not in the job's driver",
+          );
+        if (!Number.isFinite(amount))
+          throw new TypeError(`the accumulator '${name}' accepts only finite numbers`);
         this.#user.count(name, amount);
       },
       value: () => {
-        if (this.#user !== undefined) throw new Error(`only the driver can read the accumulator '${name}'`);
+        if (this.#user !== undefined)
+          throw new Error(
+            `only the driver can read the accumulator '${name}'; call value() outside of functions such as map`,
+          );
         return Object.hasOwn(this.#counters, name) ? this.#counters[name] : 0;
       },
     };

@@ -11,7 +11,7 @@ import { client } from './client.ts';
 import { LIMITS } from './protocol.ts';
 
 const taskRepeated: Need = {
-  unmet: 'no task had a second attempt',
+  unmet: 'no task was retried',
   remedy: 'run longer',
   isMet(run) {
     const begun = logged(run, 'attempt').filter(({ state }) => state === 'running');
@@ -22,7 +22,7 @@ const taskRepeated: Need = {
 
 /** Applies only to a workload that asks for spills. */
 const taskSpilled: Need = {
-  unmet: 'no task spilled to its disk',
+  unmet: 'no task spilled data to disk',
   remedy: 'run longer',
   isMet: (run) =>
     logged(run, 'spilled').length > 0 ||
@@ -30,7 +30,7 @@ const taskSpilled: Need = {
 };
 
 const jobCancelled: Need = {
-  unmet: 'no job was cancelled before its end',
+  unmet: 'no running job was cancelled',
   remedy: 'run longer',
   isMet: (run) => succeeded(run, 'cancel').some(({ value }) => equal(value, { state: 'cancelled' })),
 };

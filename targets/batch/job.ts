@@ -184,7 +184,10 @@ export class Job {
       'each file of an output has its own name',
     );
     if (textBytes(moves) > RENAME_BYTES_MAX)
-      return { state: 'failed', error: `the output has ${files.length} files: choose a shorter path for it` };
+      return {
+        state: 'failed',
+        error: `the job's output has too many files (${files.length}) for a path of this length: choose a shorter output path`,
+      };
     try {
       await this.#host.files.rename(moves);
     } catch (error) {

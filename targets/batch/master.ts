@@ -237,7 +237,7 @@ export class Master {
       this.#ended.get(id)?.ended ?? (this.#running.has(id) ? ({ state: 'running' } as const) : undefined);
     if (status === undefined) {
       const mayBeForgotten = this.#newestForgotten > 0;
-      const among = mayBeForgotten ? ` among those that run and the last ${this.#jobsKept} that ended` : '';
+      const among = mayBeForgotten ? ` among the running jobs and the last ${this.#jobsKept} that ended` : '';
       throw new Refusal(`id: there is no job ${id}${among}`, { unknown: true, mayBeForgotten });
     }
     await this.#journal.durable();

@@ -37,7 +37,8 @@ export function batchNode(
     functions: functionsOf(engine, jobs),
     async start(node) {
       const { id, peers, functions } = node;
-      if (functions === undefined) throw new Error('this context cannot run functions');
+      if (functions === undefined)
+        throw new Error('a batch node needs a node context with "functions" to run the code of jobs');
       const [master] = [id, ...peers].sort(inOrder);
       const services = new Services(node);
       const fileSystem = await startWithLoneMaster(services.contextOf('dfs'));
@@ -60,7 +61,7 @@ export function batchNode(
 
 function referTo(master: NodeId, { id, clients }: NodeContext): void {
   const refuse = (): never => {
-    throw new Refusal(`${id} is a worker: ask the master, ${master}`, { leader: master });
+    throw new Refusal(`${id} is a worker: send the request to the master, ${master}`, { leader: master });
   };
   clients.serve({ submit: refuse, job: refuse, cancel: refuse, events: refuse });
 }

@@ -35,7 +35,7 @@ export function asJson(record: unknown): Json {
 export function asPair(record: unknown): Pair<Key, unknown> {
   const key: unknown = Array.isArray(record) && record.length === 2 ? record[0] : undefined;
   if (typeof key === 'string' || Number.isFinite(key)) return record as Pair<Key, unknown>;
-  throw new WrongRecord(record, 'a pair [key, value] whose key is a text or a number');
+  throw new WrongRecord(record, 'a pair [key, value] whose key is a string or a number');
 }
 
 /** Returns a check for the results of a job's own partition function. */
@@ -43,7 +43,7 @@ export function asPartition(partitions: number): (result: unknown) => number {
   return (result) => {
     if (typeof result === 'number' && Number.isInteger(result) && result >= 0 && result < partitions)
       return result;
-    throw new WrongRecord(result, `a whole number from 0 to ${partitions - 1}`);
+    throw new WrongRecord(result, `an integer from 0 to ${partitions - 1}`);
   };
 }
 

@@ -38,7 +38,10 @@ export async function readSplit(
     sometimes(beyond > beyondBytes, 'a long line needs a second read');
     const length = Math.min(fileLength, end + beyond) - offset;
     const bytes = await files.read(path, { offset, length });
-    if (bytes.length < length) throw new JobError(`${path} has become shorter since the job began`);
+    if (bytes.length < length)
+      throw new JobError(
+        `the input file ${path} has become shorter since the job started; do not change the input of a running job`,
+      );
     const lineAfter = (at: number): number => bytes.indexOf(NEWLINE, at) + 1 || Infinity;
     const [first, last] = [start === 0 ? 0 : lineAfter(0), lineAfter(end - 1 - offset)];
     if (first >= end - offset) return new Uint8Array();

@@ -56,7 +56,7 @@ export function idIn({ id }: JsonObject): string {
 export function requireRecent({ since = null }: JsonObject, newestForgotten: number): void {
   if (since === null) return;
   if (typeof since !== 'number' || !Number.isInteger(since) || since < 0)
-    throw new Refusal('since: expected the number "accepted" from the status of the master');
+    throw new Refusal('since: expected the number in the field "accepted" of the master\'s status response');
   if (since < newestForgotten)
     throw new Refusal('since: later jobs are forgotten already, and this may be one; look for its output');
 }
@@ -79,7 +79,7 @@ export async function specOf(
   const parameters = parametersIn(body, jobs[name].parameters);
   if (output.endsWith('/')) throw new Refusal('output: expected a path without / at its end');
   if (overlap(output, SCRATCH))
-    throw new Refusal(`output: ${SCRATCH} belongs to the engine; choose another folder`);
+    throw new Refusal(`output: ${SCRATCH} is reserved for temporary files; choose another folder`);
   const [input, taken] = await Promise.all([files.list(from), files.list(output)]);
   if (input.length === 0) throw new Refusal(`input: there is no file at ${from}; put it there first`);
   if (taken.length > 0) throw new Refusal(`output: ${output} exists; remove it, or choose another folder`);
@@ -118,11 +118,11 @@ function parametersIn({ parameters = {} }: JsonObject, known: unknown): JsonObje
 function textIn(body: JsonObject, field: string): string {
   const value = body[field];
   if (typeof value === 'string') return value;
-  throw new Refusal(`${field}: expected a text`);
+  throw new Refusal(`${field}: expected a string`);
 }
 
 function countIn(body: JsonObject, field: string, { usual, most }: { usual: number; most: number }): number {
   const value = body[field] ?? usual;
   if (typeof value === 'number' && Number.isInteger(value) && value >= 1 && value <= most) return value;
-  throw new Refusal(`${field}: expected a whole number from 1 to ${most}`);
+  throw new Refusal(`${field}: expected an integer from 1 to ${most}`);
 }

@@ -44,7 +44,7 @@ async function startStore(context: NodeContext, { Store: Own }: Parts): Promise<
       read: (body) => checked(store.read(nameOf(body))),
       write(body) {
         if ('ttlMs' in body)
-          throw malformed('ttlMs', "is for cached values: write through the key's cache server");
+          throw malformed('ttlMs', "is only for cached values: send writes to the key's cache server");
         return checked(store.write(updateOf(body)));
       },
       delete: (body) => checked(store.write({ name: nameOf(body) })),

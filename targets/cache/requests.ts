@@ -15,7 +15,7 @@ export function updateOf(body: JsonObject): Update {
 
 export function tokenOf(body: JsonObject): string {
   const token = given(body, 'token');
-  if (typeof token !== 'string') throw malformed('token', 'must be a text');
+  if (typeof token !== 'string') throw malformed('token', 'must be a string');
   return token;
 }
 

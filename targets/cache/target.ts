@@ -13,7 +13,7 @@ const variant = variantsBeside(import.meta.url);
 
 /** A read that another node than the store completes came from a cache. */
 const cachedValueReplaced: Need = {
-  unmet: 'no key was written after a cache server had served it',
+  unmet: 'no key was written after a cache hit',
   remedy: 'run longer',
   isMet({ history }) {
     const served = new Set<string>();
@@ -26,8 +26,8 @@ const cachedValueReplaced: Need = {
 };
 
 const keyChangedOwner: Need = {
-  unmet: 'no key was served by two cache servers',
-  remedy: 'use --workload expiring, with membership in --nemesis',
+  unmet: 'no key moved between cache servers',
+  remedy: 'use --workload expiring --nemesis membership',
   isMet({ history }) {
     const served = history.filter(({ type, node }) => type === 'ok' && node !== STORE);
     const byKey = Map.groupBy(served, ({ key = null }) => canonical(key));
@@ -88,7 +88,11 @@ export default defineTarget({
     progressOf('cluster'),
   ],
   variants: {
-    ...variant('invalidate-first', 'A key is invalidated before it is written.', 'staleness'),
+    ...variant(
+      'invalidate-first',
+      'The cache entry is invalidated before the store is written, so the old value can be cached again.',
+      'staleness',
+    ),
     ...variant(
       'sent-once',
       'The store sends each invalidation once, and does not wait for a confirmation.',
@@ -99,13 +103,21 @@ export default defineTarget({
       'A cache server acknowledges a write, and passes it on to the store later.',
       'durability',
     ),
-    ...variant('no-lease', 'A cache server takes a value although its token is void.', 'staleness'),
     ...variant(
-      'silence-is-fresh',
-      'A cache server that hears nothing from the store takes its values for fresh.',
+      'no-lease',
+      'A cache server accepts a value even though its lease token was invalidated.',
       'staleness',
     ),
-    ...variant('never-caches', 'A cache server takes values, but does not keep them.', 'caching'),
-    ...variant('thundering-herd', 'Every client that misses a key is sent to the store.', 'herd'),
+    ...variant(
+      'silence-is-fresh',
+      'A cache server that loses contact with the store keeps treating its values as fresh.',
+      'staleness',
+    ),
+    ...variant('never-caches', 'A cache server accepts values but never caches them.', 'caching'),
+    ...variant(
+      'thundering-herd',
+      'Every cache miss goes to the store, even if another client is already fetching the key.',
+      'herd',
+    ),
   },
 });

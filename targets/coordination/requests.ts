@@ -87,7 +87,7 @@ export function pathOf(body: JsonObject): string {
   const path = textOf(body, 'path');
   if (path === '/') return ROOT;
   if (PATH.test(path)) return path;
-  throw new Refusal('bad-request: "path" must be like "/locks/a"');
+  throw new Refusal('bad-request: "path" must be an absolute path, such as "/locks/a"');
 }
 
 export function sessionOf(body: JsonObject): number | null {

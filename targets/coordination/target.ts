@@ -30,7 +30,7 @@ const nodeModule = moduleBeside(import.meta.url, './node');
 const variant = variantsBeside(import.meta.url);
 
 const leaderChanged: Need = {
-  unmet: 'observers saw no second leader of an election',
+  unmet: 'no client observed a leader change',
   remedy: 'run longer',
   isMet(run) {
     const seen = succeeded(run, 'leader').filter(
@@ -42,7 +42,7 @@ const leaderChanged: Need = {
 };
 
 const sessionEnded: Need = {
-  unmet: 'no session was seen to end',
+  unmet: 'no client saw a session end',
   remedy: 'run longer',
   isMet: (run) => Number(checked(run, 'sessions')?.details?.['over']) > 0,
 };
@@ -91,29 +91,33 @@ export default defineTarget({
     'previous-session': {
       nodeModule,
       client: previousSession,
-      mistake: 'A client takes a node of its previous session for its own.',
+      mistake: 'A client treats a lock node from its previous session as its own.',
       caughtBy: 'mutual-exclusion',
     },
     'name-order': {
       nodeModule,
       client: nameOrder,
-      mistake: 'Waiting clients are sorted by whole names, not by the numbers in them.',
+      mistake: 'Clients that wait for a lock are ordered by node name instead of by sequence number.',
       caughtBy: 'mutual-exclusion',
     },
     ...variant(
       'unconfirmed-heartbeat',
-      'A leader confirms heartbeats without checking that it still leads.',
+      'A leader acknowledges session heartbeats without checking that it is still the leader.',
       'sessions',
     ),
     ...variant(
       'instant-expiry',
-      'A new leader ends sessions that were silent before its election.',
+      'A new leader immediately expires sessions that were idle before its election.',
       'mutual-exclusion',
     ),
-    ...variant('ephemeral-kept', 'Ephemeral nodes outlive their session.', 'eventual-release'),
+    ...variant(
+      'ephemeral-kept',
+      'Ephemeral nodes are not deleted when their session ends.',
+      'eventual-release',
+    ),
     ...variant(
       'late-watch',
-      "A watch reports changes after it was set, not after its client's read.",
+      "A watch misses changes made between the client's read and the registration of the watch.",
       'watches',
     ),
   },

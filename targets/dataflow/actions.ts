@@ -28,7 +28,7 @@ export function collect(driver: Driver, lineage: Lineage, name: string, most: nu
 }
 
 export function take(driver: Driver, lineage: Lineage, wanted: number): Json[] {
-  if (!Number.isInteger(wanted) || wanted < 0) throw new RangeError('take takes a whole number from 0');
+  if (!Number.isInteger(wanted) || wanted < 0) throw new RangeError('take() expects a non-negative integer');
   let records: Json[] = [];
   for (let from = 0, width = 1; from < lineage.partitions && records.length < wanted; width *= TAKE_GROWTH) {
     const some = concatenated('first', [lineage], from, Math.min(width, lineage.partitions - from));

@@ -68,7 +68,7 @@ export class Dataset<out T> implements JobDataset<T> {
   }
 
   union<U>(other: Dataset<U>): Dataset<T | U> {
-    if (!(other instanceof Dataset)) throw new TypeError('union takes a dataset');
+    if (!(other instanceof Dataset)) throw new TypeError('union() expects a dataset as its argument');
     const [first, second] = [this.#lineage, other.#lineage];
     return new Dataset(
       this.#graph,
@@ -103,7 +103,8 @@ export class Dataset<out T> implements JobDataset<T> {
     combine: (a: V, b: V) => V,
     partitions = this.#usualPartitions,
   ): Pairs<K, V> {
-    if (typeof combine !== 'function') throw new TypeError('reduceByKey takes a function');
+    if (typeof combine !== 'function')
+      throw new TypeError('reduceByKey() expects a function as its first argument');
     return this.#wide({ operation: 'reduceByKey', partitions, combine });
   }
 
@@ -140,7 +141,7 @@ export class Dataset<out T> implements JobDataset<T> {
   }
 
   join<K extends Key, V, W>(this: Pairs<K, V>, other: Pairs<K, W>): Pairs<K, readonly [V, W]> {
-    if (!(other instanceof Dataset)) throw new TypeError('join takes a dataset');
+    if (!(other instanceof Dataset)) throw new TypeError('join() expects a dataset as its argument');
     const partitions = [this.#lineage, other.#lineage].find(({ isHashed }) => isHashed)?.partitions;
     const [left, right] = [this.partitionByKey(partitions), other.partitionByKey(partitions)];
     return new Dataset(this.#graph, joined(left.#lineage, right.#lineage));

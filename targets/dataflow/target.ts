@@ -10,11 +10,20 @@ const variant = variantsBeside(import.meta.url);
 export default defineTarget({
   ...engineTarget(lineages, oddLineages),
   name: 'dataflow',
-  summary: "Spark's core: lazy datasets with lineage, stages, caching, broadcast variables and accumulators.",
+  summary:
+    'A batch engine like Spark: lazy datasets with lineage, stages, caching, broadcast variables and accumulators.',
   nodeModule: moduleBeside(import.meta.url, './node'),
   hasNoElections: true,
   variants: {
-    ...variant('ignored-stage-attempt', 'The commit of a task ignores the stage attempt.', 'batch-result'),
-    ...variant('counts-per-attempt', 'Accumulators are counted once for each attempt.', 'batch-result'),
+    ...variant(
+      'ignored-stage-attempt',
+      'Task commits ignore which attempt of the stage the task belongs to.',
+      'batch-result',
+    ),
+    ...variant(
+      'counts-per-attempt',
+      'Accumulators count every attempt of a task, so a retried task counts twice.',
+      'batch-result',
+    ),
   },
 });

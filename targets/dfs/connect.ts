@@ -14,9 +14,9 @@ const TIMEOUT_MS = 30_000;
 const REPEATABLE: ReadonlySet<string> = new Set(['read', 'list', 'begin-upload', 'upload']);
 
 /**
- * The files of a `dfs` cluster, at the addresses that `splitbrain up dfs` prints. An operation rejects with a `Refusal`
- * if it had no effect because it is wrong, such as a write to a path that is taken. After any other error, a change
- * may or may not have happened.
+ * Connects to a `dfs` cluster at the addresses that `splitbrain up dfs` prints. An invalid operation, such as a write
+ * to an existing path, rejects with a `Refusal` and has no effect. After any other error, the change may or may not
+ * have happened.
  *
  * @example
  * const files = connectFiles(['http://127.0.0.1:41001', 'http://127.0.0.1:41002']);

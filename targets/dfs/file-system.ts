@@ -7,7 +7,7 @@ import type { ByteRange, NodeId } from '../../harness/node/program.ts';
 export interface FileInfo {
   readonly path: string;
   readonly length: number;
-  /** In the file's order, each with the servers that have a replica. */
+  /** The file's chunks in order, each with the servers that store a replica. */
   readonly chunks: readonly { readonly length: number; readonly servers: readonly NodeId[] }[];
 }
 

@@ -64,7 +64,7 @@ export class Files implements FileSystem {
     return this.#retry(async () => {
       const files = await this.#askMaster('list', fileOrFolder(path));
       if (files === 'too-long')
-        throw new Refusal(`too-long: ${path} has too many files; list a folder in it`);
+        throw new Refusal(`too-long: ${path} has too many files to list; list one of its subfolders instead`);
       return Promise.all(files.map((file) => this.#describe(file.path, file.chunks)));
     });
   }
@@ -81,7 +81,9 @@ export class Files implements FileSystem {
     const range = { offset, length: Math.min(length, Number.MAX_SAFE_INTEGER) };
     return this.#retry(async () => {
       if (![offset, range.length].every((bytes) => Number.isSafeInteger(bytes) && bytes >= 0)) {
-        throw new Refusal(`bad-request: a range needs whole numbers from 0, got ${offset} and ${length}`);
+        throw new Refusal(
+          `bad-request: the offset and length of a range must be non-negative integers, got ${offset} and ${length}`,
+        );
       }
       const found = await this.#askMaster('locate', { path: filePath(path), range });
       if (found === 'missing') throw new Refusal(missing(path));

@@ -14,7 +14,7 @@ import { encode, PIECE_BYTES } from './requests.ts';
 type Call = (path: string, body: JsonObject) => Promise<Reply>;
 type Pieces = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
 
-/** The files of a `dfs` cluster. Texts are stored in UTF-8. */
+/** A client for the files of a `dfs` cluster. Strings are stored as UTF-8. */
 export class RemoteFiles {
   readonly #call: Call;
 
@@ -22,24 +22,24 @@ export class RemoteFiles {
     this.#call = call;
   }
 
-  /** Creates a file, which appears only when it is complete. Refused if the path is not free. */
+  /** Creates a file, which appears only when it is complete. Rejects with a `Refusal` if the path is in use. */
   async write(path: string, content: string | Uint8Array): Promise<void> {
     await this.put(path, [bytesOf(content)]);
   }
 
-  /** The whole file. Refused if it is missing. */
+  /** Reads the whole file. Rejects with a `Refusal` if the file does not exist. */
   async read(path: string): Promise<Uint8Array> {
     const pieces: Uint8Array[] = [];
     for await (const piece of this.get(path)) pieces.push(piece);
     return Buffer.concat(pieces);
   }
 
-  /** The whole file as a text. */
+  /** Reads the whole file as a UTF-8 string. */
   async readText(path: string): Promise<string> {
     return encode(await this.read(path), 'utf8');
   }
 
-  /** Like `write`, from a stream. The pieces can have any size. */
+  /** Creates a file from a stream of pieces of any size. Otherwise it behaves like `write`. */
   async put(path: string, pieces: Pieces): Promise<void> {
     let upload: number | undefined;
     let offset = 0;
@@ -59,7 +59,7 @@ export class RemoteFiles {
     if (upload !== undefined) await this.#ask('finish-upload', { upload, path });
   }
 
-  /** Like `read`, as a stream. It fails if another file takes the path meanwhile. */
+  /** Reads a file as a stream. Fails if the file is replaced during the read. */
   async *get(path: string): AsyncGenerator<Uint8Array> {
     let first: number | undefined;
     for (let offset = 0; ; offset += PIECE_BYTES) {
@@ -80,12 +80,12 @@ export class RemoteFiles {
     return (answer as { offset: number }).offset;
   }
 
-  /** The file with this path, or all files under it, ordered by path. */
+  /** Lists the file with this path, or all files under it, ordered by path. */
   async list(path: string): Promise<readonly FileInfo[]> {
     return (await this.#ask('list', { path })) as FileInfo[];
   }
 
-  /** Renames all these files or none, for example `[['/old', '/new']]`. */
+  /** Renames files atomically (all or none), for example `[['/old', '/new']]`. */
   async rename(moves: Moves): Promise<void> {
     await this.#ask('rename', { moves });
   }
@@ -106,7 +106,7 @@ export class RemoteFiles {
 function bytesOf(content: string | Uint8Array): Uint8Array {
   if (typeof content === 'string') return Buffer.from(content);
   if (content instanceof Uint8Array) return content;
-  throw new Refusal('bad-request: the content must be a text or a Uint8Array');
+  throw new Refusal('bad-request: the content must be a string or a Uint8Array');
 }
 
 /** The same bytes in pieces of `PIECE_BYTES`, and a last one that is shorter and can be empty. */

@@ -48,7 +48,7 @@ async function read(files: Files, body: JsonObject): Promise<Json> {
 function numberOf(body: JsonObject, field: string): number {
   const value = body[field];
   if (typeof value === 'number' && Number.isSafeInteger(value) && value >= 0) return value;
-  throw malformed(field, 'must be a whole number from 0');
+  throw malformed(field, 'must be a non-negative integer');
 }
 
 function bytesOf(body: JsonObject): Uint8Array {

@@ -17,7 +17,7 @@ const MASTER_REPLICAS = 3;
 const variant = variantsBeside(import.meta.url);
 
 const corruptionMet: Need = {
-  unmet: 'no chunk server read a corrupted block',
+  unmet: 'no chunk server read a corrupt block',
   remedy: 'add bit-flip to --nemesis, or run longer',
   // Only checksum failures count, because a crash alone can leave a replica too short. A broken server that checks
   // nothing logs no damage, so corruption that reached a client counts too.
@@ -28,7 +28,8 @@ const corruptionMet: Need = {
 
 export default defineTarget({
   name: 'dfs',
-  summary: 'A file system like GFS: a master on Raft, chunk servers with checksums, and record append.',
+  summary:
+    'A distributed file system like GFS: a master replicated by Raft, chunk servers with checksums, and record append.',
   nodeModule: moduleBeside(import.meta.url, './node'),
   nodes: 5,
   nodesMin: 2,
@@ -71,8 +72,16 @@ export default defineTarget({
     { ...progressOf('cluster'), property: "progress without any one node, the master's included" },
   ],
   variants: {
-    ...variant('unchecked-chunk', 'A chunk server serves a chunk without checking it.', 'record-integrity'),
-    ...variant('forgotten-lease', 'A new master forgets the leases of the old one.', 'record-append'),
-    ...variant('one-replica', 'Each chunk has a single replica.', 'chunk-replication'),
+    ...variant(
+      'unchecked-chunk',
+      'A chunk server returns a chunk without verifying its checksum.',
+      'record-integrity',
+    ),
+    ...variant(
+      'forgotten-lease',
+      'A new master forgets the leases that the previous master granted.',
+      'record-append',
+    ),
+    ...variant('one-replica', 'Each chunk of a file is stored on only one server.', 'chunk-replication'),
   },
 });

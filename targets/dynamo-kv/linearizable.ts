@@ -20,7 +20,10 @@ type Values = readonly Json[];
 const oneAtATime = defineModel<Values>({
   name: 'siblings',
   summary: 'the concurrent values of a key',
-  operations: { read: 'returns all values', write: 'replaces the values that it returns' },
+  operations: {
+    read: 'returns all values',
+    write: 'replaces the values that the client has read, and returns the replaced values',
+  },
   init: () => [],
   step(values, { f, argument, result }) {
     if (f === 'read')
@@ -47,7 +50,7 @@ function subsetsOf(values: Values): Values[] {
 export default defineTarget({
   ...dynamo,
   name: 'dynamo-kv-linearizable',
-  summary: 'The same store with a promise that it cannot keep.',
+  summary: 'The dynamo-kv store with a claim of linearizability, which it is expected to violate.',
   workloads: [
     { ...siblings, finalGenerator: ({ keys }) => readEveryKey(keys), checkers: [linearizable(oneAtATime)] },
   ],

@@ -39,14 +39,14 @@ export const DEFAULTS = defaultValues(OPTIONS);
 export function dynamoOptions(given: JsonObject, nodes: number): DynamoOptions {
   const options = parseOptions('dynamo-kv', OPTIONS, given);
   const { n, r, w, pieceBytes } = options;
-  if (n > nodes) throw tooLarge('n', n, `there are ${nodes} nodes`);
-  if (r > n) throw tooLarge('r', r, `a key has ${n} owners`);
-  if (w > n) throw tooLarge('w', w, `a key has ${n} owners`);
+  if (n > nodes) throw tooLarge('n', n, `there are only ${nodes} nodes`);
+  if (r > n) throw tooLarge('r', r, `a key has only ${n} replicas`);
+  if (w > n) throw tooLarge('w', w, `a key has only ${n} replicas`);
   if (pieceBytes > PIECE_BYTES_MAX)
-    throw tooLarge('pieceBytes', pieceBytes, `a piece has at most ${PIECE_BYTES_MAX}`);
+    throw tooLarge('pieceBytes', pieceBytes, `the maximum is ${PIECE_BYTES_MAX}`);
   return options;
 }
 
 function tooLarge(name: string, value: number, why: string): UsageError {
-  return new UsageError(`dynamo-kv option "${name}" is ${value}, and ${why}`);
+  return new UsageError(`dynamo-kv option "${name}" is ${value}, but ${why}; choose a smaller value`);
 }

@@ -45,7 +45,7 @@ export function requestsTo(node: Node): Readonly<Record<string, RequestHandler>>
     },
     delete(body) {
       if (seenOf(body, 'context') === undefined)
-        throw malformed('context', 'is missing; read the key, and send the context of that answer');
+        throw malformed('context', 'is missing; read the key first, and send the context from that response');
       return write(body, { value: null, isTombstone: true });
     },
     copy: (body) => copy(node, keyOf(body)),
@@ -72,7 +72,7 @@ async function copy({ context, options, replica, hints }: Node, key: string): Pr
 /** Adds or removes a member, if the body names one. The answer does not wait until the keys have moved. */
 async function changeMembers({ context, options, replica }: Node, body: JsonObject): Promise<Json> {
   const [field, other] = ['add', 'remove'].filter((name) => Object.hasOwn(body, name)) as Partial<string[]>;
-  if (other !== undefined) throw malformed('remove', 'cannot go with "add"; send two requests');
+  if (other !== undefined) throw malformed('remove', 'cannot be combined with "add"; send two requests');
   if (field !== undefined) {
     const nodes = [context.id, ...context.peers].toSorted(inOrder);
     const node = nodes.find((name) => name === body[field]);
@@ -134,7 +134,7 @@ function seenOf(body: JsonObject, field: string): Seen | undefined {
   if (context === null) return undefined;
   const { seen = null, replacedIn = {}, key: own } = isJsonObject(context) ? context : ({} as JsonObject);
   if (!isDots(seen) || !isEras(replacedIn))
-    throw malformed(field, 'must be the context of an earlier answer, unchanged');
+    throw malformed(field, 'must be the unchanged context from an earlier response');
   if (own !== key) throw malformed(field, 'belongs to another key');
   return { seen, replacedIn };
 }

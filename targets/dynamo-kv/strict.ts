@@ -10,7 +10,7 @@ import sloppy from './target.ts';
 export default defineTarget({
   ...sloppy,
   name: 'dynamo-kv-strict',
-  summary: 'The same store with strict quorums, in which every read meets the last write.',
+  summary: 'The dynamo-kv store with strict quorums, so every read sees the latest completed write.',
   options: { ...sloppy.options, sloppy: false },
   upOptions: { ...sloppy.upOptions, sloppy: false },
   workloads: [siblings, deletes].map((workload) => ({

@@ -38,7 +38,7 @@ const writtenDuringFault: Need = {
 };
 
 const keysHandedOver: Need = {
-  unmet: 'no node handed keys to new owners',
+  unmet: 'no keys moved between nodes',
   remedy: CHANGE_MEMBERS,
   isMet: (run) => logged(run, 'handed-over').length > 0,
 };
@@ -50,7 +50,7 @@ const valueDeleted: Need = {
 };
 
 const tombstoneForgotten: Need = {
-  unmet: 'no tombstone was forgotten',
+  unmet: 'no tombstone was purged',
   remedy: 'use --workload sibling-deletes, or run longer',
   isMet: (run) => logged(run, 'forgot-tombstones').length > 0,
 };
@@ -79,7 +79,8 @@ const membership: Membership = {
 
 export default defineTarget({
   name: 'dynamo-kv',
-  summary: 'A key-value store without a leader, which keeps concurrent values as siblings, as in Dynamo.',
+  summary:
+    'A leaderless key-value store like Dynamo, which keeps all concurrently written values of a key (siblings).',
   nodeModule: moduleBeside(import.meta.url, './node'),
   nodes: 5,
   hasNoElections: true,
@@ -126,24 +127,32 @@ export default defineTarget({
     { ...progressOf('cluster'), property: 'progress while at most two nodes are missing' },
   ],
   variants: {
-    ...variant('early-ack', 'A replica confirms writes before they are on its disk.', 'durability'),
+    ...variant('early-ack', 'A replica acknowledges writes before they are on its disk.', 'durability'),
     ...variant(
       'last-writer-wins',
-      'Of concurrent writes, only the latest by the wall clocks is kept.',
+      'When writes are concurrent, only the one with the latest wall-clock timestamp is kept.',
       'durability',
     ),
     ...variant(
       'reused-versions',
-      'A coordinator counts its versions from 1 again after a restart.',
+      'A coordinator resets its version counter when it restarts, so it reuses version numbers.',
       'durability',
     ),
-    ...variant('read-repair-only', 'Replicas only become equal when a client reads.', 'convergence'),
+    ...variant(
+      'read-repair-only',
+      'Replicas are repaired only when a client reads the key, never in the background.',
+      'convergence',
+    ),
     ...variant(
       'eager-hints',
-      'A hint is deleted when it is sent, and not when the owner has it.',
+      'Hinted handoff deletes a write as soon as it is sent, before the destination acknowledges it.',
       'durability',
     ),
     ...variant('no-tombstones', 'A delete removes the value, and leaves no tombstone.', 'durability'),
-    ...variant('weak-quorums', 'Quorums are strict, but R + W is not above N.', 'fresh-reads'),
+    ...variant(
+      'weak-quorums',
+      'Read and write quorums are too small to always overlap (R + W is not greater than N).',
+      'fresh-reads',
+    ),
   },
 });

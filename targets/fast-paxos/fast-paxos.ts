@@ -155,7 +155,8 @@ export class FastPaxosNode extends Coordinator {
   #submit(command: Command | null, query: Query | null, id: Json | undefined): Promise<Outcome> {
     if (command !== null && command.f !== 'open-session' && command.once === null) {
       throw new Refusal(
-        'a fast round may put a command into two slots: open a session, and send {session, sequence}',
+        'Fast Paxos needs a session to detect duplicate commands: open a session, and send ' +
+          '{session, sequence} with each command',
       );
     }
     const isDirect = typeof id === 'string' && id !== '';

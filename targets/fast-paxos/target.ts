@@ -59,7 +59,15 @@ export default defineTarget({
     progressOf('majority'),
   ],
   variants: {
-    ...variant('majority-fast-quorum', 'A majority counts as a fast quorum.', 'agreement'),
-    ...variant('any-reported-value', 'Recovery takes the first value that was reported.', 'agreement'),
+    ...variant(
+      'majority-fast-quorum',
+      'A fast round needs only a simple majority instead of the larger fast quorum.',
+      'agreement',
+    ),
+    ...variant(
+      'any-reported-value',
+      'Collision recovery picks the first reported value instead of the one that may have been chosen.',
+      'agreement',
+    ),
   },
 });

@@ -55,7 +55,7 @@ export class Group extends Reconfiguration {
     const nodes = [this.context.id, ...this.context.peers].toSorted(inOrder);
     const node = nodes.find((each) => each === (add ?? remove));
     if (node === undefined)
-      throw new Refusal(`expected {"add":node} or {"remove":node}, of ${nodes.join(', ')}`);
+      throw new Refusal(`expected {"add":node} or {"remove":node}, where node is one of ${nodes.join(', ')}`);
     const change = add === undefined ? 'remove' : 'add';
     const isWanted = this.#membership.wanted.includes(node);
     const outcome = await (isWanted === (change === 'add')

@@ -31,7 +31,8 @@ const variant = variantsBeside(import.meta.url);
 
 export default defineTarget({
   name: 'hash-ring',
-  summary: 'Registers on a consistent hash ring, whose members join and leave while clients work.',
+  summary:
+    'Read/write registers on a consistent hash ring; nodes can join and leave while clients send requests.',
   nodeModule: moduleBeside(import.meta.url, './node'),
   nodes: 5,
   mayMiss: minorityOfOwners,
@@ -63,8 +64,16 @@ export default defineTarget({
     progressOf('majority'),
   ],
   variants: {
-    ...variant('early-switch', 'A change of members ends before the data has moved.', 'linearizable'),
-    ...variant('modulo', 'A key belongs to the node "hash modulo number of nodes".', 'placement'),
-    ...variant('no-wrap', 'The ring does not begin again after its last point.', 'placement'),
+    ...variant(
+      'early-switch',
+      'A membership change completes before the data has moved to its new nodes.',
+      'linearizable',
+    ),
+    ...variant(
+      'modulo',
+      'Keys are placed by hash modulo the number of nodes, so a membership change moves most keys.',
+      'placement',
+    ),
+    ...variant('no-wrap', 'A lookup does not wrap around at the end of the hash ring.', 'placement'),
   },
 });

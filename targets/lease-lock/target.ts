@@ -36,13 +36,22 @@ export default defineTarget({
       'mutual-exclusion',
     ),
     ...variant('token-ignored', 'The resource ignores fencing tokens.', 'fencing'),
-    ...variant('volatile-table', 'Leases are forgotten in a restart.', 'mutual-exclusion'),
-    ...variant('wall-clock-expiry', 'Leases end by a clock that jumps.', 'mutual-exclusion'),
-    ...variant('no-expiry', 'Leases do not end.', 'eventual-release'),
+    ...variant('volatile-table', 'The lock server forgets its leases when it restarts.', 'mutual-exclusion'),
+    ...variant(
+      'wall-clock-expiry',
+      'Leases expire by the wall clock, which can jump, instead of a monotonic clock.',
+      'mutual-exclusion',
+    ),
+    ...variant(
+      'no-expiry',
+      'Leases never expire, so a crashed client holds its lock forever.',
+      'eventual-release',
+    ),
     'lease-after-pause': {
       nodeModule,
       client: leaseAfterPause,
-      mistake: 'A holder counts its lease from the moment when the answer arrived.',
+      mistake:
+        'A lock holder measures its lease from when the response arrived, not from when it sent the request.',
       caughtBy: 'mutual-exclusion',
     },
   },

@@ -19,18 +19,18 @@ const isPositive = (value: Json): boolean => typeof value === 'number' && value 
 export const positive: Setting = { expected: 'a positive number', accepts: isPositive };
 
 export const count: Setting = {
-  expected: 'a positive whole number',
+  expected: 'a positive integer',
   accepts: (value) => isPositive(value) && Number.isSafeInteger(value),
 };
 
 export const natural: Setting = {
-  expected: 'a whole number from 0',
+  expected: 'a non-negative integer',
   accepts: (value) => Number.isSafeInteger(value) && Number(value) >= 0,
 };
 
 export function between(low: number, high: number): Setting {
   return {
-    expected: `a whole number from ${low} to ${high}`,
+    expected: `an integer from ${low} to ${high}`,
     accepts: (value) => Number.isInteger(value) && Number(value) >= low && Number(value) <= high,
   };
 }
@@ -84,7 +84,9 @@ export function parseOptions<Table extends OptionTable>(
   for (const [name, value] of Object.entries(given)) {
     const setting = known.get(name);
     if (setting === undefined) {
-      throw new UsageError(`${target} has no option "${name}"; it has ${[...known.keys()].join(', ')}`);
+      throw new UsageError(
+        `${target} has no option "${name}"; its options are ${[...known.keys()].join(', ')}`,
+      );
     }
     if (!setting.accepts(value)) {
       throw new UsageError(
@@ -95,7 +97,9 @@ export function parseOptions<Table extends OptionTable>(
   const options = { ...defaultValues(table), ...given };
   const { heartbeatMs = 0, electionTimeoutMs = [Infinity, Infinity] }: Timing = options;
   if (heartbeatMs >= electionTimeoutMs[0]) {
-    throw new UsageError(`${target} option "heartbeatMs" must be below the shortest election time-out`);
+    throw new UsageError(
+      `${target} option "heartbeatMs" must be less than the shortest election timeout in "electionTimeoutMs"`,
+    );
   }
   return options;
 }

@@ -14,7 +14,7 @@ export function keyOf({ key = null }: JsonObject): string {
 export function textOf(body: JsonObject, field: string): string {
   const value = body[field];
   if (typeof value === 'string') return value;
-  throw malformed(field, 'must be a text');
+  throw malformed(field, 'must be a string');
 }
 
 export function numberOf(body: JsonObject, field: string): number {
@@ -22,7 +22,7 @@ export function numberOf(body: JsonObject, field: string): number {
   if (typeof value === 'number' && value > Number.MAX_SAFE_INTEGER)
     throw malformed(field, 'must be below 2^53');
   if (typeof value === 'number' && value >= 0) return value;
-  throw malformed(field, 'must be a number from 0');
+  throw malformed(field, 'must be a non-negative number');
 }
 
 export function optionalNumberOf(body: JsonObject, field: string): number | undefined {

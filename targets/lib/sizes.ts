@@ -93,7 +93,7 @@ function limited(body: JsonObject, fieldBytesMax: number): JsonObject {
   for (const field in body) {
     // Depth comes first, because measuring is recursive.
     const flaw = nonJsonPart(body[field]);
-    if (flaw !== undefined) throw malformed(field, `must not hold ${flaw}`);
+    if (flaw !== undefined) throw malformed(field, `must not contain ${flaw}`);
     const bytesMax = KEY_FIELDS.has(field) ? KEY_BYTES_MAX : fieldBytesMax;
     if (!fits(body[field], bytesMax)) throw malformed(field, `must have at most ${bytesMax} bytes as JSON`);
   }

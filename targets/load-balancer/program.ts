@@ -33,7 +33,10 @@ export function loadBalancer(replaced: Partial<Parts> = {}): NodeProgram {
 function startBackend(context: NodeContext): RunningNode {
   new Calls(context, backend(context));
   const misdirected = (): never => {
-    throw new Refusal(`${context.id} is a backend: ask ${BALANCERS.join(' or ')}`, { leader: REGISTRAR });
+    throw new Refusal(
+      `${context.id} is a backend: send the request to a load balancer, ${BALANCERS.join(' or ')}`,
+      { leader: REGISTRAR },
+    );
   };
   context.clients.serve({ request: misdirected, members: misdirected });
   return { status: () => ({ role: 'backend' }) };

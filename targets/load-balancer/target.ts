@@ -22,7 +22,7 @@ import { membership } from './membership.ts';
 const variant = variantsBeside(import.meta.url);
 
 const busyBackendLeft: Need = {
-  unmet: 'no backend was removed while it had requests',
+  unmet: 'no busy backend was removed',
   remedy: CHANGE_MEMBERS,
   isMet(run) {
     // Checks that the backend really left, because a draining backend can be added again.
@@ -35,7 +35,7 @@ const busyBackendLeft: Need = {
 
 export default defineTarget({
   name: 'load-balancer',
-  summary: 'Two balancers spread requests over backends by a hash ring with bounded loads.',
+  summary: 'Two load balancers that spread requests over backends by consistent hashing with bounded loads.',
   nodeModule: moduleBeside(import.meta.url, './node'),
   nodes: 5,
   hasNoElections: true,
@@ -81,10 +81,18 @@ export default defineTarget({
   variants: {
     ...variant(
       'unbounded-loads',
-      'A key always goes to its owner on the ring, however busy that is.',
+      'A request always goes to the backend that owns its key, even if that backend is overloaded.',
       'load-balance',
     ),
-    ...variant('no-draining', 'A backend is removed while it still has requests.', 'load-balance'),
-    ...variant('key-ignored', 'Requests are spread over the backends whatever their keys.', 'key-affinity'),
+    ...variant(
+      'no-draining',
+      'A backend is removed while it still has requests in progress.',
+      'load-balance',
+    ),
+    ...variant(
+      'key-ignored',
+      'Requests are spread over the backends regardless of their keys.',
+      'key-affinity',
+    ),
   },
 });

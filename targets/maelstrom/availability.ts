@@ -28,7 +28,7 @@ function sharesByNode(calls: readonly Call[], least: number): TableFigure {
   );
   return {
     shape: 'table',
-    title: 'The operations of each node',
+    title: 'Operations by node',
     columns: ['Node', 'Operations', 'Succeeded', 'Errors'],
     rows: byNode.map(([node, own]) => {
       const errors = own.filter(isMissed).map(({ completion }) => completion);
@@ -55,7 +55,7 @@ export function availability(least: number): Checker {
       const share = calls.length === 0 ? 1 : served / calls.length;
       const summary =
         `${formatCount(served)} of ${plural(calls.length, 'operation')} succeeded (${percent(share)}), ` +
-        `and ${percent(least)} must.`;
+        `and at least ${percent(least)} must succeed.`;
       const problem = (): Problem => ({
         title: 'Too few operations succeeded',
         explanation: `${summary} The errors were ${errorWords(missed.map(({ completion }) => completion))}.`,

@@ -32,8 +32,11 @@ import {
   workloadOf,
 } from './workload.ts';
 
-/** The wait before the final reads, by default Maelstrom's 10 s. The wait and the reads together may take 15 s. */
-export const SETTLING = z.strictObject({ settleMs: z.number().min(0).max(12_000).default(10_000) });
+/** The default is Maelstrom's. The wait and the final reads together may take 15 s. */
+export const SETTLING = z.strictObject({
+  /** How long nodes may take to converge before the final reads, in milliseconds. At most 12,000. Default: 10,000. */
+  settleMs: z.number().min(0).max(12_000).default(10_000),
+});
 /** A read returns the whole set. After this many operations reads become rarer, so the history grows linearly. */
 const THINNED_AFTER = 3000;
 const DELTA_MAX = 5;
@@ -45,8 +48,8 @@ const DELTA_MAX = 5;
 const eventualSet = eventualSetTimed({
   operationsMax: 1.1 * THINNED_AFTER,
   whyNot:
-    'not measured, and messages per operation are too high: ' +
-    `reads become rare after ${formatCount(THINNED_AFTER)} operations, so run a shorter test`,
+    'not measured, and messages per operation are overestimated, because clients read less often ' +
+    `after ${formatCount(THINNED_AFTER)} operations; run a shorter test`,
 });
 
 function readEveryNode(settleMs: number): NonNullable<Workload['finalGenerator']> {
@@ -70,7 +73,10 @@ function readsOf(...result: NonNullable<Request['result']>): Requests {
   };
 }
 
-const READS = { read: 'returns what the node knows', [FINAL_READ]: '{ value: node } reads on this node' };
+const READS = {
+  read: "returns the current value on the client's node",
+  [FINAL_READ]: '{ value: node } reads the final value on the given node',
+};
 
 function addAndRead(f: string): Generator {
   return fromFunction((index, { random }) =>
@@ -81,14 +87,17 @@ function addAndRead(f: string): Generator {
 const announceTopology = onThreads((thread) => thread === 0, untilOk(repeat(op('topology'))));
 
 export const broadcast = adjustable(
-  SETTLING.extend({ topology: z.enum(TOPOLOGIES).default('grid') }),
+  SETTLING.extend({
+    /** The layout of neighbours that is suggested to the nodes. Default: `grid`. */
+    topology: z.enum(TOPOLOGIES).default('grid'),
+  }),
   ({ topology, settleMs }) =>
     workloadOf({
       name: 'broadcast',
-      summary: 'clients give messages to any node; each must reach all nodes',
+      summary: 'broadcast messages through any node; every message must reach all nodes',
       operations: {
-        topology: 'tells all nodes their neighbours',
-        broadcast: '{ value } is a new message',
+        topology: 'sends each node the list of its neighbours',
+        broadcast: '{ value } broadcasts the value as a new message',
         ...READS,
       },
       generator: () => phases(announceTopology, addAndRead('broadcast')),
@@ -109,7 +118,7 @@ export const broadcast = adjustable(
 export const gSet = adjustable(SETTLING, ({ settleMs }) =>
   workloadOf({
     name: 'g-set',
-    summary: 'a set that only grows; each element must reach all nodes',
+    summary: 'add elements to a grow-only set; every element must reach all nodes',
     operations: { add: '{ value } adds the element', ...READS },
     generator: () => addAndRead('add'),
     finalGenerator: readEveryNode(settleMs),
@@ -126,8 +135,8 @@ function counter(name: string, least: number): Adjustable<z.input<typeof SETTLIN
   return adjustable(SETTLING, ({ settleMs }) =>
     workloadOf({
       name,
-      summary: `clients add numbers from ${least} to ${DELTA_MAX}; all nodes must arrive at the sum`,
-      operations: { add: '{ value } adds a whole number', ...READS },
+      summary: `add numbers from ${least} to ${DELTA_MAX} to a counter; all nodes must eventually return the sum`,
+      operations: { add: '{ value } adds an integer to the counter', ...READS },
       generator: () => mix(repeat(add), repeat(op('read'))),
       finalGenerator: readEveryNode(settleMs),
       requests: {

@@ -28,7 +28,12 @@ import { SETTLING } from './eventual.ts';
 import { COUNT, type PoolOptions, onKeyPool } from './key-pool.ts';
 import { type Requests, VALUE, adjustable, listOf, workloadOf } from './workload.ts';
 
-const OPTIONS = SETTLING.extend({ keyCount: COUNT.default(4), maxWritesPerKey: COUNT.default(50) });
+const OPTIONS = SETTLING.extend({
+  /** The number of logs in use at a time. Default: 4. */
+  keyCount: COUNT.default(4),
+  /** The number of messages sent to a log before a new log replaces it. Default: 50. */
+  maxWritesPerKey: COUNT.default(50),
+});
 /** A test at a high rate leaves hundreds of logs, and many programs return only a few messages for each poll. */
 const DRAIN_MS = 30_000;
 const LOGS_PER_POLL = 4;
@@ -155,11 +160,11 @@ export const kafka = adjustable(OPTIONS, ({ settleMs, ...pool }) =>
     name: 'kafka',
     summary: 'append to and poll logs, and commit offsets; no message may be lost, moved or skipped',
     operations: {
-      send: '{ key: log, value } returns [offset, value]',
-      poll: '{ value: { log: offset } } returns { log: [[offset, message], …] }',
-      [FINAL_POLL]: 'a poll after the nodes had time to converge',
+      send: '{ key: log, value } appends the value to the log; returns [offset, value]',
+      poll: '{ value: { log: offset } } reads each log from its offset; returns { log: [[offset, message], …] }',
+      [FINAL_POLL]: 'polls the logs at the end of the test, after the nodes have had time to converge',
       commit: '{ value: { log: offset } } marks the messages up to these offsets as processed',
-      'list-committed': '{ value: [log, …] } returns { log: offset }',
+      'list-committed': '{ value: [log, …] } returns the committed offset of each log: { log: offset }',
     },
     generator: () => new Consumers(drafts(pool), new Map()),
     finalLimitMs: settleMs + DRAIN_MS,

@@ -6,7 +6,7 @@ import { VALUE, plain } from './workload.ts';
 
 export const echo = plain({
   name: 'echo',
-  summary: 'nodes send a text back unchanged',
+  summary: 'send strings to nodes; each node must respond with the same string',
   operations: { echo: '{ value } returns the value' },
   generator: () => fromFunction((index) => ({ f: 'echo', value: `text ${index}` })),
   requests: {
@@ -23,7 +23,7 @@ const ID = VALUE.refine((id) => id !== null, 'expected an id');
 
 export const uniqueIds = plain({
   name: 'unique-ids',
-  summary: 'nodes generate ids; all must differ',
+  summary: 'ask nodes to generate IDs; every ID must be unique',
   operations: { generate: 'returns an id of any type' },
   generator: () => repeat(op('generate')),
   requests: { generate: () => ({ type: 'generate', result: ['id', ID] }) },

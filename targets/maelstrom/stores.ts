@@ -53,11 +53,18 @@ function completed(steps: readonly Step[], read: z.ZodType<Json>): z.ZodType<Jso
 
 const LEVEL = z.enum(isolationLevels);
 const OPTIONS = z.strictObject({
+  /** The isolation level that must hold, or a list of levels. Default: `strict-serializable`. */
   consistency: z
-    .union([LEVEL, z.array(LEVEL).min(1)], `expected one or a list of ${isolationLevels.join(', ')}`)
+    .union(
+      [LEVEL, z.array(LEVEL).min(1)],
+      `expected one of these isolation levels, or a list of them: ${isolationLevels.join(', ')}`,
+    )
     .default('strict-serializable'),
+  /** The number of keys in use at a time. Default: 10 if `maxTxnLength` or `maxWritesPerKey` is set. */
   keyCount: COUNT.optional(),
+  /** The maximum number of steps in a transaction. Default: 4 if `keyCount` or `maxWritesPerKey` is set. */
   maxTxnLength: COUNT.optional(),
+  /** The number of writes before a key is replaced. Default: 16 if `keyCount` or `maxTxnLength` is set. */
   maxWritesPerKey: COUNT.optional(),
 });
 

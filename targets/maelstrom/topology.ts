@@ -22,6 +22,7 @@ const RULES = {
   total: () => true,
 } satisfies Record<string, Rule>;
 
+/** A layout of neighbours for the `broadcast` workload, such as `grid`, `line`, `tree` or `total`. */
 export type Topology = keyof typeof RULES;
 
 export const TOPOLOGIES = Object.keys(RULES) as Topology[];

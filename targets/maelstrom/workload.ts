@@ -112,7 +112,7 @@ function flawOf({ issues: [{ path, message }] }: z.ZodError): string {
 
 /** The history has the outcome as unknown, which would be drawn as a call that never got an answer. */
 function answerFigure({ invoke, completion = invoke }: Call): Figure {
-  const label = `${operationWords(invoke.f, invoke.value, null)} → malformed answer`;
+  const label = `${operationWords(invoke.f, invoke.value, null)} → malformed response`;
   return labelledCalls('The request', [{ invoke, completion: { ...completion, type: 'ok' } }, label]);
 }
 
@@ -126,15 +126,17 @@ const answers: Checker = {
       return typeof error === 'string' && error.startsWith(MALFORMED) ? [{ call, value: error }] : [];
     });
     const malformed = finding('malformed', wrong, ({ call, value }) => ({
-      title: `Malformed answer to ${call.invoke.f}`,
-      explanation: `Operation ${call.invoke.index} got a ${value}. Maelstrom's doc/workloads.md describes each answer.`,
+      title: `Malformed response to ${call.invoke.f}`,
+      explanation:
+        `Operation ${call.invoke.index} got a ${value}. ` +
+        "Maelstrom's doc/workloads.md describes the expected responses.",
       operations: entriesOf([call]),
       ...blame('malformed answer', call, `got a ${value}`),
       figures: [answerFigure(call)],
     }));
     const judged = wrong.length + calls.filter(({ completion }) => completion?.type === 'ok').length;
     return verdictOn(
-      `Answers to ${plural(calls.length, 'operation')}`,
+      `Responses to ${plural(calls.length, 'operation')}`,
       [malformed],
       {},
       { judged, what: 'answers' },
@@ -144,15 +146,17 @@ const answers: Checker = {
 
 /** The options that every workload has. */
 const COMMON = z.object({
+  /** The fraction of operations that must succeed, from 0 to 1, or `'total'` for all. Default: not checked. */
   availability: z
-    .union([z.literal('total'), z.number().min(0).max(1)], "expected 'total', or 0 to 1")
+    .union([z.literal('total'), z.number().min(0).max(1)], "expected 'total' or a number from 0 to 1")
     .optional(),
+  /** Whether a client stays with its node after a timeout. Default: true if `availability` is set. */
   stickyClients: z.boolean().optional(),
 });
 
 /** A workload with its default options. */
 export interface Adjustable<Options> extends Workload {
-  /** The same workload with other options. Throws a UsageError for a wrong one. */
+  /** Returns a copy of this workload with the given options. Throws a UsageError if an option is invalid. */
   with(options: Options & z.input<typeof COMMON>): Workload;
 }
 

@@ -4,6 +4,7 @@ import { mapReduceExamples } from '../lib/batch-jobs/index.ts';
 import { batchNode, type JobModule, type Replacements } from '../batch/node.ts';
 import { mapReduce } from './rounds.ts';
 
+/** Creates the node program of a `mapreduce` cluster that can run the given jobs. */
 export function mapReduceNode(jobs: JobModule, replaced?: Replacements): NodeProgram {
   return batchNode('mapreduce', mapReduce, jobs, replaced);
 }

@@ -14,7 +14,11 @@ export default defineTarget({
   nodeModule: moduleBeside(import.meta.url, './node'),
   hasNoElections: true,
   variants: {
-    ...variant('both-commit', 'Both attempts of a task commit.', 'batch-result'),
-    ...variant('durable-map-output', 'Map output is thought to be durable.', 'batch-result'),
+    ...variant('both-commit', 'When a task runs twice, both attempts commit their output.', 'batch-result'),
+    ...variant(
+      'durable-map-output',
+      "The master assumes that map output survives a worker's crash, and does not recompute it.",
+      'batch-result',
+    ),
   },
 });

@@ -59,21 +59,29 @@ export default defineTarget({
     progressOf('majority'),
   ],
   variants: {
-    ...variant('volatile-promise', 'Promises are forgotten in a restart.', 'election-safety'),
+    ...variant(
+      'volatile-promise',
+      'An acceptor forgets its Paxos promises when it restarts.',
+      'election-safety',
+    ),
     ...variant(
       'first-value',
-      'A new leader adopts what the first promise reports, not what was accepted in the latest ballot.',
+      'A new leader adopts the first value that an acceptor reports instead of the one with the highest ballot.',
       'linearizable',
     ),
     ...variant(
       'skipped-phase-one',
-      'A new leader ignores what was accepted in slots that it does not know.',
+      'A new leader ignores commands that acceptors accepted in log slots that it has not seen.',
       'linearizable',
     ),
-    ...variant('gap-skip', 'A leader executes commands past slots that are not chosen yet.', 'agreement'),
+    ...variant(
+      'gap-skip',
+      'A leader executes later commands while earlier log slots are not chosen yet.',
+      'agreement',
+    ),
     ...variant(
       'lease-after-pause',
-      'A leader trusts its read lease without looking at the clock.',
+      'A leader responds to reads without checking whether its lease has expired.',
       'linearizable',
     ),
   },

@@ -78,12 +78,12 @@ export default defineTarget({
   ].map((claim) => ({ ...claim, under: { except: ['files', 'bit-flip'] } })),
   variants: {
     serializable: {
-      mistake: 'a node answers reads from its own copy, without asking the leader',
+      mistake: 'a node responds to reads from its local replica, without contacting the leader',
       caughtBy: 'linearizable',
       client: { read: (call) => find(call, btoa(call.key), true).then(valueOf) },
     },
     unfenced: {
-      mistake: 'holders trust the lock alone, though their lease may end while they are paused',
+      mistake: 'lock holders use no fencing token, although their lease may expire while they are paused',
       caughtBy: 'lost-update',
       client: lock.unfencedClient,
     },

@@ -105,7 +105,8 @@ export default defineTarget({
   variants: {
     'default-settings': {
       mistake:
-        'innodb_snapshot_isolation is off, as by default in 10.11, so an update sees rows that the snapshot lacks',
+        'innodb_snapshot_isolation is off (the default in MariaDB 10.11), so an update sees rows that ' +
+        'are not in its snapshot',
       caughtBy: 'isolation',
       system: cluster('OFF'),
     },

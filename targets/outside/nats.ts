@@ -42,7 +42,8 @@ async function scan(call: Keyed): Promise<number[]> {
   const consumer = api.jetstream().consumers.getPullConsumerFor(info);
   for await (const message of await consumer.fetch({ max_messages: info.num_pending, expires: 1000 }))
     messages.push(message.json());
-  if (messages.length < info.num_pending) throw new Error('the consumer stopped before the end');
+  if (messages.length < info.num_pending)
+    throw new Error('the NATS consumer stopped before the end of the stream');
   return messages;
 }
 

@@ -146,7 +146,8 @@ export default defineTarget({
   ].map((claim) => ({ ...claim, under: { except: ['files', 'bit-flip'] } })),
   variants: {
     'read-committed': {
-      mistake: 'transactions use the default isolation level, at which one overwrites the balance of another',
+      mistake:
+        "transactions use the default isolation level, READ COMMITTED, so one can overwrite another's balance update",
       caughtBy: 'bank',
       client: {
         transfer: (call: Transfer) => transfer(call, 'READ COMMITTED'),
@@ -155,7 +156,7 @@ export default defineTarget({
     },
     'repeatable-read': {
       mistake:
-        'transactions on lists use snapshot isolation, at which each of two can miss what the other appends',
+        'transactions use snapshot isolation, so two of them can each miss what the other appends (write skew)',
       caughtBy: 'isolation',
       client: { txn: (call: Txn) => txn(call, 'REPEATABLE READ') },
     },

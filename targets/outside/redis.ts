@@ -51,7 +51,10 @@ function ask<Answer>(address: string, command: string, ...args: string[]): Promi
 async function primaryOf({ reach, nodes }: Access): Promise<NodeAccess> {
   const named = await ask<string[]>(reach.sentinel, 'sentinel', 'get-master-addr-by-name', 'main');
   const primary = nodes.find(({ advertised }) => advertised.redis === named.join(':'));
-  if (primary === undefined) throw new Error(`Sentinel names ${named.join(':')}, which is no node`);
+  if (primary === undefined)
+    throw new Error(
+      `Redis Sentinel reports ${named.join(':')} as the primary, which is not a node of this cluster`,
+    );
   return primary;
 }
 
@@ -75,10 +78,11 @@ export default defineTarget({
       await ask(node.reach.sentinel, 'sentinel', 'ckquorum', 'main');
       const fields = await ask<string[]>(node.reach.sentinel, 'sentinel', 'master', 'main');
       const flags = fields[fields.indexOf('flags') + 1];
-      if (flags !== 'master') throw new Error(`Sentinel sees the primary as ${flags}`);
+      if (flags !== 'master')
+        throw new Error(`Redis Sentinel reports that the primary is not healthy (flags: ${flags})`);
       const info = await ask<string>((await primaryOf(node)).reach.redis, 'info', 'replication');
       const isWhole = info.includes('role:master') && info.split('state=online').length === node.nodes.length;
-      if (!isWhole) throw new Error('not all nodes follow the primary');
+      if (!isWhole) throw new Error('not all Redis nodes replicate from the primary yet');
     },
     // A Sentinel that was paused does nothing for 30 s (its TILT mode).
     readyTimeoutMs: 120_000,
@@ -87,7 +91,8 @@ export default defineTarget({
   async connect(node) {
     const redis = open((await primaryOf(node)).reach.redis);
     const [role] = await redis.role();
-    if (role !== 'master') throw new Error('Sentinel names a replica');
+    if (role !== 'master')
+      throw new Error('the node that Redis Sentinel reports as the primary is a replica');
     return redis;
   },
   disconnect: (redis) => redis.disconnect(),
@@ -100,7 +105,8 @@ export default defineTarget({
       // WAIT counts the replicas that have everything up to the latest write of this connection.
       await connection.incr('barrier');
       const others = nodes.length - 1;
-      if ((await connection.wait(others, 1000)) < others) throw new Error('a replica lags');
+      if ((await connection.wait(others, 1000)) < others)
+        throw new Error('a Redis replica has not caught up with the primary');
       const copies = nodes.map(async ({ id, reach }) => [id, await ask(reach.redis, 'get', key)] as const);
       return Object.fromEntries(await Promise.all(copies));
     },

@@ -100,13 +100,13 @@ export class PaxosNode extends Proposer {
 }
 
 function instanceOf({ key }: Partial<JsonObject>): string {
-  if (key === undefined) throw malformed('key', 'must name the instance');
+  if (key === undefined) throw malformed('key', 'must identify the Paxos instance');
   return canonical(key);
 }
 
 function valueOf({ value }: Partial<JsonObject>): Json {
   if (value === undefined || value === null)
-    throw malformed('value', 'must be given, and not be null, which means undecided');
+    throw malformed('value', 'is required and must not be null, because null means that no value is chosen');
   return value;
 }
 

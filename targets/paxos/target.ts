@@ -37,8 +37,16 @@ export default defineTarget({
   checkers: [progress],
   claims: [safe('agreement, validity and integrity', 'consensus'), noNodeFails, progressOf('majority')],
   variants: {
-    ...variant('volatile-promise', 'Promises are forgotten in a restart.', 'consensus'),
-    ...variant('first-value', "The first promise's value is adopted, not the highest ballot's.", 'consensus'),
-    ...variant('own-value', 'A proposer proposes its own value whatever the promises report.', 'consensus'),
+    ...variant('volatile-promise', 'An acceptor forgets its Paxos promises when it restarts.', 'consensus'),
+    ...variant(
+      'first-value',
+      'A proposer adopts the first value that an acceptor reports instead of the one with the highest ballot.',
+      'consensus',
+    ),
+    ...variant(
+      'own-value',
+      'A proposer proposes its own value even if acceptors report an accepted one.',
+      'consensus',
+    ),
   },
 });

@@ -23,14 +23,19 @@ function problemOf(call: Call, to: string, term: string, leaders: readonly strin
   const title = 'Leadership was not handed over';
   return {
     title,
-    explanation: `The transfer succeeded, but the log of ${to} has no entry "became-leader" for term ${term}.`,
+    explanation: `A leadership transfer reported success, but the log of ${to} has no "became-leader" entry for term ${term}.`,
     operations: entriesOf([call]),
-    ...blame(title, call, `answered that ${to} leads term ${term}, but ${to} never led that term`),
+    ...blame(title, call, `reported that ${to} is the leader of term ${term}, but ${to} never led that term`),
     mismatch: {
       expected: `${to} as leader of term ${term}`,
       got: leaders.length === 0 ? 'no leader' : formatList(leaders),
     },
-    figures: [labelledCalls('What the operator was told', [call, `transfer to ${to} → term ${term}`])],
+    figures: [
+      labelledCalls('Leadership transfer requests and their responses', [
+        call,
+        `transfer to ${to} → term ${term}`,
+      ]),
+    ],
   };
 }
 
@@ -51,15 +56,15 @@ export const handover: Checker = {
       const leaders = byTerm.get(term)?.map(({ node }) => node) ?? [];
       return leaders.some((node) => node === to) ? [] : problemOf(call, keyText(to), show(term), leaders);
     });
-    const summary = `${plural(done.length, 'transfer')}, ${problems.length} without effect.`;
+    const summary = `${plural(done.length, 'leadership transfer')}, ${problems.length} without effect.`;
     return examinedBy(WORDS, history, done.length, { valid: problems.length === 0, summary, problems });
   },
 };
 
 export const handovers = withOperator(kv, {
   name: 'handovers',
-  summary: 'the workload kv, while leadership is handed from node to node',
-  operations: { transfer: '{ to } makes that node the leader, and returns its term' },
+  summary: 'run the kv workload while transferring leadership from node to node',
+  operations: { transfer: '{ to } makes the given node the leader, and returns its term' },
   requests: repeat(op('transfer', (random) => ({ to: random.pick(SUCCESSORS) }))),
   gapMs: 400,
   checker: handover,

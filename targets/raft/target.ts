@@ -53,9 +53,13 @@ export default defineTarget({
     progressOf('majority'),
   ],
   variants: {
-    ...variant('volatile-vote', 'Term and vote are forgotten in a restart.', 'election-safety'),
-    ...variant('stale-vote', 'Votes go to candidates whose log is out of date.', 'linearizable'),
-    ...variant('local-reads', 'A leader answers reads without asking a majority.', 'linearizable'),
+    ...variant('volatile-vote', 'A node forgets its term and its vote when it restarts.', 'election-safety'),
+    ...variant('stale-vote', 'A node votes for candidates whose log is out of date.', 'linearizable'),
+    ...variant(
+      'local-reads',
+      'A leader responds to reads without confirming with a majority that it is still the leader.',
+      'linearizable',
+    ),
     ...variant('no-dedup', 'A command sent twice is applied twice.', 'linearizable'),
     ...variant('early-ack', 'Writes are acknowledged before they are replicated.', 'linearizable'),
     ...variant(
@@ -65,15 +69,19 @@ export default defineTarget({
     ),
     ...variant(
       'early-read-index',
-      'A new leader answers reads before its own no-op is committed.',
+      'A new leader responds to reads before it has committed an entry in its own term.',
       'linearizable',
     ),
     ...variant(
       'early-change',
-      'Members are changed before an entry of the own term is committed.',
+      'A leader changes the cluster membership before it has committed an entry in its own term.',
       'linearizable',
     ),
-    ...variant('kept-vote', 'A vote is kept when a new term begins.', 'progress'),
-    ...variant('no-back-up', 'A leader does not back up when a follower lacks the entry before.', 'progress'),
+    ...variant('kept-vote', 'A node does not clear its vote when a new term begins.', 'progress'),
+    ...variant(
+      'no-back-up',
+      'A leader does not retry with earlier log entries when a follower is missing them.',
+      'progress',
+    ),
   },
 });

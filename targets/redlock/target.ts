@@ -18,7 +18,7 @@ const nodeModule = moduleBeside(import.meta.url, './node');
 
 export default defineTarget({
   name: 'redlock',
-  summary: 'A lock on a majority of independent servers, and the resource that it guards.',
+  summary: 'Redlock: a lock acquired on a majority of independent servers, and the resource that it guards.',
   nodeModule,
   nodes: 6,
   hasNoElections: true,
@@ -36,7 +36,7 @@ export default defineTarget({
     'no-elapsed': {
       nodeModule,
       client: noElapsed,
-      mistake: 'The time for acquiring the lock is not subtracted from the lease.',
+      mistake: 'The time spent acquiring the lock is not subtracted from the lease.',
       caughtBy: 'mutual-exclusion',
     },
     'half-quorum': {
@@ -47,12 +47,12 @@ export default defineTarget({
     },
     'instant-restart': {
       nodeModule: moduleBeside(import.meta.url, './broken/instant-restart'),
-      mistake: 'A server forgets its locks in a restart, and serves at once.',
+      mistake: 'A server forgets its locks when it restarts, and immediately grants new ones.',
       caughtBy: 'mutual-exclusion',
     },
     unfenced: {
       nodeModule: moduleBeside(import.meta.url, './broken/unfenced'),
-      mistake: 'The resource ignores tokens: Redlock as it was published.',
+      mistake: 'The resource ignores fencing tokens, as in the published Redlock algorithm.',
       caughtBy: 'fencing',
     },
   },

@@ -127,10 +127,14 @@ function followingOf(event: SagaEvent, { kind, clock, why }: Entry): SagaEvent |
 
 /** Refuses a saga that needs an orchestrator, or whose first step belongs to another service. */
 export function requireChoreography({ plan, isolated }: SagaRequest, node: string): void {
-  if (isolated) throw new Refusal('bad-request: "isolated" needs the orchestrator');
+  if (isolated)
+    throw new Refusal('bad-request: "isolated" is supported only by the orchestrator; send the saga there');
   if (!('sequence' in plan) || !plan.sequence.every(isTransaction)) {
-    throw new Refusal('bad-request: "plan" must be a sequence of transactions, or needs the orchestrator');
+    throw new Refusal(
+      'bad-request: "plan" must be a plain sequence of steps; send any other plan to the orchestrator',
+    );
   }
   const first = SERVICES[transactionsOf(plan)[0].at];
-  if (first !== node) throw new Refusal(`bad-request: "plan" begins at ${first}, so send it there`);
+  if (first !== node)
+    throw new Refusal(`bad-request: "plan" begins at ${first}, so send the saga to that node`);
 }

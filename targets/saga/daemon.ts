@@ -18,7 +18,7 @@ import type { OpenSaga, Outcome, SagaLog } from './saga-log.ts';
 /** Sagas wait for dead services. This limits the memory that they take meanwhile. */
 const OPEN_MAX = 1000;
 
-/** What a node knows about an id. `unknown`: no such saga has begun there, or it is forgotten. */
+/** The state of a saga on a node. `unknown`: no saga with this ID started there, or its record was purged. */
 export type SagaOutcome =
   | { readonly state: 'done'; readonly results: JsonObject }
   | { readonly state: 'compensated'; readonly why: string }

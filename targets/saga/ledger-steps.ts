@@ -66,7 +66,7 @@ const GRAMMAR: Grammar = {
   names: Object.keys(SERVICES),
   argumentsOf({ item = null, add = null }, field) {
     if (typeof add !== 'number' || !Number.isInteger(add) || Math.abs(add) > ADD_MAX)
-      throw malformed(`${field}.add`, `must be a whole number from -${ADD_MAX} to ${ADD_MAX}`);
+      throw malformed(`${field}.add`, `must be an integer from -${ADD_MAX} to ${ADD_MAX}`);
     return { item: nameOf(item, `${field}.item`), add };
   },
 };

@@ -46,8 +46,8 @@ export function sagaProgram(replaced: Partial<Parts> = {}): NodeProgram {
 }
 
 /**
- * An orchestrator of sagas whose steps are these functions. It logs each saga on its disk, and after a restart it
- * finishes or compensates them. One node is enough; several nodes know nothing of each other's sagas. Throws a
+ * Creates the node program of a saga orchestrator with the given steps. It logs each saga to disk, and finishes or
+ * compensates unfinished sagas after a restart. One node is enough; several nodes do not share their sagas. Throws a
  * UsageError for a malformed step.
  *
  * @example sagaNode({ charge: { run: (order, { key }) => bank.charge(order, key), compensate: refund } })
@@ -57,7 +57,10 @@ export function sagaNode(steps: Readonly<Record<string, SagaStep>>): NodeProgram
   const grammar: Grammar = { names: Object.keys(steps), argumentsOf: ({ input = null }) => ({ input }) };
   const parse = (body: JsonObject): SagaRequest => {
     if (body['isolated'] === true)
-      throw malformed('isolated', 'is for ledgers; let your own steps take locks');
+      throw malformed(
+        'isolated',
+        'is supported only by the built-in ledger steps; acquire locks in your own steps instead',
+      );
     return sagaRequest(body, grammar);
   };
   return { start: (context) => startOrchestrator(context, CORRECT, parse, () => participants) };
@@ -66,11 +69,15 @@ export function sagaNode(steps: Readonly<Record<string, SagaStep>>): NodeProgram
 function checked(steps: unknown): Readonly<Record<string, SagaStep>> {
   const entries = typeof steps === 'object' ? Object.entries(steps ?? {}) : [];
   if (entries.length === 0)
-    throw new UsageError('sagaNode: expected steps by name, such as { charge: { run } }');
+    throw new UsageError(
+      'sagaNode: expected an object that maps names to steps, such as { charge: { run } }',
+    );
   for (const [name, step] of entries) {
     const { run, compensate = run, timeoutMs = 1 } = (step ?? {}) as Record<string, unknown>;
     if (typeof run !== 'function' || typeof compensate !== 'function')
-      throw new UsageError(`sagaNode: "${name}" must have a function "run", and may have one "compensate"`);
+      throw new UsageError(
+        `sagaNode: the step "${name}" must have a "run" function, and optionally a "compensate" function`,
+      );
     if (!isTimeout(timeoutMs)) throw new UsageError(`sagaNode: "timeoutMs" of "${name}" ${TIMEOUT_RULE}`);
   }
   return steps as Record<string, SagaStep>;
@@ -99,7 +106,8 @@ function requireSteps(log: SagaLog, { steps }: Participants): void {
     const missing = transactionsOf(request.plan).find(({ at }) => !steps.has(at));
     if (missing !== undefined)
       throw new UsageError(
-        `sagaNode: the saga "${id}" is under way and needs "${missing.at}"; put that step back`,
+        `sagaNode: the unfinished saga "${id}" needs the step "${missing.at}", which is not defined; ` +
+          'add that step again',
       );
   }
 }

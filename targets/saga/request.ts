@@ -11,7 +11,7 @@ import { malformed } from '../lib/requests.ts';
 import { fits, KEY_BYTES_MAX } from '../lib/sizes.ts';
 import { isTimeout, TIMEOUT_RULE } from './steps.ts';
 
-/** A step of a plan. `at` names its functions, which get the `input`, or else the `item` and what to `add`. */
+/** A step of a saga's plan. `at` selects its functions, which receive `input`, or otherwise `item` and `add`. */
 export type Step = {
   readonly step: string;
   readonly at: string;
@@ -19,7 +19,7 @@ export type Step = {
   readonly item?: string;
   readonly add?: number;
   readonly pivot?: true;
-  /** How long the step is tried before the saga is compensated. */
+  /** How long the step is retried before the saga is compensated, in milliseconds. */
   readonly timeoutMs?: number;
 };
 
@@ -64,7 +64,7 @@ export function sagaRequest(body: JsonObject, grammar: Grammar): SagaRequest {
 
 export function nameOf(given: Json, field: string): string {
   if (typeof given === 'string' && given !== '' && fits(given, KEY_BYTES_MAX)) return given;
-  throw malformed(field, `must be a text that is not empty, of at most ${KEY_BYTES_MAX} bytes`);
+  throw malformed(field, `must be a non-empty string of at most ${KEY_BYTES_MAX} bytes`);
 }
 
 function planOf(given: Json, field: string, depth: number, grammar: Grammar): SagaPlan {
@@ -78,7 +78,7 @@ function planOf(given: Json, field: string, depth: number, grammar: Grammar): Sa
       'must be a transaction with a "step", or a list "sequence", "parallel" or "first"',
     );
   }
-  if (depth === DEPTH_MAX) throw malformed(field, `is nested more than ${DEPTH_MAX} times`);
+  if (depth === DEPTH_MAX) throw malformed(field, `is nested more than ${DEPTH_MAX} levels deep`);
   const plans = (parts as readonly Json[]).map((part, at) =>
     planOf(part, `${field}.${form}[${at}]`, depth + 1, grammar),
   );

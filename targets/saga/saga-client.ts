@@ -13,29 +13,32 @@ const TIMEOUT_MS = 30_000;
 /** The pause between two requests. It doubles each time. */
 const PAUSE_MS = { first: 10, longest: 500 };
 
-/** A saga to start. The `at` of a step names its functions; its default is the name in `step`. */
+/** A saga to start. In each step, `at` selects one of the steps given to `sagaNode`, and defaults to `step`. */
 export type NewSaga = {
   readonly id: string;
   readonly plan: Plan<Omit<Step, 'at'> & { readonly at?: string }>;
   readonly isolated?: boolean;
-  /** From `ticket()`. Store it with the id if you may repeat this saga much later. Default: a new one. */
+  /** A ticket from `ticket()`. Store it with the ID if you may retry this saga much later. Default: a new ticket. */
   readonly ticket?: string;
 };
 
-/** Every method rejects if the node refuses the request, or does not answer within `timeoutMs` (default: 30,000). */
+/**
+ * A client for a saga orchestrator. Every method rejects if the node rejects the request or does not respond within
+ * `timeoutMs` (default: 30,000).
+ */
 export interface SagaClient {
-  /** Starts the saga and waits for its end. The state is `running` if the time is up before. */
+  /** Starts the saga and waits for it to finish. The returned state is `running` if the timeout expires first. */
   run(saga: NewSaga, timeoutMs?: number): Promise<SagaOutcome>;
   /** Resolves as soon as the saga is certain to run. A second call with the same id and plan has no effect. */
   start(saga: NewSaga, timeoutMs?: number): Promise<void>;
-  /** The present state of the saga with this id. */
+  /** Returns the current state of the saga with this ID. */
   outcome(id: string, timeoutMs?: number): Promise<SagaOutcome>;
-  /** A ticket, with which the node refuses a repeated saga even if it has forgotten the id. */
+  /** Returns a ticket, which lets the node reject a duplicate saga even after it has purged the saga's ID. */
   ticket(timeoutMs?: number): Promise<string>;
 }
 
 /**
- * A client of the orchestrator, which is the first of these nodes.
+ * Creates a client for the saga orchestrator at the first of these addresses.
  *
  * @example await connectSagas(addresses).run({ id: 'order 7', plan: { step: 'charge', input: 30 } })
  */
@@ -63,7 +66,7 @@ export function sagaClient(context: ClientContext): SagaClient {
       const isLate = context.now() + pauseMs >= deadline;
       if (answer !== undefined && (isLate || isFinal(answer))) return answer;
       if (isLate && reply.kind !== 'answer')
-        throw new Error(`${node} did not answer "${path}": ${reply.error}`);
+        throw new Error(`${node} did not respond to the request "${path}": ${reply.error}`);
       await context.sleep(pauseMs);
     }
   }

@@ -69,7 +69,7 @@ export class SagaLog {
     this.#context = context;
     this.kept = Number(outcomesKept);
     if (!Number.isSafeInteger(outcomesKept) || this.kept < 1)
-      throw new UsageError('the option "outcomesKept" must be a whole number from 1');
+      throw new UsageError('the option "outcomesKept" must be a positive integer');
     this.#state = new DurableState(context.disk, FILE, () => this.#checkedImage());
   }
 

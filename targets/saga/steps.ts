@@ -12,7 +12,7 @@ import { pause } from '../lib/calls.ts';
 import { fits } from '../lib/sizes.ts';
 import { nonJsonPart, shortened } from '../lib/user-values.ts';
 
-/** What a step's functions learn about the saga. */
+/** Information about the saga, passed to a step's `run` and `compensate` functions. */
 export interface StepCall {
   /** The idempotency key: the same for all attempts of this step and of its compensation, also after a restart. */
   readonly key: string;
@@ -24,19 +24,21 @@ export interface StepCall {
   readonly signal: AbortSignal;
 }
 
-/** One kind of step. Both functions can be called several times with the same key, and must have one effect. */
+/** One kind of saga step. Both functions must be idempotent: they can be called several times with the same key. */
 export interface SagaStep<Call extends StepCall = StepCall> {
   /**
-   * Does the step, and returns or resolves with JSON. Throw a `Refusal` if the step has had no effect and will have
+   * Runs the step, and returns or resolves with JSON. Throw a `Refusal` if the step has had no effect and will have
    * none: the saga is then compensated. After any other error, `run` is called again.
    */
   run(input: unknown, call: Call): unknown;
   /**
-   * Undoes the step, and is called again after every error. `result` is undefined if no attempt of `run` has answered.
-   * One of them may then have taken effect, or may still be on its way.
+   * Undoes the step, and is retried after every error. `result` is undefined if no attempt of `run` has returned. In
+   * that case, an attempt may have taken effect or may still be in progress.
    */
   compensate?(input: unknown, result: unknown, call: Call & { readonly why: string }): unknown;
-  /** How long `run` is tried before the saga is compensated. Default: 30,000. A plan can name another time. */
+  /**
+   * How long `run` is retried before the saga is compensated, in milliseconds. A plan can override it. Default: 30,000.
+   */
   readonly timeoutMs?: number;
 }
 

@@ -18,19 +18,19 @@ import { OUTCOMES_KEPT } from './saga-log.ts';
 const variant = variantsBeside(import.meta.url);
 
 const compensated: Need = {
-  unmet: 'no step was compensated',
+  unmet: 'no saga step was compensated',
   remedy: 'run longer',
   isMet: (run) => logged(run, 'step').some(({ kind }) => kind === 'undone'),
 };
 
 const latePivot: Need = {
-  unmet: 'no pivot was answered late',
-  remedy: 'add partition or pause to --nemesis, with --workload trip or plans',
+  unmet: "no saga's pivot step responded late",
+  remedy: 'use --nemesis partition with --workload trip or plans',
   isMet: (run) => logged(run, 'late-pivot').length > 0,
 };
 
 const repeatedSaga: Need = {
-  unmet: 'no saga that was done was asked for again and answered',
+  unmet: 'no retry of a completed saga got a response',
   remedy: 'use --workload plans',
   isMet({ history }) {
     // A copy that failed or got no answer may never have reached a node.
@@ -40,7 +40,7 @@ const repeatedSaga: Need = {
 };
 
 const readDuringTransfer: Need = {
-  unmet: 'no read overlapped a transfer between its accounts',
+  unmet: 'no read overlapped a transfer',
   remedy: 'run longer, with several clients',
   isMet({ history }) {
     // A read that was refused because of a lock counts too. Calls come in order of invocation, so a call overlaps an
@@ -59,7 +59,8 @@ const readDuringTransfer: Need = {
 
 export default defineTarget({
   name: 'saga',
-  summary: 'Sagas at three services, by an orchestrator or by events, with optional semantic locks.',
+  summary:
+    'Sagas across three services, driven by an orchestrator or by events, with optional semantic locks.',
   nodeModule: moduleBeside(import.meta.url, './node'),
   nodes: 4,
   hasNoElections: true,
@@ -83,17 +84,37 @@ export default defineTarget({
     progressOf('cluster'),
   ],
   variants: {
-    ...variant('effect-before-log', 'The orchestrator writes its log after the effect of a step.', 'saga'),
-    ...variant('repeated-compensation', 'Compensations have no idempotency key.', 'saga'),
+    ...variant(
+      'effect-before-log',
+      'The orchestrator logs a saga step after running it instead of before.',
+      'saga',
+    ),
+    ...variant(
+      'repeated-compensation',
+      'Compensations have no idempotency key, so a retry undoes a step twice.',
+      'saga',
+    ),
     ...variant(
       'no-semantic-locks',
-      'Sagas are called isolated, but the services ignore their locks.',
+      'The services ignore the locks that should isolate sagas from each other.',
       'bank',
     ),
-    ...variant('forgotten-refusal', 'A late copy of a refused step takes effect.', 'saga'),
-    ...variant('volatile-keys', 'Idempotency keys are forgotten in a restart.', 'saga'),
-    ...variant('forward-compensation', 'Steps are compensated in the order in which they were done.', 'saga'),
-    ...variant('compensated-pivot', 'A pivot whose answer is late is compensated.', 'saga'),
-    ...variant('ignored-ticket', 'A late copy of a forgotten saga runs again.', 'saga'),
+    ...variant('forgotten-refusal', 'A delayed duplicate of a rejected saga step takes effect.', 'saga'),
+    ...variant('volatile-keys', 'A service forgets its idempotency keys when it restarts.', 'saga'),
+    ...variant(
+      'forward-compensation',
+      'Saga steps are compensated in their original order instead of in reverse.',
+      'saga',
+    ),
+    ...variant(
+      'compensated-pivot',
+      "A saga's pivot step (its point of no return) is compensated if its response is late.",
+      'saga',
+    ),
+    ...variant(
+      'ignored-ticket',
+      "A delayed duplicate request runs a saga again after the saga's record was purged.",
+      'saga',
+    ),
   },
 });

@@ -11,7 +11,7 @@ import { flawOf } from './values.ts';
 /** An error quotes at most this many characters of the input, and of the reason. */
 const QUOTED_MAX = 300;
 
-/** A synchronous function from a job's input to its effect. Both are JSON. It can run several times for one job. */
+/** A synchronous function from a job's input to its result. Both are JSON. It may run several times for one job. */
 export type JobFunction = (input: never, job: { readonly id: string; readonly attempt: number }) => Json;
 
 type Result = { readonly effect: Json } | { readonly error: string };

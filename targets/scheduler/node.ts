@@ -16,14 +16,17 @@ import { Schedules } from './schedules.ts';
 import { QueueServer } from './server.ts';
 
 /**
- * A scheduler whose jobs can name these functions, and `sum`. Throws a UsageError for an entry that is no function.
+ * Creates the node program of a scheduler whose jobs can call the given functions and the built-in `sum`. Throws a
+ * UsageError if an entry is not a function.
  *
  * @example export const node = schedulerNode({ shout: (text: string) => text.toUpperCase() });
  */
 export function schedulerNode(functions: Readonly<Record<string, JobFunction>>): NodeProgram {
   for (const [name, run] of Object.entries<unknown>(functions)) {
     if (typeof run !== 'function')
-      throw new UsageError(`schedulerNode: "${name}" is no function; leave it out`);
+      throw new UsageError(
+        `schedulerNode: "${name}" is not a function; pass an object that contains only functions`,
+      );
   }
   return schedulerProgram({}, functions);
 }
@@ -37,7 +40,8 @@ export function schedulerProgram(
   return {
     functions: Object.fromEntries(functions.map(([name, run]) => [name, nodeFunctionOf(run)])),
     async start(context) {
-      if (context.functions === undefined) throw new Error('the scheduler needs a context with "functions"');
+      if (context.functions === undefined)
+        throw new Error('the scheduler needs a node context with "functions" to run the code of jobs');
       const { limits, raft } = schedulerOptions(context.options);
       class Server extends QueueServer {
         protected readonly functionNames = functions.map(([name]) => name);

@@ -17,9 +17,9 @@ const ERROR_LENGTH_MAX = 1000;
 const DAY_MS = 86_400_000;
 
 const anything: Setting = { expected: 'JSON', accepts: () => true };
-const text: Setting = { expected: 'a text', accepts: (value) => typeof value === 'string' };
+const text: Setting = { expected: 'a string', accepts: (value) => typeof value === 'string' };
 const shortText: Setting = {
-  expected: `a text of 1 to ${NAME_LENGTH_MAX} characters`,
+  expected: `a string of 1 to ${NAME_LENGTH_MAX} characters`,
   accepts: (value) => typeof value === 'string' && value !== '' && value.length <= NAME_LENGTH_MAX,
 };
 const texts: Setting = {
@@ -27,7 +27,7 @@ const texts: Setting = {
   accepts: (value) => Array.isArray(value) && (value as readonly Json[]).every(text.accepts),
 };
 const newId: Setting = {
-  expected: `${shortText.expected} without "@", which marks the occurrences of schedules`,
+  expected: `${shortText.expected} without "@", which is reserved for the IDs of scheduled jobs`,
   accepts: (value) => shortText.accepts(value) && !(value as string).includes('@'),
 };
 
@@ -43,14 +43,15 @@ export function parsed<Request>(body: JsonObject, parse: (field: Field) => Reque
     if (value === null && otherwise !== undefined) return otherwise;
     if (!setting.accepts(value)) throw new Refusal(`bad-request: "${name}" must be ${setting.expected}`);
     const flaw = flawOf(value);
-    if (flaw !== undefined) throw new Refusal(`bad-request: "${name}" must not have ${flaw}`);
+    if (flaw !== undefined) throw new Refusal(`bad-request: "${name}" must not contain ${flaw}`);
     return value as Value;
   });
   const stray = Object.keys(body).find((name) => !known.includes(name));
   if (stray === undefined) return request;
   const fields = known.join(', ') || 'none';
   throw new Refusal(
-    `bad-request: there is no field ${JSON.stringify(shortened(stray, NAME_LENGTH_MAX))}; this request has ${fields}`,
+    `bad-request: there is no field ${JSON.stringify(shortened(stray, NAME_LENGTH_MAX))}; ` +
+      `this request accepts ${fields}`,
   );
 }
 

@@ -26,14 +26,14 @@ function need(unmet: string, isMet: Need['isMet']): Need {
   return { unmet, remedy: 'run longer', isMet };
 }
 
-const retriedJobDone = need('no job was done after several attempts', (run) =>
+const retriedJobDone = need('no job succeeded on a retry', (run) =>
   succeeded(run, 'audit').some(({ value }) =>
     (value as Audit).jobs.some(({ state, attempts }) => state === 'done' && attempts.length > 1),
   ),
 );
 const cancelled = need('no job was cancelled', (run) => accepted(run, 'cancel').length > 0);
-const sentBack = need('no dead letter was sent back', (run) => accepted(run, 'retry').length > 0);
-const idInUse = need('no request met an id in use', (run) =>
+const sentBack = need('no dead-letter job was requeued', (run) => accepted(run, 'retry').length > 0);
+const idInUse = need('no request reused an existing ID', (run) =>
   succeeded(run, 'reuse').some(({ value }) => (value as Decided).reason === 'id-in-use'),
 );
 const addedAgain = need('no schedule was removed and added again', (run) => {
@@ -42,7 +42,7 @@ const addedAgain = need('no schedule was removed and added again', (run) => {
     added.some((later) => later.id === id && later.moment.index > moment.index),
   );
 });
-const copyOfForgotten = need('no copy of a request arrived after its job was forgotten', (run) => {
+const copyOfForgotten = need('no request for a purged job was repeated', (run) => {
   const forgotten = logged(run, 'forgotten') as unknown as Forgotten[];
   const forgottenAt = new Map(forgotten.map(({ job, moment }) => [job?.id, moment.index]));
   const copies = succeeded(run, 'resend').map(({ value }) => value as Decided);
@@ -52,7 +52,8 @@ const copyOfForgotten = need('no copy of a request arrived after its job was for
 export default defineTarget({
   name: 'scheduler',
   summary:
-    'A durable task queue on Raft: time-outs, retries, priorities, schedules, dependencies, dead letters.',
+    'A durable task queue on Raft, with timeouts, retries, priorities, schedules, dependencies and ' +
+    'a dead-letter queue.',
   nodeModule: moduleBeside(import.meta.url, './node'),
   nodes: 3,
   // Small enough that a test of half a minute takes snapshots, and forgets jobs and schedules.
@@ -115,14 +116,38 @@ export default defineTarget({
     progressOf('majority'),
   ],
   variants: {
-    ...variant('unnumbered-ack', 'An acknowledgement counts without its attempt number.', 'job-effects'),
-    ...variant('early-removal', 'A job leaves the queue when it is taken, before it ran.', 'jobs-kept'),
-    ...variant('any-dependency', 'A job starts when one of its dependencies is done.', 'job-dependencies'),
+    ...variant(
+      'unnumbered-ack',
+      "The queue accepts a worker's acknowledgement without checking which attempt it belongs to.",
+      'job-effects',
+    ),
+    ...variant(
+      'early-removal',
+      'A job is removed from the queue when a worker takes it, before it has run.',
+      'jobs-kept',
+    ),
+    ...variant(
+      'any-dependency',
+      'A job starts as soon as any one of its dependencies is done, instead of all of them.',
+      'job-dependencies',
+    ),
     ...variant('demoted-retry', 'A job loses its priority when it is retried.', 'job-priority'),
-    ...variant('flat-backoff', 'The pause between attempts does not grow.', 'job-timing'),
-    ...variant('waiting-only-cancel', 'A cancelled job goes on if it is running.', 'job-cancel'),
+    ...variant('flat-backoff', 'The delay between retries of a job does not increase.', 'job-timing'),
+    ...variant(
+      'waiting-only-cancel',
+      'Cancelling a job has no effect if the job is already running.',
+      'job-cancel',
+    ),
     ...variant('stuck-schedule', 'A schedule that is removed and added again never runs.', 'job-schedules'),
-    ...variant('reused-token', 'A token gets its job again after the attempt has ended.', 'job-copies'),
-    ...variant('ignored-since', 'A late copy of a forgotten request counts as a new one.', 'job-copies'),
+    ...variant(
+      'reused-token',
+      'A worker that repeats its request token gets the same job again after that attempt has ended.',
+      'job-copies',
+    ),
+    ...variant(
+      'ignored-since',
+      "A delayed duplicate request is treated as new after the original's record was purged.",
+      'job-copies',
+    ),
   },
 });

@@ -17,8 +17,8 @@ import { groupNames, isConfiguration, type Configuration, type Ownership } from 
 import { DEFAULTS } from './options.ts';
 
 const OPERATIONS = {
-  move: '{ shard, to } gives the shard to that group, and returns the new configuration',
-  configuration: 'returns the epoch and the owner of each shard',
+  move: '{ shard, to } moves the shard to the given Raft group, and returns the new configuration',
+  configuration: 'returns the epoch (version) of the configuration and the Raft group that owns each shard',
 };
 const WORDS = {
   what: 'configurations',
@@ -54,7 +54,7 @@ function ownerWords(owner: Ownership | undefined): string {
 function flawOf(call: Answered, earlier: readonly Answered[]): Flaw | undefined {
   const { value } = call.completion;
   if (!isConfiguration(value)) {
-    const rule = 'A configuration has an epoch and the owner of each shard.';
+    const rule = 'A shard configuration must contain an epoch (its version) and the owner of each shard.';
     return { returned: 'no configuration', rule, expected: 'a configuration', got: show(value) };
   }
   const { epoch, shards } = value;
@@ -63,7 +63,7 @@ function flawOf(call: Answered, earlier: readonly Answered[]): Flaw | undefined 
   if (isMove && !equal(shards.at(shard) ?? null, { group: to, since: epoch }))
     return {
       returned: `epoch ${epoch}, in which shard ${shard} did not move to ${to}`,
-      rule: 'A move returns the epoch in which the shard came to its new owner.',
+      rule: 'A shard move must return the epoch (configuration version) in which the shard got its new owner.',
       expected: ownerWords({ group: to, since: epoch }),
       got: ownerWords(shards.at(shard)),
     };
@@ -74,7 +74,7 @@ function flawOf(call: Answered, earlier: readonly Answered[]): Flaw | undefined 
     if (index < call.invoke.index && epoch < least)
       return {
         returned: `epoch ${epoch}, though epoch ${seen.epoch} had been seen ${earlierWords(other, call)}`,
-        rule: 'Epochs never go back, and each move begins a new one.',
+        rule: 'The epoch (configuration version) must never decrease, and each shard move must increase it.',
         expected: `at least epoch ${least}`,
         got: `epoch ${epoch}`,
         other,
@@ -82,7 +82,7 @@ function flawOf(call: Answered, earlier: readonly Answered[]): Flaw | undefined 
     if (seen.epoch === epoch && !equal(seen, value))
       return {
         returned: `a second, different configuration for epoch ${epoch}`,
-        rule: 'An epoch has only one configuration.',
+        rule: 'All responses with the same epoch (configuration version) must show the same shard owners.',
         ...differenceOf(seen, value),
         other,
       };
@@ -116,7 +116,10 @@ function problemOf(call: Answered, { returned, rule, other, ...mismatch }: Flaw)
     ...blame(title, call, `returned ${returned}`),
     mismatch,
     figures: [
-      labelledCalls('What the operator was told', ...calls.map((one) => [one, labelOf(one)] as const)),
+      labelledCalls(
+        'Shard configuration requests and their responses',
+        ...calls.map((one) => [one, labelOf(one)] as const),
+      ),
     ],
   };
 }
@@ -146,7 +149,7 @@ const anyMove = op('move', (random): Json => ({
 
 export const moves = withOperator(kv, {
   name: 'moves',
-  summary: 'the workload kv, while an operator moves shards and reads the configuration',
+  summary: 'run the kv workload while moving shards between Raft groups and reading the shard configuration',
   operations: OPERATIONS,
   requests: flipFlop(repeat(anyMove), repeat(op('configuration'))),
   gapMs: 150,

@@ -2,7 +2,7 @@
 import { isJsonObject, type JsonObject } from '../../harness/base/json.ts';
 import { count, natural, defaultValues, parseOptions, option, type OptionValues } from '../lib/options.ts';
 
-const raftOptions = { expected: 'an object with options of Raft', accepts: isJsonObject };
+const raftOptions = { expected: 'an object with Raft options', accepts: isJsonObject };
 
 const OPTIONS = {
   shards: option(count, 12),

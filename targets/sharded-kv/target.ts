@@ -48,7 +48,7 @@ const arrivesWhole: Invariant = (statuses) => {
 
 export default defineTarget({
   name: 'sharded-kv',
-  summary: 'A key-value store in shards, which move between Raft groups while clients work.',
+  summary: 'A sharded key-value store whose shards move between Raft groups while clients send requests.',
   nodeModule: moduleBeside(import.meta.url, './node'),
   nodes: 3,
   options: {
@@ -84,11 +84,7 @@ export default defineTarget({
   ),
   checkers: [electionSafety, agreement, progress, interruption],
   claims: [
-    safe(
-      'linearizable, also while shards move',
-      'linearizable',
-      dataMoved('run longer, or at a higher --rate'),
-    ),
+    safe('linearizable, also while shards move', 'linearizable', dataMoved('run longer, or raise --rate')),
     safe('linearizable', 'linearizable'),
     safe('one leader a term in each group', 'election-safety'),
     safe('one command an index in each group', 'agreement'),
@@ -99,14 +95,18 @@ export default defineTarget({
   variants: {
     ...variant(
       'old-epoch',
-      'A group accepts requests with an old epoch for a shard that it gave away.',
+      'A Raft group accepts outdated requests for a shard that has moved to another group.',
       'linearizable',
     ),
     ...variant(
       'no-freeze',
-      'A shard is copied while it is still served. Writes until the switch are lost.',
+      'A shard still accepts writes while it is copied to its new owner, so those writes are lost.',
       'linearizable',
     ),
-    ...variant('lost-sessions', 'The table of sessions is lost in a move.', 'linearizable'),
+    ...variant(
+      'lost-sessions',
+      'Client sessions are lost when a shard moves, so a retried command can be applied twice.',
+      'linearizable',
+    ),
   },
 });

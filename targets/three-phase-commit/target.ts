@@ -21,8 +21,8 @@ function underCrashes(property: string, checker: string, ...needs: readonly Need
 
 /** Met too if participants were blocked, because a wrong protocol never decides without its coordinator. */
 const coordinatorDied: Need = {
-  unmet: 'no participants in doubt decided while their coordinator was dead',
-  remedy: 'run longer, or let n1 die for longer: --nemesis crash-point:any --interval 8s',
+  unmet: 'no in-doubt transaction was decided while the coordinator was down',
+  remedy: 'run longer, or use --nemesis crash-point:any --interval 8s',
   isMet(run) {
     const check = checked(run, 'non-blocking');
     return check?.valid === false || Number(check?.details?.['decidedAlone']) > 0;
@@ -34,7 +34,8 @@ const variant = variantsBeside(import.meta.url);
 export default defineTarget({
   name: 'three-phase-commit',
   summary:
-    'The same transactions by three-phase commit, which does not block, and fails if the network is cut.',
+    'Transactions over several stores by three-phase commit, which does not block on a crash but is ' +
+    'unsafe in a network partition.',
   nodeModule: moduleBeside(import.meta.url, './node'),
   nodes: 4,
   nodesMin: 3,
@@ -68,10 +69,18 @@ export default defineTarget({
   variants: {
     ...variant(
       'lone-time-outs',
-      'A participant that hears nothing decides by its own state.',
+      'A participant that times out commits or aborts based on its own state, without asking the others.',
       'atomic-commitment',
     ),
-    ...variant('eager-recovery', 'A participant that crashed takes part in decisions.', 'atomic-commitment'),
-    ...variant('two-phases', 'The nodes are those of two-phase commit, which blocks.', 'non-blocking'),
+    ...variant(
+      'eager-recovery',
+      'A restarted participant helps to decide transactions although its state may be outdated.',
+      'atomic-commitment',
+    ),
+    ...variant(
+      'two-phases',
+      'The nodes run two-phase commit instead, which blocks while the coordinator is down.',
+      'non-blocking',
+    ),
   },
 });

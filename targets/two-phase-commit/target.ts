@@ -41,14 +41,22 @@ export default defineTarget({
     progressOf('cluster'),
   ],
   variants: {
-    ...variant('early-vote', 'A vote is sent before it is on disk.', 'atomic-commitment'),
-    ...variant('silence-is-yes', 'A missing vote counts as yes.', 'atomic-commitment'),
+    ...variant('early-vote', 'A participant sends its vote before writing it to disk.', 'atomic-commitment'),
+    ...variant('silence-is-yes', 'The coordinator counts a missing vote as yes.', 'atomic-commitment'),
     ...variant(
       'impatient-participant',
-      'A participant that voted yes aborts by itself.',
+      "A participant that voted yes aborts without waiting for the coordinator's decision.",
       'atomic-commitment',
     ),
-    ...variant('unlogged-commit', 'COMMIT is sent before it is on disk.', 'atomic-commitment'),
-    ...variant('early-release', 'Locks are released with the vote.', 'isolation'),
+    ...variant(
+      'unlogged-commit',
+      'The coordinator sends COMMIT before writing the decision to disk.',
+      'atomic-commitment',
+    ),
+    ...variant(
+      'early-release',
+      'A participant releases its locks when it votes, before the transaction is decided.',
+      'isolation',
+    ),
   },
 });

@@ -48,7 +48,8 @@ const SCRIPT = 'steps between ["begin"] and ["commit" | "abort" | "abandon", aft
 const interactive: Workload = {
   ...listAppend,
   name: 'interactive',
-  summary: 'list-append, mostly in interactive transactions, some of which clients abort or abandon',
+  summary:
+    'append to and read lists, mostly in interactive transactions, some of which clients abort or abandon',
   operations: { txn: `${listAppend.operations['txn']}; ${SCRIPT}` },
   generator: (options) =>
     onManyKeys(options, (group) => ({
@@ -96,7 +97,8 @@ function anySteps(group: number, index: number, random: Random): readonly Json[]
 const anyValues: Workload = {
   ...rwRegister,
   name: 'any-values',
-  summary: 'transactions that delete, and write null, empty and large values; must be strictly serializable',
+  summary:
+    'transactions that delete keys and write null, empty and large values; must be strictly serializable',
   operations: {
     txn: `{ value: [["r" | "w" | "append" | "delete", key, value], …] } returns the steps; ${SCRIPT}`,
   },
@@ -126,7 +128,7 @@ export const workloads: readonly Workload[] = [audited, listAppend, rwRegister, 
 );
 
 export const interactiveEnded: Need = {
-  unmet: 'clients did not both commit and abort interactive writes',
+  unmet: 'no interactive write was committed, or none was aborted',
   remedy: 'use --workload interactive',
   isMet(run) {
     const writes = (value: Json): boolean => isScript(value) && value.some(([f]) => f === 'append');
@@ -136,7 +138,7 @@ export const interactiveEnded: Need = {
 };
 
 export const largeAndDeleted: Need = {
-  unmet: 'committed transactions did not both delete a key and read a large value',
+  unmet: 'no committed transaction deleted a key, or none read a large value',
   remedy: 'run longer',
   isMet(run) {
     const steps = succeeded(run, 'txn').flatMap(({ value }) => value as readonly (readonly Json[])[]);

@@ -16,7 +16,7 @@ export const appendUpdates = fromFunction((index, { random }) =>
 
 export const appendOperations = {
   read: {
-    does: '{ key } returns the list, null if there is none',
+    does: '{ key } returns the list, or null if the key does not exist',
     returns: is.either(is.list(is.number), is.null),
   },
   append: { does: '{ key, value } adds the value to the end of the list', value: is.number },

@@ -22,14 +22,14 @@ function transfer(random: Random, contention = 1): JsonObject {
 
 export const bank = defineWorkload({
   name: 'bank',
-  summary: 'transfer money between accounts and read all balances; the total never changes',
+  summary: 'transfer money between accounts and read all balances; the total must never change',
   operations: {
     transfer: {
-      does: '{ value: { from, to, amount } } moves the amount, or fails if the first account has too little',
+      does: '{ value: { from, to, amount } } transfers the amount, or fails if the source account has insufficient funds',
       value: is.object({ from: is.string, to: is.string, amount: is.number }),
     },
     read: {
-      does: `returns the balances, at first { ${ACCOUNTS.map((name) => `${name}: ${OPENING_BALANCE}`).join(', ')} }`,
+      does: `returns all account balances, initially { ${ACCOUNTS.map((name) => `${name}: ${OPENING_BALANCE}`).join(', ')} }`,
       returns: is.record(is.either(is.number, is.null)),
     },
   },

@@ -69,12 +69,13 @@ function job(): Generator {
 
 export const batch: Workload = {
   name: 'batch',
-  summary: 'run word count, inverted index, sort, PageRank, a join and k-means on small inputs',
+  summary: 'run batch jobs on small inputs: word count, inverted index, sort, PageRank, a join and k-means',
   operations: {
-    submit: '{ key, value: { name, lines, parameters, … } } stores the lines, and starts the job',
+    submit: '{ key, value: { name, lines, parameters, … } } stores the input lines, and starts the job',
     result:
       '{ key } waits for the end of the job; returns { state, parts, counters } or { state, parts, error }',
-    drain: 'succeeds if no job is running, or after 5 s of attempts if the oldest job ends or advances',
+    drain:
+      'waits for all jobs to finish; after 5 s, also succeeds if the oldest job finishes or makes progress',
   },
   generator: () =>
     delay(
@@ -173,7 +174,7 @@ function spilling(
       ...batch.operations,
       cancel: '{ key, value: { afterMs } } waits, and cancels the job; returns { state }',
       events:
-        '{ key } returns the states that the events of the job name; with the value "new", only the unread ones',
+        '{ key } returns the job states in the job\'s event log; with the value "new", only those of unread events',
     },
     generator: ({ concurrency }) =>
       concurrentKeys(
@@ -189,17 +190,18 @@ const FOLDING = [...CLASSICS, 'fingerprint', 'fingerprint'];
 
 export const spills = spilling(
   'spills',
-  'run batch jobs with so little memory that they spill, and cancel some',
+  'run batch jobs with so little memory that they spill to disk, and cancel some of them',
   FOLDING,
 );
 
 export const lineages = spilling(
   'lineages',
-  'as spills, with a graph search that uses union, distinct, take and checkpoints',
+  'run batch jobs that spill to disk, including a graph search that uses union, distinct, take and checkpoints',
   [...FOLDING, ...new Array<string>(4).fill('reachable')],
 );
 
-const ODD_SUMMARY = 'as spills, with empty, long and repeated lines, in several files with any line ends';
+const ODD_SUMMARY =
+  'run batch jobs that spill to disk, on several files with empty, long and repeated lines and mixed line endings';
 const ODD_NAMES = [...FOLDING, 'frequent', 'frequent', 'frequent'];
 
 export const oddSpills = spilling('odd-spills', ODD_SUMMARY, ODD_NAMES, oddJob);

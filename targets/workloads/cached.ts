@@ -56,7 +56,7 @@ const readInTheEnd = (keys: readonly Json[]): Generator =>
 
 export const cached: Workload = {
   name: 'cached',
-  summary: 'read and write registers under many keys; reads may be stale for a second, and nothing is lost',
+  summary: 'read and write keys through a cache; reads may be up to a second stale, and no write may be lost',
   ...readsAndWrites,
   generator: (options) => onManyKeys(options, () => ({ updates }), { operations: OPERATIONS_PER_KEY }),
   finalGenerator: ({ keys }) => readInTheEnd(keys),
@@ -115,11 +115,11 @@ const cache: Cache = {
 
 export const expiring: Workload = {
   name: 'expiring',
-  summary: 'get, write and delete keys with a time to live; the cache must spare the store',
+  summary: 'get, write and delete keys with a time to live; cache hits must not reach the backing store',
   ...readsAndWrites,
   operations: {
     ...readsAndWrites.operations,
-    get: '{ key } is a read that fails unless the cache gives the value or a token',
+    get: '{ key } reads the key; fails unless the cache returns the value or a lease token for fetching it',
     delete: '{ key } removes the value',
   },
   generator: (options) =>
@@ -154,6 +154,6 @@ const operationsOn = (index: number): KeyedOperations => (LARGE_KEYS.includes(in
 export const cachedLarge: Workload = {
   ...cached,
   name: 'cached-large',
-  summary: 'like cached, with bursts of large values',
+  summary: 'read and write keys through a cache, with bursts of large values',
   generator: (options) => onManyKeys(options, operationsOn, { operations: OPERATIONS_PER_KEY }),
 };

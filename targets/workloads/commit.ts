@@ -19,7 +19,9 @@ export function untilDecided(workload: Workload): Workload {
     ...workload,
     operations: {
       ...workload.operations,
-      'in-doubt': 'fails as long as a node does not know the outcome of a transaction, and names both',
+      'in-doubt':
+        'checks that every node knows the outcome of every transaction; ' +
+        'otherwise fails with the node and the transaction',
     },
     finalGenerator: (options) => {
       const final = workload.finalGenerator?.(options);

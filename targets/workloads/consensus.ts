@@ -17,15 +17,16 @@ const READ_SHARE = 0.25;
 
 export const consensus = defineWorkload({
   name: 'consensus',
-  summary: 'propose values to many instances and read them; each instance chooses one proposed value',
+  summary:
+    'propose values to many consensus instances and read them; each instance must choose one proposed value',
   operations: {
     propose: {
-      does: '{ key, value } returns the chosen value of the instance, which may be another proposed one',
+      does: '{ key, value } proposes the value; returns the chosen value, which may come from a different proposal',
       value: is.number,
       returns: is.number,
     },
     read: {
-      does: '{ key } returns the chosen value, null if there is none yet',
+      does: '{ key } returns the chosen value, or null if none is chosen yet',
       returns: is.either(is.number, is.null),
     },
   },

@@ -21,8 +21,11 @@ export const counter = defineWorkload({
   name: 'counter',
   summary: 'add to and read counters under many keys; must be linearizable',
   operations: {
-    read: { does: '{ key: ["counter", name] } returns the sum, 0 at first', returns: is.number },
-    add: { does: '{ key: ["counter", name], value } adds a whole number', value: is.number },
+    read: {
+      does: '{ key: ["counter", name] } returns the value of the counter, initially 0',
+      returns: is.number,
+    },
+    add: { does: '{ key: ["counter", name], value } adds an integer to the counter', value: is.number },
   },
   generator: (options) => onManyKeys(options, () => ({ updates }), { keyOf: (index) => ['counter', index] }),
   progressGenerator: () =>

@@ -58,13 +58,14 @@ const lastly: Generator = sequence(
 export const election: Workload = {
   name: 'election',
   summary:
-    'campaign, lead and resign; some leaders work past the end of their session; others ask for the leader',
+    'elect leaders among the clients; some leaders keep working after their session expires, while ' +
+    'other clients look up the leader',
   operations: {
     campaign:
-      '{ key } waits until the client leads; returns { token, untilMs }: the fencing token, and how ' +
-      'long the client leads, counted from the request',
-    renew: '{ key } extends the leadership, and returns the same',
-    resign: '{ key } ends the leadership',
+      '{ key } waits until the client is elected leader; returns { token, untilMs }: the fencing ' +
+      'token, and how long the leadership lasts from the time of the request',
+    renew: "{ key } extends the client's leadership; returns { token, untilMs }",
+    resign: "{ key } gives up the client's leadership",
     update:
       '{ key, value: { think } } reads the resource, waits for `think` times the length of a lease, and ' +
       'writes; returns { id, token, base, version }',

@@ -46,7 +46,7 @@ const listAll = repeat(op('list', ROOT));
 export const files: Workload = {
   name: 'files',
   summary:
-    'write, upload, rename, remove, list and read files; all are linearizable, and so are the refusals',
+    'write, upload, rename, remove, list and read files; must be linearizable, including rejected requests',
   operations: model.operations,
   generator: (options) =>
     onManyKeys(
@@ -96,11 +96,12 @@ function oddOperation(f: string, index: number, random: Random): { f: string; va
 export const pieces: Workload = {
   ...files,
   name: 'pieces',
-  summary: 'like files, but files are empty or end at the border of a chunk, and are read range by range',
+  summary:
+    'run the files workload on files that are empty or end at a chunk boundary, and read them in byte ranges',
   operations: {
     ...model.operations,
-    upload: 'like write, but sends the text in pieces, and with { repeats: true } each twice',
-    read: '{ path, pieceBytes } reads ranges of this size, and returns the whole text',
+    upload: 'writes a file in several pieces; with { repeats: true }, sends each piece twice',
+    read: '{ path, pieceBytes } reads the file in ranges of pieceBytes bytes, and returns its whole content',
   },
   generator: (options) =>
     onManyKeys(

@@ -30,8 +30,10 @@ function keyOf(index: number, random: Random, { contention = 1, keyLife = 1 }: W
 
 export const hotKeys: Workload = {
   name: 'hot-keys',
-  summary: 'requests that backends share, most of them for one popular key',
-  operations: { request: '{ value: key } has a backend do a request; returns { backend, cached }' },
+  summary: 'send requests through a load balancer, most of them for one popular key',
+  operations: {
+    request: '{ value: key } sends a request through the load balancer; returns { backend, cached }',
+  },
   generator: (options) =>
     fromFunction((index, { random }) => ({ f: 'request', value: keyOf(index, random, options) })),
   progressGenerator: () => retried(repeat(op('request', 'progress'))),
@@ -51,9 +53,9 @@ const LARGEST = VALUE_BYTES_MAX - 2;
 export const bodies: Workload = {
   ...hotKeys,
   name: 'bodies',
-  summary: 'like hot-keys, with a body in each request, and bursts of large bodies',
+  summary: 'run the hot-keys workload with a body in each request, and bursts of large bodies',
   operations: {
-    send: '{ key, value } has a backend do a request with that body; returns the body of its answer',
+    send: '{ key, value } sends the value as a request body through the load balancer; returns the response body',
   },
   generator: (options) =>
     fromFunction((index, { random }) => {

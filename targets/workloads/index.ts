@@ -75,7 +75,7 @@ export {
   znodes,
 };
 
-/** All shared workloads, for `splitbrain list`. */
+/** All built-in workloads that targets share, as shown by `splitbrain list`. */
 // One line each, so that adding one changes one line.
 // prettier-ignore
 export const workloads: readonly Workload[] = [

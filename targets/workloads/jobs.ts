@@ -98,13 +98,14 @@ export const jobs: Workload = {
   operations: {
     submit:
       '{ value: { id, priority, after, delayMs, inMs, recurs, … } } adds a job; returns { moment, submitted }',
-    run: 'like submit, and waits until the job is done',
+    run: 'submits a job, and waits until it is done',
     work:
-      '{ value: { token, holdMs, extend, end } } takes a job, holds it, then acknowledges it, fails it or vanishes; ' +
+      '{ value: { token, holdMs, extend, end } } takes a job, holds it, then acknowledges it, fails it or abandons it; ' +
       'returns { moment, job, extended, accepted }',
     drain:
-      'acknowledges jobs until all have ended, or for a limited time; returns the result of its last work',
-    audit: 'returns the records that the queue remembers: { moment, jobs, schedules }',
+      'takes and acknowledges jobs until all have ended or time runs out; ' +
+      'returns the result of the last work operation',
+    audit: 'returns all job and schedule records that the queue still stores: { moment, jobs, schedules }',
   },
   generator: ({ contention, keyLife }) =>
     fromFunction((index, { random }) => operation(index, random, (contention ?? keyLife) !== undefined)),
@@ -182,16 +183,24 @@ export const jobControl: Workload = {
   ...jobs,
   name: 'job-control',
   summary:
-    'like jobs, while clients cancel jobs, send dead letters back, change schedules and repeat old requests',
+    'run the jobs workload while clients cancel jobs, requeue dead-letter jobs, change schedules ' +
+    'and repeat old requests',
   operations: {
     ...jobs.operations,
-    cancel: '{ value: { id } } cancels a job; returns { request, id, moment, accepted }, as the next five do',
-    retry: '{ value: 0 to 1 } sends back the dead letter at this place of their list',
-    schedule: '{ value: { id, recurs } } adds a schedule, or adds it again',
-    unschedule: '{ value: { id } } removes a schedule',
-    resend: "{ value: 0 to 1 } sends a copy of the command at this place of the client's earlier ones",
-    reuse: "{ value: 'submit' or 'schedule' } repeats the client's last such request with another priority",
-    inspect: 'returns the ids of dead letters and schedules, and the counts: { dead, schedules, summary }',
+    cancel: '{ value: { id } } cancels a job; returns { request, id, moment, accepted }',
+    retry:
+      '{ value: 0 to 1 } requeues the job at this relative position in the dead-letter queue; ' +
+      'returns the same fields as cancel',
+    schedule: '{ value: { id, recurs } } adds or re-adds a schedule; returns the same fields as cancel',
+    unschedule: '{ value: { id } } removes a schedule; returns the same fields as cancel',
+    resend:
+      "{ value: 0 to 1 } resends the command at this relative position among the client's earlier commands; " +
+      'returns the same fields as cancel',
+    reuse:
+      "{ value: 'submit' or 'schedule' } repeats the client's last request of that type with a " +
+      'different priority; returns the same fields as cancel',
+    inspect:
+      'returns the IDs of dead-letter jobs and schedules, and the job counts: { dead, schedules, summary }',
   },
   generator: () => fromFunction((index, { random }) => controlled(index, random)),
   mayFail: ['retry', 'resend', 'reuse'],

@@ -59,13 +59,13 @@ const lastly: Generator = sequence(
 export const lock: Workload = {
   name: 'lock',
   summary:
-    'acquire a lock, update the resource that it guards, and release it; some work past the end of ' +
-    'their lease',
+    'acquire a lock, update the resource that it guards, and release the lock; ' +
+    'some clients keep working after their lease expires',
   operations: {
     acquire:
       '{ key } acquires the lock; returns { token, untilMs }: the fencing token, and how long the ' +
       'client holds the lock, counted from the request',
-    renew: '{ key } extends the lease, and returns the same',
+    renew: '{ key } extends the lease of the lock; returns { token, untilMs }',
     release: '{ key } releases the lock',
     update:
       '{ key, value: { think } } reads the resource, waits for `think` times the length of a lease, and ' +
@@ -80,7 +80,8 @@ export const lock: Workload = {
 
 export const optimistic: Workload = {
   name: 'optimistic',
-  summary: 'update a resource without a lock, if its version has not changed; no update may be lost',
+  summary:
+    'update a resource with a version check instead of a lock (optimistic concurrency); no update may be lost',
   operations: {
     'cas-update':
       '{ key, value: { think } } reads the resource, waits, and writes if the version has not changed, ' +

@@ -40,18 +40,19 @@ const holding = sequence(
 const operations = {
   acquire: { does: '{ key } acquires the lock; returns { token, untilMs }' },
   update: {
-    does: '{ key, value: { think } } reads the resource, waits for `think` leases, and writes',
+    does: '{ key, value: { think } } reads the resource, waits for `think` times the length of a lease, and writes',
     value: is.object({ think: is.number }),
   },
   release: {
-    does: '{ key, value: { dies } } releases the lock, unless the holder dies first',
+    does: '{ key, value: { dies } } releases the lock; if `dies` is true, simulates a client crash instead',
     value: is.object({ dies: is.boolean }),
   },
 };
 
 const steps: Omit<Workload, 'name' | 'operations' | 'checkers'> = {
   summary:
-    'acquire a lock, update the resource that it guards, and release it; some holders pause, and some die',
+    'acquire a lock, update the resource that it guards, and release the lock; ' +
+    'some lock holders pause, and some crash',
   generator: () =>
     concurrentKeys(
       CONTENDERS,
@@ -68,8 +69,12 @@ const steps: Omit<Workload, 'name' | 'operations' | 'checkers'> = {
     ),
 };
 
+/** The workload and the clients that `outsideLock` returns. */
 export interface OutsideLock<Connection> {
-  /** Checks `mutual-exclusion` and `eventual-release`; with tokens also `fencing` and `lost-update`. */
+  /**
+   * The workload, for the target's `workloads`. It checks `mutual-exclusion` and `eventual-release`, and also
+   * `fencing` and `lost-update` if the lock has fencing tokens.
+   */
   readonly workload: TypedWorkload<
     'lock',
     typeof operations,
@@ -77,12 +82,12 @@ export interface OutsideLock<Connection> {
   >;
   /** The workload's operations, for the target's `client`. */
   readonly client: Holders<Connection>;
-  /** For a variant: holders that trust the lock alone, and show the resource no token. */
+  /** A client that sends no fencing token to the guarded resource. Use it in a broken variant. */
   readonly unfencedClient: Holders<Connection>;
 }
 
 /**
- * Makes the workload and the client for a lock.
+ * Creates the workload and the client for testing the distributed lock of an external system.
  *
  * @example
  *   const lock = outsideLock({ leaseMs: 1000, acquire, release, token: (grant) => grant.revision });

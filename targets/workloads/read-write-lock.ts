@@ -48,13 +48,13 @@ const lastly: Generator = sequence(
 export const readWriteLock: Workload = {
   name: 'read-write-lock',
   summary:
-    'acquire a lock as a reader or writer, use the resource, and release it; some work past the end ' +
-    'of their lease',
+    'acquire a read or write lock, use the resource, and release the lock; ' +
+    'some clients keep working after their lease expires',
   operations: {
     acquire:
       '{ key, value: { mode: "read" | "write" } } acquires the lock; returns { token, untilMs, mode }: ' +
       'the fencing token, and how long the client holds the lock, counted from the request',
-    renew: '{ key } extends the lease, and returns the same',
+    renew: '{ key } extends the lease of the lock; returns the same fields as acquire',
     release: '{ key } releases the lock',
     update:
       '{ key, value: { think } } with a write lock: reads the resource, waits for `think` times the ' +

@@ -20,7 +20,10 @@ const updates = fromFunction((index, { random }) =>
 );
 
 export const readWriteOperations = {
-  read: { does: '{ key } returns the value, null if there is none', returns: is.either(is.number, is.null) },
+  read: {
+    does: '{ key } returns the value, or null if the key does not exist',
+    returns: is.either(is.number, is.null),
+  },
   write: { does: '{ key, value } sets the value', value: is.number },
 };
 
@@ -34,7 +37,7 @@ export const readsAndWrites: Omit<Workload, 'name' | 'summary' | 'checkers'> = {
 
 export const readWrite = defineWorkload({
   name: 'read-write',
-  summary: 'read and write registers under many keys; must be linearizable and keep what they acknowledged',
+  summary: 'read and write registers under many keys; must be linearizable and lose no acknowledged write',
   ...readsAndWrites,
   operations: readWriteOperations,
   checkers: [linearizable(models.register), durability()],
@@ -61,7 +64,7 @@ function withDeletes(key: number): Generator {
 export const readWriteDelete: Workload = {
   ...readWrite,
   name: 'read-write-delete',
-  summary: 'the same with deletes and a few large values; a deleted value must not come back',
+  summary: 'read, write and delete registers, with a few large values; a deleted value must not reappear',
   operations: { ...readWrite.operations, delete: '{ key } removes the value' },
   generator: (options) => onManyKeys(options, (key) => ({ updates: withDeletes(key) }), BRIEFLY),
   checkers: [linearizable(models.kv), durability()],

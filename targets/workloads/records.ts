@@ -20,10 +20,11 @@ function append(file: number | string, index: number, filling = 0): { f: string;
 
 export const records: Workload = {
   name: 'records',
-  summary: 'append records to files and read the files; no record is lost, moved, torn or corrupted',
+  summary:
+    'append records to files and read the files; no record may be lost, moved, partly written or corrupted',
   operations: {
     append: '{ key, value } appends a line of ASCII text at least once, and returns { record, offset }',
-    read: '{ key } returns the text of the file, which is empty at first',
+    read: '{ key } returns the content of the file, which is initially empty',
   },
   generator: (options) =>
     onManyKeys(
@@ -46,7 +47,7 @@ export const records: Workload = {
 export const archive: Workload = {
   ...records,
   name: 'archive',
-  summary: 'like records, but old files are read again and again; no damage to a disk reaches a reader',
+  summary: 'append records to files and repeatedly read old files; a read must never return corrupt data',
   generator: () =>
     fromFunction((index, { random }) => {
       const newest = Math.floor(index / OPERATIONS_PER_KEY);

@@ -150,12 +150,13 @@ export const plans: Workload = {
   ...trip,
   name: 'plans',
   summary:
-    'sagas with drawn plans and pivots, whose ids come again, also at other nodes and with other plans',
+    'run sagas with random plans, and reuse their IDs, including on different nodes and with different plans',
   operations: {
     audit: AUDIT,
-    saga: '{ value: { id, plan, isolated?, ticket? } } runs the saga; fails if it was compensated or not admitted',
-    repeat: 'the same with an id that was used before',
-    ticket: 'returns a ticket for later requests',
+    saga: '{ value: { id, plan, isolated?, ticket? } } runs the saga; fails if it was compensated or rejected',
+    repeat: 'runs a saga with an ID that was used before',
+    ticket:
+      'returns a ticket, which lets the node reject duplicates of later sagas even after it has purged their IDs',
   },
   generator: () => requests({ count: 0, requests: [], ticket: null }),
   // Each attempt has its own seat, because an earlier one may have taken it.

@@ -53,7 +53,9 @@ const living: Generator = cycle(
 
 export const sessions: Workload = {
   name: 'sessions',
-  summary: 'register names for the length of a session; some clients sleep past its end, others close it',
+  summary:
+    "register names that last as long as a client's session; " +
+    'some clients let their session expire, and others close it',
   operations: {
     register:
       "{ key, value: { name } } creates an ephemeral node in the client's session; returns { session, " +
@@ -63,8 +65,8 @@ export const sessions: Workload = {
       "sends a heartbeat; returns { session, untilMs }; fails with 'session-expired' if the session is over",
     close: 'ends the session; returns { session }',
     sleep:
-      '{ value: { ms } } sends no heartbeat for this time, and then one; returns { session, expired, ' +
-      'untilMs }, without untilMs if the session is over',
+      '{ value: { ms } } stops heartbeats for `ms` milliseconds, then sends one; ' +
+      'returns { session, expired, untilMs }, without untilMs if the session has expired',
     list: '{ key } returns the registered names: [{ name, session }, …]',
   },
   generator: (options) => byContenders(options, withObserver(list, living), CONTENDERS),

@@ -54,7 +54,7 @@ export const set = defineWorkload({
       returns: is.either(ELEMENTS, is.object({ $set: ELEMENTS }), is.null),
     },
     contains: {
-      does: '{ key: ["set", name], value } returns true or false',
+      does: '{ key: ["set", name], value } returns whether the set contains the value',
       value: is.number,
       returns: is.boolean,
     },

@@ -27,13 +27,14 @@ import { readsAndWrites } from './read-write.ts';
 export const siblings: Workload = {
   ...readsAndWrites,
   name: 'siblings',
-  summary: 'read and write keys with concurrent values; none may be lost, and replicas must become equal',
+  summary:
+    'read and write keys that keep concurrent values (siblings); no value may be lost, and replicas must converge',
   operations: {
     read: '{ key } returns the list of all concurrent values',
-    write: '{ key, value } replaces the values that the client has seen, and returns the list of them',
+    write: '{ key, value } replaces the values that the client has read, and returns the replaced values',
     copies:
-      '{ key } waits until all nodes have the same copy, and returns the copies by node; ' +
-      'fails with { copies } if they still differ, and changes nothing',
+      '{ key } waits until all replicas of the key are equal, and returns them by node; ' +
+      'fails with { copies } if they still differ; changes no data',
   },
   finalGenerator: ({ keys }) =>
     concurrentKeys(1, keys, () => sequence(untilOk(repeat(op('copies'))), untilOk(repeat(op('read'))))),
@@ -53,10 +54,10 @@ const updates = fromFunction((index, { random }) => {
 export const deletes: Workload = {
   ...siblings,
   name: 'sibling-deletes',
-  summary: 'read, write and delete keys with concurrent values; no deleted value may come back',
+  summary: 'read, write and delete keys with concurrent values; no deleted value may reappear',
   operations: {
     ...siblings.operations,
-    delete: '{ key } removes the values that the client has seen, and returns the list of them',
+    delete: '{ key } removes the values that the client has read, and returns the removed values',
   },
   generator: (options) => onManyKeys(options, () => ({ updates }), { operations: OPERATIONS_PER_KEY }),
 };
@@ -109,7 +110,8 @@ export const largeSiblings: Workload = {
   ...siblings,
   name: 'large-siblings',
   summary:
-    'like siblings, and one key gets large siblings, in some runs more than an answer holds, until they are merged',
+    'run the siblings workload while one key collects large concurrent values, sometimes more than ' +
+    'fit in one response',
   generator: (options) =>
     any(sequence(sleep(PAUSE_MS), burst, sleep(PAUSE_MS), merge), siblings.generator(options)),
 };

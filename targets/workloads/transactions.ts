@@ -54,8 +54,8 @@ export interface TransactionOptions {
   /** The isolation level that must hold. Default: `strict-serializable`. */
   readonly consistency?: Level;
   /**
-   * Milliseconds for replicas to catch up before the final reads, at most 12,000. Default: 1,000, and none for
-   * `strict-serializable`.
+   * How long to wait for replicas to catch up before the final reads, in milliseconds. At most 12,000. Default: 0 for
+   * `strict-serializable`, otherwise 1,000.
    */
   readonly settleMs?: number;
 }
@@ -68,7 +68,7 @@ const VALUE_READ = is.tuple(is.exactly('r'), is.number, is.either(is.number, is.
 
 export const listOperations = {
   txn: {
-    does: '{ value: [["r", key, null], ["append", key, element], …] } returns the steps, with the lists read',
+    does: '{ value: [["r", key, null], ["append", key, element], …] } runs a transaction; returns its steps with the lists that were read',
     value: is.list(is.either(ASKED, APPEND)),
     returns: is.list(is.either(LIST_READ, APPEND)),
   },
@@ -76,7 +76,7 @@ export const listOperations = {
 
 const registerOperations = {
   txn: {
-    does: '{ value: [["r", key, null], ["w", key, value], …] } returns the steps, with the values read',
+    does: '{ value: [["r", key, null], ["w", key, value], …] } runs a transaction; returns its steps with the values that were read',
     value: is.list(is.either(ASKED, WRITE)),
     returns: is.list(is.either(VALUE_READ, WRITE)),
   },
@@ -90,7 +90,7 @@ export type TransactionWorkload<Name extends string = never, Declared = Signatur
   Declared
 > & {
   /**
-   * The same workload with other options. Throws a UsageError for a wrong one.
+   * Returns a copy of this workload with the given options. Throws a UsageError if an option is invalid.
    *
    * @example listAppend.with({ consistency: 'snapshot-isolation' })
    */
@@ -109,7 +109,8 @@ const STRICT = 'strict-serializable';
 const SETTLE_MS = 1000;
 /** The final operations together may take 15 s. */
 const SETTLE_MS_MAX = 12_000;
-const ADVICE = "If the system promises less, give the workload its level: .with({ consistency: '<level>' }).";
+const ADVICE =
+  "If the system guarantees a weaker isolation level, set it on the workload: .with({ consistency: '<level>' }).";
 
 function checked(name: string, options: TransactionOptions): Required<TransactionOptions> {
   const place = `options of the workload ${name}`;
@@ -145,7 +146,7 @@ function workloadOf<Name extends string, Declared extends Signatures>(
   const { consistency, settleMs } = checked(name, options);
   return defineWorkload({
     name,
-    summary: `transactions that ${does}; must satisfy ${consistency}, and nothing is lost`,
+    summary: `transactions that ${does}; must satisfy ${consistency} and lose no committed write`,
     operations,
     generator: (clients) =>
       onManyKeys(clients, (group) => ({ updates: transactions(write, group), reads: readAll(group) })),

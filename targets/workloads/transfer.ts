@@ -69,9 +69,11 @@ const attempts = (generator: Generator): Generator => untilOk(delay(ATTEMPT_GAP_
 
 export const transfer: Workload = {
   name: 'transfer',
-  summary: 'transfer money between services with semantic locks; every read shows the same total',
+  summary:
+    'transfer money between services in sagas with semantic locks; every read must show the same total',
   operations: {
-    transfer: '{ key, value: { id, isolated, plan } } moves money; fails if it was compensated',
+    transfer:
+      '{ key, value: { id, isolated, plan } } transfers money in a saga; fails if the saga was compensated (undone)',
     read: '{ key, value: { id, isolated, plan } } returns all balances of the key by company',
     audit: AUDIT,
   },

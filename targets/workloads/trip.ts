@@ -23,7 +23,7 @@ const TRAVELLERS = 5;
 export const audit: Generator = retried(repeat(op('audit')));
 
 export const AUDIT =
-  'waits until no saga is under way; returns the ledger and the amounts of each service: ' +
+  'waits until no saga is running; returns the ledger and the amounts of each service: ' +
   '{ service: { entries, items } }';
 
 type Day = number | string;
@@ -70,7 +70,10 @@ function trips(plan: PlanTrip, more: Readonly<Record<string, Json>>): Omit<Workl
     value: { id, plan: plan(day, random), ...more },
   });
   return {
-    operations: { trip: '{ value: { id, plan } } books the trip; fails if it was compensated', audit: AUDIT },
+    operations: {
+      trip: '{ value: { id, plan } } books a trip in a saga; fails if the saga was compensated (undone)',
+      audit: AUDIT,
+    },
     generator: () =>
       fromFunction((index, { random }) => {
         const newest = Math.floor(index / TRIPS_PER_DAY);
@@ -90,12 +93,14 @@ function trips(plan: PlanTrip, more: Readonly<Record<string, Json>>): Omit<Workl
 
 export const trip: Workload = {
   name: 'trip',
-  summary: 'book trips at three services with few seats; each is booked or compensated as a whole',
+  summary:
+    'book trips in sagas across three services with few seats; each trip must be fully booked or fully undone',
   ...trips(nestedTrip, {}),
 };
 
 export const tripByEvents: Workload = {
   name: 'trip-by-events',
-  summary: 'the same without an orchestrator: the services pass events on',
+  summary:
+    'book trips in sagas without an orchestrator: the services coordinate by sending events to each other',
   ...trips(plainTrip, { choreographed: true }),
 };

@@ -58,7 +58,8 @@ const watchedChange: Generator = defer(({ threads }) => {
 export const watches: Workload = {
   name: 'watches',
   summary:
-    "watch nodes that other clients change; a watch must report the first change after the client's read",
+    'watch tree nodes (znodes) that other clients change; ' +
+    "a watch must report the first change after the client's read",
   operations: {
     set: '{ key, value: { data } } changes the node; returns { version, zxid }',
     watch:

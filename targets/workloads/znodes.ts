@@ -81,8 +81,7 @@ const PROGRESS: JsonObject = { name: SEQUENTIAL, data: 'progress', sequential: t
 export const znodes: Workload = {
   name: 'znodes',
   summary:
-    'create, read, change and delete nodes of a tree; must be linearizable, with increasing ' +
-    'sequential numbers',
+    'create, read, update and delete tree nodes (znodes); must be linearizable, with increasing sequence numbers',
   operations: {
     create:
       '{ key, value: { name, data, sequential } } creates a node, with a number after its name if ' +
@@ -90,7 +89,7 @@ export const znodes: Workload = {
     set:
       '{ key, value: { name, data, version } } changes the data if the node has this version, or any if ' +
       'it is null; returns { version, zxid }',
-    get: '{ key, value: { name } } returns { data, version, zxid }, null if there is no node',
+    get: '{ key, value: { name } } returns { data, version, zxid }, or null if the node does not exist',
     delete:
       '{ key, value: { name, version } } deletes the node if it has this version, or any if it is null; ' +
       'returns { zxid }',
@@ -120,7 +119,8 @@ const nestedUpdates: Generator = fromFunction((data, { random }) => {
 
 export const nestedZnodes: Workload = {
   name: 'nested-znodes',
-  summary: 'create, read, change and delete nested nodes; must be linearizable, including the refusals',
+  summary:
+    'create, read, update and delete nested tree nodes (znodes); must be linearizable, including rejected requests',
   operations: nestedNodes.operations,
   generator: (options) => onManyKeys(options, () => ({ updates: nestedUpdates, reads: nestedReads }), SMALL),
   progressGenerator: () =>

@@ -25,9 +25,9 @@ const WORDS_MAX = 300;
 const LOOKS = {
   committed: 'committed',
   discarded: 'discarded: not needed',
-  lost: 'lost: a node or its input was gone',
+  lost: 'lost: its worker or input was unavailable',
   'lost output': 'committed, then lost',
-  failed: "failed: the job's function",
+  failed: "failed: error in the job's code",
   running: 'still running',
   twice: 'committed twice',
 };
@@ -61,7 +61,7 @@ export function jobChart(job: Job, stages: readonly Stage[], tasks: readonly Tas
     (share) => markup`<span>${formatDuration(share * (job.to - job.from))}</span>`,
   );
   return markup`
-    <div class="lanes" role="img" aria-label="Attempts on workers over time; the tables below say the same">
+    <div class="lanes" role="img" aria-label="Timeline of task attempts by worker; the tables below have the same data">
       ${lane(job, 'stages', stageBars)}${workers.map(([worker, own]) => lane(job, worker, own))}
       <div class="ticks">${ticks}</div>
     </div>`;

@@ -37,11 +37,11 @@ const LETTERS_MAX = { attempt: 300, job: 2000 };
 
 /** The most important kind first. */
 const KINDS = [
-  'named by a problem',
+  'involved in a problem',
   'with a task committed twice',
   'failed',
-  'disturbed',
-  'undisturbed',
+  'with retries',
+  'without retries',
 ] as const;
 
 const STYLES = { succeeded: 'is-pass', failed: 'is-fail', running: 'is-aside', cancelled: 'is-aside' };
@@ -103,9 +103,9 @@ export function jobPage(job: Job, about: string): string {
 export function jobsSection(jobs: readonly Job[], blame: Blame): Markup {
   const byKind = Map.groupBy(jobs, (job) => kindOf(job, blame));
   const places = new Map([...blame.keys()].map((id, place) => [id, place]));
-  byKind.get('named by a problem')?.sort((a, b) => Number(places.get(a.id)) - Number(places.get(b.id)));
+  byKind.get('involved in a problem')?.sort((a, b) => Number(places.get(a.id)) - Number(places.get(b.id)));
   const ordered = KINDS.flatMap((kind) => byKind.get(kind) ?? []);
-  const notable = jobs.length - (byKind.get('undisturbed')?.length ?? 0);
+  const notable = jobs.length - (byKind.get('without retries')?.length ?? 0);
   const shown = ordered.slice(0, Math.min(JOBS_MAX, notable + UNDISTURBED_MAX));
   const rest = ordered.slice(shown.length);
   const tally = (own: readonly Job[]): string => {
@@ -114,8 +114,7 @@ export function jobsSection(jobs: readonly Job[], blame: Blame): Markup {
     return `${plural(own.length, 'job')}: ${counts.join(', ')}`;
   };
   const attemptsMax = Math.floor(ATTEMPTS_MAX / shown.length);
-  const omitted =
-    rest.length === 0 ? '' : `The page leaves out ${tally(rest)}. The master's log has them all.`;
+  const omitted = rest.length === 0 ? '' : `This page omits ${tally(rest)}. The master's log lists all jobs.`;
   return markup`
     <section id="jobs" aria-labelledby="jobs-title">
       <h2 id="jobs-title">Jobs</h2>
@@ -130,10 +129,10 @@ export function jobsSection(jobs: readonly Job[], blame: Blame): Markup {
 
 function kindOf(job: Job, blame: Blame): (typeof KINDS)[number] {
   const tasks = tasksOf(job);
-  if (blame.has(job.id)) return 'named by a problem';
+  if (blame.has(job.id)) return 'involved in a problem';
   if (tasks.some(({ committedTwice }) => committedTwice)) return 'with a task committed twice';
   if (job.state === 'failed') return 'failed';
-  return job.restarts > 0 || tasks.some(isDisturbed) ? 'disturbed' : 'undisturbed';
+  return job.restarts > 0 || tasks.some(isDisturbed) ? 'with retries' : 'without retries';
 }
 
 function stateWord({ state }: Job): string {
@@ -161,7 +160,7 @@ function jobCard(
         <strong class="wrong">${marks.join('; ')}</strong> <span class="hint">${effortWords(job)}</span></summary>
       ${alerts}
       ${job.error === undefined ? '' : markup`<pre>${cut(job.error, LETTERS_MAX.job)}</pre>`}
-      ${job.stages.size === 0 ? markup`<p>No stage began.</p>` : course(job, attemptsMax)}
+      ${job.stages.size === 0 ? markup`<p>No stage of this job started.</p>` : course(job, attemptsMax)}
     </details>`;
 }
 
@@ -177,14 +176,14 @@ function course(job: Job, attemptsMax: number): Markup {
   }).flatMap(([noun, count]) => (count > 0 ? [plural(count, noun)] : []));
   const stageTable = markup`<table>${tableHead('Stage', 'Tasks', '#Took')}
     <tbody>${stages.map(stageRow)}</tbody></table>`;
-  const attemptTable = markup`<table>${tableHead('Task', 'Attempt', '#Began', '#Took')}
+  const attemptTable = markup`<table>${tableHead('Task', 'Attempt', '#Started', '#Took')}
     <tbody>${tasks.map((task) => task.attempts.map((attempt) => attemptRow(job, task, attempt)))}</tbody></table>`;
   return markup`
     ${jobChart(job, stages, tasks)}
-    ${omitted.length === 0 ? '' : markup`<p>The chart and the tables leave out ${omitted.join(' and ')}.</p>`}
+    ${omitted.length === 0 ? '' : markup`<p>The chart and the tables omit ${omitted.join(' and ')}.</p>`}
     ${scrolling(`Stages of ${jobName(job)}`, stageTable)}
     <p class="hint">${cut(counterWords(job), LETTERS_MAX.job)}</p>
-    <details><summary>Tasks and their attempts, disturbed ones first</summary>
+    <details><summary>Tasks and their attempts, retried or failed tasks first</summary>
       ${scrolling(`Attempts of ${jobName(job)}`, attemptTable)}</details>`;
 }
 

@@ -61,7 +61,10 @@ export class Inputs {
     const { calls, limits } = this.#parts;
     const { [stage]: locations = [] } = all;
     if (locations.length === 0)
-      throw new JobError('the driver is not deterministic: it made other stages this time');
+      throw new JobError(
+        "the job's driver is not deterministic: it created different stages when it was run again; " +
+          'do not use random numbers or the time in it',
+      );
     const sources = locations.flatMap((location) =>
       Array.from({ length: location.files ?? 1 }, (_, file) => ({ location, file })),
     );

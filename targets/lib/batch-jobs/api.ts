@@ -18,13 +18,13 @@ export type DataFile = {
 
 /** A sum that tasks add to. Each record counts once, however often its partition is computed. */
 export interface Accumulator {
-  /** Call this in a function that runs in a task. */
+  /** Adds to the sum. Call it only in a function that runs in a task, such as `map`. */
   add(amount?: number): void;
-  /** Call this in the driver. Returns the sum after the driver's latest action. */
+  /** Returns the sum as of the latest action. Call it only in the driver. */
   value(): number;
 }
 
-/** The context that a driver gets on either engine. */
+/** The context passed to a job's driver (its main function) by both `mapreduce` and `dataflow`. */
 export interface JobContext {
   readonly parameters: JsonObject;
   /** The default number of partitions of a shuffle. */
@@ -32,12 +32,12 @@ export interface JobContext {
   readonly accumulator: (name: string) => Accumulator;
 }
 
-/** The functions of one round. They must be deterministic, and must not change their arguments. */
+/** The functions of one MapReduce round. They must be deterministic, and must not change their arguments. */
 export interface Round<K extends Key = Key, V extends Json = Json> {
   map(this: void, line: string): Iterable<Pair<K, V>>;
   /** Merges two values of a key within a map task. It must be associative. */
   combine?(this: void, a: V, b: V): V;
-  /** The reduce task for a key, from 0. Default: by the key's hash. */
+  /** Returns the zero-based index of the reduce task for a key. Default: chosen by the key's hash. */
   partition?(this: void, key: K, partitions: number): number;
   /** Returns lines of the output. Keys come in ascending order, and their values in the order of the input. */
   reduce(this: void, key: K, values: V[]): Iterable<string>;
@@ -54,7 +54,7 @@ export interface FoldingRound<K extends Key = Key, V extends Json = Json, S = un
 > {
   /** Returns the state of a key before its first value. */
   start(this: void, key: K): S;
-  /** Returns the state after the value. */
+  /** Adds one value to the state, and returns the new state. */
   fold(this: void, state: S, value: V): S;
   /** Returns lines of the output. Keys come in ascending order. */
   finish(this: void, key: K, state: S): Iterable<string>;
@@ -71,7 +71,7 @@ export interface Rounds extends JobContext {
   readonly input: Files;
   /** Runs a round, and returns its output. */
   readonly run: <K extends Key, V extends Json, S = unknown>(input: Files, round: AnyRound<K, V, S>) => Files;
-  /** Brings lines to the driver: all of them, or an even sample of about this size. */
+  /** Returns the lines of the files to the driver: all lines, or about `sample` evenly spaced ones. */
   readonly read: (files: Files, sample?: number) => string[];
 }
 
@@ -87,28 +87,28 @@ export interface Dataset<out T> {
   map<const U>(change: (record: T) => U): Dataset<U>;
   flatMap<const U>(expand: (record: T) => Iterable<U>): Dataset<U>;
   filter(accepts: (record: T) => boolean): Dataset<T>;
-  /** Unlike `map`, it keeps the partitioning. */
+  /** Transforms the value of each pair. Unlike `map`, it keeps the partitioning. */
   mapValues<K extends Key, V, U>(this: Pairs<K, V>, change: (value: V) => U): Pairs<K, U>;
-  /** The same records, which workers keep in memory once they are computed. */
+  /** Returns a dataset with the same records, which workers keep in memory once they are computed. */
   cache(): Dataset<T>;
   /**
-   * An action that writes the records to the file system. The result reads them from there, so a lost worker costs
-   * nothing that came before.
+   * An action that writes the records to the file system. The returned dataset reads them from there, so earlier
+   * stages are not recomputed when a worker fails.
    */
   checkpoint(): Dataset<T>;
-  /** The partitions of this dataset, followed by those of the other. Repeated records stay. */
+  /** Returns the partitions of this dataset followed by those of `other`. Duplicates are kept. */
   union<U>(other: Dataset<U>): Dataset<T | U>;
-  /** Each record once. Records are compared as JSON, whatever the order of their fields. */
+  /** Removes duplicates. Records are compared as JSON, regardless of the order of their fields. */
   distinct(partitions?: number): Dataset<T>;
   /** Moves each pair to the partition of its key, unless it is there already. */
   partitionByKey<K extends Key, V>(this: Pairs<K, V>, partitions?: number): Pairs<K, V>;
-  /** `combine` must be associative. */
+  /** Merges the values of each key with `combine`, which must be associative. */
   reduceByKey<K extends Key, V>(
     this: Pairs<K, V>,
     combine: (a: V, b: V) => V,
     partitions?: number,
   ): Pairs<K, V>;
-  /** The values of each key must fit into memory. */
+  /** Collects the values of each key into an array, which must fit into memory. */
   groupByKey<K extends Key, V>(this: Pairs<K, V>, partitions?: number): Pairs<K, V[]>;
   /** Folds any number of values of a key into a state, in the order of the input. `fold` may change the state. */
   foldByKey<K extends Key, V, S>(
@@ -124,14 +124,14 @@ export interface Dataset<out T> {
    * into memory.
    */
   join<K extends Key, V, W>(this: Pairs<K, V>, other: Pairs<K, W>): Pairs<K, readonly [V, W]>;
-  /** A round of MapReduce, with the same output as on that engine. */
+  /** Runs one MapReduce round, with the same output as on the `mapreduce` target. */
   mapReduce<K extends Key, V extends Json, S = unknown>(
     this: Dataset<string>,
     round: AnyRound<K, V, S>,
   ): Dataset<string>;
-  /** An action that brings all records to the driver. */
+  /** An action that returns all records to the driver. */
   collect(): T[];
-  /** An action that brings the first records to the driver. It stops at the partitions that have enough. */
+  /** An action that returns the first `count` records to the driver. It stops once it has read enough partitions. */
   take(count: number): T[];
   /** An action that counts the records. */
   count(): number;

@@ -51,7 +51,7 @@ export function counted(name: string, amount: number): Record<string, number> {
 export function countIn(parameters: JsonObject, name: string, usual: number): number {
   const value = parameters[name] ?? usual;
   if (typeof value === 'number' && Number.isInteger(value) && value >= 1) return value;
-  throw new RangeError(`parameter ${name}: expected a whole number from 1, got ${JSON.stringify(value)}`);
+  throw new RangeError(`parameter ${name}: expected a positive integer, got ${JSON.stringify(value)}`);
 }
 
 /** A random whole number below `bound`. Small numbers are more likely, as in Zipf's law for word frequencies. */

@@ -43,30 +43,30 @@ function contends({ invoke, completion = invoke }: Call, grant: Call): boolean {
   return !wouldShare && completion.time < endOfLease(grant);
 }
 
-/** A client asked for a lock while another held it. */
+/** For a claim's `needs`: a client requested a lock while another client held it. */
 export const lockContended: Need = {
-  unmet: 'no client asked for a lock that another held',
+  unmet: 'no client requested a held lock',
   remedy: CONTENDERS,
   isMet: ({ history }) => meetsHolder(history, contends),
 };
 
 export const writerWaited: Need = {
-  unmet: 'no writer asked for a lock that a reader held',
+  unmet: 'no writer requested a read-locked lock',
   remedy: CONTENDERS,
   isMet: ({ history }) =>
     meetsHolder(history, (request, grant) => isShared(grant) && contends(request, grant)),
 };
 
-/** A lock went to another client, though its holder never released it. */
+/** For a claim's `needs`: a client acquired a lock that the previous holder never released. */
 export const holderDied: Need = {
-  unmet: 'no client took over a lock that its holder had not released',
+  unmet: 'no client acquired an abandoned lock',
   remedy: CONTENDERS,
   isMet: ({ history }) =>
     meetsHolder(history, (request, grant) => isGrant(request) && !(isShared(request) && isShared(grant))),
 };
 
 const staleHolderWrote: Need = {
-  unmet: 'no holder came to the resource with an old token',
+  unmet: 'no client used a stale fencing token',
   remedy: CONTENDERS,
   isMet: (run) =>
     run.history.some(({ type, error }) => type === 'fail' && error === 'stale-token') ||

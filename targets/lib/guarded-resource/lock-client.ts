@@ -67,7 +67,10 @@ class LockClient implements Client {
       case 'read':
         return this.#read(key, deadline);
       default:
-        return Promise.resolve({ type: 'fail', error: `no operation of a lock: ${f}` });
+        return Promise.resolve({
+          type: 'fail',
+          error: `the lock client does not support the operation ${f}`,
+        });
     }
   }
 

@@ -11,12 +11,13 @@ import { leaseEnd } from './lock-service.ts';
 
 /** How a client acquires and releases the lock `call.key`. Errors are handled as in any other operation. */
 export interface LockProtocol<Grant, Connection = unknown> {
-  /** The minimum length of a lease, counted from the call of `acquire`. Keep it near a second. */
+  /** The minimum duration of a lease in milliseconds, measured from the call of `acquire`. About 1,000 works best. */
   readonly leaseMs: number;
-  /** Returns whatever `release` needs. If the lock is taken, it waits or throws a `Refusal`. */
+  /** Acquires the lock, and returns whatever `release` needs. If the lock is held, waits or throws a `Refusal`. */
   acquire(this: void, call: Call<unknown, Connection>): Promise<Grant>;
+  /** Releases the lock. `grant` is the value that `acquire` returned. */
   release(this: void, call: Call<unknown, Connection>, grant: Grant): unknown;
-  /** The fencing token of a grant, if the lock has tokens: a number that grows from one holder to the next. */
+  /** Returns the fencing token, if the lock has one: a number that increases with each new holder. */
   token?(this: void, grant: Grant): number;
 }
 

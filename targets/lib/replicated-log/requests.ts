@@ -64,7 +64,7 @@ function required(key: Json | undefined): Json {
 
 function containsOf({ key, value = null }: JsonObject): StoreQuery {
   if (kindOf(required(key)) !== 'set')
-    throw new Refusal('bad-request: contains takes a key that is ["set", name]');
+    throw new Refusal('bad-request: the operation "contains" needs a key of the form ["set", name]');
   return { f: 'contains', key: required(key), value };
 }
 

@@ -6,6 +6,8 @@
 import type { HashRing } from './ring.ts';
 
 /**
+ * Consistent hashing with bounded loads: assigns a key to the next node on the ring that is not overloaded.
+ *
  * @example
  *   const loads = new BoundedLoads(new HashRing(['n1', 'n2', 'n3']), 0.25);
  *   const node = loads.assign('user/17');
@@ -26,7 +28,7 @@ export class BoundedLoads {
     this.changeTo(ring);
   }
 
-  /** Continues with another ring. Nodes that are not on it keep their load until it is released. */
+  /** Switches to a different ring. Nodes that are not on it keep their load until it is released. */
   changeTo(ring: HashRing): void {
     const sum = (numbers: readonly number[]): number => numbers.reduce((total, each) => total + each, 0);
     this.#ring = ring;
@@ -41,14 +43,17 @@ export class BoundedLoads {
   /** Assigns one unit of load to a node, and returns the node. Throws a RangeError if the ring is empty. */
   assign(key: string): string {
     const node = this.#ring.find(key, (each) => this.hasRoom(each));
-    if (node === undefined) throw new RangeError('the ring has no nodes');
+    if (node === undefined) throw new RangeError('cannot assign a key: the hash ring has no nodes');
     this.#add(node, 1);
     return node;
   }
 
-  /** Takes back one unit of load from the node. */
+  /** Removes one unit of load from the node. Call it once for each `assign`. */
   release(node: string): void {
-    if (this.loadOf(node) === 0) throw new RangeError(`${node} has no load`);
+    if (this.loadOf(node) === 0)
+      throw new RangeError(
+        `cannot release ${node}, because it has no load; call release() only once for each assign()`,
+      );
     this.#add(node, -1);
   }
 

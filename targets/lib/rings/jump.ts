@@ -23,7 +23,8 @@ function multiplyHigh(a: number, b: number): number {
  * @example jumpHash('user/17', 10)
  */
 export function jumpHash(key: string, buckets: number, hash: Hash = hash32): number {
-  if (!(buckets >= 1)) throw new RangeError(`there are ${buckets} buckets`);
+  if (!(buckets >= 1))
+    throw new RangeError(`jumpHash: the number of buckets must be a positive integer, got ${buckets}`);
   // The random numbers have 64 bits. Two halves are much faster than a bigint.
   let [high, low] = [0, hash(key)];
   let bucket = 0;

@@ -24,7 +24,11 @@ function numbersOf(text: string, count: number): number[] {
   return Array.from({ length: count }, (_, index) => digest.getUint32(4 * index, true));
 }
 
-/** @example ketamaRing(['10.0.0.1:11211', { name: '10.0.0.2:11211', weight: 2 }]).ownerOf('user/17') */
+/**
+ * Creates a hash ring that places keys as the ketama algorithm of memcached clients does.
+ *
+ * @example ketamaRing(['10.0.0.1:11211', { name: '10.0.0.2:11211', weight: 2 }]).ownerOf('user/17')
+ */
 export function ketamaRing(
   servers: readonly (string | RingNode)[],
   { defaultPort }: KetamaOptions = {},

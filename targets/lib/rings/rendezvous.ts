@@ -5,7 +5,11 @@
  */
 import { hash32, mix32, type Hash, type RingNode } from './ring.ts';
 
-/** @example new Rendezvous(['n1', { name: 'n2', weight: 2 }]).ownersOf('user/17', 2) */
+/**
+ * Rendezvous (highest random weight) hashing: maps each key to the nodes with the highest scores for that key.
+ *
+ * @example new Rendezvous(['n1', { name: 'n2', weight: 2 }]).ownersOf('user/17', 2)
+ */
 export class Rendezvous {
   readonly #hash: Hash;
   readonly #nodes: readonly { readonly name: string; readonly weight: number; readonly seed: number }[];
@@ -25,7 +29,8 @@ export class Rendezvous {
       const score = scoreOf(hash, seed, weight);
       if (score > highest) [owner, highest] = [name, score];
     }
-    if (highest === -Infinity) throw new RangeError('there are no nodes');
+    if (highest === -Infinity)
+      throw new RangeError('cannot find the owner of a key: the Rendezvous hash has no nodes');
     return owner;
   }
 

@@ -16,21 +16,21 @@ import { fnv1a } from '../../../harness/base/fnv.ts';
 /** A node on the ring. A node with twice the weight has twice the points, and so about twice the keys. */
 export interface RingNode {
   readonly name: string;
-  /** Default: 1. */
+  /** The node's relative share of the keys. Default: 1. */
   readonly weight?: number;
 }
 
-/** Maps a text to a whole number from 0 to 2³² − 1. */
+/** Maps a string to an integer from 0 to 2³² − 1. */
 export type Hash = (text: string) => number;
 
 export interface RingOptions {
-  /** Points of a node with weight 1. More points spread the keys more evenly. Default: 160. */
+  /** The number of points on the ring for a node with weight 1. More points spread keys more evenly. Default: 160. */
   readonly virtualNodes?: number;
-  /** Default: `hash32`. */
+  /** The hash function for keys and node names. Default: `hash32`. */
   readonly hash?: Hash;
   /** Returns the points of a node. Default: the hashes of `name#0`, `name#1` and so on. */
   readonly pointsOf?: (name: string, count: number) => readonly number[];
-  /** Number of positions from which a key searches the ring. The nearest node of all searches wins. Default: 1. */
+  /** The number of ring positions to try for each key (multi-probe hashing). The nearest node wins. Default: 1. */
   readonly probes?: number;
 }
 
@@ -63,15 +63,17 @@ function hashedPoints(name: string, count: number, hash: Hash): number[] {
 }
 
 /**
+ * A consistent hash ring, which maps keys to nodes so that few keys move when a node is added or removed.
+ *
  * @example
  *   const ring = new HashRing(['n1', 'n2', { name: 'n3', weight: 2 }]);
  *   ring.ownerOf('user/17'); // 'n2'
  *   ring.ownersOf('user/17', 2); // ['n2', 'n3']: the owner, and the next node for a replica
  */
 export class HashRing {
-  /** The nodes by name, in a fixed order. */
+  /** The node names, in a fixed order. */
   readonly nodes: readonly string[];
-  /** The number of points of each node. */
+  /** The number of virtual nodes (points on the ring) of each node. */
   readonly virtualNodes: ReadonlyMap<string, number>;
   readonly #hash: Hash;
   readonly #probes: number;
@@ -87,7 +89,8 @@ export class HashRing {
     const pointsOf = options.pointsOf ?? ((name: string, count: number) => hashedPoints(name, count, hash));
     const counts = nodes.map((node): [string, number] => {
       const { name, weight = 1 } = typeof node === 'string' ? { name: node } : node;
-      if (!(weight >= 0 && weight < Infinity)) throw new RangeError(`the weight of ${name} is ${weight}`);
+      if (!(weight >= 0 && weight < Infinity))
+        throw new RangeError(`the weight of node ${name} must be a non-negative number, got ${weight}`);
       return [name, Math.round(weight * virtualNodes)];
     });
     // The same nodes give the same ring, in whatever order they are named.
@@ -117,7 +120,8 @@ export class HashRing {
   /** The node to which the key belongs. Throws a RangeError if the ring is empty. */
   ownerOf(key: string): string {
     const owner = this.find(key, () => true);
-    if (owner === undefined) throw new RangeError('the ring has no nodes');
+    if (owner === undefined)
+      throw new RangeError('cannot find the owner of a key: the hash ring has no nodes');
     return owner;
   }
 

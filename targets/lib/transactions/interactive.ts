@@ -157,7 +157,8 @@ export class InteractiveTransactions {
   /** Ended transactions are forgotten at once. No number is used twice, so a late request is always refused. */
   #find(body: JsonObject): Open {
     const number = transactionIn(body);
-    if (number === undefined) throw malformed('transaction', 'must be a number that begin has returned');
+    if (number === undefined)
+      throw malformed('transaction', 'must be a transaction number returned by the request "begin"');
     const open = this.#open.get(number);
     if (open !== undefined) return open;
     throw new Refusal(

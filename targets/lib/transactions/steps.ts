@@ -20,7 +20,7 @@ export const STEPS_MAX = 100;
 
 const TAKES =
   '["r", key, null], ["w", key, value], ["delete", key, null], ["append", key, element] or ' +
-  '["add", ["account", name], whole number]';
+  '["add", ["account", name], integer]';
 /** How many characters of a malformed step a refusal repeats. */
 const SHOWN_MAX = 200;
 

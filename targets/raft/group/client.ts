@@ -31,8 +31,8 @@ type Parts = Pick<Machine<never>, 'commands' | 'queries'>;
 export type RaftClient<Own extends Parts> = Remote<Own['commands'] & Own['queries']>;
 
 /**
- * A client for the group at these addresses. Each call takes effect at most once. It rejects with a `Refusal` if it
- * had no effect, and with another error if that is unknown.
+ * Creates a client for the Raft group at these addresses. Each call takes effect at most once. A call rejects with a
+ * `Refusal` if it had no effect, and with a different error if its outcome is unknown.
  */
 export function raftClient<Own extends Parts>(
   machine: Own,
@@ -69,7 +69,7 @@ export class GroupCalls {
 
   async call(f: string, input: Input, isCommand: boolean): Promise<Json> {
     const flaw = nonJsonPart(input);
-    if (flaw !== undefined) throw new UsageError(`${f} takes JSON, and got ${flaw}`);
+    if (flaw !== undefined) throw new UsageError(`the arguments of ${f} must be JSON, but contain ${flaw}`);
     // The client port refuses a huge body without "bad-request", so the search would send it again and again.
     for (const [field, part] of Object.entries(input))
       if (!fits(part)) throw malformed(field, `must have at most ${VALUE_BYTES_MAX} bytes as JSON`);
@@ -99,7 +99,7 @@ export class GroupCalls {
 
   async #open(deadline: number): Promise<Session> {
     const attempts = await this.#leader.request('open-session', {}, deadline);
-    if (attempts.kind === 'none') throw new Refusal(`no leader answered: ${attempts.error}`);
+    if (attempts.kind === 'none') throw new Refusal(`no Raft leader responded: ${attempts.error}`);
     return { session: attempts.body['value'], sequence: 1 };
   }
 }

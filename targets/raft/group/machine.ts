@@ -8,16 +8,19 @@ import { fits, VALUE_BYTES_MAX } from '../../lib/sizes.ts';
 import { nonJsonPart, shortened } from '../../lib/user-values.ts';
 import { restoreState, saveState } from './saved-state.ts';
 
-/** Gets the state, and the `value` and `key` of a request. It returns JSON or nothing, or throws a `Refusal`. */
+/**
+ * A command or query. It receives the state and the request's `value` and `key`, and returns JSON or nothing, or
+ * throws a `Refusal`.
+ */
 export type MachineFunction<State> = (state: State, value: never, key: never) => unknown;
 
 /** A state machine for `raftNode`. Its functions are synchronous, and use no clock, randomness, file or network. */
 export interface Machine<State = unknown> {
-  /** The state before the first command, as JSON. Commands may add other data, but no functions or own classes. */
+  /** The initial state, as JSON. Commands may add non-JSON data, but no functions or instances of your own classes. */
   readonly initial: State;
-  /** Each changes the state in place. One that refuses must do so before it changes anything. */
+  /** Functions that change the state in place. To reject a request, throw a `Refusal` before changing anything. */
   readonly commands: Readonly<Record<string, MachineFunction<State>>>;
-  /** Each reads the state, and must not change it. */
+  /** Functions that read the state. They must not change it. */
   readonly queries?: Readonly<Record<string, MachineFunction<State>>>;
 }
 
@@ -33,11 +36,15 @@ const ERROR_LENGTH_MAX = 65_536;
 /** Throws a UsageError that names the first mistake. */
 export function requireMachine<State>({ initial, commands, queries = {} }: Machine<State>): void {
   const flaw = nonJsonPart(initial);
-  if (flaw !== undefined) throw new UsageError(`raftNode: "initial" must be JSON, and holds ${flaw}`);
+  if (flaw !== undefined) throw new UsageError(`raftNode: "initial" must be JSON, but contains ${flaw}`);
   const names = [...TAKEN];
   for (const [name, run] of [commands, queries].flatMap(Object.entries<unknown>)) {
-    if (typeof run !== 'function') throw new UsageError(`raftNode: "${name}" is no function; leave it out`);
-    if (names.includes(name)) throw new UsageError(`raftNode: the name "${name}" is taken; choose another`);
+    if (typeof run !== 'function')
+      throw new UsageError(`raftNode: "${name}" is not a function; every command and query must be one`);
+    if (names.includes(name))
+      throw new UsageError(
+        `raftNode: the name "${name}" is reserved or already used; rename this command or query`,
+      );
     names.push(name);
   }
 }

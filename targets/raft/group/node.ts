@@ -11,7 +11,7 @@ import { malformed } from '../../lib/requests.ts';
 import { raftProgram, StoreNode } from '../node.ts';
 import { MachineService, requireMachine, type Machine } from './machine.ts';
 
-/** The node program of a group that replicates this machine. Each of its functions becomes a request. */
+/** Creates a node program that replicates the state machine with Raft. Clients can call each command and query. */
 export function raftNode<State>(machine: Machine<State>): NodeProgram {
   requireMachine(machine);
 
@@ -30,7 +30,7 @@ export function raftNode<State>(machine: Machine<State>): NodeProgram {
         return super.saveMachine();
       } catch (error) {
         this.#retryIndex = this.applied.index + this.options.snapshotThreshold;
-        const remedy = 'The log grows until a command removes that from the state.';
+        const remedy = 'The Raft log cannot be compacted until a command removes that value from the state.';
         this.context.log.error('snapshot-failed', {
           message: `The machine's state cannot be saved: ${messageOf(error)}. ${remedy}`,
         });
@@ -47,7 +47,7 @@ export function raftNode<State>(machine: Machine<State>): NodeProgram {
         handlers[f] = ({ key = null, value = null, session = null, sequence = null }) => {
           const once = (session ?? sequence) === null ? null : { session, sequence };
           if (once === null || isOnce(once)) return this.propose({ f, key, value, once });
-          throw malformed('session', 'and "sequence" must both be whole numbers from 1');
+          throw malformed('session', 'and "sequence" must both be positive integers');
         };
       return handlers;
     }

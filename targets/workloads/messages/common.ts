@@ -49,8 +49,12 @@ export function requireOptions(
   }
 }
 
+/** The options of `stream.with()`, which `queue` and `idempotent` also accept. */
 export interface SettleOptions {
-  /** Milliseconds for the system to catch up before its last answers count. Default: 1,000. */
+  /**
+   * How long the system may take to catch up before the final reads count, in milliseconds. At most 600,000. Default:
+   * 1,000.
+   */
   readonly settleMs?: number;
 }
 

@@ -23,27 +23,28 @@ import type { Need } from '../../../harness/run/target.ts';
 import { updateAndRead } from '../keys.ts';
 import { type SettleOptions, finalReads, requireOptions } from './common.ts';
 
+/** The options of `idempotent.with()`. */
 export interface IdempotentOptions extends SettleOptions {
   /**
-   * `after-unknown`: a request is only sent again while it has not succeeded, as a client's retry would.
-   * `always` (default): it is also sent twice at once, and again after its success.
+   * When a request is sent again. `after-unknown`: only until it succeeds, like a client's retry. `always` (default):
+   * also twice concurrently, and again after it has succeeded.
    */
   readonly repeat?: 'always' | 'after-unknown';
 }
 
 const OPERATIONS = {
   request: {
-    does: '{ key, value } adds the value to the total of the key, once for each key and value',
+    does: "{ key, value } adds the value to the key's total; repeating the same key and value must have no further effect",
     value: is.number,
   },
-  read: { does: '{ key } returns the total, 0 at first', returns: is.either(is.number, is.null) },
+  read: { does: "{ key } returns the key's total, initially 0", returns: is.either(is.number, is.null) },
 };
 
 type Requests = TypedWorkload<'idempotent', typeof OPERATIONS, 'idempotence'>;
 
 export type IdempotentWorkload = Requests & {
   /**
-   * The same workload with other options. Throws a UsageError for a wrong one.
+   * Returns a copy of this workload with the given options. Throws a UsageError if an option is invalid.
    *
    * @example idempotent.with({ repeat: 'after-unknown' })
    */
@@ -85,7 +86,7 @@ function workloadOf(options: IdempotentOptions): Requests {
   );
   return defineWorkload({
     name: 'idempotent',
-    summary: 'send requests again with the same request key; each must have one effect',
+    summary: 'repeat requests with the same idempotency key; each request must take effect only once',
     operations: OPERATIONS,
     generator: () =>
       concurrentKeys(
@@ -100,12 +101,15 @@ function workloadOf(options: IdempotentOptions): Requests {
   });
 }
 
-/** Requests that are repeated with the same `requestKey`. The client has `request` and `read`. */
+/**
+ * A workload that checks that requests repeated with the same `requestKey` take effect only once. The client must
+ * implement `request` and `read`.
+ */
 export const idempotent: IdempotentWorkload = { ...workloadOf({}), with: workloadOf };
 
 /**
- * The idempotency key of a call of `request`. A repeat has the same one, and no other request has. On a cluster with
- * data of other runs, it begins with the id of the run, as the call's key does.
+ * Returns the idempotency key for a call of `request`. The key is unique to the request, and the same for all its
+ * retries. On a cluster that holds data from other runs, the key starts with the run's ID, as `call.key` does.
  *
  * @example request: (call) => pay({ account: call.key, amount: call.value, idempotencyKey: requestKey(call) })
  */
@@ -113,9 +117,9 @@ export function requestKey({ key, value }: { readonly key: Json; readonly value:
   return [key, value].map((part) => (typeof part === 'string' ? part : JSON.stringify(part))).join('-');
 }
 
-/** For a claim about retries: a request had an unknown outcome, and its repeat succeeded. */
+/** For a claim's `needs`: a request had an unknown outcome, and its retry succeeded. */
 export const retriedAfterUnknown: Need = {
-  unmet: 'no request was repeated after an unknown outcome',
+  unmet: 'no request was retried after an unknown outcome',
   remedy: 'add --nemesis clients',
   isMet({ history }) {
     const unknown = new Set<string>();

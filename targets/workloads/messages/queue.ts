@@ -9,12 +9,17 @@ import { numbered, retried } from '../keys.ts';
 import { acking, drain } from './consumers.ts';
 import { FINAL_MS, RATE, type SettleOptions, onTwoKeys, requireOptions, settleMsOf } from './common.ts';
 
+/** The options of `queue.with()`. */
 export interface QueueOptions extends SettleOptions {
-  /** `exactly-once` (default): no message is taken twice. `at-least-once`: that may happen. */
+  /**
+   * The delivery guarantee to check. `exactly-once` (default): no message may be lost or consumed twice.
+   * `at-least-once`: duplicates are allowed.
+   */
   readonly delivery?: 'exactly-once' | 'at-least-once';
   /**
-   * For a queue with acks: the milliseconds after which a message comes again if no client has acked it. Then
-   * `dequeue` returns `{ message, receipt }`, and the client also has `ack`, which gets that answer as its value.
+   * Set this option if consumers acknowledge messages: the time in milliseconds after which the queue redelivers an
+   * unacknowledged message. `dequeue` must then return `{ message, receipt }`, and the client needs an `ack` function,
+   * which receives that object as its value. Default: no acknowledgements.
    */
   readonly redeliveryMs?: number;
 }
@@ -24,24 +29,27 @@ const DELIVERED = is.object({ message: is.number, receipt: is.json });
 const PLAIN = {
   enqueue,
   dequeue: {
-    does: '{ key } takes a message and returns it, null if none is ready',
+    does: '{ key } removes a message from the queue and returns it, or null if none is available',
     returns: is.either(is.number, is.null),
   },
 };
 const ACKED = {
   enqueue,
   dequeue: {
-    does: '{ key } returns { message, receipt } without an ack, null if no message is ready',
+    does: '{ key } returns { message, receipt } without acknowledging the message, or null if none is available',
     returns: is.either(DELIVERED, is.null),
   },
-  ack: { does: '{ key, value: { message, receipt } } takes the message for good', value: DELIVERED },
+  ack: {
+    does: '{ key, value: { message, receipt } } acknowledges the message, which removes it from the queue permanently',
+    value: DELIVERED,
+  },
 };
 
 type Queues<Declared> = TypedWorkload<'queue', Declared, 'delivery'>;
 
 export type QueueWorkload = Queues<typeof PLAIN> & {
   /**
-   * The same workload with other options. Throws a UsageError for a wrong one.
+   * Returns a copy of this workload with the given options. Throws a UsageError if an option is invalid.
    *
    * @example queue.with({ delivery: 'at-least-once', redeliveryMs: 2000 })
    */
@@ -92,5 +100,8 @@ function workloadOf(options: QueueOptions): Queues<typeof PLAIN | typeof ACKED> 
   });
 }
 
-/** Queues that deliver each message exactly once, or at least once. The client has `enqueue` and `dequeue`. */
+/**
+ * A workload that checks that queues deliver each message exactly once, or at least once. The client must implement
+ * `enqueue` and `dequeue`.
+ */
 export const queue = { ...workloadOf({}), with: workloadOf } as QueueWorkload;

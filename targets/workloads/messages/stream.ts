@@ -22,7 +22,7 @@ type Streams = TypedWorkload<'stream', typeof OPERATIONS, 'stream-order'>;
 
 export type StreamWorkload = Streams & {
   /**
-   * The same workload with other options. Throws a UsageError for a wrong one.
+   * Returns a copy of this workload with the given options. Throws a UsageError if an option is invalid.
    *
    * @example stream.with({ settleMs: 5000 })
    */
@@ -50,5 +50,8 @@ function workloadOf(options: SettleOptions): Streams {
   });
 }
 
-/** Streams that keep acknowledged messages in order. The client has `publish` and `scan`. */
+/**
+ * A workload that checks that streams keep acknowledged messages in order. The client must implement `publish` and
+ * `scan`.
+ */
 export const stream: StreamWorkload = { ...workloadOf({}), with: workloadOf };

@@ -26,7 +26,8 @@ const updates = fromFunction((index, { random }) => {
 export const deletes: Workload = {
   ...register,
   name: 'deletes',
-  summary: 'write, delete and read registers, some with wrong sequence numbers; must be linearizable',
+  summary:
+    'write, delete and read registers, sending some requests with wrong sequence numbers; must be linearizable',
   operations: {
     read: register.operations.read,
     write:

@@ -113,7 +113,7 @@ export function largeValuesUnder(keyOf: (index: number) => Json, prefix = ''): W
   return {
     ...kv,
     name: 'large-values',
-    summary: 'bursts of values of up to 2 MB among small ones; must be linearizable',
+    summary: 'write bursts of values of up to 2 MB among small values; must be linearizable',
     operations: { read, write, append, delete: '{ key } removes the value' },
     mayFail: ['append', 'delete'],
     searchOptions: { [`${prefix}snapshotChunk`]: CHUNKS },
@@ -131,7 +131,8 @@ const PART_BYTES = 5000;
 export const largeProposals: Workload = {
   ...consensus,
   name: 'large-proposals',
-  summary: 'bursts of proposals of up to 2 MB among small ones; each instance chooses one proposed value',
+  summary:
+    'propose bursts of values of up to 2 MB among small values; each consensus instance must choose one proposed value',
   generator: (options) =>
     inBursts('propose', options, (name, { written }) => {
       const keys = [`${name}/one`, `${name}/other`];

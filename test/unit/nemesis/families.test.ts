@@ -33,6 +33,14 @@ function clusterWithLeader(): FakeCluster {
 }
 
 describe('fault families', () => {
+  it('should say that kill loses unsynced writes only in node programs, and power in every system', () => {
+    assert.match(
+      familyOf('kill').summary,
+      /node programs lose unsynced writes, but external systems keep them .*power/,
+    );
+    assert.match(familyOf('power').summary, /; unsynced writes may be lost/);
+  });
+
   // All families are tested on simulated clusters (simulated.test.ts).
   for (const family of ['partition', 'kill', 'pause', 'slow-link'].map(familyOf)) {
     // This cluster runs in real time, and faults that come and go take seconds.
@@ -248,7 +256,7 @@ describe('fault families', () => {
       assert.deepEqual(named, { family: 'kill', kind: nodes.join('-'), parameters: nodes });
     }
     const problem = (kind: string): string | undefined => familyOf('kill').explicit?.problem(kind, NODES);
-    assert.match(problem('nobody') ?? '', /"nobody" is neither a node spec nor one of n1 n2/);
+    assert.match(problem('nobody') ?? '', /"nobody" is not a node selector .* or a node name \(n1 n2/);
     assert.match(problem('n1-n9') ?? '', /there is no node "n9"/);
     assert.match(problem('n1-n1') ?? '', /node n1 is named twice/);
   });
@@ -278,7 +286,7 @@ describe('fault families', () => {
       for (const { plan } of schedule)
         assert.deepEqual(plan.parameters.nodes ?? plan.parameters, last, `${plan.family}:${plan.kind}`);
       const others = (given) => familyOf('crash-point').plan('then-others', NODES, createRandom(1), given);
-      assert.throws(() => others(aim), /kills other nodes too, so it cannot keep to same-/);
+      assert.throws(() => others(aim), /kills other nodes too, so it cannot be limited to same-/);
       assert.equal(others('one').parameters.nodes.length, 1);
     });
   }
@@ -298,7 +306,7 @@ describe('fault families', () => {
     assert.ok((await cutBy('follower')).every((link) => link !== 'n4>n1' || link.includes('n1')));
     const problem = (kind: string): string | undefined =>
       familyOf('partition').explicit?.problem(kind, NODES);
-    assert.match(problem('all') ?? '', /it cuts nothing/);
+    assert.match(problem('all') ?? '', /the partition cuts no link/);
     assert.match(problem('n1>n2/n3') ?? '', /if one part has the form "a>b", all parts must/);
     assert.match(problem('n1>n9') ?? '', /there is no node "n9"/);
     assert.match(problem('n1-n2/n2') ?? '', /node n2 is in two groups/);

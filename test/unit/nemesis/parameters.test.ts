@@ -60,7 +60,7 @@ describe('parameters of faults', () => {
       'partition',
       'halves',
       [{ from: 'n1' }],
-      /parameters: expected a list of links, or one of nodes: \[\{"from"/,
+      /parameters: expected a list of links or a list of nodes: \[\{"from"/,
     ],
     ['scenario', 'leader-hunt', { chases: [] }, /chases: .*expected array to have >=1 items: \[\]/],
   ] as const) {

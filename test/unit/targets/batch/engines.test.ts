@@ -50,8 +50,7 @@ const MISTAKES = {
   yieldsForEver: /:2: function map .*at most 1000000 records, on record "bad"/,
   reducesToNumber: /^function reduce .*returned 5 instead of one line of text, on record \["bad",\[1\]\]/,
   combinesToSet: /:2: function combine .*returned <Set> .*, on record \["good","bad"\]/,
-  partitionsBeyond:
-    /^function partition .*returned 99 instead of a whole number from 0 to 3, on record \["bad"/,
+  partitionsBeyond: /^function partition .*returned 99 instead of an integer from 0 to 3, on record \["bad"/,
   lacksReduce: /^reduce .* is <undefined> instead of a function/,
   driverSpins: /^the driver of driverSpins did not end within 200 ms/,
   driverReturnsNothing: /^the driver of driverReturnsNothing returned <undefined> instead of/,
@@ -173,7 +172,7 @@ describe('batch engines', () => {
         const { kind, error } = await ask('submit', { ...right, ...wrong });
         assert.deepEqual([kind, error.split(':')[0]], ['refused', Object.keys(wrong)[0]]);
       }
-      assert.match((await ask('submit', right, 'n2')).error, /ask the master, n1/);
+      assert.match((await ask('submit', right, 'n2')).error, /send the request to the master, n1/);
       for (const { kind } of await Promise.all([ask('submit', right), ask('submit', right)]))
         assert.equal(kind, 'answer');
       assert.match((await ask('submit', { ...right, id: 'rival' })).error, /job next writes to \/next/);

@@ -231,9 +231,12 @@ describe('coordination service', () => {
       const reply = await world.cluster.call(node, path, body, 1000);
       return 'error' in reply && reply.error;
     };
-    assert.equal(await ask('get', {}), 'bad-request: "path" must be a text');
-    assert.equal(await ask('get', { path: 'x' }), 'bad-request: "path" must be like "/locks/a"');
-    assert.equal(await ask('create', { path: '/x' }), 'bad-request: "session" must be a number from 0');
-    assert.equal(await ask('open-session', {}), 'bad-request: "ttlMs" must be a number from 0');
+    assert.equal(await ask('get', {}), 'bad-request: "path" must be a string');
+    assert.equal(
+      await ask('get', { path: 'x' }),
+      'bad-request: "path" must be an absolute path, such as "/locks/a"',
+    );
+    assert.equal(await ask('create', { path: '/x' }), 'bad-request: "session" must be a non-negative number');
+    assert.equal(await ask('open-session', {}), 'bad-request: "ttlMs" must be a non-negative number');
   });
 });

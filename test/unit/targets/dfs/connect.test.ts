@@ -24,7 +24,7 @@ describe('dfs: the client for other programs', () => {
       const files = clientOf(cluster);
       await files.write('/a', 'grüße');
       assert.equal(await files.readText('/a'), 'grüße');
-      await assert.rejects(files.write('/b', 7), { name: 'Refusal', message: /a text or a Uint8Array/ });
+      await assert.rejects(files.write('/b', 7), { name: 'Refusal', message: /a string or a Uint8Array/ });
       for (const node of ['n4', 'n5']) await cluster.kill(node);
       await assert.rejects(files.list('/'), { name: 'Error' });
     }),

@@ -116,7 +116,7 @@ describe('dfs: files', () => {
     story(async ({ cluster, paths }) => {
       const path = '/a';
       for (const [name, body, error] of [
-        ['list', {}, /"path" must be a text/],
+        ['list', {}, /"path" must be a string/],
         ...['', 'uploads', '//', '/a//b', '/a/..', '/\n'].map((bad) => [
           'remove',
           { path: bad },

@@ -159,7 +159,10 @@ describe('dynamo-kv', () => {
     const refusals = [
       [{ value: 2, context }, '"key" is missing'],
       [{ key: KEY, context }, '"value" is missing'],
-      [{ key: KEY, value: 2, context: 7 }, '"context" must be the context of an earlier answer, unchanged'],
+      [
+        { key: KEY, value: 2, context: 7 },
+        '"context" must be the unchanged context from an earlier response',
+      ],
       [{ key: KEY, value: 2, context: { ...context, seen: { n1: [[1, 2]] } } }, '"context" must be'],
       [{ key: KEY, value: 2, context: { ...context, seen: { 'n1.1': [[2, 1]] } } }, '"context" must be'],
       [
@@ -196,8 +199,8 @@ describe('options of dynamo-kv', () => {
       [{ n: 6 }, /option "n" is 6, and there are 5 nodes/],
       [{ r: 4 }, /option "r" is 4, and a key has 3 owners/],
       [{ w: 4 }, /option "w" is 4, and a key has 3 owners/],
-      [{ pieceBytes: 5e6 }, /option "pieceBytes" is 5000000, and a piece has at most 4194304/],
-      [{ w: 0 }, /option "w" is 0; expected a positive whole number/],
+      [{ pieceBytes: 5e6 }, /option "pieceBytes" is 5000000, but the maximum is 4194304/],
+      [{ w: 0 }, /option "w" is 0; expected a positive integer/],
       [{ sloppy: 'yes' }, /option "sloppy" is "yes"; expected true or false/],
       [{ quorum: 2 }, /has no option "quorum"/],
     ] as const)

@@ -12,7 +12,7 @@ describe('options of the hash ring', () => {
   it('should name an impossible limit', () => {
     assert.throws(
       () => ringOptions({ keysPerPage: 0 }),
-      /option "keysPerPage" is 0; expected a positive whole/,
+      /option "keysPerPage" is 0; expected a positive integer/,
     );
   });
 });

@@ -139,10 +139,10 @@ describe('lease-lock', () => {
       world.cluster
         .call(path === 'write' ? 'n2' : 'n1', path, body, 1000)
         .then((reply) => 'error' in reply && reply.error);
-    assert.equal(await ask('acquire', { key: 'x' }), 'bad-request: "owner" must be a text');
+    assert.equal(await ask('acquire', { key: 'x' }), 'bad-request: "owner" must be a string');
     assert.equal(
       await ask('acquire', { owner: 'a', ttlMs: '1' }),
-      'bad-request: "ttlMs" must be a number from 0',
+      'bad-request: "ttlMs" must be a non-negative number',
     );
     assert.equal(
       await ask('write', { key: 'x' }),

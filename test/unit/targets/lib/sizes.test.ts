@@ -26,8 +26,8 @@ describe('the limits of requests', () => {
       [{ value: 'é'.repeat(VALUE_BYTES_MAX / 2) }, /"value" must have at most/],
       [{ key: 'k'.repeat(1023) }, /"key" must have at most 1024 bytes/],
       [{ a: largest, b: largest, c: largest }, /"body" must have at most/],
-      [{ value: nested(65) }, /"value" must not hold more than 64 levels/],
-      [JSON.parse('{"value":[1e999]}'), /"value" must not hold Infinity/],
+      [{ value: nested(65) }, /"value" must not contain more than 64 levels/],
+      [JSON.parse('{"value":[1e999]}'), /"value" must not contain Infinity/],
     ])
       assert.throws(() => write(body), { name: 'Refusal', message });
   });

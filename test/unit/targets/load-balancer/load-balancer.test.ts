@@ -129,8 +129,8 @@ describe('load balancer', () => {
   it('should refuse malformed and misdirected requests, and change nothing', async () => {
     const before = await ask(world, 'n1', '_/status', {});
     const refusals = [
-      ['n1', 'request', {}, 'bad-request: "key" must be a text'],
-      ['n3', 'request', { key: 'x' }, 'n3 is a backend: ask n1 or n2'],
+      ['n1', 'request', {}, 'bad-request: "key" must be a string'],
+      ['n3', 'request', { key: 'x' }, 'n3 is a backend: send the request to a load balancer, n1 or n2'],
       ['n1', 'members', {}, 'bad-request: one of "add" and "remove" must name a node'],
       [
         'n1',

@@ -96,7 +96,7 @@ describe('sagas with own steps', () => {
     await assert.rejects(run({ step: 'constructor' }), /must be one of scripted/);
     assert.deepEqual(await sagas.outcome('s'), { state: 'unknown' });
     await nodes.cluster.kill('n1');
-    await assert.rejects(sagas.outcome('s', 500), /n1 did not answer "outcome"/);
+    await assert.rejects(sagas.outcome('s', 500), /n1 did not respond to the request "outcome"/);
   });
 
   it('should refuse steps that are no functions', () => {

@@ -16,7 +16,7 @@ const saga = (plan: Json, more: JsonObject = {}): JsonObject => ({ id: 'a', plan
 
 /** Each bad request, what its refusal says, and a similar request that is accepted. */
 const REQUESTS: readonly (readonly [why: RegExp, bad: JsonObject, good: JsonObject])[] = [
-  [/"id" must be a text/, { plan: flight }, saga(flight)],
+  [/"id" must be a non-empty string/, { plan: flight }, saga(flight)],
   [/"plan" must be an object/, { id: 'a' }, saga(flight)],
   [/"plan" must be a transaction/, saga({}), saga(flight)],
   [/"plan" must be a transaction/, saga({ sequence: [] }), saga({ sequence: [flight] })],
@@ -31,10 +31,10 @@ const REQUESTS: readonly (readonly [why: RegExp, bad: JsonObject, good: JsonObje
     saga({ parallel: [{ ...car, at: 'ships' }] }),
     saga(car),
   ],
-  [/"plan.step" must be a text/, saga({ ...flight, step: 1 }), saga(flight)],
-  [/"plan.item" must be a text/, saga({ ...flight, item: null }), saga(flight)],
-  [/"plan.add" must be a whole number/, saga({ ...flight, add: -0.5 }), saga(flight)],
-  [/"plan.add" must be a whole number/, saga({ ...flight, add: '1' }), saga(flight)],
+  [/"plan.step" must be a non-empty string/, saga({ ...flight, step: 1 }), saga(flight)],
+  [/"plan.item" must be a non-empty string/, saga({ ...flight, item: null }), saga(flight)],
+  [/"plan.add" must be an integer/, saga({ ...flight, add: -0.5 }), saga(flight)],
+  [/"plan.add" must be an integer/, saga({ ...flight, add: '1' }), saga(flight)],
   [/"plan.pivot" must be true or false/, saga({ ...flight, pivot: 1 }), saga(pivot)],
   [/"isolated" must be true or false/, saga(flight, { isolated: 1 }), saga(flight, { isolated: true })],
   [/has more than 100 steps/, saga(many(101)), saga(many(100))],
@@ -59,7 +59,7 @@ const REQUESTS: readonly (readonly [why: RegExp, bad: JsonObject, good: JsonObje
     saga({ parallel: [spend, loan] }, isolated),
     saga({ parallel: [{ ...spend, at: 'hotels' }, loan] }, isolated),
   ],
-  [/"plan.add" must be a whole number/, saga({ ...car, add: -2e12 }), saga({ ...car, add: -1e12 })],
+  [/"plan.add" must be an integer/, saga({ ...car, add: -2e12 }), saga({ ...car, add: -1e12 })],
   [
     /"plan.item" .* 1024 bytes/,
     saga({ ...car, item: 'x'.repeat(1100) }),
@@ -73,11 +73,11 @@ const REQUESTS: readonly (readonly [why: RegExp, bad: JsonObject, good: JsonObje
 
 const CHOREOGRAPHED: typeof REQUESTS = [
   [
-    /"isolated" needs the orchestrator/,
+    /"isolated" is supported only by the orchestrator/,
     saga({ sequence: [flight] }, { isolated: true }),
     saga({ sequence: [flight] }),
   ],
-  [/"plan" must be a sequence/, saga({ parallel: [flight] }), saga({ sequence: [flight] })],
+  [/"plan" must be a plain sequence/, saga({ parallel: [flight] }), saga({ sequence: [flight] })],
   [/"plan" begins at n3/, saga({ sequence: [room, flight] }), saga({ sequence: [flight, room] })],
 ];
 

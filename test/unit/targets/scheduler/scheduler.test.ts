@@ -122,7 +122,7 @@ describe('scheduler', () => {
 
   it('should take only functions from a module', () => {
     assert.ok(node.functions.shout);
-    assert.throws(() => schedulerNode({ limit: 5 }), /"limit" is no function/);
+    assert.throws(() => schedulerNode({ limit: 5 }), /"limit" is not a function/);
   });
 
   it('should refuse a bad request and name its field', async () => {
@@ -132,10 +132,10 @@ describe('scheduler', () => {
       ['submit', { id: 'a@b' }, /without "@"/],
       ['submit', { id: 'a', afer: [] }, /no field "afer".*after/],
       ['submit', { id: 'a', after: ['a'] }, /unknown-dependency: "a"/],
-      ['submit', { id: 'a', attemptsMax: 0 }, /"attemptsMax" must be a whole number from 1/],
+      ['submit', { id: 'a', attemptsMax: 0 }, /"attemptsMax" must be an integer from 1/],
       ['submit', { id: 'a', function: 'toString' }, /one of sum, shout/],
-      ['submit', { id: 'a', input: deep }, /"input" must not hold more than 64 levels/],
-      ['submit', { id: 'a', input: 'x'.repeat(20_000) }, /"input" must not have more than 16384/],
+      ['submit', { id: 'a', input: deep }, /"input" must not contain more than 64 levels/],
+      ['submit', { id: 'a', input: 'x'.repeat(20_000) }, /"input" must not contain more than 16384/],
       ['schedule', { id: 'a', cron: '0 0 30 2 *' }, /a date that exists/],
       ['unschedule', { id: 'a' }, /unknown-schedule/],
       ['ack', { id: 'a' }, /"attempt" must be/],

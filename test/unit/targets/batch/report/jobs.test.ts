@@ -97,7 +97,7 @@ describe('jobs on the page', () => {
     const page = await html.render({ ...record, history, logs: { n1 } });
     const ids = [...page.matchAll(/<strong>sort (\w+)</g)].map(([, id]) => id);
     assert.deepEqual(ids.slice(0, 5), ['named', 'twice', 'failed', 'disturbed', 'calm0']);
-    assert.match(page, /leaves out 297 jobs: 297 undisturbed/);
+    assert.match(page, /omits 297 jobs: 297 without retries/);
     assert.equal(page.match(/Committed twice: task 0\.0/g)?.length, 1);
   });
 

@@ -218,7 +218,7 @@ for (const { name, term, observe, proposal, strayRole, leases, before } of leade
       await assert.rejects(start({ hartbeatMs: 10 }), /no option "hartbeatMs"/);
       await assert.rejects(start({ heartbeatMs: -1 }), /"heartbeatMs" is -1/);
       await assert.rejects(start({ [leases]: 1 }), new RegExp(`"${leases}" is 1; expected true or false`));
-      await assert.rejects(start({ heartbeatMs: 400 }), /below the shortest election time-out/);
+      await assert.rejects(start({ heartbeatMs: 400 }), /less than the shortest election timeout/);
       assert.ok(await start({ heartbeatMs: 50, [leases]: true }));
     });
   });

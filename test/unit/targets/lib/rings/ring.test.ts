@@ -101,7 +101,7 @@ describe('hash ring', () => {
     for (const weight of [-1, NaN, Infinity]) {
       assert.throws(() => new HashRing([{ name: 'a', weight }]), /RangeError: the weight of a is/);
     }
-    assert.throws(() => new HashRing([]).ownerOf('x'), /RangeError: the ring has no nodes/);
+    assert.throws(() => new HashRing([]).ownerOf('x'), /RangeError: .*the hash ring has no nodes/);
     assert.deepEqual(new HashRing([]).ownersOf('x', 1), []);
     assert.equal(new HashRing(['a', 'a']).ownerOf('x'), 'a');
   });

@@ -92,7 +92,10 @@ describe("a Raft group over a user's machine", () => {
       name: 'Error',
       message: /returned an instance of Set/,
     });
-    await assert.rejects(append(calls, NaN), { name: 'UsageError', message: /takes JSON, and got NaN/ });
+    await assert.rejects(append(calls, NaN), {
+      name: 'UsageError',
+      message: /must be JSON, but contain NaN/,
+    });
     await assert.rejects(append(calls, 'x'.repeat(9e6)), {
       name: 'Refusal',
       message: /"value" must have at most/,
@@ -122,10 +125,13 @@ describe("a Raft group over a user's machine", () => {
     const run = () => null;
     raftNode({ initial: [], commands: { run } });
     for (const [machine, message] of [
-      [{ initial: { ids: new Map() }, commands: {} }, /"initial" must be JSON, and holds an instance of Map/],
+      [
+        { initial: { ids: new Map() }, commands: {} },
+        /"initial" must be JSON, but contains an instance of Map/,
+      ],
       [{ initial: 0, commands: { run }, queries: { run } }, /the name "run" is taken/],
       [{ initial: 0, commands: { members: run } }, /the name "members" is taken/],
-      [{ initial: 0, commands: { run: 1 } }, /"run" is no function/],
+      [{ initial: 0, commands: { run: 1 } }, /"run" is not a function/],
     ])
       assert.throws(() => raftNode(machine), { name: 'UsageError', message });
   });
