@@ -11,7 +11,7 @@ export const kill: FaultFamily = {
     name: 'kill',
     summary:
       'kills nodes as SIGKILL does, and restarts them later; ' +
-      'node programs lose unsynced writes, but external systems keep them (use power to test that loss)',
+      'node programs lose unsynced writes, but external systems keep them, so use the power fault to test that loss',
     needs: ['kill'],
     word: 'killed',
     states: ALIVE,

@@ -186,7 +186,9 @@ export class Job {
     if (textBytes(moves) > RENAME_BYTES_MAX)
       return {
         state: 'failed',
-        error: `the job's output has too many files (${files.length}) for a path of this length: choose a shorter output path`,
+        error:
+          `the job's output has too many files (${files.length}) for a path of this length: ` +
+          'choose a shorter output path',
       };
     try {
       await this.#host.files.rename(moves);

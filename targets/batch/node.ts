@@ -61,7 +61,7 @@ export function batchNode(
 
 function referTo(master: NodeId, { id, clients }: NodeContext): void {
   const refuse = (): never => {
-    throw new Refusal(`${id} is a worker: send the request to the master, ${master}`, { leader: master });
+    throw new Refusal(`${id} is a worker: ask the master, ${master}`, { leader: master });
   };
   clients.serve({ submit: refuse, job: refuse, cancel: refuse, events: refuse });
 }

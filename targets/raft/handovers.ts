@@ -23,7 +23,9 @@ function problemOf(call: Call, to: string, term: string, leaders: readonly strin
   const title = 'Leadership was not handed over';
   return {
     title,
-    explanation: `A leadership transfer reported success, but the log of ${to} has no "became-leader" entry for term ${term}.`,
+    explanation:
+      'A leadership transfer reported success, ' +
+      `but the log of ${to} has no "became-leader" entry for term ${term}.`,
     operations: entriesOf([call]),
     ...blame(title, call, `reported that ${to} is the leader of term ${term}, but ${to} never led that term`),
     mismatch: {

@@ -50,7 +50,8 @@ export function changeOf(body: Json, nodes: readonly NodeId[]): MembershipChange
   if (Array.isArray(voters) && voters.length > 0 && voters.every(isNode))
     return { voters: [...new Set(voters)] };
   throw new Refusal(
-    `expected {"add":node}, {"add":node,"learner":true}, {"remove":node} or {"voters":[nodes]}, where each node is one of ${nodes.join(', ')}`,
+    'expected {"add":node}, {"add":node,"learner":true}, {"remove":node} or {"voters":[nodes]}, ' +
+      `where each node is one of ${nodes.join(', ')}`,
   );
 }
 

@@ -25,11 +25,13 @@ export const bank = defineWorkload({
   summary: 'transfer money between accounts and read all balances; the total must never change',
   operations: {
     transfer: {
-      does: '{ value: { from, to, amount } } transfers the amount, or fails if the source account has insufficient funds',
+      does:
+        '{ value: { from, to, amount } } transfers the amount, ' +
+        'or fails if the source account has insufficient funds',
       value: is.object({ from: is.string, to: is.string, amount: is.number }),
     },
     read: {
-      does: `returns all account balances, initially { ${ACCOUNTS.map((name) => `${name}: ${OPENING_BALANCE}`).join(', ')} }`,
+      does: `returns all balances, initially { ${ACCOUNTS.map((name) => `${name}: ${OPENING_BALANCE}`).join(', ')} }`,
       returns: is.record(is.either(is.number, is.null)),
     },
   },

@@ -100,7 +100,7 @@ export const jobs: Workload = {
       '{ value: { id, priority, after, delayMs, inMs, recurs, … } } adds a job; returns { moment, submitted }',
     run: 'submits a job, and waits until it is done',
     work:
-      '{ value: { token, holdMs, extend, end } } takes a job, holds it, then acknowledges it, fails it or abandons it; ' +
+      '{ value: { token, holdMs, extend, end } } takes a job, holds it, then acknowledges, fails or abandons it; ' +
       'returns { moment, job, extended, accepted }',
     drain:
       'takes and acknowledges jobs until all have ended or time runs out; ' +

@@ -50,6 +50,7 @@ export function readAll(group: number): Generator {
 /** The group of the operations that prove progress. The other groups are numbered from 0. */
 const PROGRESS = -1;
 
+/** The options of `listAppend.with()` and `rwRegister.with()`. */
 export interface TransactionOptions {
   /** The isolation level that must hold. Default: `strict-serializable`. */
   readonly consistency?: Level;
@@ -68,7 +69,9 @@ const VALUE_READ = is.tuple(is.exactly('r'), is.number, is.either(is.number, is.
 
 export const listOperations = {
   txn: {
-    does: '{ value: [["r", key, null], ["append", key, element], …] } runs a transaction; returns its steps with the lists that were read',
+    does:
+      '{ value: [["r", key, null], ["append", key, element], …] } runs a transaction; ' +
+      'returns its steps with the lists that were read',
     value: is.list(is.either(ASKED, APPEND)),
     returns: is.list(is.either(LIST_READ, APPEND)),
   },
@@ -76,7 +79,9 @@ export const listOperations = {
 
 const registerOperations = {
   txn: {
-    does: '{ value: [["r", key, null], ["w", key, value], …] } runs a transaction; returns its steps with the values that were read',
+    does:
+      '{ value: [["r", key, null], ["w", key, value], …] } runs a transaction; ' +
+      'returns its steps with the values that were read',
     value: is.list(is.either(ASKED, WRITE)),
     returns: is.list(is.either(VALUE_READ, WRITE)),
   },

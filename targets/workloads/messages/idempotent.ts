@@ -34,7 +34,9 @@ export interface IdempotentOptions extends SettleOptions {
 
 const OPERATIONS = {
   request: {
-    does: "{ key, value } adds the value to the key's total; repeating the same key and value must have no further effect",
+    does:
+      "{ key, value } adds the value to the key's total; " +
+      'repeating the same key and value must have no further effect',
     value: is.number,
   },
   read: { does: "{ key } returns the key's total, initially 0", returns: is.either(is.number, is.null) },

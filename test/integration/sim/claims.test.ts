@@ -43,7 +43,7 @@ async function claimsOf(name: string, options, more: Partial<Scenario> = {}) {
 /** The options that a remedy such as `use --workload plans` asks for. */
 function optionsIn(remedy = '') {
   const workload = /--workload ([\w-]+)/.exec(remedy)?.[1];
-  const faults = /^add membership|with membership/.test(remedy) ? { nemesis: 'membership' } : undefined;
+  const faults = /^add membership|--nemesis membership/.test(remedy) ? { nemesis: 'membership' } : undefined;
   return (workload ?? faults) === undefined ? {} : { ...LONGER, workload, ...faults };
 }
 

@@ -36,7 +36,7 @@ describe('fault families', () => {
   it('should say that kill loses unsynced writes only in node programs, and power in every system', () => {
     assert.match(
       familyOf('kill').summary,
-      /node programs lose unsynced writes, but external systems keep them .*power/,
+      /node programs lose unsynced writes, but external systems keep them, .*power/,
     );
     assert.match(familyOf('power').summary, /; unsynced writes may be lost/);
   });
@@ -286,7 +286,7 @@ describe('fault families', () => {
       for (const { plan } of schedule)
         assert.deepEqual(plan.parameters.nodes ?? plan.parameters, last, `${plan.family}:${plan.kind}`);
       const others = (given) => familyOf('crash-point').plan('then-others', NODES, createRandom(1), given);
-      assert.throws(() => others(aim), /kills other nodes too, so it cannot be limited to same-/);
+      assert.throws(() => others(aim), /also kills other nodes, so it cannot be limited to same-/);
       assert.equal(others('one').parameters.nodes.length, 1);
     });
   }

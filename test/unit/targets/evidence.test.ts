@@ -67,7 +67,7 @@ describe("the evidence of the targets' own checkers", () => {
     assert.deepEqual(other, {
       kind: 'Leadership was not handed over',
       line:
-        'Transfer on n1 answered that n3 leads term 4, but n3 never led that term. ' +
+        'Transfer on n1 reported that n3 is the leader of term 4, but n3 never led that term. ' +
         'Expected n3 as leader of term 4, got n2.',
       period: [2, 3],
       drawn: ['transfer to n3 → term 4 on n1 until 3'],
@@ -95,7 +95,7 @@ describe("the evidence of the targets' own checkers", () => {
   it('should draw a malformed answer as one that arrived', async () => {
     const malformed: Step = ['echo', 'a', { type: 'info', error: 'malformed answer: echo: expected "a"' }];
     const [{ period, drawn }] = await told(echo.checkers[0], ['echo', 'a', {}], malformed);
-    assert.deepEqual([period, drawn], [[2, 3], ['echo "a" → malformed answer on n1 until 3']]);
+    assert.deepEqual([period, drawn], [[2, 3], ['echo "a" → malformed response on n1 until 3']]);
   });
 
   it('should count the malformed answers that it does not list', async () => {

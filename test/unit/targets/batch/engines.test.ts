@@ -172,7 +172,7 @@ describe('batch engines', () => {
         const { kind, error } = await ask('submit', { ...right, ...wrong });
         assert.deepEqual([kind, error.split(':')[0]], ['refused', Object.keys(wrong)[0]]);
       }
-      assert.match((await ask('submit', right, 'n2')).error, /send the request to the master, n1/);
+      assert.match((await ask('submit', right, 'n2')).error, /ask the master, n1/);
       for (const { kind } of await Promise.all([ask('submit', right), ask('submit', right)]))
         assert.equal(kind, 'answer');
       assert.match((await ask('submit', { ...right, id: 'rival' })).error, /job next writes to \/next/);

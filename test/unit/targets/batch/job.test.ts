@@ -37,7 +37,7 @@ describe('the rename of a batch job', () => {
 
   it('should fail if its paths do not fit into a message', async () => {
     const [files, output] = [{ rename: async () => {} }, `/${'o'.repeat(990)}`];
-    assert.match((await commit(files, { output, parts: 17_000 })).error, /17000 files/);
+    assert.match((await commit(files, { output, parts: 17_000 })).error, /too many files \(17000\)/);
     assert.equal((await commit(files, { output, parts: 10_000 })).state, 'succeeded');
   });
 });

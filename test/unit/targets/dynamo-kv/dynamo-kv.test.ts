@@ -196,9 +196,9 @@ describe('options of dynamo-kv', () => {
 
   it('should name the option that is impossible', () => {
     for (const [given, expected] of [
-      [{ n: 6 }, /option "n" is 6, and there are 5 nodes/],
-      [{ r: 4 }, /option "r" is 4, and a key has 3 owners/],
-      [{ w: 4 }, /option "w" is 4, and a key has 3 owners/],
+      [{ n: 6 }, /option "n" is 6, but there are only 5 nodes/],
+      [{ r: 4 }, /option "r" is 4, but a key has only 3 replicas/],
+      [{ w: 4 }, /option "w" is 4, but a key has only 3 replicas/],
       [{ pieceBytes: 5e6 }, /option "pieceBytes" is 5000000, but the maximum is 4194304/],
       [{ w: 0 }, /option "w" is 0; expected a positive integer/],
       [{ sloppy: 'yes' }, /option "sloppy" is "yes"; expected true or false/],

@@ -38,7 +38,7 @@ const REQUESTS: readonly (readonly [why: RegExp, bad: JsonObject, good: JsonObje
   [/"plan.pivot" must be true or false/, saga({ ...flight, pivot: 1 }), saga(pivot)],
   [/"isolated" must be true or false/, saga(flight, { isolated: 1 }), saga(flight, { isolated: true })],
   [/has more than 100 steps/, saga(many(101)), saga(many(100))],
-  [/is nested more than 8 times/, saga(nested(8)), saga(nested(7))],
+  [/is nested more than 8 levels deep/, saga(nested(8)), saga(nested(7))],
   [
     /two steps with the name "seat\/1"/,
     saga({ sequence: [flight, flight] }),

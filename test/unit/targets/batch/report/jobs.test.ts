@@ -103,13 +103,13 @@ describe('jobs on the page', () => {
 
   it('should bound the jobs with trouble as well', () => {
     const jobs = Array.from({ length: 25 }, () => jobOf(['stage 0 1', 'failed']));
-    assert.match(jobsSection(jobs, new Map()).html, /leaves out 5 jobs: 5 failed/);
+    assert.match(jobsSection(jobs, new Map()).html, /omits 5 jobs: 5 failed/);
   });
 
   it('should bound a large job, and keep its disturbed tasks', () => {
     const commits = Array.from({ length: 10_000 }, (_, task) => `0.${task} 1 n2 committed`);
     const section = jobsSection([jobOf([...commits, '0.9999 1 n2 lost'])], new Map()).html;
-    assert.match(section, /leave out 7,000 attempts/);
+    assert.match(section, /omit 7,000 attempts/);
     assert.match(section, /task 0\.9999, attempt 1 on n2: committed, then lost/);
     assert.ok(section.length < 1.5e6);
   });

@@ -54,6 +54,6 @@ describe('bounded loads', () => {
     const loads = new BoundedLoads(new HashRing(['a']), 0);
     loads.assign('x');
     loads.release('a');
-    assert.throws(() => loads.release('a'), /RangeError: a has no load/);
+    assert.throws(() => loads.release('a'), /RangeError: cannot release a, because it has no load/);
   });
 });

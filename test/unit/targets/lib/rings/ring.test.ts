@@ -99,7 +99,10 @@ describe('hash ring', () => {
 
   it('should refuse wrong weights, and say that an empty ring has no owner', () => {
     for (const weight of [-1, NaN, Infinity]) {
-      assert.throws(() => new HashRing([{ name: 'a', weight }]), /RangeError: the weight of a is/);
+      assert.throws(
+        () => new HashRing([{ name: 'a', weight }]),
+        /RangeError: the weight of node a must be a non-negative number/,
+      );
     }
     assert.throws(() => new HashRing([]).ownerOf('x'), /RangeError: .*the hash ring has no nodes/);
     assert.deepEqual(new HashRing([]).ownersOf('x', 1), []);

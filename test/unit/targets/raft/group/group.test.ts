@@ -129,8 +129,8 @@ describe("a Raft group over a user's machine", () => {
         { initial: { ids: new Map() }, commands: {} },
         /"initial" must be JSON, but contains an instance of Map/,
       ],
-      [{ initial: 0, commands: { run }, queries: { run } }, /the name "run" is taken/],
-      [{ initial: 0, commands: { members: run } }, /the name "members" is taken/],
+      [{ initial: 0, commands: { run }, queries: { run } }, /the name "run" is reserved or already used/],
+      [{ initial: 0, commands: { members: run } }, /the name "members" is reserved or already used/],
       [{ initial: 0, commands: { run: 1 } }, /"run" is not a function/],
     ])
       assert.throws(() => raftNode(machine), { name: 'UsageError', message });
