@@ -1,4 +1,4 @@
-/** Reads from a Markdown page what the rules check: its links, its anchors, and the code that may name paths. */
+/** Reads from a Markdown page what the rules check: its links, anchors and prose, and the code that may name paths. */
 
 /** A piece of a page, and the line on which it begins. */
 export interface Mention {
@@ -12,6 +12,8 @@ export interface Page {
   readonly anchors: ReadonlySet<string>;
   /** Code spans, and the lines of blocks that hold commands. */
   readonly code: readonly Mention[];
+  /** The text without code and link targets, on its original lines. */
+  readonly prose: string;
 }
 
 /** Blocks in other languages hold programs or output, whose paths are a user's. */
@@ -31,6 +33,7 @@ export function readPage(text: string): Page {
     links: LINKS.flatMap((pattern) => mentions(withoutCode, pattern, 1)),
     anchors: anchorsOf(prose),
     code: [...mentions(prose, SPAN, 2), ...commands],
+    prose: withoutCode.replace(/\]\([^)]*\)/g, blank),
   };
 }
 

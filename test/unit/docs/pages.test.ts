@@ -6,10 +6,16 @@ import { join } from 'node:path';
 import { Project } from '../../tools/links/project.ts';
 import { quotesOf, staleQuotes } from '../../tools/links/quotes.ts';
 import * as rules from '../../tools/links/rules.ts';
+import { findReplacedWords } from '../../tools/links/wording.ts';
 import { skip } from '../../support/skip.ts';
 
 const ROOT = join(import.meta.dirname, '../../..');
 const read = (file: string): Buffer => readFileSync(join(ROOT, file));
+
+const WORDS_MAX = 42_000;
+const GENERATED = /^docs\/reference\/(?:api|commands|faults|workloads)\.md$/;
+const isInManual = (path: string): boolean =>
+  /^(?:README\.md|CHANGELOG\.md|docs\/)/.test(path) && !GENERATED.test(path);
 
 const RULES = {
   'link only to files that exist': rules.deadLinks,
@@ -39,6 +45,18 @@ describe('the pages', () => {
       assert.ok(complaints.length === 0, `\n${complaints.join('\n')}`);
     });
   }
+
+  it('should keep the handwritten manual short', () => {
+    const paths = [...project.pages.keys()].filter(isInManual);
+    const words = paths.flatMap((path) => String(read(path)).match(/\S+/g) ?? []).length;
+    assert.ok(words > 0 && words <= WORDS_MAX, `the manual has ${words} words; the limit is ${WORDS_MAX}`);
+  });
+
+  it('should use the usual words in the handwritten manual', () => {
+    const pages = [...project.pages].filter(([path]) => isInManual(path));
+    const complaints = pages.flatMap(([path, page]) => findReplacedWords(path, page));
+    assert.ok(complaints.length === 0, `\n${complaints.join('\n')}`);
+  });
 
   it('should quote in troubleshooting.md only messages that the source has', () => {
     const page = String(read('docs/troubleshooting.md'));
