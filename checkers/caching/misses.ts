@@ -4,7 +4,7 @@
  * - `herd`: while its client fetches the value, no other client is sent to the store,
  * - `caching`: once its client has filled in the value, no other client is sent there for some time.
  *
- * A fault can empty a cache server, so a get is compared with a miss only if no fault was in force from one to the
+ * A fault can empty a cache server, so a get is compared with a miss only if no fault was active from one to the
  * other. Slow messages accuse no correct cache: both gets must lie within the time that the cache promises without a
  * word from the store. A delayed invalidation or list of members can still cause a miss at any time. So each key is
  * allowed a few, and a key counts as judged only if it could have had more.
@@ -88,7 +88,7 @@ function explain({ value: key, allowed, needless }: Spared, { when }: Rule): Pro
     title: `Key ${show(key)} reached the store too often`,
     explanation:
       `Without a fault, the get at operation ${miss.invoke.index} fetched the value from the store. ` +
-      `The cache should have spared the store the get at operation ${get.invoke.index}.`,
+      `The cache, not the store, should have served the get at operation ${get.invoke.index}.`,
     operations: entriesOf([miss, get]),
     ...blame('needless miss', get, `reached the store ${when}; that happened ${often}`),
     figures: [
@@ -113,22 +113,22 @@ function checkerOf(cache: Cache, rule: Rule): Checker {
       const bad = keys.filter(({ needless, allowed }) => needless.length > allowed);
       const found = finding('not spared', bad, (key) => explain(key, rule));
       const checked = `${plural(keys.length, 'key')} with ${plural(judged, 'get')} ${rule.when}`;
-      return requireEvidence(verdictOn(checked, [found], {}, { judged, what: 'gets' }));
+      return requireEvidence(verdictOn(checked, [found], {}, { judged, what: 'cache lookups' }));
     },
   };
 }
 
-/** `caching`: false if gets of a key keep reaching the store after its value was filled in. */
+/** Fails if gets of a key keep reaching the store after its value was filled in. */
 export function caching(cache: Cache): Checker {
   return checkerOf(cache, {
     name: 'caching',
-    when: 'after the value was filled in',
+    when: 'after the value was cached',
     sparedMs: (get, miss) =>
       get.invoke.time >= endOf(miss) && get.completion?.type === 'ok' ? cache.maxStalenessMs : 0,
   });
 }
 
-/** `herd`: false if many gets of a key reach the store together. */
+/** Fails if many gets of a key reach the store together. */
 export function herd(cache: Cache): Checker {
   return checkerOf(cache, {
     name: 'herd',

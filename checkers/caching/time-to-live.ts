@@ -46,7 +46,7 @@ function lateReads(history: History, { store, ttlOf }: Cache): Late[] {
 }
 
 function expired({ value: ttlMs, read, filled }: Late): Problem {
-  const did = `got a cached value that was filled in ${earlierWords(filled, read)}; its time to live is ${ttlMs} ms`;
+  const did = `got a value that had been cached ${earlierWords(filled, read)}; its time to live is ${ttlMs} ms`;
   return {
     title: `Expired value of key ${show(read.invoke.key ?? null)}`,
     explanation: `The read at operation ${read.invoke.index} ${did}.`,
@@ -55,7 +55,7 @@ function expired({ value: ttlMs, read, filled }: Late): Problem {
   };
 }
 
-/** `time-to-live`: false if a cache server answered a read after the value's time. It needs a read after that time. */
+/** Fails if a cache server answered a read after the value's time. It needs a read after that time. */
 export function timeToLive(cache: Cache): Checker {
   return {
     name: 'time-to-live',
@@ -63,8 +63,8 @@ export function timeToLive(cache: Cache): Checker {
     check(history) {
       const late = lateReads(history, cache);
       const hits = late.filter(({ read }) => read.completion?.node !== cache.store);
-      const checked = `${plural(late.length, 'read')} after a time to live`;
-      const examined = { judged: late.length, what: 'reads after a time to live' };
+      const checked = `${plural(late.length, 'read')} after the TTL expired`;
+      const examined = { judged: late.length, what: 'reads after the TTL expired' };
       return requireEvidence(verdictOn(checked, [finding('cached', hits, expired)], {}, examined));
     },
   };

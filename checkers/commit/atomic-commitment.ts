@@ -283,7 +283,8 @@ function judge(history: History, logs: Readonly<Record<string, readonly LogEntry
   const others = problems.length > 1 ? `, and ${problems.length - 1} more` : '';
   const questions = history.filter(({ f }) => f === 'in-doubt');
   if (problems.length === 0 && questions.length > 0 && questions.every(({ type }) => type !== 'ok')) {
-    const why = 'A node that may know a decision did not answer "in-doubt" after the faults. See its log.';
+    const why =
+      'A node that may know a decision did not respond to the "in-doubt" query after the faults. See its log.';
     return noVerdict(`AC5 could not be judged (${counts})`, why);
   }
   return requireEvidence({
@@ -304,7 +305,7 @@ function judge(history: History, logs: Readonly<Record<string, readonly LogEntry
   });
 }
 
-/** False if a transaction violates AC1 to AC5. `unknown` if no node logged a decision, or one stayed down. */
+/** Fails if a transaction violates AC1 to AC5. `unknown` if no node logged a decision, or one stayed down. */
 export const atomicCommitment: Checker = {
   name: 'atomic-commitment',
   check: (history, { logs }) => judge(history, logs),

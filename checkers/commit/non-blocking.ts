@@ -103,7 +103,7 @@ function explain({ node, ms, until, value, limitMs }: Block): Problem {
   return {
     title: `${node} was blocked on transaction ${value}`,
     kind: 'participant blocked',
-    sentence: `${node} was in doubt about transaction ${value} for ${waited}, though it did not crash.`,
+    sentence: `${node} waited for the outcome of transaction ${value} for ${waited}, though it did not crash.`,
     explanation:
       `${node} voted yes on transaction ${value}, and held its locks for ${waited} before it knew the outcome. ` +
       `Participants that stay up must decide within ${limit}, with or without their coordinator.`,
@@ -120,7 +120,7 @@ function uncertainCommits(logs: CheckContext['logs']): Finding {
       .map(({ transaction, time }) => ({ node, time, value: Number(transaction) })),
   );
   return finding('committed too early', found, ({ node, time, value }) => {
-    const sentence = `Transaction ${value} was committed before ${node} knew that all had voted yes.`;
+    const sentence = `Transaction ${value} was committed before ${node} knew that all participants had voted yes.`;
     return {
       title: `Transaction ${value} was committed too early`,
       kind: 'commit while uncertain',
@@ -128,14 +128,14 @@ function uncertainCommits(logs: CheckContext['logs']): Finding {
       explanation: `If the others had crashed, ${node} would have had to block or to abort.`,
       nodes: [node],
       figures: [
-        figureOf(value, node, { from: { logged: time }, label: 'is still uncertain, and hears "commit"' }),
+        figureOf(value, node, { from: { logged: time }, label: 'is still uncertain, and receives "commit"' }),
       ],
     };
   });
 }
 
 /**
- * False if a participant that stayed up was in doubt for too long, or uncertain at the commit. `details.decidedAlone`
+ * Fails if a participant that stayed up was in doubt for too long, or uncertain at the commit. `details.decidedAlone`
  * counts the transactions that put the protocol to the test.
  *
  * @param roundMs gives the longest time that one round of the termination protocol takes, by number of participants
@@ -155,7 +155,7 @@ export function nonBlocking(roundMs: (participants: number) => number): Checker 
           { decidedAlone },
           {
             judged,
-            what: 'yes votes',
+            what: 'votes to commit',
             remedy: 'Participants must log "decided" with "inDoubtMs". If they do, run longer.',
           },
         ),

@@ -20,7 +20,7 @@ function repeats(steps: Steps, answer: Json): boolean {
 export const transactionalStore = defineModel<JsonObject>({
   name: 'transactional-store',
   summary: 'values and lists under keys, which transactions read, write, append to and delete',
-  operations: { txn: 'takes steps with r, w, append and delete, gives them with the values read' },
+  operations: { txn: 'takes steps with r, w, append and delete, and returns them with the values read' },
   init: () => ({}),
   step(before, { argument, result }) {
     if (result !== undefined && !repeats(argument as unknown as Steps, result)) return undefined;

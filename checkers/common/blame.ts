@@ -37,6 +37,6 @@ export function labelledCalls(title: string, ...calls: (readonly [Call, label: s
 /** The call to which this history index belongs. */
 export function callAt(index: number, history: History): Call {
   const call = callsAt([index], history).at(0);
-  assert(call !== undefined, 'evidence names only calls of its history');
+  assert(call !== undefined, 'the evidence must refer only to operations in the history');
   return call;
 }

@@ -57,7 +57,7 @@ export class Element {
     if (failed !== undefined && failed.invoke.index < before) {
       return `its ${failed.invoke.f} at operation ${failed.invoke.index} failed`;
     }
-    if (this.begun === undefined) return 'no client had put it there';
+    if (this.begun === undefined) return 'no client had added it';
     const { f, index } = this.begun.invoke;
     return `its ${f} at operation ${index} had not begun`;
   }
@@ -70,7 +70,7 @@ export function unexpected(noun: string, element: Element, words: string = show(
   const why = element.whyAbsent(returnOf(call)) ?? '';
   const attempt = failed ?? begun;
   const how = failed === undefined ? 'had not begun' : 'failed';
-  const reason = attempt === undefined ? 'no client had put it there' : `its ${attempt.invoke.f} ${how}`;
+  const reason = attempt === undefined ? 'no client had added it' : `its ${attempt.invoke.f} ${how}`;
   return {
     ...blame(`unexpected ${noun.toLowerCase()}`, call, `returned ${words}, but ${reason}`),
     title: `${noun} ${show(value)} was unexpected`,
@@ -131,7 +131,7 @@ export function answered(calls: readonly Call[], f: string): readonly Answered[]
 /** The `examined` field of a checker that judged this many reads. */
 export function readsExamined(judged: number): Examined {
   const remedy =
-    'A read counts if it succeeded with a result. Let the test end with one, after the faults have ended.';
+    'Only reads that succeed with a result can be checked. End the test with a read after all faults are healed.';
   return { judged, what: 'reads', remedy };
 }
 

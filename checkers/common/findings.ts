@@ -76,7 +76,7 @@ export function verdictOn(
   const outcome = found.map(({ kind, count }) => `${formatCount(count)} ${kind}`).join(', ');
   return {
     valid: found.length === 0,
-    summary: `${checked}: ${outcome === '' ? 'nothing is wrong' : outcome}.`,
+    summary: `${checked}: ${outcome === '' ? 'no problems found' : outcome}.`,
     problems: found.flatMap(({ problems }) => problems),
     ...(examined !== undefined && { examined }),
     details: {

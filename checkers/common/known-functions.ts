@@ -59,8 +59,8 @@ function without(verdict: Verdict, leftOut: readonly LeftOut[], known: readonly 
   const f = leftOut.find(({ matters }) => matters)?.f;
   if (f === undefined) return { ...verdict, examined: all };
   const remedy =
-    `This checker knows ${formatList(known)}. If ${f} is one of these, give it that name (--rename ${f}=<name> in ` +
-    `splitbrain check). If it changes nothing, say so with --ignore ${f}, or with .ignoring('${f}') on the checker.`;
+    `This checker supports ${formatList(known)}. If ${f} is one of these, rename it (--rename ${f}=<name> in ` +
+    `splitbrain check). If it changes nothing, skip it with --ignore ${f}, or with .ignoring('${f}') on the checker.`;
   // The verdict may be `unknown` only because operations were left out. Reset it, so that `weighed` names that reason.
   return { ...verdict, valid: verdict.valid !== false, examined: { ...all, remedy } };
 }

@@ -81,12 +81,12 @@ function summaryOf(verdicts: readonly KeyVerdict[], bad: readonly KeyVerdict[]):
   if (bad.length === 0) {
     const idle = verdicts.filter(([, { examined }]) => examined?.judged === 0).length;
     if (idle === 0) return `All ${plural(keys, 'key')} are valid.`;
-    return `Of ${plural(keys, 'key')}, ${keys - idle} valid and ${idle} with nothing to judge.`;
+    return `Of ${plural(keys, 'key')}, ${keys - idle} valid and ${idle} with nothing to check.`;
   }
   const [[first, { valid, summary }]] = bad;
   const names = bad.slice(0, KEYS_NAMED).map(([key]) => show(key));
   const more = bad.length > KEYS_NAMED ? ', …' : '';
-  const word = valid === false ? 'not valid' : 'undecided';
+  const word = valid === false ? 'not valid' : 'unknown';
   return `Of ${plural(keys, 'key')}, ${bad.length} ${word}: ${names.join(', ')}${more}. Key ${show(first)}: ${summary}`;
 }
 

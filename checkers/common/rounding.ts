@@ -20,6 +20,6 @@ export function refuseRounded(read: unknown, sum: Decimal, place = ''): void {
   if (Math.abs(read - Number(sum)) > ROUNDING_MAX || !looksRounded(read)) return;
   throw new UsageError(
     `${place}${read} differs from the exact sum ${sum} as if the system added in floating point; ` +
-      'record whole numbers, such as cents, or round each result',
+      'record integers, such as cents, or round each result',
   );
 }

@@ -97,7 +97,7 @@ function suspectsOf({ certain, possible, failed }: Tally, lastRight: Answered | 
 
 function suspectWords(add: Addition): string {
   const { invoke, completion } = add;
-  const how = completion?.type === 'fail' ? 'failed, so it must not count at all' : 'got no answer';
+  const how = completion?.type === 'fail' ? 'failed, so it must not count at all' : 'got no response';
   const course = completion?.type === 'ok' ? `took ${spanWords(lengthOf(add))}` : how;
   return `${operationWords(invoke.f, invoke.value, null)} at operation ${invoke.index} (${course})`;
 }
@@ -143,7 +143,7 @@ export function explainSum(
   const twice =
     suspects.length === 0
       ? ''
-      : ` What may have counted once too often: ${formatList(suspects.map(suspectWords))}.`;
+      : ` Additions that may have been applied once too often: ${formatList(suspects.map(suspectWords))}.`;
   return {
     explanation: `${title} But the read at operation ${read.invoke.index} returned ${valueOf(read)}.${twice}`,
     operations: entriesOf(calls),

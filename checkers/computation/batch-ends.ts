@@ -16,7 +16,7 @@ import { finding, verdictOn } from '../common/findings.ts';
 
 /** Each completes "Job 7 …". */
 const TITLES = {
-  'ended twice': 'ended in two ways',
+  'ended twice': 'reported two different outcomes',
   'cancelled with output': 'was cancelled, but has output',
   'failed with output': 'failed, but has output',
 } as const;
@@ -28,7 +28,7 @@ interface Found {
   readonly calls: readonly Call[];
 }
 
-/** False if answers disagree about the end of a job, or if a cancelled or failed job has output. */
+/** Fails if answers disagree about the end of a job, or if a cancelled or failed job has output. */
 export const batchEnds: Checker = {
   name: 'batch-ends',
   check(history) {
@@ -51,7 +51,7 @@ export const batchEnds: Checker = {
         { compared },
         {
           judged: compared,
-          what: 'jobs whose end was told twice',
+          what: 'jobs whose outcome was reported twice',
           remedy: 'Read the "result" of a job after its "cancel" or its "events".',
         },
       ),
@@ -86,7 +86,7 @@ function judge(calls: readonly Call[]): Found | undefined {
     return {
       kind: hasFailed ? 'failed with output' : 'cancelled with output',
       value,
-      explanation: `The system said that the job ${end}, and its output folder has files.`,
+      explanation: `The system reported that the job ${end}, and its output folder has files.`,
       calls: [...new Set([stopped.call, output])],
     };
   }

@@ -54,11 +54,11 @@ export function flawOf(result: Result, submission: Submission, job: SequentialJo
   if (expected === undefined)
     return result.state === 'failed'
       ? undefined
-      : { kind: 'wrong', explanation: `A sequential ${name} fails, but the job did not.` };
+      : { kind: 'wrong', explanation: `A sequential run of ${name} fails, but the job did not.` };
   if (result.state === 'failed')
     return {
       kind: 'failed',
-      explanation: `A sequential ${name} succeeds, but the job failed: ${result.error}.`,
+      explanation: `A sequential run of ${name} succeeds, but the job failed: ${result.error}.`,
     };
   const { parts = [], counters = {} } = result;
   for (const [partition, own] of Map.groupBy(parts, (part) => part.partition)) {
@@ -80,12 +80,12 @@ export function flawOf(result: Result, submission: Submission, job: SequentialJo
   if (difference !== undefined)
     return {
       kind: 'wrong',
-      explanation: `Compared with a sequential ${name}, the output ${difference}.`,
-      mismatch: { expected: `the output of a sequential ${name}`, got: `one that ${difference}` },
+      explanation: `Compared with a sequential run of ${name}, the output ${difference}.`,
+      mismatch: { expected: `the output of a sequential run of ${name}`, got: `one that ${difference}` },
     };
   if (result.state === 'unknown' || equal(counters, expected.counters)) return undefined;
   const [right, wrong] = [expected.counters, counters].map(canonical);
-  const explanation = `A sequential ${name} counts ${right}, but the job counted ${wrong}.`;
+  const explanation = `A sequential run of ${name} counts ${right}, but the job counted ${wrong}.`;
   return { kind: 'miscounted', explanation, mismatch: { expected: right, got: wrong } };
 }
 

@@ -45,10 +45,10 @@ const TITLES = {
 /** Each completes "Job 7 …". */
 const SENTENCES: Readonly<Record<keyof typeof TITLES, string>> = {
   'committed twice': 'committed its output more than once',
-  wrong: 'gave another result than a sequential run over the same input',
-  miscounted: 'gave the right output, but other counters than a sequential run over the same input',
+  wrong: 'produced a different result from a sequential run over the same input',
+  miscounted: 'produced the right output, but different counters from a sequential run over the same input',
   failed: 'failed, but a sequential run over the same input succeeds',
-  lost: 'was accepted, but the system did not know it later',
+  lost: 'was accepted, but the system later had no record of it',
   unexpected: 'has a result, but no submission of it can have succeeded',
 };
 
@@ -62,7 +62,7 @@ type Found = Omit<Flaw, 'kind'> & {
 };
 
 /**
- * False if the result of a batch job differs from that of its sequential reference. The system may forget a job once
+ * Fails if the result of a batch job differs from that of its sequential reference. The system may forget a job once
  * `jobsKept` others have ended after it.
  */
 export function batchResult(jobs: Readonly<Record<string, SequentialJob>>, jobsKept = Infinity): Checker {
@@ -173,7 +173,7 @@ function judge(
       (!mayForget(submit, read) || (!hasOutput(read) && mustHaveOutput())),
   );
   if (denial !== undefined) {
-    const explanation = 'The system accepted the job, and did not know it later.';
+    const explanation = 'The system accepted the job, and later had no record of it.';
     return { kind: 'lost', explanation, value, calls: [proof, denial] };
   }
   if (ends.length === 0) return undefined;

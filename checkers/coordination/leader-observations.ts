@@ -169,7 +169,7 @@ function check(history: History): Verdict {
   const observations = elections.flatMap(observationsOf).filter(({ observed }) => observed);
   const withLeader = observations.filter(({ token }) => token !== null);
   const problems = elections.flatMap(problemsOf);
-  const outcome = problems.length === 0 ? 'none goes back' : `${problems.length} problems`;
+  const outcome = problems.length === 0 ? 'none saw an outdated leader' : `${problems.length} problems`;
   return examinedBy(WORDS, history, withLeader.length, {
     valid: problems.length === 0,
     summary: `${observations.length} observations of the leader: ${outcome}.`,
@@ -178,5 +178,5 @@ function check(history: History): Verdict {
   });
 }
 
-/** False if observers saw leaders in an impossible order. `unknown` if no leader was ever seen. */
+/** Fails if observers saw leaders in an impossible order. `unknown` if no leader was ever seen. */
 export const leaderObservations: Checker = { name: 'leader-observations', check };

@@ -41,7 +41,7 @@ function perform(nodes: Nodes, { f, argument }: ModelOperation): readonly [Json,
 
 export const nestedNodes = defineModel<Nodes>({
   name: 'nested-znodes',
-  summary: 'nodes at any depth of a tree, and the reasons for which changes are refused',
+  summary: 'nodes at any depth of a tree, and the reasons why changes are rejected',
   operations: {
     'try-create':
       '{ key, value: { name, data } } creates a node and its ancestors; returns done or node-exists',

@@ -173,7 +173,7 @@ function check(history: History): Verdict {
   });
 }
 
-/** False if sequential nodes are numbered out of order or missing from lists. `unknown` if none was created. */
+/** Fails if sequential nodes are numbered out of order or missing from lists. `unknown` if none was created. */
 export const sequentialOrder: Checker = {
   name: 'sequential-order',
   applies: (history) => history.some(({ f }) => f === 'create'),

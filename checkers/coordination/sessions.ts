@@ -75,21 +75,21 @@ function endsTooSoon(session: Session): Sketch[] {
   const at = over.call.completion?.time ?? 0;
   return [
     {
-      title: `Session ${name} expired before its time`,
+      title: `Session ${name} expired too early`,
       explanation:
-        `Process ${process} was promised that session ${name} lives at least until ${ms(early.until)}. ` +
+        `Process ${process} was guaranteed that session ${name} would last at least until ${ms(early.until)}. ` +
         `At ${ms(at)} it learned that the session had expired.`,
       operations: entriesOf([early.promise, over.call]),
       window: [Math.min(early.promise.invoke.time, at), Math.max(lastTimeOf(early.promise), at)],
       kind: 'session expired early',
       sentence:
         `Session ${name} expired at least ${spanWords(early.until - at)} earlier ` +
-        `than process ${process} was promised.`,
+        `than process ${process} was guaranteed.`,
       ...sketchCalls(
-        'The promise, and the end of the session',
+        'The guaranteed lifetime and the actual end of the session',
         ending(over),
         [[early.promise, early.promise.invoke.f]],
-        [sessionLane(session, 'promised to live', session.since, early.until)],
+        [sessionLane(session, 'guaranteed lifetime', session.since, early.until)],
       ),
     },
   ];
@@ -173,12 +173,12 @@ function forgotten({ name }: Listed, session: Session, list: Listing): Sketch {
     kind: 'silent session did not expire',
     sentence:
       `${subjectOf(list.call)} still showed "${name}" of the silent session ${session.name}, ` +
-      `which had to expire ${spanWords(list.invoked.time - session.gone)} earlier.`,
+      `which should have expired ${spanWords(list.invoked.time - session.gone)} earlier.`,
     ...sketchCalls(
-      'The longest life of the session',
+      'The maximum lifetime of the session',
       showing(name, list),
       [],
-      [sessionLane(session, 'may live', session.since, session.gone)],
+      [sessionLane(session, 'maximum lifetime', session.since, session.gone)],
     ),
   };
 }
@@ -326,7 +326,7 @@ function check(history: History, goneWithinMs: number): Verdict {
 }
 
 /**
- * A checker of sessions. False if a session or a node registered in it ended too early or lived on too long.
+ * Checks the lifetimes of sessions. Fails if a session or a node registered in it ended too early or lived on too long.
  * `unknown` if no node was registered or no client listed nodes.
  *
  * @param goneWithinMs the longest duration of a session, plus the time that a new leader may take to end it

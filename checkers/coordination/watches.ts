@@ -29,14 +29,14 @@ import { firstAndLast, reported, sketchCalls, type Labelled, type Sketch } from 
 import { earlierWords } from '../common/blame.ts';
 import { examinedBy, type Vocabulary } from '../common/vocabulary.ts';
 
-const WORDS: Vocabulary = { what: 'notified watches', needed: [['watch'], ['set']] };
+const WORDS: Vocabulary = { what: 'watch notifications', needed: [['watch'], ['set']] };
 const NO_EVENT = 'no-event';
 
 /** Time limits that certainly hold, in milliseconds. */
 export interface WatchBounds {
-  /** While nothing is broken: time until a watch is set, and time until a change is notified. */
+  /** While no fault is active: time until a watch is set, and time until a change is notified. */
   readonly toldWithinMs: number;
-  /** Time after the last fault until nothing is broken any more. */
+  /** Time after the last fault until the system has recovered. */
   readonly recoveredWithinMs: number;
 }
 
@@ -139,10 +139,10 @@ function missedChanges({ told, known }: NodeHistory): Sketch[] {
         ]),
         kind: isLater ? 'watch skipped a change' : 'watch repeated a change',
         sentence:
-          `${subjectOf(call)} read ${versionOf(seen)} and was told of ${versionOf(event)}, ` +
+          `${subjectOf(call)} read ${versionOf(seen)} and was notified of ${versionOf(event)}, ` +
           'which was not the next change.',
         ...sketchCalls(
-          'What the watch was told',
+          'The notification that the watch received',
           [call, `watch ${versionOf(seen)} → ${versionOf(event)}`],
           between.map((change) => labelled(change)),
         ),
@@ -251,14 +251,14 @@ function lostProblem(watch: Call, change: Change): Sketch {
   return {
     title: `A watch of ${node} missed a change`,
     explanation:
-      `Process ${invoke.process} began to watch ${node} while nothing was broken. ${begun} later, process ` +
+      `Process ${invoke.process} began to watch ${node} while no fault was active. ${begun} later, process ` +
       `${change.call.invoke.process} began to make ${named(change)}, and succeeded. The watch gave up ` +
       `${ms(until - endOf(change))} after that, without a notification.`,
     operations: entriesOf([watch, change.call]),
     window: [invoke.time, until],
     kind: 'lost watch',
     sentence:
-      `${subjectOf(watch)} was never told of ${versionOf(change)}, ` +
+      `${subjectOf(watch)} was never notified of ${versionOf(change)}, ` +
       `which was set ${spanWords(until - endOf(change))} before the watch gave up.`,
     mismatch: { expected: 'a notification', got: 'none' },
     ...sketchCalls(
@@ -289,9 +289,7 @@ function check(history: History, bounds: WatchBounds): Verdict {
   ]);
   const details = { told, gaveUp: gave, problems: problems.length };
   const outcome =
-    problems.length === 0
-      ? 'each of the first one after the state that was read'
-      : `${problems.length} problems`;
+    problems.length === 0 ? 'each reported the first change after its read' : `${problems.length} problems`;
   return examinedBy(WORDS, history, told, {
     valid: problems.length === 0,
     summary: `${told} watches were notified of a change: ${outcome}.`,
@@ -301,7 +299,7 @@ function check(history: History, bounds: WatchBounds): Verdict {
 }
 
 /**
- * A checker of watches. False if a client was notified of a change other than the first, or missed one. `unknown`
+ * Checks watch notifications. Fails if a client missed a change, or was not notified of the first one. `unknown`
  * if no client was ever notified.
  */
 export function watches(bounds: WatchBounds): Checker {

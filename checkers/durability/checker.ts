@@ -121,8 +121,8 @@ function explainUnread(verdict: Verdict, history: History): Verdict {
   const error = commonestError(history.filter(({ index }) => index > quietFrom));
   const remedy =
     error === undefined
-      ? "Let the workload's finalGenerator read every key."
-      : `The final reads failed with ${error}. If that means a missing key, let the client return null.`;
+      ? "Make the workload's finalGenerator read every key."
+      : `The final reads failed with ${error}. If that means a missing key, return null from the client.`;
   const all = plural(count + examined.judged, 'acknowledged write');
   const unread = `${formatCount(count)} of ${all} could not be read back. ${remedy}`;
   return { ...verdict, examined: { ...examined, unread } };
@@ -175,7 +175,7 @@ function checkTransactions(history: History, context: CheckContext, ignored: rea
 }
 
 /**
- * `durability`: false if the last read of a key lacks an acknowledged value, or if a read shows one that cannot be
+ * Fails if the last read of a key lacks an acknowledged value, or if a read shows one that cannot be
  * there. `unknown` if no key was read after a write and after the last fault. It takes histories of `write`, `delete`
  * and `read`, or of `txn`.
  */

@@ -37,7 +37,7 @@ function judge(calls: readonly Call[]): Verdict {
 }
 
 /**
- * `fresh-reads`: false if a read misses a change that was acknowledged before it began.
+ * Fails if a read misses a change that was acknowledged before it began.
  *
  * @param isStrict whether all operations on this key used strict quorums. Other keys are not judged.
  */

@@ -99,7 +99,7 @@ function addWrite(key: Key, f: Json, write: Access): void {
   const kind = WRITES.get(f);
   if (kind === undefined) {
     throw new UsageError(
-      `operation ${write.call.invoke.index}: durability takes r, w and append, not ${show(f)}`,
+      `operation ${write.call.invoke.index}: durability supports the steps r, w and append, not ${show(f)}`,
     );
   }
   key.isList = kind === 'list-append';

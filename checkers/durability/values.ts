@@ -48,9 +48,9 @@ export function isRead(call: Call): call is Read {
 export function examinedWrites(judged: number, unread: readonly Call[]): Examined {
   return {
     judged,
-    what: 'acknowledged writes with a final read',
+    what: 'acknowledged writes',
     leftOut: leftOutOf(unread, () => false),
-    remedy: 'Let the test end with a read of each key, after the last write and the last fault.',
+    remedy: 'End the test with a read of each key, after the last write and the last fault.',
   };
 }
 
@@ -90,7 +90,7 @@ export function explainRead({ kind, value, write, read, hasSiblings }: LossFound
     : `${f === 'write' ? show(written) : 'nothing'} or a value written later`;
   const why = (hasSiblings ? WRONG_AMONG_SIBLINGS : WRONG)[kind];
   return {
-    title: `Value ${show(value)} ${kind === 'stale' ? 'gave way to an older one' : `was ${kind}`}`,
+    title: `Value ${show(value)} ${kind === 'stale' ? 'was replaced by an older value' : `was ${kind}`}`,
     explanation:
       `The ${what} at operation ${index} had succeeded. The ${reader}, at operation ${read.invoke.index}, began ` +
       `later and returned ${got}. ${why}`,

@@ -47,7 +47,7 @@ export function isCycle(name: string): boolean {
   return /^G(0|1c|1$|2|-)/.test(name);
 }
 
-/** All names of anomalies that can be asked for. */
+/** The names of all anomalies that the isolation checker can look for. */
 export const anomalyNames: readonly string[] = Object.keys(IMPLIED).flatMap((name) =>
   isCycle(name) ? SUFFIXES.map((suffix) => name + suffix) : [name],
 );

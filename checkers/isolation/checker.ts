@@ -26,7 +26,7 @@ export interface IsolationCheckerOptions extends IsolationOptions {
   readonly advice?: string;
 }
 
-/** False if transactions show an anomaly that the isolation level forbids. */
+/** Fails if transactions show an anomaly that the isolation level forbids. */
 export function isolation(options: IsolationCheckerOptions = {}): Checker & Named<'isolation'> {
   const assume = { ...options.assume, ...options.implied };
   return {

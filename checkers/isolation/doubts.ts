@@ -8,7 +8,7 @@ import type { Question } from './question.ts';
 import type { Anomaly, Violation } from './report.ts';
 import { ABORTED, NEVER, READ, READ_OWN, type Transactions } from './versions/transactions.ts';
 
-export const NOTHING_TO_JUDGE = 'so there is nothing to judge';
+export const NOTHING_TO_JUDGE = 'so there is nothing to check';
 
 interface Judged {
   readonly transactions: Transactions;
@@ -31,7 +31,7 @@ export function examinedIn({ length, firstStep, endStep, steps }: Transactions):
     while (step < end && kinds[step] !== READ && kinds[step] !== READ_OWN) step++;
     if (step < end) judged++;
   }
-  const remedy = 'Make sure that transactions commit which read what other transactions wrote.';
+  const remedy = 'Make sure that some committed transactions read values that other transactions wrote.';
   return { judged, what: 'transactions with reads', remedy };
 }
 
@@ -40,12 +40,12 @@ export function doubtOf(judged: Judged): string | null {
   const [doubt, ...others] = judged.transactions.doubts;
   if (judged.transactions.doubts.length > 0 && !judged.isProved) {
     const more = others.length === 0 ? '' : `, and ${formatCount(others.length)} more cases`;
-    return `${doubt}, so reads do not tell which write they saw${more}; write each value to its key only once`;
+    return `${doubt}, so it is unknown which write each read saw${more}; write each value to its key only once`;
   }
   const missing = missingIn(judged);
   if (missing !== undefined) return `${missing}, ${NOTHING_TO_JUDGE}`;
   return hidesCycle(judged)
-    ? 'every order of some writes closes a cycle, and the order decides which kind of cycle it is'
+    ? 'every possible write order creates a dependency cycle, but the type of anomaly depends on the order'
     : null;
 }
 

@@ -180,7 +180,10 @@ export class Explainer {
       if (later === undefined) continue;
       const key = this.#transactions.keys.at(keyOf[version]);
       const value = show(versions.valueOf(later));
-      return { key, why: `${name} wrote ${value} to ${nameOfKey(key)} later, by what is assumed` };
+      return {
+        key,
+        why: `${name} wrote ${value} to ${nameOfKey(key)} later, according to the assumed version order`,
+      };
     }
     return { why: `${name} wrote a later version` };
   }
@@ -210,7 +213,7 @@ export class Explainer {
     if (kind === WR) return `${to} read the ${before} that ${from} wrote to ${name}`;
     if (TYPES[kind] === 'ww') return `${to} wrote ${after} to ${name} after the ${before} of ${from}`;
     const what = isFirst ? `the initial ${before}` : before;
-    return `${from} read ${what} from ${name}, which ${to} replaced by ${after}`;
+    return `${from} read ${what} from ${name}, which ${to} replaced with ${after}`;
   }
 
   /** What a predicate read shows about a key that another transaction wrote. The read may not have returned the key. */

@@ -31,7 +31,7 @@ import type { ContentOptions } from './versions/transactions.ts';
 export interface IsolationOptions {
   /** The levels that the history should satisfy. Default: strict serializability. */
   readonly consistency?: readonly Level[];
-  /** Anomalies that the history should not have, in place of levels. */
+  /** Anomalies that the history should not have, instead of levels. */
   readonly anomalies?: readonly string[];
   /** The initial value of each register. Default null. */
   readonly init?: Json;
@@ -72,7 +72,7 @@ export interface IsolationResult {
 
 const DEFAULT_TIMEOUT_MS = 60_000;
 
-/** Checks a history, given as a list of operations or in batches as they are read. */
+/** Checks the transaction isolation of a history, given as a list of operations or in batches. */
 export async function checkIsolation(
   history: Iterable<Operation> | AsyncIterable<readonly Operation[]>,
   options: IsolationOptions = {},
@@ -102,7 +102,7 @@ export async function recordSteps(
   return recorder;
 }
 
-/** Checks transactions that were recorded before. */
+/** Checks the isolation of the transactions that `recordTransactions` returned. */
 export function judgeTransactions(recorded: Recorded, options: IsolationOptions): IsolationResult {
   const { transactions, kind, contents } = recorded;
   const begun = performance.now();
@@ -185,7 +185,7 @@ export function judgeTransactions(recorded: Recorded, options: IsolationOptions)
 
 /** Why these levels are undecided although the history leaves no doubt. */
 function limitOf(remainingMs: number, undecided: readonly Level[]): string {
-  if (remainingMs <= 0) return 'the time was up';
+  if (remainingMs <= 0) return 'the check timed out';
   return undecided.some((level) => level === 'monotonic-view' || level === 'update-serializable')
     ? 'the likely order of the writes does not prove the level, and other orders were not tried'
     : 'the search would take too long or too much memory';

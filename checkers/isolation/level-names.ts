@@ -22,7 +22,7 @@ const ALIASES: Readonly<Record<string, Level>> = {
   'strong-PL-2': 'strong-read-committed',
 };
 
-/** The level with this name. Undefined if there is none. */
+/** Returns the isolation level with this name, or undefined if there is none. */
 export function levelNamed(name: string): Level | undefined {
   return levels.find((level) => level === name) ?? (Object.hasOwn(ALIASES, name) ? ALIASES[name] : undefined);
 }
@@ -32,6 +32,6 @@ export function requireLevel(name: unknown, place: string): Level {
   const level = typeof name === 'string' ? levelNamed(name) : undefined;
   if (level !== undefined) return level;
   throw new UsageError(
-    `${place}: ${JSON.stringify(name)} is no isolation level; expected one of ${levels.join(', ')}`,
+    `${place}: ${JSON.stringify(name)} is not an isolation level; expected one of ${levels.join(', ')}`,
   );
 }

@@ -128,6 +128,7 @@ export const LEVELS = {
 
 export type Level = keyof typeof LEVELS;
 
+/** The names of all isolation levels that can be checked. */
 export const levels = Object.keys(LEVELS) as Level[];
 
 /** Few databases promise these levels, so they are decided only for a user who asks for them. */

@@ -57,7 +57,7 @@ export function pictureOf(
   const { explanation, transactions, cycle } = example;
   const kind = kindOf(name);
   const meaning = MEANINGS[plainName(name)] ?? explanation;
-  const broken = levels === '' ? '' : `; this breaks ${levels}`;
+  const broken = levels === '' ? '' : `; this violates ${levels}`;
   const sentence = `${capitalized(kind)}: ${meaning}${GIVEN[orderIn(name)]}${broken}.`;
   if (transactions.length === 0) return { kind, sentence };
   const calls = transactions.map(({ invoked }) => callAt(invoked, history));

@@ -53,7 +53,7 @@ function ofLevels(consistency: readonly Level[], { nameOf, definitionOf }: Scale
     const name = nameOf(requireLevel(level, 'consistency'));
     if (name !== undefined) return name;
     throw new UsageError(
-      `${level} cannot be judged, because the history has no times; ask for a level without them`,
+      `${level} cannot be checked, because the history has no timestamps; choose a level that ignores real time`,
     );
   });
   const all = new Set(asked.flatMap(weakerThan));

@@ -183,8 +183,8 @@ export class TransactionRecorder {
     if (kind === this.#kind) return true;
     throw new UsageError(
       kind === undefined
-        ? `operation ${index}: a transaction takes r, w and append, not ${show(f)}`
-        : `operation ${index}: this history has transactions that write and others that append; check each kind alone`,
+        ? `operation ${index}: a transaction step must be r, w or append, not ${show(f)}`
+        : `operation ${index}: this history mixes write and append transactions; check each kind separately`,
     );
   }
 }
@@ -240,7 +240,7 @@ export function stepsOf({ index, f, value }: Operation): readonly Step[] {
     return value as Step[];
   }
   throw new UsageError(
-    `operation ${index} (${f} ${show(value)}) is no transaction; ` +
+    `operation ${index} (${f} ${show(value)}) is not a transaction; ` +
       'expected a list of steps such as [["r", "x", null], ["append", "y", 1]]',
   );
 }

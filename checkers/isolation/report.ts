@@ -130,7 +130,7 @@ export class AnomalyReport {
       if ('cycle' in one) return inWords(steps(one.cycle));
       const among = 'among' in one ? one.among.map((member) => names.of(members[member])) : [];
       if ('among' in one) return `what ${among.join(', ')} wrote has no possible order`;
-      if (depth === CASES_DEEP) return 'every order of the other versions closes a cycle too';
+      if (depth === CASES_DEEP) return 'every order of the other versions also creates a dependency cycle';
       const key = this.#explainer.nameOf(keys[one.key]);
       const [first, second] = one.cases.map(({ earlier, later, refutation: why }) => {
         const [before, after] = [names.of(members[earlier]), names.of(members[later])];

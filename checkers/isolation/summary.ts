@@ -38,7 +38,7 @@ function othersOf({ strongest, violated, isComplete }: Outcome): string {
     return failing.length === 0 ? known : `${known} Known not to hold: ${listed(failing)}.`;
   }
   if (failing.length === 0) return '';
-  if (strongest.length === 0) return ' No level holds.';
+  if (strongest.length === 0) return ' No isolation level holds.';
   const holds = strongest.length === 1 ? 'level that holds is' : 'levels that hold are';
   const fails = failing.length === 1 ? 'one that does not is' : 'ones that do not are';
   return ` The strongest ${holds} ${listed(strongest)}; the weakest ${fails} ${listed(failing)}.`;

@@ -111,7 +111,7 @@ function askMonitors(calls: Calls, { model, init }: StartedModel): MonitorFound 
     whys.push(`${monitor.name}: ${verdict.why}`);
   }
   const why = whys.length === 0 ? `the model ${model.name} has none` : whys.join('; ');
-  return { kind: 'none', why: `no monitor applies (${why})` };
+  return { kind: 'none', why: `no monitor (a fast algorithm for one model) supports this history (${why})` };
 }
 
 interface Contender {

@@ -59,7 +59,7 @@ export interface LinearizableOptions {
   /** False: return only the verdict. Default true. */
   readonly explain?: boolean;
   /**
-   * Minimum effort for explaining why a key is wrong, even if the verdict took less: the work that a processor does
+   * Minimum effort for explaining why a key is wrong, even if the verdict took less: the work that a CPU does
    * in this many milliseconds. It is counted in steps and not by a clock, so the explanation is the same every
    * time. Default 100.
    */
@@ -71,7 +71,7 @@ export interface LinearizableOptions {
 export interface CheckOptions extends LinearizableOptions {
   /** The meaning of the operations. A model given as a value is searched in the calling thread, which it blocks. */
   readonly model: ModelSource;
-  /** Milliseconds after which the answer is `unknown`. Default 60,000. */
+  /** Milliseconds after which the verdict is `unknown`. Default 60,000. */
   readonly timeoutMs?: number;
   /**
    * Largest number of threads that search at once, if the search takes long enough for more than one. Default: the
@@ -98,8 +98,8 @@ const DEFAULT_MEMORY_BYTES = 2 ** 30;
  * Decides whether a history is linearizable. A history of writes alone is linearizable whatever the system did:
  * `examined.judged` is 0 then.
  *
- * Throws a UsageError if the model does not exist, `init` does not fit the model, or the model does not know an
- * operation's `f`. If the model throws or changes its states, the answer is `unknown` and says what the model did.
+ * Throws a UsageError if the model does not exist, `init` does not fit the model, or the model does not support an
+ * operation's `f`. If the model throws or changes its states, the verdict is `unknown` and says what the model did.
  *
  * @example
  * const { valid, keys } = await checkLinearizable(history, { model: 'cas-register', init: 0, timeoutMs: 10_000 });
@@ -196,7 +196,7 @@ function* operationsIn(parts: readonly Pick<Part, 'calls'>[]): Generator<PlacedO
   }
 }
 
-/** A checker for workloads: `linearizable('kv')`. Each key that is not linearizable is a problem. */
+/** Fails if the history is not linearizable for the model, as in `linearizable('kv')`. Reports one problem per key. */
 export function linearizable(
   model: ModelSource,
   options: LinearizableOptions = {},

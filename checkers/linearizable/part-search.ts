@@ -38,7 +38,7 @@ export interface PartOutcome extends Explanation {
   /** The limit that ended the search. Undefined if the search gave a verdict, or could not have given one. */
   readonly limit: Limit | undefined;
   readonly configurations: number;
-  /** Number of completed calls whose answers could have shown a violation. 0 if there is no verdict. */
+  /** Number of completed calls whose results could have shown a violation. 0 if there is no verdict. */
   readonly judged: number;
   readonly tookMs: number;
 }
@@ -58,10 +58,10 @@ const EXPLAINED_FACTOR = 5;
 const samples = new WeakMap<PartSettings, Sample>();
 
 const GAVE_UP = {
-  deadline: 'the time was up before all orders were tried',
-  steps: 'the time was up before all orders were tried',
-  memory: 'the memory limit was reached before all orders were tried',
-  undecided: 'the search was told to leave out the pass that could decide it',
+  deadline: 'the check timed out before all operation orders were tried',
+  steps: 'the check timed out before all operation orders were tried',
+  memory: 'the memory limit was reached before all operation orders were tried',
+  undecided: 'the search pass that could decide this history is disabled',
 } as const;
 
 /**

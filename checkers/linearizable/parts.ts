@@ -36,7 +36,7 @@ const OWN_MS = 2_500;
 const OWN_PART_MS = 2_000;
 /** Smallest remaining time in which starting threads is worthwhile. */
 const THREAD_MS_MIN = 50;
-const SETTLED_WHY = 'another key is not linearizable, which settles the verdict, so this one was left';
+const SETTLED_WHY = 'this key was skipped, because another key is not linearizable';
 /** A thread that does not stop by itself is terminated after this further fraction of the time limit. */
 const GRACE = 0.05;
 const GRACE_MS_MIN = 25;
@@ -73,7 +73,7 @@ class PartsSearch {
     this.#parts = parts;
     this.#request = request;
     this.#deadline = Deadline.at(absoluteNow() + request.timeoutMs);
-    const unseen = emptyOutcome('the time was up before it was looked at', 'deadline');
+    const unseen = emptyOutcome('the check timed out before it reached this key', 'deadline');
     this.#outcomes = parts.map(() => unseen);
   }
 

@@ -26,7 +26,8 @@ class Keys {
 
   placeOf({ key = null }: ModelOperation): number {
     const place = this.#places.get(canonical(key));
-    if (place === undefined) throw new RangeError(`the object was made without the key ${canonical(key)}`);
+    if (place === undefined)
+      throw new RangeError(`the state of the model has no entry for the key ${canonical(key)}`);
     return place;
   }
 }

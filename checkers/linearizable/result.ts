@@ -43,7 +43,7 @@ export interface KeyResult {
   /** Null if the history has no keys. */
   readonly key: Json;
   readonly valid: Validity;
-  /** Why there is no verdict. Null if there is one. */
+  /** Why the verdict is `unknown`. Otherwise null. */
   readonly why: string | null;
   /** Name of the monitor or search that gave the verdict. Empty if there is none. */
   readonly by: string;
@@ -72,7 +72,7 @@ export interface KeyResult {
   readonly core: readonly OperationEvidence[];
   /**
    * Whether no operation can be left out of the core. An operation that is left out may have taken effect or not,
-   * with any answer, like all operations outside the core.
+   * with any result, like all operations outside the core.
    */
   readonly coreIsMinimal: boolean;
   /** A remark on a core that is not proved to be minimal, as a sentence without its full stop. */
@@ -93,13 +93,13 @@ export interface LinearizableResult {
   /** The model's name. */
   readonly model: string;
   readonly algorithm: Algorithm;
-  /** Why nothing could be checked at all: a mistake of the model. Null otherwise. */
+  /** Why nothing could be checked at all: a bug in the model. Null otherwise. */
   readonly why: string | null;
   /**
    * Number of operations checked: completed and crashed ones, without those that failed or carry no information.
    */
   readonly operations: number;
-  /** The completed operations, on decided keys, whose answers could have shown a violation. */
+  /** The completed operations, on decided keys, whose results could have shown a violation. */
   readonly examined: Examined;
   readonly configurations: number;
   readonly tookMs: number;
@@ -110,10 +110,12 @@ export interface LinearizableResult {
 const OTHERS_SHOWN = 2;
 /** A core with more operations is not listed in words. */
 const CORE_SHOWN = 6;
+/** An explanation quotes only one operation with a longer text. Reads of a long list all look alike. */
+const QUOTED_MAX = 40;
 const NOT_PROVED = 'these operations are impossible together; some may be unnecessary';
 /** Number of operations shown from the end of a linearization. */
 const LAST_SHOWN = 5;
-const NO_REASON = 'no verdict';
+const NO_REASON = 'the check did not finish';
 const ADVICE = 'more time or memory to check, fewer clients or more keys';
 
 function evidence(model: Model, calls: Calls, call: number): OperationEvidence {
@@ -163,10 +165,10 @@ function withEvidence(bare: KeyResult, model: Model, calls: Calls, outcome: Part
     ...bare,
     explained: valid === true ? bare.completed : order.filter((call) => !calls.hasCrashed(call)).length,
     linearization: order.map((call) => invoked[call]),
-    last: valid === true ? [] : order.slice(-LAST_SHOWN).map(inWords),
+    last: valid === true ? [] : order.slice(-LAST_SHOWN).map(quote),
     stuck: stuck.map(({ call, why: whyNot }) => ({ ...inWords(call), why: whyNot })),
     prefix: failedAt === undefined ? null : { end: returned[failedAt], exact: failedAtIsExact },
-    core: core.map(inWords),
+    core: core.map(quote),
     reason: reason === '' ? null : reason,
     window: windowOf(calls, wrong),
     ...(core.length > 0 && !outcome.coreIsMinimal && { coreNote: NOT_PROVED }),
@@ -191,10 +193,11 @@ export function summaryOf({ valid, model, operations, keys, why }: LinearizableR
   const concerned = keys.filter((key) => key.valid === valid);
   const where = keys.length > 1 ? ` on ${concerned.length} of ${keys.length} keys` : '';
   const what = `(model ${model}, ${total})`;
-  if (valid === 'unknown') return `Undecided${where}: ${concerned[0].why ?? NO_REASON} ${what}.`;
+  if (valid === 'unknown')
+    return `Linearizability is unknown${where}: ${concerned[0].why ?? NO_REASON} ${what}.`;
   const left = keys.filter((key) => key.valid === 'unknown').length;
-  const more = left === 0 ? '' : `; ${left} ${left === 1 ? 'was' : 'were'} left undecided`;
-  return `No order of the operations explains their answers${where}${more} ${what}.`;
+  const more = left === 0 ? '' : `; ${left} ${left === 1 ? 'was' : 'were'} not fully checked`;
+  return `No order of the operations explains their results${where}${more} ${what}.`;
 }
 
 /**
@@ -224,10 +227,17 @@ export function problemOf(key: KeyResult): Problem {
 
 function invalid(key: KeyResult): Problem {
   // The strongest evidence comes first, because the rest is cut off where there is little room.
-  const evidence = [...forbidden(key), ...impossible(key), ...upTo(key), ...furthest(key)];
+  const quote = createQuoter();
+  const culprit = forbidden(key, quote);
+  const evidence = [
+    ...culprit,
+    ...impossible(key, quote),
+    ...upTo(key),
+    ...(culprit.length === 0 ? [] : furthest(key, quote)),
+  ];
   const explanation = [
-    ...(evidence.length > 0 ? evidence : ['No order of the operations explains what they answered.']),
-    'A single machine that does one thing at a time could not have answered like that.',
+    ...(evidence.length > 0 ? evidence : ['No order of the operations explains their results.']),
+    'A single server that runs one operation at a time could not have returned these results.',
   ];
   return {
     title: `${nameOf(key)} is not linearizable`,
@@ -251,23 +261,23 @@ function diagnosed(diagnosis: Diagnosis, core: KeyResult['core']): Partial<Probl
 }
 
 /** A sentence on why the culprit cannot follow the longest order. Empty if that order does not reach the culprit. */
-function forbidden({ stuck, diagnosis }: KeyResult): string[] {
+function forbidden({ stuck, diagnosis }: KeyResult, quote: Quoter): string[] {
   const odd = stuck.find(({ invoked }) => invoked === diagnosis?.culprit.invoked);
-  return odd === undefined ? [] : [`${capitalized(inWords(odd))} is ${odd.why}.`];
+  return odd === undefined ? [] : [`${capitalized(quote(odd))} is ${odd.why}.`];
 }
 
 /** Sentences on the core: the few operations that are impossible by themselves. */
-function impossible({ core, reason, coreNote, diagnosis }: KeyResult): string[] {
+function impossible({ core, reason, coreNote, diagnosis }: KeyResult, quote: Quoter): string[] {
   if (core.length === 0) return [];
   // The problem's operations include some that only help to understand the core.
   const all = new Set([...core, ...(diagnosis?.shown ?? [])].map(({ invoked }) => invoked)).size;
   const subject =
     all > core.length ? `${core.length} of the ${all} operations shown` : plural(core.length, 'operation');
   const verb = core.length === 1 ? 'is impossible' : 'are impossible together';
-  const list = core.length > CORE_SHOWN ? '' : `: ${core.map(inWords).join('; ')}`;
+  const list = core.length > CORE_SHOWN ? '' : `: ${core.map(quote).join('; ')}`;
   return [
-    `${subject} ${verb}, given when the others ran${list}.`,
-    ...(coreNote === undefined ? [] : ['Some of them may be unnecessary.']),
+    `${subject} ${verb}, given the timing of the others${list}.`,
+    ...(coreNote === undefined ? [] : ['A subset of them may be enough to show the violation.']),
     ...(reason === null ? [] : [`${capitalized(reason)}.`]),
   ];
 }
@@ -275,17 +285,13 @@ function impossible({ core, reason, coreNote, diagnosis }: KeyResult): string[] 
 function upTo({ prefix }: KeyResult): string[] {
   if (prefix === null) return [];
   return [
-    `The history up to index ${prefix.end} suffices to show it${prefix.exact ? ', and no less does' : ''}.`,
+    `The history up to index ${prefix.end} is enough to show the violation${prefix.exact ? ', and no shorter prefix is' : ''}.`,
   ];
 }
 
 /** The end of the longest order, and the operations that cannot follow it. */
-function furthest(key: KeyResult): string[] {
-  if (forbidden(key).length === 0) return [];
-  return [
-    longest(key, 'The longest order found'),
-    ...(key.stuck.length > 1 ? [others(key.stuck.slice(1))] : []),
-  ];
+function furthest(key: KeyResult, quote: Quoter): string[] {
+  return [`${longest(key, quote)}.`, ...(key.stuck.length > 1 ? [others(key.stuck.slice(1), quote)] : [])];
 }
 
 function indicesOf(
@@ -302,28 +308,36 @@ function undecided(key: KeyResult): Problem {
   const title = `${nameOf(key)} could not be decided`;
   // No search gave up here: either the model made a mistake or no monitor applies.
   if (key.configurations === 0) return { title, explanation: `${reason}.` };
-  const soFar = `${longest(key, 'The longest order found')} Nothing wrong was found so far`;
+  const state = key.state === '' ? 'the initial state' : key.state;
+  const soFar = `${longest(key, createQuoter())}; the state is ${state}. No violation was found so far`;
   return { title, explanation: `${reason} (${tried}). ${soFar}; ${ADVICE} would help.` };
 }
 
-function longest({ explained, completed, last, state }: KeyResult, order: string): string {
+function longest({ explained, completed, last }: KeyResult, quote: Quoter): string {
+  const order = 'The longest valid order found';
   const end = last.at(-1);
-  if (end === undefined) return `${order} is empty; the state is ${state === '' ? 'the first one' : state}.`;
+  if (end === undefined) return `${order} is empty`;
   const covered = `${explained} of ${plural(completed, 'completed operation')}`;
-  return `${order} covers ${covered}, ends with ${inWords(end)}, and leaves the state ${state}.`;
+  return `${order} covers ${covered} and ends with ${quote(end)}`;
 }
 
 /** The operations that could have come next instead, but cannot. */
-function others(beside: readonly OperationEvidence[]): string {
+function others(beside: readonly OperationEvidence[], quote: Quoter): string {
   const more = beside.length - OTHERS_SHOWN;
-  const named = beside.slice(0, OTHERS_SHOWN).map(inWords).join('; ');
+  const named = beside.slice(0, OTHERS_SHOWN).map(quote).join('; ');
   return `Other operations cannot come next either: ${named}${more > 0 ? `; and ${more} more` : ''}.`;
 }
 
-/** For example `process 4's read → 5 (index 86–88)`. */
-function inWords({ process, text, invoked, returned }: OperationEvidence): string {
-  const where = returned === null ? `${invoked}, crashed` : `${invoked}–${returned}`;
-  return `process ${process}'s ${text} (index ${where})`;
+type Quoter = (operation: OperationEvidence) => string;
+
+/** Names the operations of one explanation, for example `process 4's read → 5 (index 86–88)`. */
+function createQuoter(): Quoter {
+  let longTexts = 0;
+  return ({ process, text, invoked, returned }) => {
+    const isOmitted = text.length > QUOTED_MAX && ++longTexts > 1;
+    const where = returned === null ? `${invoked}, crashed` : `${invoked}–${returned}`;
+    return `process ${process}'s ${isOmitted ? 'operation' : text} (index ${where})`;
+  };
 }
 
 function nameOf({ key }: KeyResult): string {

@@ -5,7 +5,7 @@
  */
 import type { StateMachine } from './state-machine.ts';
 
-/** Values of `--algorithm`. `auto`: a monitor if one applies, otherwise a race of the searches. */
+/** The linearizability algorithms that `--algorithm` accepts. `auto`: a monitor if one applies, otherwise a race of the searches. */
 export const algorithms = ['auto', 'monitor', 'frontier', 'stream', 'wgl'] as const;
 
 export type Algorithm = (typeof algorithms)[number];

@@ -30,8 +30,8 @@ export function requireKnown(calls: Calls, model: Model): void {
   const known = Object.keys(model.operations).join(', ');
   throw new UsageError(
     `operation ${calls.columns.invoked[call]} is a "${calls.operation(call).f}", ` +
-      `which the model ${model.name} does not know (it knows ${known}); ` +
-      'name another model, or leave such operations out of the history',
+      `which the model ${model.name} does not support (it supports ${known}); ` +
+      'choose a different model, or remove these operations from the history',
   );
 }
 

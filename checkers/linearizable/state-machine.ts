@@ -311,7 +311,7 @@ export class StateMachine {
     if (first === second) return;
     const inWords = (next: number): string => (next === ILLEGAL ? 'not allowed' : this.describe(next));
     throw new ModelError(
-      `the model ${this.model.name} is not deterministic: in the state ${this.describe(state)} it answered ` +
+      `the model ${this.model.name} is not deterministic: in the state ${this.describe(state)} it responded to ` +
         `"${describeOperation(this.model, operation)}" with ${inWords(first)} and then with ${inWords(second)}; ` +
         'a step that may lead to several states returns all of them, as oneOf([…])',
     );
@@ -321,8 +321,8 @@ export class StateMachine {
   #requireUnchanged(state: number, operation: ModelOperation): void {
     if (this.model.key === undefined || this.#keyOf(this.#states[state]) === this.#keys[state]) return;
     throw new ModelError(
-      `the model ${this.model.name} changed the state that it was given to answer ` +
-        `"${describeOperation(this.model, operation)}"; a step must leave it alone and return a new one`,
+      `the model ${this.model.name} changed the state that was passed to its step for ` +
+        `"${describeOperation(this.model, operation)}"; a step must return a new state instead of mutating its argument`,
     );
   }
 
@@ -338,8 +338,8 @@ export class StateMachine {
       if (isPlain(state)) return deepFreeze(state);
       throw new ModelError(
         `the model ${this.model.name} has a state that is not JSON (${constructorOf(state)}), ` +
-          'and no key to tell such states apart; ' +
-          'give the model a key(state), or make its states of plain objects and lists',
+          'and no key function to compare such states; ' +
+          'give the model a key(state), or build its states from plain objects and arrays',
       );
     });
   }

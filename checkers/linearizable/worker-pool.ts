@@ -20,7 +20,7 @@ import { NIL, type ValueList } from '../common/values.ts';
 
 /** Milliseconds between checks of the deadline. */
 const POLL_MS = 20;
-const TIMED_OUT = 'the time was up, and the search was ended because it did not stop by itself';
+const TIMED_OUT = 'the check timed out, and its worker thread had to be terminated';
 /** A thread's heap in addition to the memory limit of its search. With too little to start, it kills the process. */
 const HEAP_BASE_MIB = 256;
 

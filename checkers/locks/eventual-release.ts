@@ -24,7 +24,11 @@ import { firstAndLast } from '../common/sketch.ts';
 import { examinedBy, type Vocabulary } from '../common/vocabulary.ts';
 import { overWords } from '../common/blame.ts';
 
-const WORDS: Vocabulary = { what: 'locks tried after the faults', needed: [ASKS], others: LOCK_FUNCTIONS };
+const WORDS: Vocabulary = {
+  what: 'locks requested after the faults',
+  needed: [ASKS],
+  others: LOCK_FUNCTIONS,
+};
 /** A longer pause between attempts means that clients have stopped trying. */
 const PAUSE_NS = 1000 * NANOS_PER_MS;
 
@@ -117,19 +121,19 @@ function lostLock({ calls, from, to }: Streak, withinMs: number): Problem {
   const outcome =
     last?.completion?.type === 'ok'
       ? 'and the last one was granted'
-      : `without success: ${withRoundedMs(JSON.stringify(last?.completion?.error ?? 'no answer'))}`;
+      : `without success: ${withRoundedMs(JSON.stringify(last?.completion?.error ?? 'no response'))}`;
   return {
     title: `No client got ${lock} for ${seconds(to - from)}`,
     explanation:
       `From ${seconds(from)} on, clients made ${plural(calls.length, 'attempt')} to acquire ${lock} ` +
       `within ${seconds(to - from)}, ${outcome}. ` +
-      `A dead holder must lose the lock within ${seconds(withinMs * NANOS_PER_MS)}.`,
+      `A crashed holder must lose the lock within ${seconds(withinMs * NANOS_PER_MS)}.`,
     operations: entriesOf(firstAndLast(calls)),
     window: [from, to],
     kind: 'lock not released in time',
     sentence:
-      `No client got the lock for ${overWords(spanWords(to - from), limit)}, though no fault was in force. ` +
-      `A dead holder must lose it within ${limit}.`,
+      `No client got the lock for ${overWords(spanWords(to - from), limit)}, though no fault was active. ` +
+      `A crashed holder must lose it within ${limit}.`,
   };
 }
 
@@ -145,7 +149,7 @@ function check(history: History, withinMs: number): Verdict {
   const longestNs = Math.max(0, ...locks.map(({ longest }) => (longest ? longest.to - longest.from : 0)));
   const allowed = seconds(withinMs * NANOS_PER_MS);
   const longest = `${seconds(longestNs)} of ${allowed}`;
-  const summary = `${locks.length} locks tried after the faults: the longest wait was ${longest}.`;
+  const summary = `${locks.length} locks requested after the faults: the longest wait was ${longest}.`;
   const details = { locks: locks.length, longestMs: longestNs / NANOS_PER_MS };
   if (problems.length > 0 || undecided === 0)
     return examinedBy(WORDS, history, locks.length, {
@@ -159,7 +163,7 @@ function check(history: History, withinMs: number): Verdict {
 }
 
 /**
- * A checker of locks. False if clients kept trying after the faults and could not get a lock for longer than
+ * Checks that locks are released. Fails if clients kept trying after the faults and could not get a lock for longer than
  * `withinMs`. It does not apply if no client tried after the faults.
  *
  * @param withinMs the longest lease, plus the time that an acquire may take

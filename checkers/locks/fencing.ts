@@ -24,7 +24,11 @@ import { reported, sketchCalls, type Labelled, type Sketch } from '../common/ske
 import { earlierWords } from '../common/blame.ts';
 import { examinedBy, type Vocabulary } from '../common/vocabulary.ts';
 
-const WORDS: Vocabulary = { what: 'grants with a token', needed: [ASKS], others: LOCK_FUNCTIONS };
+const WORDS: Vocabulary = {
+  what: 'lock grants with a fencing token',
+  needed: [ASKS],
+  others: LOCK_FUNCTIONS,
+};
 
 /** An acquire or a campaign that returned a token. */
 interface Grant {
@@ -75,7 +79,7 @@ function tokenProblem([earlier, later]: readonly [Grant, Grant]): Sketch {
     operations: entriesOf([earlier.call, later.call]),
     kind: 'fencing token did not increase',
     sentence: isLater
-      ? `Process ${other} got fencing token ${later.token}, though process ${one} had got token ${earlier.token} ` +
+      ? `Process ${other} got fencing token ${later.token}, though process ${one} had received token ${earlier.token} ` +
         `${earlierWords(earlier.call, later.call)}.`
       : `Processes ${one} and ${other} both got fencing token ${later.token}.`,
     mismatch: {
@@ -107,7 +111,7 @@ function obeyProblem([newer, older]: readonly [Effect, Effect], drawWrites: Draw
     title: `A write with token ${older.token ?? 'none'} was accepted after token ${newer.token ?? 'none'}`,
     explanation:
       `At ${resource}, ${named(newer)} was accepted, and after it ${named(older)}. The holder of the lower token ` +
-      'had already lost the lock to another client, so its write should have been refused.',
+      'had already lost the lock to another client, so its write should have been rejected.',
     operations: entriesOf([newer.call, older.call]),
     kind: 'write with an old fencing token',
     sentence:
@@ -135,7 +139,7 @@ function check(history: History): ReturnType<Checker['check']> {
   const drawWrites = writesDrawer(history);
   const outcome =
     wrong === 0
-      ? 'tokens increase, and the resource obeys them'
+      ? 'tokens increase, and the resource enforces them'
       : `${tokens.length} tokens out of order, ${accepted.length} writes of an earlier holder`;
   return examinedBy(WORDS, history, grants, {
     valid: wrong === 0,
@@ -149,7 +153,7 @@ function check(history: History): ReturnType<Checker['check']> {
 }
 
 /**
- * False if tokens do not increase, or a resource accepted a lower token after a greater one. `unknown` without
+ * Fails if tokens do not increase, or a resource accepted a lower token after a greater one. `unknown` without
  * tokens.
  */
 export const fencing: Checker & Named<'fencing'> = {

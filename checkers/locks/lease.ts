@@ -21,7 +21,7 @@ import { type History, requireNumber } from '../../harness/history/operation.ts'
 import { findOverlaps, type HoldFindings } from './holds.ts';
 import { overlapVerdict } from './overlaps.ts';
 
-/** The lease terms that the service promises. */
+/** The lease terms that the service guarantees. */
 export interface LeaseTerms {
   /** Duration of a lease in nanoseconds, by the service's clock. */
   readonly ttlNanos: number;
@@ -36,7 +36,7 @@ export function checkLease(history: History, { ttlNanos, drift }: LeaseTerms): H
 }
 
 /**
- * A checker of leases, for `acquire`, `renew` and `release`, separately for each key. False if two processes must
+ * Checks leases (`acquire`, `renew` and `release`), separately for each key. Fails if two processes must
  * have held a lease at once. `unknown` if no process was granted one. An operation that returns `false` granted
  * nothing.
  *

@@ -48,7 +48,7 @@ function overwritten({ effects }: ResourceHistory, drawWrites: DrawWrites): Sket
           `It overwrote ${names === '' ? `versions ${base + 1} to ${version - 1}` : `${names}, accepted in between`}.`,
         operations: entriesOf([...shown.map((other) => other.call), call]),
         kind: 'lost update',
-        sentence: `Update ${id} overwrote ${victims} unseen: it read version ${base}, and wrote version ${version}.`,
+        sentence: `Update ${id} overwrote ${victims} without reading first: it read version ${base}, and wrote version ${version}.`,
         culprit: call.invoke.index,
         draw: () =>
           drawWrites({
@@ -68,13 +68,13 @@ function forgotten({ effects }: ResourceHistory, drawWrites: DrawWrites): Sketch
     const resource = nameOf('resource', effect.call.invoke);
     return [
       {
-        title: `Updates ${before.id} and ${effect.id} both made version ${effect.version}`,
+        title: `Updates ${before.id} and ${effect.id} both created version ${effect.version}`,
         explanation: `Both were accepted at ${resource}, so it had forgotten one of them when the other came.`,
         operations: entriesOf([before.call, effect.call]),
         kind: 'forgotten update',
         sentence:
           `The resource forgot a write: ` +
-          `updates ${before.id} and ${effect.id} both made version ${effect.version}.`,
+          `updates ${before.id} and ${effect.id} both created version ${effect.version}.`,
         culprit: effect.call.invoke.index,
         draw: () =>
           drawWrites({
@@ -189,5 +189,5 @@ function check(history: History): Verdict {
   });
 }
 
-/** False if an accepted update was overwritten by a client that had not seen it. `unknown` if there was no update. */
+/** Fails if an accepted update was overwritten by a client that had not seen it. `unknown` if there was no update. */
 export const lostUpdate: Checker & Named<'lost-update'> = { name: 'lost-update', check };

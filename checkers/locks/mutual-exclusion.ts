@@ -19,7 +19,7 @@ import { endOfLease, findOverlaps } from './holds.ts';
 import { overlapVerdict } from './overlaps.ts';
 
 /**
- * False if two processes must have held a lock at once, not both as readers. `unknown` if no process was granted
+ * Fails if two processes must have held a lock at once, not both as readers. `unknown` if no process was granted
  * one.
  */
 export const mutualExclusion: Checker & Named<'mutual-exclusion'> = {

@@ -117,7 +117,7 @@ function overlapProblem(what: string, overlap: Overlap, context: OverlapContext)
   const hint =
     stray === undefined
       ? ''
-      : `Process ${stray.invoke.process} sent a ${stray.invoke.f} without having ${got}, and was not refused. `;
+      : `Process ${stray.invoke.process} sent a ${stray.invoke.f} without having ${got}, and was not rejected. `;
   return {
     title: `Processes ${one} and ${other} held ${lock} at once`,
     explanation: `${hint}For ${ms(to - from)}, two processes held ${lock}: ${told(first)}; ${told(second)}.`,
@@ -150,7 +150,12 @@ export function overlapVerdict(what: string, history: History, { grants, overlap
   const outcome = valid
     ? 'no two processes held one at once'
     : `${overlaps.length} began while another process held it`;
-  const words: Vocabulary = { what: 'grants', needed: [ASKS], excusing: RELEASES, others: LOCK_FUNCTIONS };
+  const words: Vocabulary = {
+    what: `${what} grants`,
+    needed: [ASKS],
+    excusing: RELEASES,
+    others: LOCK_FUNCTIONS,
+  };
   return examinedBy(words, history, grants, {
     valid,
     summary: `${grants} ${what}s granted or renewed: ${outcome}.`,

@@ -19,7 +19,7 @@ import { reported, type Sketch } from '../common/sketch.ts';
 import { examinedBy, type Vocabulary } from '../common/vocabulary.ts';
 
 const WORDS: Vocabulary = {
-  what: 'examinations within a lease',
+  what: 'pairs of reads under a read lock',
   needed: [['acquire'], ['examine']],
   others: LOCK_FUNCTIONS,
 };
@@ -69,7 +69,7 @@ function disturbance(
     kind: 'write during a read lock',
     sentence:
       `The resource went from version ${before} to ${after} ` +
-      `while process ${invoke.process} held the lock to read.`,
+      `while process ${invoke.process} held a read lock.`,
     culprit: invoke.index,
     mismatch: { expected: `version ${before} again`, got: `version ${after}` },
     draw: () =>
@@ -95,14 +95,14 @@ function check(history: History): Verdict {
     problems.length === 0 ? 'no client wrote during one' : `a client wrote during ${problems.length}`;
   return examinedBy(WORDS, history, examinations, {
     valid: problems.length === 0,
-    summary: `${examinations} examinations within a lease: ${outcome}.`,
+    summary: `${examinations} pairs of reads under a read lock: ${outcome}.`,
     problems: reported(problems),
     details: { examinations, disturbed: problems.length },
   });
 }
 
 /**
- * False if a resource changed while a reader certainly held the lock. `unknown` if no reader examined it within its
+ * Fails if a resource changed while a reader certainly held the lock. `unknown` if no reader examined it within its
  * lease.
  */
 export const readerIsolation: Checker = { name: 'reader-isolation', check };

@@ -37,11 +37,11 @@ export interface DeliveryOptions {
 
 const RULES = {
   'lost message':
-    'An enqueued message comes out until a client takes it. If the queue hides messages for a while, the ' +
+    'A message must be delivered until it is consumed. If the queue hides messages for a while, the ' +
     'workload needs that time as `redeliveryMs`.',
-  'unexpected message': 'A queue has only messages that were enqueued.',
+  'unexpected message': 'A queue must deliver only messages that were enqueued.',
   'duplicated message':
-    "A message is taken once. If the queue promises less, use queue.with({ delivery: 'at-least-once' }).",
+    "A message must be consumed once. To allow redelivery, use queue.with({ delivery: 'at-least-once' }).",
 };
 type Found = Anomaly<keyof typeof RULES>;
 
@@ -109,7 +109,7 @@ function duplicated({ value, begun, deliveries, takers }: Message): Found | unde
   if (first === undefined || culprit === undefined) return undefined;
   const verb = culprit.invoke.f === 'ack' ? 'succeeded for' : 'returned';
   const taker = first.invoke.f === 'ack' ? 'an ack' : 'a dequeue';
-  const did = `${verb} message ${show(value)}, which ${taker} had taken already`;
+  const did = `${verb} message ${show(value)}, which ${taker} had already consumed`;
   return { kind: 'duplicated message', value, culprit, did, witnesses: [begun, deliveries[0], first] };
 }
 
@@ -123,8 +123,10 @@ function lost(missing: readonly Message[], empty: Answered): Found[] {
   return missing.map(({ value, confirmed, deliveries }) => {
     const when = confirmed === undefined ? '' : `, enqueued ${earlierWords(confirmed, empty)},`;
     const fate =
-      deliveries.length === 0 ? 'never came out' : 'never came again, though no client had acked it';
-    const did = `found the queue empty in the end, but message ${show(value)}${when} ${fate}`;
+      deliveries.length === 0
+        ? 'was never delivered'
+        : 'was never redelivered, though no client had acked it';
+    const did = `found the queue empty at the end of the test, but message ${show(value)}${when} ${fate}`;
     const others = byProcess.get(confirmed?.invoke.process)?.slice(0, NAMED_LOSSES) ?? [];
     return {
       kind: 'lost message',
@@ -167,7 +169,7 @@ function judgeKey(
 }
 
 /**
- * `delivery`: false if a message is lost, or taken twice where that is not allowed. `unknown` if a queue was not
+ * Fails if a message is lost, or taken twice where that is not allowed. `unknown` if a queue was not
  * drained in the end, or if unknown outcomes could hide the loss of most messages.
  */
 export function delivery(options: DeliveryOptions = {}): WorkloadChecker & Named<'delivery'> {
@@ -177,7 +179,7 @@ export function delivery(options: DeliveryOptions = {}): WorkloadChecker & Named
     functions: ['enqueue', 'dequeue', ...(acks ? ['ack'] : [])],
     rules: RULES,
     what: 'enqueued messages',
-    remedy: 'Some enqueue and some dequeue must succeed. Look at their errors.',
+    remedy: 'At least one enqueue and one dequeue must succeed. Look at their errors.',
     answer: {
       f: 'dequeue',
       words: acks ? '{ message, receipt } with a number as message' : 'a number',

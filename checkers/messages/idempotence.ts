@@ -20,11 +20,11 @@ import {
 } from './verdict.ts';
 
 const RULES = {
-  'repeated effect': 'A request that is sent again with the same request key has no further effect.',
+  'repeated effect': 'A request that is sent again with the same request key must have no further effect.',
   'unexpected effect':
-    'A request has one effect, and a refused one has none. Perhaps a driver, a proxy or a fault sent it twice.',
+    'A request must take effect once, or never if rejected. A driver, proxy or fault may have sent it twice.',
   'lost effect':
-    'An acknowledged request takes effect. If effects need time to show, raise `settleMs` of the workload.',
+    'An acknowledged request must take effect. If effects appear late, raise `settleMs` of the workload.',
 };
 type Kind = keyof typeof RULES;
 
@@ -86,7 +86,7 @@ function tooLittle(read: Answered, least: number, requests: readonly Request[]):
     kind: 'lost effect',
     value: total,
     culprit: read,
-    did: `returned ${total} in the end, but the acknowledged requests add up to ${least}`,
+    did: `returned ${total} at the end of the test, but the acknowledged requests add up to ${least}`,
     witnesses: requests.flatMap(({ confirmed }) => confirmed ?? []).slice(-SHOWN_MAX),
     mismatch: { expected: `at least ${least}`, got: String(total) },
   };
@@ -117,7 +117,7 @@ function judgeKey(calls: readonly Call[]): KeyResult<Kind> {
 }
 
 /**
- * `idempotence`: false if a request had several effects, or an acknowledged one had none. `unknown` if no request was
+ * Fails if a request had several effects, or an acknowledged one had none. `unknown` if no request was
  * repeated.
  */
 export const idempotence = checkerOf({
@@ -125,9 +125,9 @@ export const idempotence = checkerOf({
   functions: ['request', 'read'],
   answer: { f: 'read', words: 'a number', fits: isNumber },
   rules: RULES,
-  what: 'repeated requests',
+  what: 'retried requests',
   remedy:
-    'Let answers get lost: add --nemesis clients. If the service says that it has a request already, let the ' +
-    'client return, and throw no Refusal.',
+    'Add --nemesis clients to drop responses and cause retries. If the service reports a duplicate request, the ' +
+    'client must return normally instead of throwing a Refusal.',
   judgeKeys: (calls) => byKey(calls).map(judgeKey),
 });

@@ -23,12 +23,12 @@ import {
 
 const RULES = {
   'lost message':
-    'A message stays once it is acknowledged or read. If reads need time to catch up, raise `settleMs` of the ' +
+    'An acknowledged or read message must be kept. If reads need time to catch up, raise `settleMs` of the ' +
     'workload.',
-  'unexpected message': 'A stream has only messages that were published to it.',
-  'duplicated message': 'A message is stored once. Perhaps a driver, a proxy or a fault sent it twice.',
-  'reordered message': 'A message comes after those that were acknowledged before it was published.',
-  'diverging read': 'Of any two reads, one is a beginning of the other.',
+  'unexpected message': 'A stream must contain only messages that were published to it.',
+  'duplicated message': 'A message must be stored once. Perhaps a driver, a proxy or a fault sent it twice.',
+  'reordered message': 'A message must come after those that were acknowledged before it was published.',
+  'diverging read': 'Of any two reads, one must be a prefix of the other.',
 };
 type Found = Anomaly<keyof typeof RULES>;
 
@@ -71,7 +71,7 @@ function lostIn(final: Answered, kept: ReadonlySet<Message>, message: Message): 
   const proof = [confirmed, seen].find((call) => returnOf(call) < final.invoke.index);
   if (proof === undefined || message.begun === undefined || kept.has(message)) return undefined;
   const known = `${proof === confirmed ? 'acknowledged' : 'read'} ${earlierWords(proof, final)}`;
-  const did = `missed message ${show(value)} in the end, which had been ${known}`;
+  const did = `missed message ${show(value)} at the end of the test, which had been ${known}`;
   const mismatch = { expected: `a list with ${show(value)}`, got: show(messagesIn(final)) };
   return { kind: 'lost message', value, culprit: final, did, witnesses: [proof], mismatch };
 }
@@ -120,7 +120,7 @@ function judgeKey(calls: readonly Call[]): KeyResult<Found['kind']> {
 }
 
 /**
- * `stream-order`: false if a message is lost, duplicated or out of order, or if reads contradict each other. `unknown`
+ * Fails if a message is lost, duplicated or out of order, or if reads contradict each other. `unknown`
  * without final reads.
  */
 export const streamOrder = checkerOf({
@@ -133,6 +133,6 @@ export const streamOrder = checkerOf({
   },
   rules: RULES,
   what: 'acknowledged messages',
-  remedy: 'Some publish must succeed. Look at their errors.',
+  remedy: 'At least one publish must succeed. Check the errors of the publish operations.',
   judgeKeys: (calls) => byKey(calls).map(judgeKey),
 });

@@ -61,7 +61,7 @@ export function checkerOf<Name extends string, Kind extends string>(
   keyRules: KeyRules<Name, Kind>,
 ): WorkloadChecker & Named<Name> {
   const { name, functions, what, remedy, answer, judgeKeys } = keyRules;
-  const rules = { [MALFORMED]: `The answer must be ${answer.words}, or null.`, ...keyRules.rules };
+  const rules = { [MALFORMED]: `The response must be ${answer.words}, or null.`, ...keyRules.rules };
   const judge = (calls: readonly Call[]): Verdict => {
     const malformed = malformedIn(calls, answer);
     // Such an answer tells us nothing else, so the other rules take its outcome as unknown.
@@ -81,7 +81,10 @@ export function checkerOf<Name extends string, Kind extends string>(
       keys.reduce((sum, key) => sum + (key[field] ?? 0), 0),
     );
     // The first screen of a pass shows only `examined`, and must not conceal that messages are missing.
-    const note = excused === 0 ? '' : ` (and ${formatCount(excused)} missing, which unknown outcomes excuse)`;
+    const note =
+      excused === 0
+        ? ''
+        : ` (and ${formatCount(excused)} missing, possibly consumed by operations with unknown outcomes)`;
     const examined = { judged, what: what + note, remedy };
     const unread = keys.filter(({ isUnread }) => isUnread).length;
     const keyWords = plural(keys.length, 'key');
@@ -96,13 +99,13 @@ export function checkerOf<Name extends string, Kind extends string>(
     if (unread > 0)
       return withheld(
         `The final operations did not finish ${unread} of ${plural(keys.length, 'key')}`,
-        'Without them, a loss would not show. Look at their errors and latency.',
+        'Data loss cannot be detected without the final operations. Look at their errors and latency.',
       );
     if (2 * excusable <= judged + excused) return verdict;
     return withheld(
       `Calls with unknown outcomes could hide the loss of ${formatCount(excusable)} of ` +
         plural(judged + excused, 'message'),
-      'A pass needs proof for half of the messages. Use fewer faults, or test with acks (`redeliveryMs`).',
+      'To pass, half of the messages must be accounted for. Use fewer faults, or test with acks (`redeliveryMs`).',
     );
   };
   return workloadChecker({ name, functions, prefixClosed: true, judge }) as WorkloadChecker & Named<Name>;

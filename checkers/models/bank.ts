@@ -42,7 +42,9 @@ function balancesOf(given: Json): Balances {
   const init = byAccount(given);
   const isBalances = isJsonObject(init) && Object.values(init).every(isDecimal);
   if (isBalances) return init as Balances;
-  throw new UsageError(`bank starts with its accounts such as {"a": 10, "b": 0}, not ${show(given)}`);
+  throw new UsageError(
+    `the initial value of the bank model must be balances such as {"a": 10, "b": 0}, not ${show(given)}`,
+  );
 }
 
 function balance(balances: Balances, account: string): Decimal {
@@ -66,7 +68,7 @@ export const bank = defineModel<Balances>({
   summary: 'accounts that never become negative: transfer, and read all balances',
   operations: {
     transfer: 'takes {from, to, amount}; fails if the account has less',
-    read: 'gives all balances as an object or a list',
+    read: 'returns all balances as an object or a list',
   },
   init: (value = null) => balancesOf(value),
   step(balances, operation) {

@@ -16,8 +16,8 @@ const FUNCTIONS = { read: ['read'], write: ['write'], cas: ['cas'] };
 /** The model of a register with compare-and-set. It starts with `init`, or nil. */
 export const casRegister = defineModel<Json>({
   name: 'cas-register',
-  summary: 'one value, read, written and compared-and-set',
-  operations: { read: 'gives the value', write: 'sets the value', cas: 'takes [expected, next]' },
+  summary: 'a single value with read, write and compare-and-set',
+  operations: { read: 'returns the value', write: 'sets the value', cas: 'takes [expected, next]' },
   init: (value = null) => value,
   step(value, operation) {
     const { f, argument, result } = operation;

@@ -11,14 +11,14 @@ import { defineModel } from './model.ts';
 
 function number(value: Json): Decimal {
   if (isDecimal(value)) return value;
-  throw new UsageError(`a counter counts in numbers, not in ${show(value)}`);
+  throw new UsageError(`a counter value must be a number, not ${show(value)}`);
 }
 
 /** The model of a counter. It starts with the number `init`, or 0. */
 export const counter = defineModel<Decimal>({
   name: 'counter',
-  summary: 'a sum: add and read',
-  operations: { add: 'adds a number, which may be negative', read: 'gives the sum' },
+  summary: 'a counter with add and read',
+  operations: { add: 'adds a number, which may be negative', read: 'returns the sum' },
   init: (value = null) => (value === null ? 0 : number(value)),
   step(sum, { f, argument, result }) {
     if (f === 'add') return plus(sum, number(argument));

@@ -11,7 +11,7 @@ import type { ModelOperation } from './operation.ts';
 export function elementsOf(model: string, init: Json = null): readonly Json[] {
   if (init === null) return [];
   if (!Array.isArray(init))
-    throw new UsageError(`${model} starts with a list such as [1, 2], not ${show(init)}`);
+    throw new UsageError(`the initial value of ${model} must be a list such as [1, 2], not ${show(init)}`);
   return (init as readonly Json[]).map((element) => elementIn(model, element));
 }
 
@@ -20,7 +20,8 @@ export function addedBy({ f, argument }: ModelOperation): Json {
 }
 
 function elementIn(where: string, element: Json): Json {
-  if (element === null) throw new UsageError(`${where}: nil is no element, because it stands for "empty"`);
+  if (element === null)
+    throw new UsageError(`${where}: nil is not a valid element, because it stands for "empty"`);
   return element;
 }
 

@@ -21,7 +21,7 @@ interface FencedLock {
 function acquire(last: Decimal | null, { result }: ModelOperation): FencedLock | undefined {
   if (result === undefined) return { held: true, token: last };
   if (!isDecimal(result)) {
-    throw new UsageError(`the acquire of a fenced lock gives its token, a number, not ${show(result)}`);
+    throw new UsageError(`the acquire of a fenced lock must return its token, a number, not ${show(result)}`);
   }
   return last === null || compare(result, last) > 0 ? { held: true, token: result } : undefined;
 }
@@ -29,11 +29,13 @@ function acquire(last: Decimal | null, { result }: ModelOperation): FencedLock |
 /** The model of a fenced lock. It starts free. A number as `init` is the last token. */
 export const fencedLock = defineModel<FencedLock>({
   name: 'fenced-lock',
-  summary: 'a lock whose acquires give ever greater tokens',
-  operations: { acquire: 'takes the lock and gives its fencing token', release: 'frees the lock' },
+  summary: 'a lock that returns an increasing fencing token on each acquire',
+  operations: { acquire: 'takes the lock and returns its fencing token', release: 'releases the lock' },
   init(value = null) {
     if (value === null || isDecimal(value)) return { held: false, token: value };
-    throw new UsageError(`fenced-lock starts with the last token, a number, not ${show(value)}`);
+    throw new UsageError(
+      `the initial value of fenced-lock must be the last token, a number, not ${show(value)}`,
+    );
   },
   step({ held, token }, operation) {
     if (operation.f === 'release') return held ? { held: false, token } : undefined;

@@ -22,8 +22,8 @@ export const fifoQueue = defineModel<readonly Json[]>({
   summary: 'a queue: first in, first out',
   operations: {
     enqueue: 'adds an element at the end',
-    dequeue: 'takes the first element, or gives nil if empty',
-    peek: 'gives the first element and leaves it, or nil if empty',
+    dequeue: 'takes the first element, or returns nil if empty',
+    peek: 'returns the first element without removing it, or nil if empty',
   },
   init: (value) => elementsOf('fifo-queue', value),
   step(queue, operation) {

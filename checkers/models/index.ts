@@ -21,7 +21,7 @@ import { set } from './set.ts';
 import { stack } from './stack.ts';
 import { znodes } from './znodes.ts';
 
-/** Names for `--model` and `linearizable('…')`. */
+/** The built-in models, by their names for `--model` and `linearizable('…')`. */
 export const models = {
   register,
   'cas-register': casRegister,

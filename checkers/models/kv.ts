@@ -80,13 +80,13 @@ const shared = {
   name: 'kv',
   summary: 'values under keys: get, put, append, compare-and-set, delete',
   operations: {
-    get: "gives the key's value",
-    read: 'the same as get',
+    get: "returns the key's value",
+    read: 'alias of get',
     put: "sets the key's value",
-    write: 'the same as put',
-    append: 'adds to the end of a text or a list',
+    write: 'alias of put',
+    append: 'appends to a string or a list',
     cas: 'takes [expected, next]',
-    delete: 'makes the key absent',
+    delete: 'deletes the key',
   },
   pure: (operation: ModelOperation) => reads(operation.f) || changesNothing(operation),
   describe(operation: ModelOperation) {

@@ -15,12 +15,14 @@ import { defineModel, type Foresight } from './model.ts';
  */
 export const listAppend = defineModel<readonly Json[]>({
   name: 'list-append',
-  summary: 'a list: append, and read whole',
-  operations: { append: 'adds an element at the end', read: 'gives the whole list' },
+  summary: 'a list: append an element, or read the whole list',
+  operations: { append: 'adds an element at the end', read: 'returns the whole list' },
   init(value = null) {
     if (value === null) return [];
     if (Array.isArray(value)) return value as readonly Json[];
-    throw new UsageError(`list-append starts with a list such as [1, 2], not ${show(value)}`);
+    throw new UsageError(
+      `the initial value of list-append must be a list such as [1, 2], not ${show(value)}`,
+    );
   },
   step(list, { f, argument, result }) {
     if (f === 'append') return [...list, argument];

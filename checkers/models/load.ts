@@ -37,7 +37,7 @@ function builtIn(name: string): Model {
   if (model !== undefined) return model;
   const names = Object.keys(models);
   throw new UsageError(
-    `there is no model "${name}"${didYouMean(name, names)}; there are ${names.join(', ')}`,
+    `unknown model "${name}"${didYouMean(name, names)}; the available models are ${names.join(', ')}`,
   );
 }
 
@@ -56,8 +56,8 @@ async function fromModule(reference: ModelReference): Promise<Model> {
   if (isModel(model)) return model;
   const found = Object.keys(exports).join(', ') || 'nothing';
   throw new UsageError(
-    `the export "${name}" of ${pathOf(reference.module)} is no model: ` +
-      `expected an object with name, summary, operations, init and step (see checkers/models/model.ts); ` +
+    `the export "${name}" of ${pathOf(reference.module)} is not a model: ` +
+      `expected an object with name, summary, operations, init and step (see defineModel); ` +
       `the module exports ${found}`,
   );
 }

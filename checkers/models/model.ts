@@ -6,8 +6,8 @@
  *
  *     export const register = defineModel<Json>({
  *       name: 'register',
- *       summary: 'one value, read and written',
- *       operations: { read: 'gives the value', write: 'sets the value' },
+ *       summary: 'a single value with read and write',
+ *       operations: { read: 'returns the value', write: 'sets the value' },
  *       init: (value = null) => value,
  *       step: (state, { f, argument, result }) => {
  *         if (f === 'write') return argument;
@@ -71,7 +71,7 @@ export interface Model<State = unknown> {
   /** One sentence for `splitbrain list`. */
   readonly summary: string;
   /**
-   * The functions that the model knows, and what each takes and returns. An operation with another `f` is refused.
+   * The functions that the model supports, and what each takes and returns. Any other `f` is rejected.
    */
   readonly operations: Readonly<Record<string, string>>;
   /** The initial state. `value` comes from `--init`. Throw a UsageError if it does not fit. */
@@ -135,7 +135,7 @@ export interface Model<State = unknown> {
   describeState?(state: State): string;
 }
 
-/** Checks the types of a model, and hides the type of its state from callers. */
+/** Defines a model: the sequential behaviour that a linearizability check compares a history with. */
 export function defineModel<State>(model: Model<State>): Model {
   return model;
 }

@@ -80,11 +80,13 @@ function foresee(operations: readonly ModelOperation[]): Foresight<JsonObject> {
 export const multiList = defineModel<JsonObject>({
   name: 'multi-list',
   summary: 'several lists, appended to and read whole in transactions',
-  operations: { txn: 'takes [["r", key, nil], ["append", key, element], …], gives it with the lists read' },
+  operations: { txn: 'takes [["r", key, nil], ["append", key, element], …], returns it with the lists read' },
   init(value = null) {
     if (value === null) return {};
     if (isJsonObject(value)) return value;
-    throw new UsageError(`multi-list starts with an object such as {"x": [1]}, not ${show(value)}`);
+    throw new UsageError(
+      `the initial value of multi-list must be an object such as {"x": [1]}, not ${show(value)}`,
+    );
   },
   step(lists, operation) {
     let next = lists;

@@ -45,11 +45,15 @@ function leavesAlone(first: readonly RegisterStep[], second: readonly RegisterSt
 export const multiRegister = defineModel<JsonObject>({
   name: 'multi-register',
   summary: 'several registers, read and written in transactions',
-  operations: { txn: 'takes [["read", key, nil], ["write", key, value], …], gives it with the values read' },
+  operations: {
+    txn: 'takes [["read", key, nil], ["write", key, value], …], returns it with the values read',
+  },
   init(value = null) {
     if (value === null) return {};
     if (isJsonObject(value)) return value;
-    throw new UsageError(`multi-register starts with an object such as {"x": 0, "y": 0}, not ${show(value)}`);
+    throw new UsageError(
+      `the initial value of multi-register must be an object such as {"x": 0, "y": 0}, not ${show(value)}`,
+    );
   },
   step(registers, operation) {
     let next = registers;

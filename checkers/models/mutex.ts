@@ -13,11 +13,11 @@ type Lock = 'unlocked' | 'locked';
 export const mutex = defineModel<Lock>({
   name: 'mutex',
   summary: 'a lock: acquire when free, release when held',
-  operations: { acquire: 'takes the lock', release: 'frees the lock' },
+  operations: { acquire: 'takes the lock', release: 'releases the lock' },
   init(value = null) {
     if (value === null || value === 'unlocked') return 'unlocked';
     if (value === 'locked') return value;
-    throw new UsageError(`mutex starts "unlocked" or "locked", not ${show(value)}`);
+    throw new UsageError(`the initial value of mutex must be "unlocked" or "locked", not ${show(value)}`);
   },
   step(lock, { f }) {
     if (f === 'acquire') return lock === 'unlocked' ? 'locked' : undefined;

@@ -1,5 +1,5 @@
 /**
- * Counts the operations whose answers could have shown a violation. A write fits everywhere, so a history of writes
+ * Counts the operations whose results could have shown a violation. A write fits everywhere, so a history of writes
  * alone has an order whatever the system did. A read, a compare-and-set, a dequeue or an acquire can be refused.
  *
  * A user's model need not say which operations can be refused, so this file finds out by trial. An operation observes
@@ -65,9 +65,9 @@ export function countObserving(
 /** The `examined` field of a check against a model. */
 export function examinedAnswers(judged: number): Examined {
   const remedy =
-    'Writes alone fit every order. Make sure that reads, or other operations whose answers depend on the state, ' +
+    'Writes alone cannot show a violation. Make sure that reads, or other operations that observe the state, ' +
     'complete with `ok`.';
-  return { judged, what: 'answers', remedy };
+  return { judged, what: 'responses', remedy };
 }
 
 function isDeclared(model: Model, property: 'blind' | 'pure', operation: ModelOperation): boolean {

@@ -36,8 +36,8 @@ export const priorityQueue = defineModel<readonly Decimal[]>({
   summary: 'a priority queue of numbers: the greatest first',
   operations: {
     insert: 'adds a number',
-    poll: 'takes the greatest number, or gives nil if empty',
-    peek: 'gives the greatest number and leaves it, or nil if empty',
+    poll: 'takes the greatest number, or returns nil if empty',
+    peek: 'returns the greatest number without removing it, or nil if empty',
   },
   init: (value) => elementsOf('priority-queue', value).map(number).sort(compare),
   step(ascending, operation) {

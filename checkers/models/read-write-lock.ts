@@ -14,17 +14,17 @@ export const readWriteLock = defineModel<number>({
   name: 'read-write-lock',
   summary: 'a lock for many readers or one writer',
   operations: {
-    'acquire-read': 'takes the lock beside other readers',
-    'release-read': 'lets go as a reader',
-    'acquire-write': 'takes the lock alone',
-    'release-write': 'lets go as the writer',
+    'acquire-read': 'acquires a shared read lock',
+    'release-read': 'releases a read lock',
+    'acquire-write': 'acquires the exclusive write lock',
+    'release-write': 'releases the write lock',
   },
   init(value = null) {
     if (value === null || value === 'unlocked') return 0;
     if (value === 'write-locked') return WRITER;
     if (typeof value === 'number' && Number.isInteger(value) && value >= 0) return value;
     throw new UsageError(
-      `read-write-lock starts "unlocked", "write-locked" or with a number of readers, not ${show(value)}`,
+      `the initial value of read-write-lock must be "unlocked", "write-locked" or a reader count, not ${show(value)}`,
     );
   },
   step: (holders, { f }) => nextHolders(holders, f),

@@ -11,8 +11,8 @@ import type { ModelOperation } from './operation.ts';
 /** The model of a register. It starts with `init`, or nil. */
 export const register = defineModel<Json>({
   name: 'register',
-  summary: 'one value, read and written',
-  operations: { read: 'gives the value', write: 'sets the value' },
+  summary: 'a single value with read and write',
+  operations: { read: 'returns the value', write: 'sets the value' },
   init: (value = null) => value,
   step(value, { f, argument, result }) {
     if (f === 'write') return argument;

@@ -16,11 +16,13 @@ interface Permits {
 export const semaphore = defineModel<Permits>({
   name: 'semaphore',
   summary: 'a number of permits: acquire while there are some, release when held',
-  operations: { acquire: 'takes a permit', release: 'gives one back' },
+  operations: { acquire: 'takes a permit', release: 'releases a permit' },
   init(value = null) {
     if (value === null) return { held: 0, total: 1 };
     if (typeof value === 'number' && Number.isInteger(value) && value > 0) return { held: 0, total: value };
-    throw new UsageError(`semaphore starts with its number of permits such as 3, not ${show(value)}`);
+    throw new UsageError(
+      `the initial value of semaphore must be a number of permits such as 3, not ${show(value)}`,
+    );
   },
   step({ held, total }, { f }) {
     if (f === 'acquire') return held < total ? { held: held + 1, total } : undefined;

@@ -64,8 +64,8 @@ export const set = defineModel<Elements>({
   operations: {
     add: 'adds an element',
     remove: 'removes an element',
-    contains: 'gives true or false for an element',
-    read: 'gives all elements, as a set or a list',
+    contains: 'returns true or false for an element',
+    read: 'returns all elements, as a set or a list',
   },
   init: (value = null) => elementsOf(whole(value)),
   step(elements, { f, argument, result }) {

@@ -13,8 +13,8 @@ export const stack = defineModel<readonly Json[]>({
   summary: 'a stack: last in, first out',
   operations: {
     push: 'adds an element on top',
-    pop: 'takes the element on top, or gives nil if empty',
-    peek: 'gives the element on top and leaves it, or nil if empty',
+    pop: 'takes the element on top, or returns nil if empty',
+    peek: 'returns the element on top without removing it, or nil if empty',
   },
   init: (value) => elementsOf('stack', value),
   step(items, operation) {

@@ -60,7 +60,7 @@ function requestOf({ f, argument }: ModelOperation): Request {
 function fieldsOf({ f, result }: ModelOperation): Readonly<Record<string, Json>> | undefined {
   if (result === undefined || isJsonObject(result)) return result;
   if (f === 'get' && result === null) return {};
-  throw new UsageError(`${f} gives an object, not ${show(result)}`);
+  throw new UsageError(`${f} must return an object, not ${show(result)}`);
 }
 
 /** The zxid of the change. Null if it is unknown, undefined if it cannot follow the earlier changes. */
@@ -179,15 +179,15 @@ export const znodes = defineModel<Parent>({
   summary: 'nodes under a parent of a tree: create, set, get, delete, children',
   operations: {
     create:
-      'takes { name, data, sequential }, gives { name, zxid }: the name that was given, with a number if sequential',
-    set: 'takes { name, data, version }, gives { version, zxid }',
-    get: 'takes { name }, gives { data, version, zxid } or nil',
-    delete: 'takes { name, version }, gives { zxid }',
-    children: 'gives the names, sorted',
+      'takes { name, data, sequential }, returns { name, zxid }: the name that was given, with a number if sequential',
+    set: 'takes { name, data, version }, returns { version, zxid }',
+    get: 'takes { name }, returns { data, version, zxid } or nil',
+    delete: 'takes { name, version }, returns { zxid }',
+    children: 'returns the names, sorted',
   },
   init(value = null) {
     if (value === null) return { numbered: 0, last: 0, nodes: {} };
-    throw new UsageError(`znodes starts without nodes (nil), not with ${show(value)}`);
+    throw new UsageError(`the initial value of znodes must be nil (no nodes), not ${show(value)}`);
   },
   step(parent, operation) {
     const { f, result } = operation;

@@ -37,7 +37,7 @@ interface Bound {
   readonly time: number;
 }
 
-/** The requests of one balancer whose owner had room, and was not the only backend. */
+/** The requests of one balancer whose preferred backend had capacity, and was not the only backend. */
 function boundRequests(name: string, log: readonly LogEntry[], { epsilon, ringOf }: Options): Bound[] {
   const balancer = new Balancer(name, epsilon);
   const bound: Bound[] = [];
@@ -63,14 +63,14 @@ function boundRequests(name: string, log: readonly LogEntry[], { epsilon, ringOf
 function misplaced({ value: key, balancer, owner, backend, time }: Bound): Problem {
   const from = { logged: time };
   const lanes: Lane[] = [
-    { name: owner, node: owner, marks: [{ from, label: 'owns the key, and has room', look: 'state' }] },
+    { name: owner, node: owner, marks: [{ from, label: 'owns the key, and has capacity', look: 'state' }] },
     { name: backend, node: backend, marks: [{ from, label: 'gets the request', look: 'wrong' }] },
   ];
   return {
     title: `Key ${show(key)} went to ${backend}, and not to ${owner}`,
     kind: 'request passed its owner',
-    sentence: `Balancer ${balancer} sent key ${show(key)} to ${backend}, though its owner ${owner} had room.`,
-    explanation: `By the log of ${balancer}, one more request would have kept ${owner} within the bound.`,
+    sentence: `Balancer ${balancer} sent key ${show(key)} to ${backend}, though its owner ${owner} had spare capacity.`,
+    explanation: `According to the log of ${balancer}, one more request would have kept ${owner} within the bound.`,
     mismatch: { expected: owner, got: backend },
     nodes: [balancer],
     figures: [{ shape: 'lanes', title: `Where ${balancer} sent key ${show(key)}`, lanes }],
@@ -93,7 +93,7 @@ function unlogged(history: History, logs: CheckContext['logs']): (Problem & { re
     const { backend = null } = answerOf(call);
     if (f !== 'request' || completion?.type !== 'ok') return [];
     if (known.has(canonical([completion.node ?? null, key, backend]))) return [];
-    const did = `was answered by ${show(backend)}, but the balancer's log has no such request for key ${show(key)}`;
+    const did = `was handled by ${show(backend)}, but the balancer's log has no such request for key ${show(key)}`;
     return {
       value: show(key),
       title: `The request for key ${show(key)} is not in the log`,
@@ -104,7 +104,7 @@ function unlogged(history: History, logs: CheckContext['logs']): (Problem & { re
   });
 }
 
-/** `key-affinity`: false if a request passed an owner that was up and had room, or if the log hides a request. */
+/** Fails if a request passed an owner that was up and had room, or if the log hides a request. */
 export function keyAffinity(options: Options): Checker {
   return {
     name: 'key-affinity',
@@ -117,11 +117,16 @@ export function keyAffinity(options: Options): Checker {
       ];
       const examined = {
         judged: bound.length,
-        what: 'requests whose owner had room',
+        what: 'requests whose preferred backend had capacity',
         remedy: 'A balancer must log "assigned" with the key of a request, and have at least two backends.',
       };
       return requireEvidence(
-        verdictOn(`${plural(bound.length, 'request')} whose owner had room`, findings, {}, examined),
+        verdictOn(
+          `${plural(bound.length, 'request')} whose preferred backend had capacity`,
+          findings,
+          {},
+          examined,
+        ),
       );
     },
   };

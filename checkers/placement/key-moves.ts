@@ -40,7 +40,7 @@ export type Locator = (logs: CheckContext['logs']) => KeyPlaces | undefined;
 
 export type Damage = Pick<Problem, 'key' | 'kind'>;
 
-/** Adds the moves and the table to a checker whose problems each have a key, a kind and a figure of lanes. */
+/** Wraps a checker so that its report shows how keys moved. Each problem needs a key, a kind and a lanes figure. */
 export function withKeyLives(checker: Checker, locate: Locator): Checker {
   return {
     ...checker,
@@ -80,7 +80,7 @@ function withMoves(problem: Problem, places: KeyPlaces, { startedMs }: Sources):
   }));
   const rest =
     moves.length > shown.length ? `, with ${shown.length} of its ${moves.length} moves at that time` : '';
-  const title = `The life of key ${show(key)} (${places.rangeOf(key)})${rest}`;
+  const title = `The history of key ${show(key)} (${places.rangeOf(key)})${rest}`;
   return { ...problem, figures: figures.with(0, { ...calls, title, lanes: [...calls.lanes, ...owners] }) };
 }
 
@@ -140,7 +140,7 @@ function damageTable(ranges: readonly Range[], damages: readonly Damage[]): Tabl
   const cellOf = (number: number): Cell => (number === 0 ? 0 : { wrong: number });
   return {
     shape: 'table',
-    title: 'Keys that went wrong, by range',
+    title: 'Keys with violations, by range',
     columns: ['Range', 'Keys', ...columns.map(capitalized)],
     rows: shown.map(([name, keys]) => [name, keys.length, ...countsOf(keys).map(cellOf)]),
   };

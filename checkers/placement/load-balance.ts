@@ -70,9 +70,9 @@ export class Balancer {
     if (!this.up.includes(backend)) {
       this.#report(backend, 'gets a request, but is not up', {
         kind: 'request to a backend that is not up',
-        sentence: `Balancer ${this.#name} sent a request to ${backend}, which was not among its backends that are up.`,
+        sentence: `Balancer ${this.#name} sent a request to ${backend}, which it did not list as healthy.`,
         title: `${backend} got a request though it was not up`,
-        explanation: `By ${this.#name}'s log, requests could go to ${this.up.join(' ')}, and one went to ${backend}.`,
+        explanation: `In ${this.#name}'s log, requests could go to ${this.up.join(' ')}, and one went to ${backend}.`,
       });
       return;
     }
@@ -86,7 +86,7 @@ export class Balancer {
       mismatch: { expected: `at most ${plural(bound, 'request')}`, got: String(load) },
       title: `${backend} was overloaded: ${load} requests, and the bound is ${bound}`,
       explanation:
-        `By ${this.#name}'s log, ${backend} had ${load} of ${total} requests in progress at ` +
+        `In ${this.#name}'s log, ${backend} had ${load} of ${total} requests in progress at ` +
         `${plural(this.up.length, 'backend')}. ` +
         `The bound is (1 + ${this.#epsilon}) times the mean, rounded up: ${bound}.`,
     });
@@ -99,10 +99,10 @@ export class Balancer {
       const load = this.#loadOf(backend);
       this.#report(backend, 'is removed', {
         kind: 'backend removed while busy',
-        sentence: `Balancer ${this.#name} removed ${backend} while ${plural(load, 'request')} waited for its answer.`,
+        sentence: `Balancer ${this.#name} removed ${backend} while ${plural(load, 'request')} waited for its response.`,
         title: `${backend} left with ${plural(load, 'request')} in progress`,
         explanation:
-          `By ${this.#name}'s log, ${backend} was removed from the members with ${plural(load, 'request')} ` +
+          `In ${this.#name}'s log, ${backend} was removed from the members with ${plural(load, 'request')} ` +
           'still open. A backend must finish its requests before it leaves.',
       });
     }
@@ -148,7 +148,7 @@ function namesIn(value: Json): readonly string[] {
 }
 
 /**
- * A checker of load balancers. False if a backend got more than its bound, got a request while it was not up, or left
+ * Checks a load balancer. Fails if a backend got more than its bound, got a request while it was not up, or left
  * with requests in progress. `unknown` if no balancer logged a request.
  *
  * @example loadBalance({ epsilon: 0.25 })
@@ -165,7 +165,7 @@ export function loadBalance({ epsilon }: { readonly epsilon: number }): Checker 
       const requests = balancers.reduce((sum, balancer) => sum + balancer.requests, 0);
       const problems = balancers.flatMap((balancer) => balancer.problems);
       const violations = problems.length;
-      const outcome = violations === 0 ? 'no backend had too many' : plural(violations, 'problem');
+      const outcome = violations === 0 ? 'no backend was overloaded' : plural(violations, 'problem');
       return requireEvidence({
         valid: violations === 0,
         summary: `${plural(requests, 'request')} went to backends: ${outcome}.`,

@@ -113,7 +113,7 @@ function disagreements([first, ...others]: readonly Placement[]): Problem[] {
         title: `Different owners in epoch ${first.epoch}: ${nodes}`,
         explanation: `Two placements of one epoch differ for ${told(keys, [first, other])}. ${cause}`,
         kind: 'different owners',
-        sentence: `In one epoch, ${other.node} gave ${shareOf(keys, first)} other owners than ${first.node} did.`,
+        sentence: `In one epoch, ${other.node} assigned ${shareOf(keys, first)} to different owners than ${first.node} did.`,
         ...sideBySide(keys, [first, other]),
       },
     ];
@@ -136,9 +136,9 @@ function needlessMoves(before: Placement, after: Placement): Problem[] {
       explanation:
         `The members changed from ${listed(before)} (by ${before.node}) to ${listed(after)} (by ${after.node}). This ` +
         `moved ${told(keys, [before, after])}. A join may move keys only to the newcomer, and a leave only the keys ` +
-        'of the leaver.',
+        'of the member that left.',
       kind: 'needless moves',
-      sentence: `A change of members moved ${shareOf(keys, before)} between nodes that neither joined nor left.`,
+      sentence: `A membership change moved ${shareOf(keys, before)} between nodes that neither joined nor left.`,
       ...sideBySide(keys, [before, after]),
     },
   ];
@@ -154,7 +154,7 @@ function unowned(placement: Placement): Problem[] {
       title: `Keys without an owner in epoch ${epoch}, on ${node}`,
       explanation:
         `${node} finds no member for ${told(keys, [placement])}. Every key must belong to a member. After the last ` +
-        'point, the ring begins again.',
+        'point, the hash ring must wrap around.',
       kind: 'keys without an owner',
       sentence: `${node} found no owner among the members for ${shareOf(keys, placement)}.`,
       ...sideBySide(keys, [placement]),
@@ -208,7 +208,7 @@ function chanceOfLoad(keys: number, samples: number, own: number, total: number)
 }
 
 /**
- * False if nodes place keys differently in one epoch, a change of members moved other keys than it must, a key has no
+ * Fails if nodes place keys differently in one epoch, a membership change moved keys unnecessarily, a key has no
  * owner, or a member has far more than its share. `unknown` if no node logged a placement.
  */
 export const placement: Checker = {
@@ -230,7 +230,7 @@ export const placement: Checker = {
       problems: firstProblems(problems, PROBLEMS_MAX),
       examined: {
         judged: all.length,
-        what: 'placements',
+        what: 'key placements',
         remedy: `Nodes must log "${EVENT}" with an epoch, the members, and the owners of some keys.`,
       },
       details: { placements: all.length, epochs: epochs.length },

@@ -143,7 +143,7 @@ function unrequestedProblem({ operation, key, value }: UnrequestedRead): Problem
 }
 
 /**
- * False if the digests of two nodes differ, a slot was applied out of order, or a value was read that no client had
+ * Fails if the digests of two nodes differ, a slot was applied out of order, or a value was read that no client had
  * requested. `unknown` if no digests could be compared.
  */
 export const agreement: Checker = {
@@ -174,7 +174,7 @@ export const agreement: Checker = {
       problems,
       examined: {
         judged,
-        what: 'comparable digests',
+        what: 'replica state digests',
         remedy: `Nodes must log "${APPLIED}" with an index and a digest, at the same indexes. If they do, run longer.`,
       },
       details: { notes: notes.length, compared: compared.length },

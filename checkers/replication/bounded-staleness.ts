@@ -133,7 +133,7 @@ function check(history: History, maxNs: number): Verdict {
 }
 
 /**
- * `staleness`: for `read`, `write` and `delete` of single keys. False if a read was staler than the bound. `unknown` if
+ * Checks `read`, `write` and `delete` for bounded staleness. Fails if a read was staler than the bound. `unknown` if
  * a value that was read had been written twice.
  */
 export function boundedStaleness({ maxStalenessMs }: StalenessBound): Checker {

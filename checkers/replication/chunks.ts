@@ -27,7 +27,7 @@ interface Acknowledged {
 }
 
 /**
- * `chunk-replication`: false if fewer than two servers have written an acknowledged chunk. One is enough in a cluster
+ * Fails if fewer than two servers have written an acknowledged chunk. One is enough in a cluster
  * of two nodes, where the other is the master. `unknown` without logs, or if no answer names a chunk.
  */
 export const chunkReplication: Checker = {

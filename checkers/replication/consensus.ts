@@ -26,7 +26,7 @@ import { earlierWords } from '../common/blame.ts';
 import { examinedBy, type Vocabulary } from '../common/vocabulary.ts';
 import { NANOS_PER_MS } from '../../harness/base/time.ts';
 
-const WORDS: Vocabulary = { what: 'decided instances', needed: [['propose'], ['read']] };
+const WORDS: Vocabulary = { what: 'consensus decisions', needed: [['propose'], ['read']] };
 const EVENT = 'chosen';
 /** Number of values of one instance that are drawn. */
 const VALUES_SHOWN = 3;
@@ -236,7 +236,7 @@ function problemsOf(instance: Instance, startedMs: number | undefined): Sketch[]
 }
 
 /**
- * False if an instance decided two values or one that was not proposed, or if it lost its decision. `unknown` if no
+ * Fails if an instance decided two values or one that was not proposed, or if it lost its decision. `unknown` if no
  * instance decided.
  */
 export const consensus: Checker & Named<'consensus'> = {

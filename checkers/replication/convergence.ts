@@ -1,7 +1,7 @@
 /**
  * Convergence: once clients and faults have come to rest, all replicas of a key hold the same. The operation `copies`
  * shows it. It waits until the nodes' own copies of a key are equal, and returns them by node: `{ n1: copy, … }`. If
- * they still differ when its time is over, it fails with the error `{ copies }`. Let the test end with this operation
+ * they still differ when its time is over, it fails with the error `{ copies }`. End the test with this operation
  * for each key.
  *
  * A copy can be any JSON. If it is a list of siblings that carry their version vectors, they must obey these rules too:
@@ -81,7 +81,7 @@ function judge(calls: readonly Call[], lastFault: number): Verdict {
     ],
     { replicas },
   );
-  const verdict = { ...found, examined: { judged: replicas, what: 'copies' } };
+  const verdict = { ...found, examined: { judged: replicas, what: 'replica states' } };
   if (verdict.valid === false || (asked.at(-1)?.completion?.type === 'ok' && replicas > 0)) return verdict;
   const explanation =
     'After the last write and the last fault, no operation "copies" succeeded, and the replicas did not have enough ' +
@@ -104,7 +104,7 @@ function differenceIn(asked: readonly Call[]): Flaw[] {
   const nodes = [first[0], other[0]];
   const text = differenceWords(last, nodes);
   const sentence =
-    `${formatList(nodes)} still held different copies${key === null ? '' : ` of key ${show(key)}`} ` +
+    `${formatList(nodes)} still held different values${key === null ? '' : ` of key ${show(key)}`} ` +
     `after ${spanWords(waitedNs)} without writes or faults.`;
   return [{ value: key, title: 'Replicas stay different', text, sentence, nodes, call }];
 }
@@ -175,7 +175,7 @@ function ambiguousIn(copies: readonly Copy[]): Flaw[] {
       known.set(name, first);
       if (equal(first.value, sibling.value)) continue;
       const title = `Version ${sibling.dot.join('/')} has two values`;
-      const text = `${node} has the value ${show(sibling.value)} for it, and another copy ${show(first.value)}.`;
+      const text = `${node} has the value ${show(sibling.value)} for it, and another replica has ${show(first.value)}.`;
       flaws.set(name, { value: sibling.value, title, text, nodes: [node], call });
     }
   }
@@ -205,7 +205,7 @@ function explain(kind: string): (flaw: Flaw) => Problem {
   };
 }
 
-/** `convergence`: false if replicas stay different. `unknown` if their copies could not be compared. */
+/** Fails if replicas stay different. `unknown` if their copies could not be compared. */
 export const convergence: Checker & Named<'convergence'> = {
   name: 'convergence',
   check(history, context) {

@@ -156,7 +156,7 @@ export function explainDigests(
   const slot = `slot ${one.index}${ofService(service)}`;
   const nodes = [...new Set([one.node, other.node])];
   if (commands === undefined) {
-    const who = nodes.length === 1 ? `Two lives of ${one.node}` : formatList(nodes);
+    const who = nodes.length === 1 ? `Before and after a restart, ${one.node}` : formatList(nodes);
     return {
       sentence: `${who} applied different commands in ${slot} or before it.`,
       nodes,

@@ -83,7 +83,7 @@ export const interruption: Checker = {
   check(history) {
     const { longest, keys, neverServed } = findInterruptions(history);
     const examined = { judged: keys, what: 'keys' };
-    const without = neverServed.length === 0 ? '' : ` ${neverServed.length} keys never had an answer.`;
+    const without = neverServed.length === 0 ? '' : ` ${neverServed.length} keys never got a response.`;
     if (longest === undefined)
       return {
         valid: true,
@@ -98,7 +98,7 @@ export const interruption: Checker = {
       valid: true,
       summary:
         `The longest interruption was ${lengthMs.toFixed(0)} ms: clients asked for key ${canonical(key)} ` +
-        `from ${(from / NANOS_PER_SECOND).toFixed(2)} s on without an answer.${without}`,
+        `from ${(from / NANOS_PER_SECOND).toFixed(2)} s on without a response.${without}`,
       problems: [],
       examined,
       details: { key, atMs, lengthMs, neverServed },

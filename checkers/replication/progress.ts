@@ -28,15 +28,15 @@ const isDone = ({ completion }: Call): boolean => completion?.type === 'ok';
 
 /** For example `n1 and n2 were taken away (kill)`. */
 function taken({ away, kind }: ProgressStart): string {
-  if (kind === null) return 'no node was taken away';
-  return `${formatList(away)} ${away.length === 1 ? 'was' : 'were'} taken away (${kind})`;
+  if (kind === null) return 'no node was made unavailable';
+  return `${formatList(away)} ${away.length === 1 ? 'was' : 'were'} made unavailable (${kind})`;
 }
 
-/** For example `n3 said role "leader", epoch 12; n4 …; n1 gave no answer`. The majority comes first. */
+/** For example `n3 said role "leader", epoch 12; n4 …; n1 did not respond`. The majority comes first. */
 function statuses({ start, stop }: ProgressPhase): string {
   const told = (node: string): string => {
     const status: Json = stop?.nodes[node] ?? null;
-    if (status === null) return `${node} gave no answer`;
+    if (status === null) return `${node} did not respond`;
     if (!isJsonObject(status)) return `${node} said ${JSON.stringify(status)}`;
     const fields = Object.entries(status).map(([name, value]) => `${name} ${JSON.stringify(value)}`);
     return `${node} said ${fields.join(', ')}`;
@@ -55,7 +55,9 @@ function standstill({ start, window: [from, to] }: ProgressPhase, attempts: numb
     title: 'Who was connected',
     lanes: [
       lane(start.alone.join(', '), 'running and connected', 'state'),
-      ...(start.kind === null ? [] : [lane(start.away.join(', '), `taken away (${start.kind})`, 'refused')]),
+      ...(start.kind === null
+        ? []
+        : [lane(start.away.join(', '), `made unavailable (${start.kind})`, 'refused')]),
       lane('clients', `${plural(attempts, 'attempt')}, no success in ${spanWords(to - from)}`, 'wrong'),
     ],
   };
@@ -66,10 +68,10 @@ function noProgress(phase: ProgressPhase, stuck: readonly string[]): Verdict {
   const [from, to] = window;
   const alone = formatList(start.alone);
   const failed = phase.calls.filter(({ invoke }) => stuck.includes(invoke.f));
-  const told = `${alone}, left alone, completed no ${stuck.join(' and no ')} in ${seconds(to - from)}`;
+  const told = `${alone}, a healthy majority, completed no ${stuck.join(' and no ')} in ${seconds(to - from)}`;
   const errors = errorWords(failed.map(({ completion }) => completion));
   const explanation =
-    `At ${seconds(from)} no fault was in force and all nodes were healthy. Then ${taken(start)}. The majority that ` +
+    `At ${seconds(from)} no fault was active and all nodes were healthy. Then ${taken(start)}. The majority that ` +
     `was left, ${alone}, was running and connected, ` +
     `and had ${seconds(start.limitMs * NANOS_PER_MS)} to make progress. ` +
     `Clients tried ${formatList(stuck)} ${plural(failed.length, 'time')} and never succeeded: ${errors}. ` +
@@ -97,10 +99,10 @@ function madeProgress({ start, calls, window }: ProgressPhase, tried: readonly s
   return {
     valid: true,
     summary:
-      `${formatList(start.alone)}, left alone${without}, completed ${formatList(tried)} ` +
+      `${formatList(start.alone)}, a healthy majority${without}, completed ${formatList(tried)} ` +
       `within ${seconds(tookNs)} of ${allowed}.`,
     problems: [],
-    examined: { judged: calls.length, what: 'attempts' },
+    examined: { judged: calls.length, what: 'attempted operations' },
     details: { tookMs: tookNs / NANOS_PER_MS },
   };
 }
@@ -115,17 +117,20 @@ function judge(phase: ProgressPhase): Verdict {
   const tried = [...new Set(calls.map(({ invoke }) => invoke.f))];
   const stuck = tried.filter((f) => !calls.some((call) => call.invoke.f === f && isDone(call)));
   if (stop === undefined)
-    return unknown('Interrupted', `The test ended before ${alone}, left alone, could make progress.`);
+    return unknown('Interrupted', `The test ended before ${alone}, a healthy majority, could make progress.`);
   if (tried.length === 0)
-    return unknown('Nothing tried', `No client tried any operation while ${alone} were left alone.`);
+    return unknown(
+      'Nothing tried',
+      `No client tried any operation while the progress of ${alone} was being checked.`,
+    );
   if (stuck.length > 0) return noProgress(phase, stuck);
   if (stop.confirmed) return madeProgress(phase, tried);
-  const missed = `${alone} made progress, but no probe confirmed that ${formatList(start.away)} were gone.`;
+  const missed = `${alone} made progress, but no probe confirmed that ${formatList(start.away)} were unavailable.`;
   return unknown('Isolation not confirmed', missed);
 }
 
 /**
- * False if clients tried a kind of operation while a majority was left alone, and it never succeeded. `unknown` if
+ * Fails if clients tried a kind of operation while a majority was healthy, and it never succeeded. `unknown` if
  * the phase was interrupted, or no probe saw that the minority was gone. It does not apply to histories without
  * such a phase.
  */
@@ -137,7 +142,7 @@ export const progress: Checker & Named<'progress'> = {
     if (phase !== undefined) return judge(phase);
     return unknown(
       'No majority was left alone',
-      'The history has no phase in which a majority was left alone.',
+      'The history has no phase that checks whether a healthy majority makes progress.',
     );
   },
 };

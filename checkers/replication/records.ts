@@ -43,7 +43,7 @@ interface Placed {
 type Missed = Placed & { readonly read: Answered };
 
 /**
- * `record-append`: false if a read began after a record was acknowledged, and does not have it whole at its offset.
+ * Fails if a read began after a record was acknowledged, and does not have it whole at its offset.
  * `unknown` if no record was acknowledged, or if one was never read afterwards.
  */
 export const recordAppend: Checker = {
@@ -69,7 +69,7 @@ export const recordAppend: Checker = {
 };
 
 /**
- * `record-integrity`: false if a read returns anything but whole records that clients had begun to append to this
+ * Fails if a read returns anything but whole records that clients had begun to append to this
  * file. `unknown` if no read returned any text.
  */
 export const recordIntegrity: Checker = {
@@ -153,7 +153,7 @@ function mismatchOf(record: string, offset: number, text: string): NonNullable<P
   const skipped = same < LETTERS_SHOWN ? 0 : same;
   const at = offset + skipped;
   return {
-    expected: `${skipped === 0 ? '' : 'it to go on with '}${beginning(record.slice(skipped))} at byte ${at}`,
+    expected: `${skipped === 0 ? '' : 'it to continue with '}${beginning(record.slice(skipped))} at byte ${at}`,
     got: offset + same < text.length ? beginning(text.slice(at)) : `a file of ${plural(text.length, 'byte')}`,
   };
 }
@@ -199,5 +199,5 @@ function placedBy(append: Answered): Placed {
 
 function textOf({ f, index, value }: Operation): string {
   if (typeof value === 'string') return value;
-  throw new UsageError(`operation ${index}: expected a text as the value of ${f}, got ${show(value)}`);
+  throw new UsageError(`operation ${index}: expected a string as the value of ${f}, got ${show(value)}`);
 }

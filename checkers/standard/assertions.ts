@@ -32,10 +32,14 @@ function ofLog(node: string, entry: AssertionEntry, startedMs: number | undefine
   const when = ms === undefined ? '' : ms < 0 ? ' before the test began' : ` after ${formatDuration(ms)}`;
   const details = 'details' in entry ? `, with ${canonical(entry['details'])}` : '';
   const marks = [
-    { from: { logged: timeOf(entry) }, label: `invariant broken${details}`, look: 'wrong' } as const,
+    { from: { logged: timeOf(entry) }, label: `invariant violated${details}`, look: 'wrong' } as const,
   ];
   return {
-    ...problemOf(name, `${node} broke its invariant "${name}"${when}.`, `Its condition was false${details}.`),
+    ...problemOf(
+      name,
+      `${node} violated its invariant "${name}"${when}.`,
+      `Its condition was false${details}.`,
+    ),
     ...(typeof entry['at'] === 'string' && { stack: entry['at'] }),
     nodes: [node],
     figures: [{ shape: 'lanes', title: `The log of ${node}`, lanes: [{ name: node, node, marks }] }],
@@ -47,14 +51,18 @@ function ofHistory({ time, value: { broken, node, statuses = {}, unconfirmed } }
   const window = [time, time] as const;
   if (node !== undefined)
     return {
-      ...problemOf(broken, `${node} broke its ${what}.`, 'Its log lacks the entry.'),
+      ...problemOf(
+        broken,
+        `${node} violated its ${what}.`,
+        'The log of the node has no entry with the details.',
+      ),
       window,
       nodes: [node],
     };
   const sentence =
     unconfirmed === true
-      ? `The nodes seemed to break the ${what}, but the fields that it reads never stood still to confirm that.`
-      : `The nodes broke the ${what}.`;
+      ? `The nodes may have violated the ${what}, but their status fields kept changing, so this is unconfirmed.`
+      : `The nodes violated the ${what}.`;
   const seen = Object.entries(statuses).map(([id, status]) => `${id} ${canonical(status)}`);
   const problem = problemOf(broken, sentence, `The nodes' statuses were: ${seen.join('; ')}.`);
   return { ...problem, window, nodes: Object.keys(statuses) };
@@ -66,7 +74,7 @@ function ofClients(history: History): Problem[] {
   for (const entry of history) {
     const name = brokenInClient(entry);
     if (name === undefined) continue;
-    const sentence = `A client broke its invariant "${name}".`;
+    const sentence = `A client violated its invariant "${name}".`;
     const problem = problemOf(name, sentence, `Its condition was false during ${entry.f}.`);
     if (!problems.has(problemKind(problem)))
       problems.set(problemKind(problem), { ...problem, culprit: entry.index });
@@ -79,7 +87,7 @@ function summaryOf({ sentence, stack }: Partial<Problem> = {}): string | undefin
   return stack === undefined ? sentence : sentence?.replace(/\.$/, () => `, at ${stack}.`);
 }
 
-/** False if an `always` or an invariant of the target was broken. Applies only if the run tested one. */
+/** Fails if an `always` or an invariant of the target was broken. Applies only if the run tested one. */
 export const assertions: Checker = {
   name: ASSERTIONS,
   prefixClosed: true,

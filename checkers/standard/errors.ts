@@ -56,7 +56,7 @@ export function commonestError(operations: readonly Operation[]): string | undef
 
 function kindsIn(completions: readonly (Operation | undefined)[]): string[][] {
   return largestFirst(
-    completions.map((completion) => textOf(completion?.error ?? 'no answer')),
+    completions.map((completion) => textOf(completion?.error ?? 'no response')),
     kindOf,
   );
 }
@@ -94,10 +94,10 @@ function clientBug({ error, operations }: ErrorGroup): Problem {
   return {
     title: 'The client has a bug',
     explanation:
-      `The target's client threw ${operations.length} times instead of answering: ${thrown}. ` +
+      `The target's client threw ${operations.length} times instead of returning a result: ${thrown}. ` +
       'It is unknown what these operations did.',
     operations: operations.map(({ index }) => index),
-    sentence: `The target's client threw instead of answering ${first.f}, so the outcome is unknown.`,
+    sentence: `The target's client threw an unexpected error during ${first.f}, so the outcome is unknown.`,
     culprit: first.index,
   };
 }
@@ -154,10 +154,10 @@ function unexplained(f: string, outcomes: readonly Operation[], logs: CheckConte
   const stack = failed.find((entry) => 'stack' in entry && kinds.has(kindOf(entry['error'])))?.['stack'];
   const problem = {
     ...(typeof stack === 'string' && { stack }),
-    title: `${f} mostly errs without a fault`,
+    title: `${f} usually fails even without a fault`,
     kind: 'errors without a fault',
     origin: `${f}: ${messageTemplate(kindsIn(erred)[0][0])}`,
-    sentence: `${erred.length} of ${outcomes.length} operations "${f}" ended in an error while no fault was in force.`,
+    sentence: `${erred.length} of ${outcomes.length} operations "${f}" ended in an error while no fault was active.`,
     explanation: `The errors were ${errorWords(erred)}. No fault explains them. ${remedy}`,
     operations: [first.index, last.index],
     culprit: first.index,
@@ -189,7 +189,7 @@ export const errors: Checker = {
       problems: [...found.map(({ problem }) => problem), ...bugs],
       examined: {
         judged: history.filter((entry) => isClient(entry) && entry.type !== 'invoke').length,
-        what: 'outcomes',
+        what: 'operation outcomes',
       },
       details: {
         errors: groups.map(({ error, type, operations }) => ({

@@ -149,7 +149,7 @@ function problemsOfNode(node: string, log: readonly LogEntry[], patterns: readon
   });
 }
 
-/** A checker that is false if a node logged a matching entry. `unknown` if there are no logs. */
+/** Fails if a node logged an entry that matches one of the patterns. `unknown` if there are no logs. */
 export function logPatterns(patterns: readonly LogPattern[] = DEFAULT_PATTERNS): Checker {
   return {
     name: 'log-patterns',

@@ -28,10 +28,10 @@ type Finding = {
 function stillDown({ time, value: { nodes, why } }: Marked<Unhealthy>): Finding {
   const who = nodes.length === 0 ? 'The cluster' : formatList(nodes);
   const problem = {
-    title: `${who} did not come back`,
+    title: `${who} did not recover`,
     kind: 'not back',
-    sentence: `${who} did not come back, though no fault was in force.`,
-    explanation: `With no fault in force, ${why}`.replace(/\.?$/, ". See the nodes' logs."),
+    sentence: `${who} did not recover, though no fault was active.`,
+    explanation: `With no fault active, ${why}`.replace(/\.?$/, ". See the nodes' logs."),
     window: [time, time] as const,
     nodes,
   };
@@ -48,7 +48,7 @@ function stillStuck({ time, value: { healed, stuck = [] } }: Marked<Wait>, histo
   const doubt = doubtOf(history, ends, stuck);
   const wait = { from: healed, to: time };
   const lanes: Lane[] = [
-    { name: 'nodes', marks: [{ ...wait, label: 'no fault in force', look: 'state' }] },
+    { name: 'nodes', marks: [{ ...wait, label: 'no active fault', look: 'state' }] },
     {
       name: 'clients',
       marks: [{ ...wait, label: `${plural(calls.length, 'attempt')}: ${errorWords(ends)}`, look: 'wrong' }],
@@ -59,7 +59,7 @@ function stillStuck({ time, value: { healed, stuck = [] } }: Marked<Wait>, histo
     kind: 'no recovery',
     sentence: `No ${what} succeeded for ${spanWords(time - healed)}, though ${calm}.`,
     explanation:
-      `From ${spanWords(healed)} on, no fault was in force. Clients tried ${plural(calls.length, 'time')}: ` +
+      `From ${spanWords(healed)} on, no fault was active. Clients tried ${plural(calls.length, 'time')}: ` +
       `${errorWords(ends)}. ${doubt ?? 'If the system needs more time, raise --recovery-limit.'}`,
     operations: firstAndLast(calls).map(({ invoke }) => invoke.index),
     window: [healed, time] as const,
@@ -71,14 +71,14 @@ function stillStuck({ time, value: { healed, stuck = [] } }: Marked<Wait>, histo
 /** A reason why the system may not be at fault, with the remedy. */
 function doubtOf(history: History, ends: History, stuck: readonly string[]): string | undefined {
   if (!history.some((entry) => entry.type === 'ok' && isClient(entry)))
-    return 'No operation has ever succeeded, so the client may be wrong.';
-  if (2 * ends.filter(isClientBug).length > ends.length) return 'Mend the client first.';
+    return 'No operation has ever succeeded, so the client may have a bug.';
+  if (2 * ends.filter(isClientBug).length > ends.length) return 'Fix the client first.';
   if (stuck.length === 0 || 2 * ends.filter(isError).length > ends.length) return undefined;
-  return "If the system may rightly refuse them for so long, name them in the workload's `mayFail`.";
+  return "If the system is allowed to reject these operations for this long, list them in the workload's `mayFail`.";
 }
 
 /**
- * False if the system did not serve again, or if a node did not come back. `unknown` if the client or the workload may
+ * Fails if the system did not serve again, or if a node did not recover. `unknown` if the client or the workload may
  * be the reason. It does not apply to runs in which the nemesis never waited.
  */
 export const recovery: Checker = {
@@ -96,7 +96,7 @@ export const recovery: Checker = {
       valid: worst(findings.map(({ valid }) => valid)),
       summary:
         findings.at(0)?.problem.sentence ??
-        `With all faults healed, the longest wait for the system took ${spanWords(longest)}.`,
+        `With all faults healed, the slowest recovery took ${spanWords(longest)}.`,
       problems: findings.map(({ problem }) => problem),
       examined: { judged: waits.length, what: 'recoveries' },
     };

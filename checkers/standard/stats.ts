@@ -17,14 +17,14 @@ function neverSucceeded(f: string, count: OutcomeCounts, history: History): Prob
     error === undefined ? 'Look at their errors' : `The most frequent error is ${error}: find its cause`;
   return {
     title: `No ${f} succeeded`,
-    sentence: `No ${f} succeeded, so the system's answers to it were not tested.`,
+    sentence: `No ${f} succeeded, so that operation was not tested.`,
     explanation:
-      `Operations "${f}": ${inWords(count)}. So the system's answers to them were not tested. ` +
+      `Operations "${f}": ${inWords(count)}. None succeeded, so they were not tested. ` +
       `${why}, or give the test more time or fewer faults.`,
   };
 }
 
-/** Operations by kind and outcome. `unknown` if a kind never succeeded, or if there were no operations. */
+/** Counts operations by kind and outcome. `unknown` if a kind never succeeded, or if there were no operations. */
 export const stats: Checker = {
   name: 'stats',
   check(history) {

@@ -44,8 +44,8 @@ function refuseUnknown(model: Model, { f, invoked }: ClientCall): void {
   if (Object.hasOwn(model.operations, f)) return;
   const known = Object.keys(model.operations).join(', ');
   throw new UsageError(
-    `operation ${invoked} is a "${f}", which the model ${model.name} does not know (it knows ${known}); ` +
-      'name another model, or leave such operations out of the history',
+    `operation ${invoked} is a "${f}", which the model ${model.name} does not support (it supports ${known}); ` +
+      'choose a different model, or remove these operations from the history',
   );
 }
 

@@ -29,7 +29,7 @@ export interface SequentialOptions {
   readonly model: Model;
   /** The initial state of every key, as the model reads it. Default: the model's own. */
   readonly init?: Json | undefined;
-  /** Milliseconds after which the answer is `unknown`. Default 60,000. */
+  /** Milliseconds after which the verdict is `unknown`. Default 60,000. */
   readonly timeoutMs?: number;
   /** Memory limit of the search in bytes. Default 1 GiB. */
   readonly memoryBytes?: number;
@@ -47,14 +47,14 @@ export interface OrderConstraint {
 /** Whether a history is sequentially consistent, with the evidence. */
 export interface SequentialResult {
   readonly valid: Validity;
-  /** Why there is no verdict. Null if there is one. */
+  /** Why the verdict is `unknown`. Otherwise null. */
   readonly why: string | null;
   /** One sentence: what was checked, and the verdict. */
   readonly summary: string;
   /** Number of operations that completed, and of operations that crashed and may or may not have happened. */
   readonly completed: number;
   readonly crashed: number;
-  /** The completed operations whose answers could have shown a violation. */
+  /** The completed operations whose results could have shown a violation. */
   readonly examined: Examined;
   /** If invalid: a key that fails by itself. Null if none was found. */
   readonly key: Json;
@@ -91,8 +91,8 @@ const NOTHING_FOUND: Found = {
 };
 
 const GAVE_UP = {
-  deadline: 'the time was up before all orders were tried',
-  memory: 'the memory limit was reached before all orders were tried',
+  deadline: 'the check timed out before all operation orders were tried',
+  memory: 'the memory limit was reached before all operation orders were tried',
 } as const;
 
 /** The next completed call of each session after this order. */
@@ -206,8 +206,8 @@ function decideInTurns(
  * Decides whether a history is sequentially consistent. A history without completed operations is. The time is
  * exponential in the number of clients in the worst case; the question itself is NP-complete.
  *
- * Throws a UsageError if `init` does not fit the model or the model does not know an operation's `f`. If the model
- * throws or changes its states, the answer is `unknown` and says what the model did.
+ * Throws a UsageError if `init` does not fit the model or the model does not support an operation's `f`. If the model
+ * throws or changes its states, the verdict is `unknown` and says what the model did.
  *
  * @example
  * const { valid, summary } = checkSequential(history, { model: models.register, timeoutMs: 10_000 });
@@ -244,12 +244,13 @@ function summaryOf(result: Omit<SequentialResult, 'summary'>, model: Model): str
   const total = plural(completed, 'operation');
   if (valid === true) return `Sequentially consistent: ${total} fit the model ${model.name}.`;
   if (valid === 'unknown')
-    return `Sequential consistency is undecided: ${why ?? ''} (model ${model.name}, ${total}).`;
+    return `Sequential consistency is unknown: ${why ?? ''} (model ${model.name}, ${total}).`;
   const where = key === null ? '' : ` on key ${show(key)}`;
   return `Not sequentially consistent${where}: ${causeOf()} (model ${model.name}, ${total}).`;
 
   function causeOf(): string {
-    if (garbage !== null) return `${garbage.text} (index ${garbage.invoked}) gave a value that nobody wrote`;
+    if (garbage !== null)
+      return `${garbage.text} (index ${garbage.invoked}) returned a value that no client wrote`;
     if (cycle.length > 0) {
       const circle = cycle.map(({ before, read }) => {
         const because = read === null ? '' : `, by ${named(read)},`;
@@ -258,7 +259,7 @@ function summaryOf(result: Omit<SequentialResult, 'summary'>, model: Model): str
       return `${circle.join('')}${named(cycle[0].before)}`;
     }
     const next = stuck.map(named).join(', ');
-    return `no order explains the answers; after the longest one none of these can come next: ${next}`;
+    return `no order explains the results; after the longest valid order, none of these can come next: ${next}`;
   }
 }
 

@@ -67,7 +67,7 @@ export interface SessionConflict {
 export interface SessionResult {
   /** Whether all four guarantees hold together, and every value that was read had been written. */
   readonly valid: Validity;
-  /** Why some key could not be judged. Null if all could. */
+  /** Why some key could not be checked. Null if all could. */
   readonly why: string | null;
   /** One sentence: what was checked, and the verdict. */
   readonly summary: string;
@@ -75,7 +75,7 @@ export interface SessionResult {
   /** The verdict on each guarantee by itself. */
   readonly guarantees: Readonly<Record<Guarantee, Validity>>;
   readonly conflicts: readonly SessionConflict[];
-  /** Reads of values that no client had begun to write. The guarantees are judged without them. */
+  /** Reads of values that no client had begun to write. The guarantees are checked without them. */
   readonly garbage: readonly OperationEvidence[];
 }
 
@@ -253,7 +253,7 @@ function withoutHelpers(
 }
 
 /**
- * Judges the session guarantees, for reads, writes and compare-and-set of single keys. A value that was written
+ * Checks the session guarantees, for reads, writes and compare-and-set of single keys. A value that was written
  * twice and read makes its key unknown, unless the key is linearizable. `init` is the initial value of every
  * key, by default null.
  *
@@ -289,17 +289,17 @@ export function checkSessions(history: History, { init }: { readonly init?: Json
 
 function summaryOf({ valid, why, conflicts, garbage }: Omit<SessionResult, 'summary'>, keys: number): string {
   if (valid === true) return `All four session guarantees hold together on ${plural(keys, 'key')}.`;
-  if (valid === 'unknown') return `The session guarantees could not be judged everywhere: ${why ?? ''}.`;
+  if (valid === 'unknown') return `The session guarantees could not be checked on every key: ${why ?? ''}.`;
   const conflict = conflicts.at(0);
   const read = garbage.at(0);
   const parts: string[] = [];
   if (read !== undefined) {
-    parts.push(`${read.text} (index ${read.invoked}) gave a value that nobody had begun to write`);
+    parts.push(`${read.text} (index ${read.invoked}) returned a value that no client had begun to write`);
   }
   if (conflict !== undefined) {
     const circle = conflict.cycle.map(({ before }) => show(before)).join(' before ');
     const end = show(conflict.cycle[0].before);
-    const kept = conflict.guarantees.length === 1 ? 'is broken' : 'cannot hold together';
+    const kept = conflict.guarantees.length === 1 ? 'is violated' : 'cannot hold together';
     parts.push(
       `${conflict.guarantees.join(' and ')} ${kept} on key ${show(conflict.key)}, ` +
         `as ${circle} before ${end} would follow`,

@@ -186,14 +186,14 @@ function summaryOf(keys: readonly KeyStaleness[], valid: Validity, deltaNs: numb
   const rest = unknown === 0 ? '' : ` (not known for ${plural(unknown, 'key')})`;
   if (deltaNs === null) {
     const reads = keys.reduce((sum, { garbage }) => sum + garbage.length, 0);
-    return `No Δ is enough: ${plural(reads, 'read')} gave a value that nobody had begun to write${rest}.`;
+    return `No staleness bound (Δ) holds: ${plural(reads, 'read')} returned a value that no client had begun to write${rest}.`;
   }
   const stale = keys.find((key) => key.deltaNs === deltaNs && deltaNs > 0);
   if (stale === undefined) {
     const first = keys.find((key) => key.why !== null)?.why ?? '';
-    return `How stale reads were is not known for ${plural(unknown, 'key')}: ${first}.`;
+    return `The staleness of reads is unknown for ${plural(unknown, 'key')}: ${first}.`;
   }
-  const most = stale.key === null ? '' : `, most of all those of key ${show(stale.key)}`;
+  const most = stale.key === null ? '' : `, with the stalest on key ${show(stale.key)}`;
   return `Reads were stale by up to ${inUnits(deltaNs)} (Δ-atomicity)${most}${rest}.`;
 }
 

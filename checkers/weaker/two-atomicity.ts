@@ -31,7 +31,7 @@ export interface KeyTwoAtomicity {
   /** Null if the history has no keys. */
   readonly key: Json;
   readonly valid: Validity;
-  /** Why there is no verdict. Null if there is one. */
+  /** Why the verdict is `unknown`. Otherwise null. */
   readonly why: string | null;
   /** If invalid: a few versions that no order of writes reconciles. */
   readonly conflict: readonly ZoneEvidence[];
@@ -41,7 +41,7 @@ export interface KeyTwoAtomicity {
 
 export interface TwoAtomicityResult {
   readonly valid: Validity;
-  /** Why there is no verdict on some key. Null if there is one on all. */
+  /** Why the verdict on some key is `unknown`. Otherwise null. */
   readonly why: string | null;
   /** One sentence: what was checked, and the verdict. */
   readonly summary: string;
@@ -281,16 +281,16 @@ export function checkTwoAtomicity(
 
 function summaryOf(keys: readonly KeyTwoAtomicity[], valid: Validity): string {
   if (valid === true)
-    return `2-atomic: on ${plural(keys.length, 'key')} no read was late by more than one version.`;
+    return `2-atomic: on ${plural(keys.length, 'key')} no read was stale by more than one version.`;
   const concerned = keys.filter((key) => key.valid === valid);
   const [first] = concerned;
   const where = `${concerned.length} of ${plural(keys.length, 'key')}`;
-  if (valid === 'unknown') return `2-atomicity is not known for ${where}: ${first.why ?? ''}.`;
+  if (valid === 'unknown') return `2-atomicity is unknown for ${where}: ${first.why ?? ''}.`;
   const read = first.garbage.at(0);
   const cause =
     read === undefined
       ? `no order of the writes of ${first.conflict.map(({ value }) => show(value)).join(', ')} explains the reads`
-      : `${read.text} (index ${read.invoked}) has a value that nobody had begun to write`;
+      : `${read.text} (index ${read.invoked}) returned a value that no client had begun to write`;
   const place = first.key === null ? '' : `on key ${show(first.key)} `;
   return `Not 2-atomic on ${where}: ${place}${cause}.`;
 }

@@ -146,7 +146,7 @@ function twice(value: Json, first: ClientCall, second: ClientCall | undefined): 
       ? `at first and is written again at index ${first.invoked}`
       : `twice, at index ${first.invoked} and ${second.invoked}`;
   const what = second === undefined ? `holds ${show(value)}` : `is written ${show(value)}`;
-  return `it ${what} ${where}, so a read of that value does not tell which write it saw`;
+  return `it ${what} ${where}, so it is unknown which write a read of that value saw`;
 }
 
 /** The `examined` field for these keys: their completed reads, including compare-and-sets that matched. */
@@ -158,7 +158,7 @@ export function examinedReads(keys: readonly VersionedKey[]): Examined {
   return {
     judged: all.filter(({ returned }) => returned !== undefined).length,
     what: 'reads',
-    remedy: 'Writes alone fit every order. Make sure that reads complete with `ok`.',
+    remedy: 'Writes alone cannot show a violation. Make sure that reads complete with `ok`.',
   };
 }
 

@@ -29,7 +29,7 @@ const ACCOUNTS_SHOWN = 8;
 const VOTERS = 15;
 
 export interface BankOptions {
-  /** The sum of all balances; as text if a number would round it. Default: what most of the first reads show. */
+  /** The sum of all balances; as a string if a number would round it. Default: what most of the first reads show. */
   readonly total?: Decimal;
   /** Whether balances may be negative. Default: false. */
   readonly negativeBalances?: boolean;
@@ -132,7 +132,7 @@ function wrongTotal(
   const last =
     during.length === 0
       ? ''
-      : ` It may have seen half of one, such as the transfer at operation ${during[during.length - 1].invoke.index}.`;
+      : ` The read may have seen half of a transfer, such as the transfer at operation ${during[during.length - 1].invoke.index}.`;
   return {
     ...explain(`Total of ${got} instead of ${total}`, read),
     explanation: `${plural(during.length, 'transfer')} ran during the read at operation ${read.invoke.index}.${last}`,
@@ -186,7 +186,7 @@ function judge(calls: readonly Call[], { total: given, negativeBalances = false 
   const totals = wrong.map((statement) => ({ statement, value: statement.total }));
   const accounts = (which: 'blank' | 'negative'): Flaw[] =>
     statements.flatMap(({ read, [which]: value }) => (value === undefined ? [] : [{ read, value }]));
-  const source = given === undefined ? ' by the first reads' : '';
+  const source = given === undefined ? ' according to the first reads' : '';
   const rounded = right.some((each) => each.total !== total) ? ', apart from floating-point rounding' : '';
   return verdictOn(
     `${plural(statements.length, 'read')}, total ${total}${source}${rounded}`,
@@ -198,7 +198,11 @@ function judge(calls: readonly Call[], { total: given, negativeBalances = false 
       })),
       finding('with a negative balance', negativeBalances ? [] : accounts('negative'), ({ read, value }) => ({
         ...explain(`Negative balance of account ${value}`, read),
-        ...blame('negative balance', read, `found account ${value} overdrawn, but the bank gives no credit`),
+        ...blame(
+          'negative balance',
+          read,
+          `found account ${value} overdrawn, but negative balances are not allowed`,
+        ),
       })),
     ],
     { reads: statements.length, total },
@@ -206,7 +210,7 @@ function judge(calls: readonly Call[], { total: given, negativeBalances = false 
   );
 }
 
-/** `bank`: false if a read shows another total, or a negative balance. `unknown` if no read succeeded. */
+/** Fails if a read shows a different total, or a negative balance. `unknown` if no read succeeded. */
 export function bank(options: BankOptions = {}): WorkloadChecker & Named<'bank'> {
   return perKey({
     name: 'bank',

@@ -7,7 +7,7 @@ import type { Call } from '../../harness/history/operation.ts';
 import { answered, callsOf, hasAnswer, returnOf, firstChangeIndex } from '../common/elements.ts';
 
 const REMEDY =
-  'A last read succeeded with nil after a change, so the object may be gone. Record an empty object as [] or 0, ' +
+  'A final read returned nil after an update, so the object may be lost. Record an empty object as [] or 0, ' +
   'and a read without a result as failed.';
 
 /**

@@ -34,7 +34,7 @@ import { withBlankReads } from './blank-reads.ts';
 import { explainSum, tallyOf, type Addition } from '../common/sums.ts';
 
 export interface CounterOptions {
-  /** The initial sum; as text if a number would round it. Default: 0. */
+  /** The initial sum; as a string if a number would round it. Default: 0. */
   readonly init?: Decimal;
 }
 
@@ -108,7 +108,7 @@ interface WrongRead {
 
 export function numberIn(value: Json, index: number): Decimal {
   if (isDecimal(value)) return value;
-  throw new UsageError(`operation ${index}: a counter counts in numbers, not in ${show(value)}`);
+  throw new UsageError(`operation ${index}: a counter value must be a number, not ${show(value)}`);
 }
 
 const SIGNS: Readonly<Record<string, number>> = { add: 1, increment: 1, decrement: -1 };
@@ -184,7 +184,7 @@ function judge(calls: readonly Call[], init: Decimal): Verdict {
   );
 }
 
-/** `counter`: false if a read returned a sum that was impossible at that time. `unknown` without a read. */
+/** Fails if a read returned a sum that was impossible at that time. `unknown` without a read. */
 export function counter({ init = 0 }: CounterOptions = {}): WorkloadChecker {
   return perKey({
     name: 'counter',

@@ -49,7 +49,7 @@ function onEveryNode(
   });
 }
 
-const END_WITH_READS = `Let the test end with a ${FINAL_READ} on every node.`;
+const END_WITH_READS = `End the test with a ${FINAL_READ} on every node.`;
 
 const isRead = ({ invoke: { f } }: Call): boolean => f === 'read' || f === FINAL_READ;
 
@@ -82,7 +82,7 @@ export function eventualSetTimed(timing?: Timing): WorkloadChecker {
 }
 
 /**
- * `eventual-set`: `add` or `broadcast` puts an element into the set. False if a final read lacks an element that was
+ * `eventual-set`: `add` or `broadcast` puts an element into the set. Fails if a final read lacks an element that was
  * acknowledged or read before, or if any read shows one that was not added. A read may show an element twice.
  */
 export const eventualSet: WorkloadChecker = eventualSetTimed();
@@ -104,7 +104,7 @@ function judgeElements(calls: readonly Call[], finals: readonly Answered[], timi
     {
       judged: proved.filter(({ proof }) => returnOf(proof) <= lastFinal).length,
       what: 'elements',
-      remedy: `Let some addition succeed. ${END_WITH_READS}`,
+      remedy: `At least one addition must succeed. ${END_WITH_READS}`,
     },
   );
   if (verdict.valid === false || proved.length === 0) return verdict;
@@ -141,7 +141,9 @@ function possibleSums(adds: readonly Call[]): { readonly words: string; has(sum:
   const hasBit = (bit: Decimal): boolean => Number.isInteger(bit) && ((bits >> BigInt(bit)) & 1n) === 1n;
   return {
     words:
-      least === greatest ? String(least) : `a sum from ${least} to ${greatest} that the additions can give`,
+      least === greatest
+        ? String(least)
+        : `a sum from ${least} to ${greatest} that the additions can produce`,
     has: (sum) =>
       compare(sum, least) >= 0 && compare(sum, greatest) <= 0 && (!isExact || hasBit(minus(sum, least))),
   };
@@ -149,7 +151,7 @@ function possibleSums(adds: readonly Call[]): { readonly words: string; has(sum:
 
 const COUNTER = { name: 'eventual-counter', functions: ['add', FINAL_READ], harmless: ['read'] };
 
-/** `eventual-counter`: `add` adds a whole number, which may be negative. False if a final read is no possible sum. */
+/** `eventual-counter`: `add` adds an integer, which may be negative. Fails if a final read is not a possible sum. */
 export const eventualCounter: WorkloadChecker = onEveryNode(COUNTER, (calls, finals) => {
   const adds = callsOf(calls, 'add');
   const sums = possibleSums(adds);

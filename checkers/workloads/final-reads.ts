@@ -126,7 +126,7 @@ export function missedBy(
   return {
     explanation:
       `The ${f} at operation ${index} proved that it was in the set. ` +
-      `The read at operation ${read.invoke.index} began later and lacks it.`,
+      `The read at operation ${read.invoke.index} began later and did not return it.`,
     operations: entriesOf([proof, read]),
     ...blame(kind, read, `missed element ${value}, which had been ${known} ${earlierWords(proof, read)}`),
     mismatch: { expected: `a set with ${value}`, got: 'one without it' },

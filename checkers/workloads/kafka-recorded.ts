@@ -46,7 +46,7 @@ function callsOfSteps({ invoke, completion }: Call, steps: readonly Step[], posi
   const answers = completion?.type === 'ok' ? stepsOf(completion) : steps;
   if (answers?.length !== steps.length) {
     const got = show(completion?.value);
-    throw new UsageError(`operation ${invoke.index}: expected an answer to each of its steps, got ${got}`);
+    throw new UsageError(`operation ${invoke.index}: expected a result for each of its steps, got ${got}`);
   }
   return steps.map(([f, key = null, message = null], place) => {
     const answer = answers[place][f === 'send' ? 2 : 1] ?? {};
@@ -78,7 +78,7 @@ function lacksFinalPolls(calls: readonly Call[]): boolean {
   return equal(last?.completion?.value ?? null, [['poll']]);
 }
 
-/** False if a log breaks a rule. `unknown` if the polls did not get as far as an acknowledged message. */
+/** Fails if a log breaks a rule. `unknown` if the polls did not get as far as an acknowledged message. */
 export const recordedKafka = workloadChecker({
   name: 'kafka',
   functions: [...FUNCTIONS, 'assign', 'subscribe'],

@@ -55,14 +55,14 @@ export const arePairs = (value: Json): value is readonly Pair[] =>
 
 /** The rule that each kind of violation breaks. Causes come before their usual consequences. */
 const RULES = {
-  'inconsistent offset': 'An offset has one message.',
-  'duplicated message': 'A message has one offset.',
-  'unexpected message': 'A log has only messages that were sent to it.',
-  'lost message': 'A poll passes over no message. No other poll returned this one either.',
-  'skipped message': 'A poll passes over no message. Another poll returned this one.',
-  'nonmonotonic poll': 'The offsets of a poll rise, from the requested one on.',
-  'nonmonotonic send': 'The messages of one client get rising offsets.',
-  'uncommitted offset': 'A consumer that starts at the committed offset misses no unprocessed message.',
+  'inconsistent offset': 'Each offset must hold only one message.',
+  'duplicated message': 'Each message must have only one offset.',
+  'unexpected message': 'A log must contain only messages that were sent to it.',
+  'lost message': 'A poll must not skip messages. No other poll returned this one either.',
+  'skipped message': 'A poll must not skip messages. Another poll returned this one.',
+  'nonmonotonic poll': 'A poll must return increasing offsets, starting at the requested offset.',
+  'nonmonotonic send': 'The messages of one client must get increasing offsets.',
+  'uncommitted offset': 'A consumer that starts at the committed offset must not miss unprocessed messages.',
 };
 
 interface Anomaly {
@@ -117,7 +117,7 @@ class Log {
     const last = this.#lastSent.get(call.invoke.process);
     this.#lastSent.set(call.invoke.process, { offset, call });
     if (last === undefined || last.offset < offset) return;
-    const did = `got ${this.#at(offset)}, after the same client had got offset ${last.offset}`;
+    const did = `got ${this.#at(offset)}, after the same client had received offset ${last.offset}`;
     this.#report('nonmonotonic send', offset, call, did, last.call);
   }
 
@@ -150,7 +150,7 @@ class Log {
       const passed = this.#firstIn(leastAt(place), offset);
       if (passed === undefined) continue;
       const { isPolled, value } = passed.message;
-      const did = `passed over ${show(value)} at ${this.#at(passed.offset)}, and returned offset ${offset}`;
+      const did = `skipped ${show(value)} at ${this.#at(passed.offset)}, and returned offset ${offset}`;
       this.#report(isPolled ? 'skipped message' : 'lost message', passed.offset, call, did, passed.call);
     }
   }
@@ -290,12 +290,12 @@ function verdictOnLogs(logs: readonly Log[]): Verdict {
     {
       judged: polled,
       what: 'polled messages',
-      remedy: 'Let the test end with polls of each log from its beginning.',
+      remedy: 'End the test with polls of each log from its beginning.',
     },
   );
 }
 
-/** `kafka`: false if a log breaks one of the rules. `unknown` if no poll returned a message. */
+/** Fails if a log loses, duplicates, skips or reorders messages. `unknown` if no poll returned a message. */
 export const kafka: WorkloadChecker = workloadChecker({
   name: 'kafka',
   prefixClosed: true,
@@ -364,7 +364,7 @@ export function judgeEnded(calls: readonly Call[], lacksFinalPolls: boolean): Ve
   return { ...verdict, examined: { ...examined, leftOut: [{ f: 'send', count, matters: false }] } };
 }
 
-/** `kafka-kept`: false if the final polls lack an acknowledged message. `unknown` if they ended too early. */
+/** Fails if the final polls lack an acknowledged message. `unknown` if they ended too early. */
 export const kafkaKept: Checker = {
   ...workloadChecker({
     name: 'kafka-kept',

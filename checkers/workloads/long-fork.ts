@@ -195,7 +195,7 @@ function judge(calls: readonly Call[], { group }: LongForkOptions): Verdict {
     judged: snapshots.filter((snapshot) => sizeOf(snapshot) > 0).length,
     what: 'reads',
     remedy:
-      'A read is a transaction that succeeds and only reads. Let clients read several keys in one transaction.',
+      'A read is a transaction that succeeds and only reads. Make clients read several keys in one transaction.',
   };
   const odd = snapshots.find((snapshot) => sizeOf(snapshot) !== (group ?? sizeOf(snapshot)));
   if (odd !== undefined) {
@@ -220,7 +220,7 @@ function judge(calls: readonly Call[], { group }: LongForkOptions): Verdict {
   );
 }
 
-/** `long-fork`: false if reads disagree on the order of writes. `unknown` if no read succeeded. */
+/** Fails if reads disagree on the order of writes. `unknown` if no read succeeded. */
 export function longFork(options: LongForkOptions = {}): WorkloadChecker {
   return perKey({ name: 'long-fork', judge: (calls) => judge(calls, options) });
 }

@@ -48,7 +48,7 @@ function withFinalReads(checker: Checker, empty: Json): Checker {
       if (!marked.some(({ f }) => f === FINAL_READ)) {
         return undecided(
           'The history has no final reads',
-          `They follow the last addition and a pause of ${PAUSE_SECONDS} s or more. Let the test run to its end, ` +
+          `Final reads follow the last add and a pause of ${PAUSE_SECONDS} s or more. Let the test run to its end, ` +
             'and check a file with times, such as history.edn.',
         );
       }
@@ -63,7 +63,7 @@ function withFinalReads(checker: Checker, empty: Json): Checker {
 export const recordedSet = withFinalReads(eventualSet, []);
 export const recordedCounter = withFinalReads(eventualCounter, null);
 
-/** False if a response lacks the text of its request. Maelstrom records the response's whole body. */
+/** Fails if a response lacks the text of its request. Maelstrom records the response's whole body. */
 export const recordedEcho = workloadChecker({
   name: 'echo',
   functions: ['echo'],

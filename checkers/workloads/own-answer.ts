@@ -21,21 +21,21 @@ interface Answered {
 }
 
 const wrongAnswer = ({ call, value, got }: Answered): Problem => ({
-  title: `Wrong answer to ${show(value)}`,
-  explanation: `Operation ${call.invoke.index} sent ${show(value)}, and its answer has ${show(got)}.`,
+  title: `Wrong response to ${show(value)}`,
+  explanation: `Operation ${call.invoke.index} sent ${show(value)}, and its response has ${show(got)}.`,
   operations: [call.invoke.index],
-  ...blame('wrong answer', call, 'did not get the answer to its own request'),
+  ...blame('wrong answer', call, 'did not get the response to its own request'),
   mismatch: { expected: show(value), got: show(got) },
 });
 
 const notPassedOn = ({ call, value }: Answered): Problem => ({
   title: `No server got ${show(value)}`,
-  explanation: `Operation ${call.invoke.index} was answered, but no node logged "worked" for ${show(value)}.`,
+  explanation: `Operation ${call.invoke.index} got a response, but no node logged "worked" for ${show(value)}.`,
   operations: [call.invoke.index],
-  ...blame('request not passed on', call, 'was answered, though no server worked on it'),
+  ...blame('request not passed on', call, 'got a response, though no server processed the request'),
 });
 
-/** `own-answer`: false if a `send` returns another value than it took, or if no server logged that value. */
+/** Fails if a `send` returns another value than it took, or if no server logged that value. */
 export function ownAnswer(beginningOf: (value: Json) => string): Checker {
   return workloadChecker({
     name: 'own-answer',
@@ -61,7 +61,7 @@ export function ownAnswer(beginningOf: (value: Json) => string): Checker {
       ];
       const examined = {
         judged: judged.length,
-        what: 'answers',
+        what: 'responses',
         remedy: "Keep the nodes' logs, and run longer.",
       };
       return verdictOn(plural(answered.length, 'answer'), findings, {}, examined);

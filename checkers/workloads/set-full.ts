@@ -103,7 +103,7 @@ function late(member: Member, latestFirst: readonly Answered[]): Problem {
   return {
     ...missed,
     title: `Element ${show(member.value)} was overdue`,
-    explanation: `${missed.explanation} That was ${gap.ns / NANOS_PER_MS} ms after the proof. Another read shows it.`,
+    explanation: `${missed.explanation} That was ${gap.ns / NANOS_PER_MS} ms after the element was confirmed. Another read shows it.`,
   };
 }
 
@@ -111,7 +111,7 @@ function duplicated({ value, doubled }: Member): Problem {
   assert(doubled !== undefined, 'only a read shows an element twice');
   return {
     title: `Element ${show(value)} was duplicated`,
-    explanation: `The read at operation ${doubled.invoke.index} shows it more than once. A set has it once.`,
+    explanation: `The read at operation ${doubled.invoke.index} shows it more than once. A set must not have duplicates.`,
     operations: entriesOf([doubled]),
     ...blame('duplicated element', doubled, `returned a set that has ${show(value)} more than once`),
   };
@@ -181,12 +181,12 @@ export function judgeSet(
       what: 'elements',
       ...(unread > 0 && { leftOut: [{ f: 'add', count: unread, matters: false }] }),
       remedy:
-        'An element is judged if a read shows it, or begins after its add succeeded. Let the test end with a read.',
+        'An element is checked if a read shows it, or begins after its add succeeded. End the test with a read.',
     },
   );
 }
 
-/** `set-full`: false if elements are lost, missing, duplicated or unexpected. `unknown` if no read tests an element. */
+/** Fails if elements are lost, missing, duplicated or unexpected. `unknown` if no read tests an element. */
 export function setFull(options: SetFullOptions = {}): WorkloadChecker {
   return perKey({
     name: 'set-full',

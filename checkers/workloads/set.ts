@@ -10,7 +10,7 @@ import type { WorkloadChecker } from '../common/known-functions.ts';
 import { perKey } from '../common/per-key.ts';
 import { ADDS, addsIn, judgeSet } from './set-full.ts';
 
-/** `set`: false if a final read is wrong. `unknown` if there is none, or if none can show an added element. */
+/** Fails if a final read of the set has missing or unexpected elements. `unknown` if no final read tests one. */
 export const set: WorkloadChecker = perKey({
   name: 'set',
   functions: [...ADDS, 'read'],

@@ -117,13 +117,13 @@ function lost({ value, confirmed }: Message, empty: Call | undefined): Problem {
   return {
     title: `Element ${show(value)} was lost`,
     explanation:
-      `Its enqueue at operation ${confirmed.invoke.index} succeeded, and it never came out, ` +
+      `Its enqueue at operation ${confirmed.invoke.index} succeeded, and it was never dequeued, ` +
       'though a client found the queue empty afterwards.',
     operations: entriesOf([confirmed, empty]),
     ...blame(
       'lost element',
       empty,
-      `left the queue empty, but ${show(value)}, enqueued ${earlierWords(confirmed, empty)}, never came out`,
+      `left the queue empty, but ${show(value)}, enqueued ${earlierWords(confirmed, empty)}, was never dequeued`,
     ),
   };
 }
@@ -134,15 +134,11 @@ function duplicated({ value, surplus, begun, begunCount }: Message): Problem {
   return {
     title: `Element ${show(value)} was duplicated`,
     explanation:
-      `The ${f} at operation ${index} returned it, though it had already come out as often as clients had begun to ` +
-      `enqueue it (${begunCount}). If the queue may deliver an element again, say so with --at-least-once, or with ` +
+      `The ${f} at operation ${index} returned it, though it was already dequeued as often as clients had begun to ` +
+      `enqueue it (${begunCount}). If the queue may deliver an element again, allow it with --at-least-once, or with ` +
       'totalQueue.with({ atLeastOnce: true }).',
     operations: entriesOf([begun, surplus].filter((call) => call !== undefined)),
-    ...blame(
-      'duplicated element',
-      surplus,
-      `returned ${show(value)}, which had already come out of the queue`,
-    ),
+    ...blame('duplicated element', surplus, `returned ${show(value)}, which had already been dequeued`),
   };
 }
 
@@ -176,14 +172,14 @@ function judge(calls: readonly Call[], { atLeastOnce = false }: TotalQueueOption
   const examined = {
     judged: dequeued + (isLost ? due.length : 0),
     what: 'elements',
-    remedy: 'Let some enqueue succeed, and let the test end with a drain.',
+    remedy: 'At least one enqueue must succeed, and the test must end by draining the queue.',
   };
   const verdict = verdictOn(checked, findings, counts, examined);
   if (verdict.valid === false || missing === 0) return verdict;
   const why =
     due.length > 0
-      ? `Dequeues that crashed (${unseen}) may have taken them.`
-      : 'The queue was not found empty afterwards, so they may still be in it. Let the test end with a drain.';
+      ? `Dequeues with unknown outcomes (${unseen}) may have removed the missing elements.`
+      : 'The queue was not found empty afterwards, so they may still be in it. End the test with a drain.';
   return { ...undecided(`${plural(missing, 'element')} did not come out`, why, counts), examined };
 }
 
@@ -196,7 +192,7 @@ function checkerWith(options: TotalQueueOptions): WorkloadChecker {
 }
 
 /**
- * `total-queue`: false if elements are lost, duplicated or unexpected. `unknown` if some may still be in the queue.
+ * Fails if elements are lost, duplicated or unexpected. `unknown` if some may still be in the queue.
  *
  * @example checkers: [totalQueue.with({ atLeastOnce: true })]
  */

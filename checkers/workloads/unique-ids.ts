@@ -50,7 +50,7 @@ function judge(calls: readonly Call[]): Verdict {
   const examined = {
     // A single id cannot be a duplicate.
     judged: generated.length > 1 ? generated.length : 0,
-    what: 'ids',
+    what: 'generated ids',
     remedy: 'At least two calls of generate must succeed, each with its id as the value.',
   };
   return verdictOn(
@@ -61,7 +61,7 @@ function judge(calls: readonly Call[]): Verdict {
   );
 }
 
-/** `unique-ids`: false if two calls returned the same id. `unknown` if fewer than two returned one. */
+/** Fails if two calls returned the same id. `unknown` if fewer than two returned one. */
 export const uniqueIds: WorkloadChecker = perKey({
   name: 'unique-ids',
   prefixClosed: true,

@@ -39,7 +39,7 @@ dl.guide dt { font-weight: 600; } dl.guide dd { margin: 0 0 8px; max-width: 88ch
 export function capPage(report: CapReport): string {
   const { targets, started, version } = report;
   return framedPage({
-    title: `Consistency against availability: ${targets.map(({ name }) => name).join(', ')}`,
+    title: `Consistency versus availability: ${targets.map(({ name }) => name).join(', ')}`,
     about: started,
     banner: banner(report),
     main: [
@@ -60,14 +60,14 @@ function banner(report: CapReport): Markup {
   const { word, exitCode } = verdictWords(valid);
   const meaning =
     valid === true
-      ? 'Every promise that was tested was kept.'
+      ? 'Every claim that was tested holds.'
       : valid === false
-        ? 'A target broke a promise.'
-        : 'Some promises were not decided or not tested, which is not a pass.';
+        ? 'A target violated a claim.'
+        : 'Some claims are unknown or were not tested, which is not a pass.';
   return markup`
     <div class="verdict ${verdictClass(valid)}" role="status">
       <span class="word">${word}</span>
-      <h1>Consistency against availability</h1>
+      <h1>Consistency versus availability</h1>
       <p>${meaning} Exit code ${exitCode}. ${headWords(report)}.</p>
     </div>`;
 }
@@ -83,7 +83,7 @@ function openSection(report: CapReport): Markup | undefined {
         ${cell.repeat === undefined ? '' : markup`<pre>${cell.repeat}</pre>`}
       </div>`,
   );
-  return markup`<section id="open"><h2>Promises that were not kept, or not tested</h2>${items}</section>`;
+  return markup`<section id="open"><h2>Claims that are violated, unknown or not tested</h2>${items}</section>`;
 }
 
 /** The table of partitions. The target that serves the most requests on the minority's side comes first. */
@@ -94,7 +94,7 @@ function partitionSection({ targets, phases }: CapReport): Markup | undefined {
     .sort((a, b) => (b.cell.minority ?? 0) - (a.cell.minority ?? 0));
   if (rows.length === 0) return undefined;
   const table = markup`<table class="own">
-    ${tableHead('Target', '#Minority', '#Majority', '#Back after', 'Gave up', 'Promises')}
+    ${tableHead('Target', '#Minority', '#Majority', '#Recovery time', 'Gave up', 'Claims')}
     <tbody>${rows.map(
       ({ name, cell }) => markup`<tr>
         <th scope="row"><a href="#${name}">${name}</a></th>
@@ -105,8 +105,8 @@ function partitionSection({ targets, phases }: CapReport): Markup | undefined {
   return markup`
     <section id="partitions">
       <h2>What a partition costs</h2>
-      <p>While nodes cannot hear each other, a system can answer clients on both sides, or keep its data consistent, but
-        not both. A system that answers the minority has to merge later what both sides wrote. A system that refuses it
+      <p>While nodes cannot reach each other, a system can serve clients on both sides, or keep its data consistent, but
+        not both. A system that serves the minority has to merge later what both sides wrote. A system that does not
         has nothing to merge. The shares are those of the clients on each side, the most available target first.</p>
       ${scrolling('Both sides of a partition', table)}
     </section>`;
@@ -136,7 +136,7 @@ const FULL_SERVICE = 0.85;
 /** Names of the consistency that no system can keep while it serves both sides of a partition. */
 const STRONG = /lineariz|strict.*serializ/i;
 
-/** The price of a fault for the target: service, and promises that it broke or does not make. */
+/** The price of a fault for the target: service, and promises that it violated or does not make. */
 function givenUp(cell: CapCell): Markup {
   const { family, served, minority, majority, claims, verdict } = cell;
   const sides =
@@ -148,9 +148,9 @@ function givenUp(cell: CapCell): Markup {
     (minority ?? 0) > 1 / 2 && !claims.some(({ property, checker }) => STRONG.test(`${property} ${checker}`));
   const prices = Object.entries({
     Service: lost.join(', '),
-    Consistency: isWeak ? 'it serves the minority, and promises no linearizability in this workload' : '',
+    Consistency: isWeak ? 'it serves the minority, and does not claim linearizability in this workload' : '',
     Broken: namesOf(cell, 'broken'),
-    'Not promised': namesOf(cell, 'not claimed'),
+    'Not claimed': namesOf(cell, 'not claimed'),
   }).flatMap(([what, words]) => (words === '' ? [] : markup`<div><b>${what}:</b> ${words}</div>`));
   const none = verdict === 'kept' && served !== undefined ? 'nothing' : 'not known';
   return markup`<td class="wide">${prices.length === 0 ? none : prices}</td>`;
@@ -177,8 +177,8 @@ function comparison({ targets }: CapReport): Markup | undefined {
   return markup`
     <section id="all">
       <h2>All targets, all faults</h2>
-      <p class="hint">${SIGNS.kept} promises kept, ${SIGNS.broken} broken, ${SIGNS.unknown} undecided,
-        ${SIGNS['not tested']} not tested, ${SIGNS['not claimed']} none made, ${NOTHING} cannot happen. The number is
+      <p class="hint">${SIGNS.kept} claims hold, ${SIGNS.broken} violated, ${SIGNS.unknown} unknown,
+        ${SIGNS['not tested']} not tested, ${SIGNS['not claimed']} not claimed, ${NOTHING} cannot happen. The number is
         the share of requests served during the fault.</p>
       ${scrolling('Targets side by side', table)}
     </section>`;
@@ -195,36 +195,36 @@ function guide({ phases, operationTimeoutMs, runsEach, runtime }: CapReport): Ma
   const { quietMs, faultMs, afterMs } = phases;
   const entries: [string, string][] = [
     [
-      'Promises',
-      'What the target claims under this family of faults, and what the checks of the recorded operations say. A ' +
-        'promise counts as kept only if a probe confirmed the fault and enough requests succeeded.',
+      'Claims',
+      'What the target claims under this fault type, and what the checks of the recorded operations say. A ' +
+        'claim holds only if a probe confirmed the fault and enough requests succeeded.',
     ],
     [
       'Gave up',
-      `What the fault cost the target: service, if less than ${percent(FULL_SERVICE)} was served, and the promises ` +
-        'that it broke or does not make under this fault.',
+      `What the fault cost the target: service, if less than ${percent(FULL_SERVICE)} was served, and the claims ` +
+        'that it violated or does not make under this fault.',
     ],
     [
       'Served',
       'Share of requests that succeeded during the fault, where 100% is as many as in the quiet time before it. A ' +
         `request that took longer than ${formatDuration(operationTimeoutMs)} was not served. A client that waits ` +
-        'sends nothing, so each request weighs as long as it was the latest one of its client.',
+        'sends nothing, so each request is weighted by the time until the next request of its client.',
     ],
     [
       'Minority, majority',
-      'The same, for the clients on each side of a partition. Each client lives beside a node and is cut off with ' +
+      'The share served on each side of a partition. Each client runs next to a node and is partitioned with ' +
         'it. A side with at most half of the nodes is a minority.',
     ],
     [
-      'Back after',
+      'Recovery time',
       'How long the slowest client was kept waiting once the fault was over. Median of the runs. Compare it with the ' +
         'line "no fault": some requests, such as those for a lock, always take a while.',
     ],
     [
       'Runs',
       `Each number comes from ${runsEach} runs (${runtime}): ${formatDuration(quietMs)} of quiet, ` +
-        `${formatDuration(faultMs)} of one fault, ${formatDuration(afterMs)} after it. All targets meet the same ` +
-        'faults. They strike the largest minority of the nodes where their family allows that.',
+        `${formatDuration(faultMs)} of one fault, ${formatDuration(afterMs)} after it. All targets get the same ` +
+        'faults. They are injected into the largest minority of the nodes, if the fault type allows that.',
     ],
   ];
   return markup`
@@ -242,7 +242,7 @@ function targetSection({ name, summary, workload, nodes, cells }: CapTarget, { p
       : markup`<tr><th scope="row">${familyWords(cell)}</th><td colspan="6">${promises(cell)}</td></tr>`,
   );
   const table = markup`<table class="own">
-    ${tableHead('Faults', '#Served', '#Minority', '#Majority', '#Back after', 'Gave up', 'Promises')}
+    ${tableHead('Faults', '#Served', '#Minority', '#Majority', '#Recovery time', 'Gave up', 'Claims')}
     <tbody>${rows}</tbody>
   </table>`;
   return markup`
@@ -275,6 +275,6 @@ function runTable(cells: readonly CapCell[], phases: CapReport['phases']): Marku
         ${numberCells(percent(run.served), recovery(run, phases))}</tr>`,
     ),
   );
-  const columns = ['Faults', 'Seed', 'What happened', 'What was seen of it', '#Served', '#Back after'];
+  const columns = ['Faults', 'Seed', 'What happened', 'Observed effect', '#Served', '#Recovery time'];
   return scrollingTable('Runs', columns, rows);
 }

@@ -31,7 +31,7 @@ export function decisionsSection(
   const clock = plan.runtime === 'sim' ? 'in simulated time' : "by the nodes' monotonic clocks";
   const chart = distributionChart(
     rows,
-    'Message delays by kind of round; the table below says the same',
+    'Message delays by kind of round; the table below has the same data',
     'message delays from the request until a node knew the outcome',
   );
   return markup`
@@ -42,7 +42,7 @@ export function decisionsSection(
         the minimum, and a leader in between adds a third. ${meanings}
         ${collisions === undefined ? '' : collisionWords(collisions)}</p>
       ${chart}
-      <details><summary>The same as a table</summary>${table(kinds, clock)}</details>
+      <details><summary>Show as a table</summary>${table(kinds, clock)}</details>
     </section>`;
 }
 

@@ -26,7 +26,7 @@ export function drawFigure(figure: Figure, story: Story, record: RunRecord): Mar
 
 function clockWords({ results }: RunRecord): string {
   const isSkewed = results.faults.some(({ family }) => family === 'clock');
-  return `Times from logs are by the nodes' own clocks${isSkewed ? ', which a fault may have set wrong' : ''}.`;
+  return `Times from logs come from the nodes' own clocks${isSkewed ? ', which a fault may have skewed' : ''}.`;
 }
 
 function pictureOf(figure: Figure, story: Story, record: RunRecord): Markup {

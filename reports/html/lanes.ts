@@ -64,7 +64,7 @@ export function lanesPicture(figure: LanesFigure, story: Story, record: RunRecor
   const left = all.length - drawn.size;
   return markup`
     ${scrolling(figure.title, grid)}
-    ${left === 0 ? '' : markup`<p class="hint">Left out: ${plural(left, 'bar')}. results.json has all.</p>`}`;
+    ${left === 0 ? '' : markup`<p class="hint">Not shown: ${plural(left, 'bar')}. See results.json for all.</p>`}`;
 }
 
 /** The figure's lanes with the crashes of their nodes, and a lane for the other faults that the story names. */

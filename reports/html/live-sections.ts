@@ -27,9 +27,9 @@ export function timelineSection(record: RunRecord): Markup {
         press <kbd>←</kbd> or <kbd>→</kbd>. To zoom, press <kbd>+</kbd> or <kbd>−</kbd>, or turn the wheel (after a
         click, or with Ctrl). <kbd>0</kbd> shows the whole run.</span> Drag on the strip above the timeline to select a
         period.</p>
-      <noscript><p class="alert">The pictures need scripts. The tables on this page say the same.</p></noscript>
-      <p class="alert" id="script-problem" hidden>This browser could not draw the pictures. One from 2023 or later can.
-        The tables on this page say the same.</p>
+      <noscript><p class="alert">The charts need JavaScript. The tables on this page have the same data.</p></noscript>
+      <p class="alert" id="script-problem" hidden>This browser could not draw the charts. Use one from 2023 or later.
+        The tables on this page have the same data.</p>
       <div class="controls legend">
         <fieldset><legend class="visually-hidden">Outcomes to show</legend>
           ${OUTCOMES.map((outcome) => {
@@ -92,15 +92,15 @@ function chartsSection(record: RunRecord): Markup {
         <span class="key">of successful operations; each dot is one operation, in the colour of its outcome (on the
           upper edge if it took longer)</span></div>
       ${chart('latency-chart', 'Latency')}
-      <div class="chart-head"><h3>Operations a second</h3>
+      <div class="chart-head"><h3>Operations per second</h3>
         ${OUTCOMES.map((outcome) => markup`<span class="key"><i class="${outcome}"></i>${outcome}</span>`)}</div>
-      ${chart('throughput-chart', 'Operations a second')}
-      <details><summary>The same as a table</summary>${chartTable(record)}</details>
+      ${chart('throughput-chart', 'Operations per second')}
+      <details><summary>Show as a table</summary>${chartTable(record)}</details>
     </section>`;
 }
 
 function chart(id: string, subject: string): Markup {
-  const label = `${subject} over time; the table below says the same`;
+  const label = `${subject} over time; the table below has the same data`;
   return markup`<div id="${id}" class="chart" tabindex="0" role="img" aria-label="${label}"></div>`;
 }
 
@@ -124,7 +124,7 @@ export function logsSection(lineCount: number, omitted: number): Markup {
   const left =
     omitted === 0
       ? ''
-      : ` Left out: ${plural(omitted, 'line')} (debug output, then the oldest). The files nodes/*/node.log have all.`;
+      : ` Not shown: ${plural(omitted, 'line')} (debug output, then the oldest). See nodes/*/node.log for all.`;
   const levels = ['debug', 'info', 'warn', 'error'].map((level) => {
     const selected = level === 'info' ? trusted(' selected') : '';
     return markup`<option value="${level}"${selected}>${level}${level === 'error' ? '' : ' and above'}</option>`;

@@ -31,7 +31,7 @@ export function testedSection({ plan, results }: RunRecord): Markup {
   const confirmed = results.faults.filter((fault) => fault.confirmed).length;
   const facts: [name: string, value: string][] = [
     ['Target', targetWords(plan)],
-    ...(plan.mistake === undefined ? [] : ([['Its mistake', plan.mistake]] as [string, string][])),
+    ...(plan.mistake === undefined ? [] : ([['Deliberate bug', plan.mistake]] as [string, string][])),
     ['Workload', plan.workload],
     ['Nodes', `${plan.nodes.join(', ')} (runtime ${plan.runtime})`],
     ['Clients', clientWords(plan)],
@@ -72,7 +72,8 @@ function earlyFacts({ stopped, notes = [] }: RunRecord['results']): [name: strin
 
 /** An interval of 0 marks a recorded scenario. Its clients may replay recorded operations, so no pace is stated. */
 function clientWords({ concurrency, rate, intervalMs, localClients }: RunRecord['plan']): string {
-  const number = localClients === true ? `${concurrency}, each cut off with the node beside it` : concurrency;
+  const number =
+    localClients === true ? `${concurrency}, each partitioned together with its node` : concurrency;
   if (rate !== undefined) return `${number}, together ${rate} operations per second`;
   return intervalMs === 0 ? String(number) : `${number}, each as fast as possible`;
 }
@@ -93,8 +94,8 @@ export function claimsSection({ plan, results }: RunRecord): Markup {
   const table = scrollingTable('Table of claims', ['Verdict', 'Claim', 'Checked by', 'Note'], rows);
   return markup`
     <section id="claims" aria-labelledby="claims-title">
-      <h2 id="claims-title">What ${plan.targetName} promises</h2>
-      <p class="hint">A broken promise fails the run, unless the target makes it only under other faults.</p>
+      <h2 id="claims-title">What ${plan.targetName} claims</h2>
+      <p class="hint">A violated claim fails the run, unless the target makes it only under different faults.</p>
       ${rows.length === 0 ? markup`<p>No claim was tested in this run.</p>` : table}
     </section>`;
 }
@@ -132,7 +133,7 @@ export function faultsSection({ results }: RunRecord): Markup {
     ['Fault', 'What was done', 'How', '#From', '#To', 'Seen by a probe', 'Healed', ''],
     results.faults.map((fault) => faultRow(fault, results.durationNs)),
     'A fault counts only if a probe saw its effect. It is masked if other faults had stopped every node that ' +
-      'could have seen it. A fault that is neither seen nor masked leaves the run without a verdict.',
+      'could have seen it. A fault that is neither seen nor masked makes the verdict unknown.',
   );
   return markup`
     <section id="faults" aria-labelledby="faults-title">
@@ -191,21 +192,21 @@ function repeatWords(runtime: string): string {
 
 export function guide(): Markup {
   return markup`
-    <details id="guide"><summary>New to such reports? How to read this page</summary>
+    <details id="guide"><summary>How to read this report</summary>
       <p>The test ran a cluster of nodes. Several <strong>clients</strong> used it at the same time, each with one
       operation at a time. Meanwhile a <strong>nemesis</strong> injected faults: it cut the network, and it killed or
       froze nodes. The test recorded the start, the end and the outcome of every operation. <strong>ok</strong> means
       that it happened, and <strong>fail</strong> that it certainly did not. <strong>info</strong> means unknown, for
-      example because no answer came. The operation may still take effect later, so the timeline draws it with an open
+      example because no response came. The operation may still take effect later, so the timeline draws it with an open
       end. Its <strong>process</strong> ends, and the client continues with a new one (of ten clients, client 3 is
       process 3, then 13, then 23).</p>
       <p>Afterwards, <strong>checks</strong> searched this record for outcomes that a correct system cannot produce. A
-      system may be unavailable, but its answers must not contradict each other. <strong>Linearizable</strong> means
+      system may be unavailable, but its responses must not contradict each other. <strong>Linearizable</strong> means
       that the operations can be put in one order, in which each takes effect at a moment between its start and its
       end.</p>
-      <p><strong>PASS</strong> means that this run found no broken promise. It does not prove that there is none.
-      <strong>FAIL</strong> means that it found one. <strong>UNKNOWN</strong> means that the run cannot tell. Do not
-      take it for a pass.</p></details>`;
+      <p><strong>PASS</strong> means that this run found no violated claim. It does not prove that there is none.
+      <strong>FAIL</strong> means that it found one. <strong>UNKNOWN</strong> means that the run is inconclusive. Do not
+      treat it as a pass.</p></details>`;
 }
 
 /** A small label for a verdict. It is grey if the verdict does not decide the run; the text beside it says so too. */

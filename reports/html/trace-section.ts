@@ -11,8 +11,8 @@ export function traceSection({ items, omitted }: TracePart): Markup {
   const left =
     omitted === 0
       ? ''
-      : ` Left out: ${plural(omitted, 'event')} far from the first problem. The file trace.jsonl has all.`;
-  const label = 'Messages between the nodes over time; the list below says the same';
+      : ` Not shown: ${plural(omitted, 'event')} far from the first problem. See trace.jsonl for all.`;
+  const label = 'Messages between the nodes over time; the list below has the same data';
   return markup`
     <section id="messages" aria-labelledby="messages-title">
       <h2 id="messages-title">Messages between the nodes</h2>
@@ -43,7 +43,7 @@ function legend(): Markup {
       <span class="key"><span class="swatch leads"></span>leader</span>
       <span class="key"><span class="swatch fault"></span>down or paused</span>
       <span class="key"><span class="swatch struck"></span>under a fault</span>
-      <span class="key"><b class="asked">▼▲</b>client's request, answer</span>
+      <span class="key"><b class="asked">▼▲</b>client's request, response</span>
       <span class="key"><b class="small">❙</b>disk, below the line</span>
       <span class="key"><b class="timer">▪</b>timer</span>
     </div>`;
@@ -72,7 +72,7 @@ function controls(): Markup {
 
 function list(): Markup {
   return markup`
-    <details id="trace-list"><summary>The same as a list</summary>
+    <details id="trace-list"><summary>Show as a list</summary>
       <div class="controls">
         <button type="button" id="trace-earlier">Earlier</button>
         <button type="button" id="trace-later">Later</button>

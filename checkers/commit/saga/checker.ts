@@ -85,7 +85,10 @@ function judge(
     );
   }
   if (!results.includes('unjudged')) return verdict;
-  return undecided('An id has too many plans', 'Let clients use each id with a few plans at most.');
+  return undecided(
+    'An id has too many plans',
+    'Change the workload so that clients reuse each saga id for only a few plans.',
+  );
 }
 
 function wrongAmount({ at, item, opening, left, changes }: Account, text: string, audit: Call): Problem {
@@ -138,10 +141,10 @@ function withoutLedgers(sagas: Sagas, audits: readonly Call[]): Verdict {
     const lanes = [...requests.map((call) => requestLane(call)), waiting];
     return {
       title: `Saga "${value}" does not end`,
-      explanation: `All faults were healed and all nodes answered, but it was still under way ${seconds} s later.`,
+      explanation: `All faults were healed and all nodes responded, but the saga was still running ${seconds} s later.`,
       operations: entriesOf([...requests, last]),
       kind: 'saga does not end',
-      sentence: `Saga "${value}" was still under way ${seconds} s after all faults were healed.`,
+      sentence: `Saga "${value}" was still running ${seconds} s after all faults were healed.`,
       nodes: lanes.flatMap(({ node }) => node ?? []),
       figures: [{ shape: 'lanes', title: `Saga "${value}"`, lanes }],
     };
@@ -156,7 +159,7 @@ function unfinishedIn(error: Json = null): readonly string[] {
   return Array.isArray(unfinished) ? (unfinished as readonly string[]) : [];
 }
 
-/** `saga`: false if a saga is half done, or an effect is missing, repeated or in a wrong order. */
+/** Fails if a saga is half done, or an effect is missing, repeated or in a wrong order. */
 export const saga: Checker = {
   name: 'saga',
   check(history, context) {
@@ -177,7 +180,7 @@ export const saga: Checker = {
         judged: judged.length,
         what: 'audited sagas',
         leftOut: [...later].map(([f, { length }]) => ({ f, count: length, matters: false })),
-        remedy: 'Clients must ask for sagas, and an "audit" must succeed after all faults are healed.',
+        remedy: 'Clients must start sagas, and an "audit" must succeed after all faults are healed.',
       },
     });
   },

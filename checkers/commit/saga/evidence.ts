@@ -70,7 +70,7 @@ export function requestsIn(history: History): Request[] {
     const { id = null, plan = null, isolated = false, choreographed = false, ticket = null } = fields;
     if (typeof id !== 'string' || plan === null) return [];
     if (!isPlan(plan))
-      throw new UsageError(`operation ${call.invoke.index}: no plan of a saga: ${show(plan)}`);
+      throw new UsageError(`operation ${call.invoke.index}: expected a saga plan, got ${show(plan)}`);
     return { id, plan, content: canonical([plan, isolated, choreographed]), ticket, call };
   });
 }

@@ -34,7 +34,7 @@ export function stepLines(logs: CheckContext['logs']): Map<Json, Line[]> {
 export function requestLane(call: Call, isWrong = false): Lane {
   const node = nodeOf(call);
   const type = call.completion?.type;
-  const label = type === 'ok' ? 'answers "done"' : type === 'fail' ? 'answers "failed"' : 'asked, no answer';
+  const label = type === 'ok' ? 'answers "done"' : type === 'fail' ? 'answers "failed"' : 'sent, no response';
   const marks = [{ ...callMark(call, isWrong), label }];
   return node === undefined
     ? { name: 'orchestrator', marks }

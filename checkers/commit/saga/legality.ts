@@ -33,10 +33,10 @@ type State = 'done' | 'undone' | 'half';
 export const FLAWS = {
   'with a strange effect': 'has an effect that is not in its plan',
   'with a compensated pivot': 'undid its pivot, the step that must stay done',
-  'half done': 'is half done',
+  'half done': 'was left half done',
   'with a repeated effect': 'has a repeated effect',
-  'in a wrong order': 'ran in a wrong order',
-  'reported wrongly': 'was reported wrongly',
+  'in a wrong order': 'ran in the wrong order',
+  'reported wrongly': 'had its outcome reported incorrectly',
 } as const;
 
 export interface Flaw {
@@ -228,7 +228,7 @@ function misreport(saga: Saga, state: State): Flaw | undefined {
     saga.calls.filter(({ completion }) => completion?.type === type),
   );
   if (state === 'undone') {
-    const fully = 'nothing of it is in the ledgers, or all of it was compensated';
+    const fully = 'none of its steps is in the ledgers, or all were compensated';
     return oks.length > 0 ? flaw(oks[0], 'it is done', 'no step stayed done', fully) : undefined;
   }
   // A request that was not admitted says nothing about its copies. But one of them must have begun the saga.

@@ -66,10 +66,10 @@ type Judge = (decision: Decided) => string | false;
 
 const PROMISES = {
   'job-cancel': 'A cancelled job must end at once, and have no effect.',
-  'job-retry': 'A dead letter must get a new life exactly when it is sent back.',
-  'job-schedules': 'A schedule must run exactly while it is added.',
-  'job-copies': 'A late copy of a request must change nothing.',
-  'job-ids': 'An id that is in use must be refused for other fields.',
+  'job-retry': 'A dead-lettered job must run again if and only if it is requeued.',
+  'job-schedules': 'A schedule must create jobs only, and always, while it is active.',
+  'job-copies': 'A delayed duplicate of a request must change nothing.',
+  'job-ids': 'A request that reuses an id with different fields must be rejected.',
 };
 
 function controlChecker(
@@ -129,7 +129,7 @@ export const jobCancel = controlChecker(
     jobs
       .filter((job) => job.state === 'cancelled' && isAliveAfter(job.ended ?? job.submitted, job))
       .map(({ id }) =>
-        flaw('not stopped', id, 'The job was cancelled, but it has an effect, or an attempt went on.'),
+        flaw('not stopped', id, 'The job was cancelled, but it has an effect, or an attempt kept running.'),
       ),
 );
 
@@ -139,7 +139,7 @@ export const jobRetry = controlChecker(
   ({ byId, forgottenAt }, changes) =>
     (decision) => {
       const { id, moment, accepted } = decision;
-      if (accepted) return !changes.has(keyOf(decision)) && 'the job was not sent back';
+      if (accepted) return !changes.has(keyOf(decision)) && 'the job was not requeued';
       const job = byId.get(id);
       if (job === undefined || (forgottenAt.get(job) ?? Infinity) <= moment.index) return false;
       const canRun = job.spec.after.every((other) =>
@@ -166,12 +166,18 @@ function* occurrences({ requests, schedules, jobs, horizon, waits }: Evidence): 
     );
     for (const { id, submitted } of made.get(name) ?? []) {
       if (!due.delete(id) && submitted.index <= horizon.index)
-        yield flaw('invented', id, `The schedule ${quoted(name)} was removed or over at that time.`, {
-          at: [submitted],
-        });
+        yield flaw(
+          'invented',
+          id,
+          `The schedule ${quoted(name)} had been removed or had ended by that time.`,
+          {
+            at: [submitted],
+          },
+        );
     }
     for (const [id, mayWait] of due)
-      if (!mayWait) yield flaw('lost', id, `The schedule ${quoted(name)} was active, but made no such job.`);
+      if (!mayWait)
+        yield flaw('lost', id, `The schedule ${quoted(name)} was active, but did not create this job.`);
   }
 }
 
@@ -182,7 +188,7 @@ export const jobSchedules = controlChecker(
     const byId = Map.groupBy(schedules, ({ id }) => id);
     return ({ request, id, moment, accepted }) => {
       const isActive = byId.get(id)?.some((schedule) => isActiveAt(moment.index, schedule)) === true;
-      if (request === 'unschedule') return isActive && 'the schedule went on';
+      if (request === 'unschedule') return isActive && 'the schedule kept running';
       return accepted ? !isActive && 'the schedule did not start' : 'its id always has the same fields';
     };
   },
@@ -196,7 +202,7 @@ export const jobCopies = controlChecker('job-copies', ['resend'], ({ jobs }, cha
   );
   return (decision) => {
     const { request, id, moment, accepted } = decision;
-    if (request !== 'take') return changes.has(keyOf(decision)) && 'the request had its effect already';
+    if (request !== 'take') return changes.has(keyOf(decision)) && 'the request had already taken effect';
     const isHeld = byToken
       .get(id)
       ?.some(
@@ -214,7 +220,7 @@ export const jobIds = controlChecker('job-ids', ['reuse'], ({ byId, schedules, f
     return job !== undefined && (forgottenAt.get(job) ?? Infinity) > index;
   };
   return (decision) => {
-    if (decision.accepted) return 'an earlier request had given other fields to that id';
+    if (decision.accepted) return 'an earlier request had used that id with different fields';
     return decision.reason !== 'id-in-use' && isInUse(decision) && 'did not say that the id was in use';
   };
 });

@@ -9,9 +9,10 @@ import { failuresOf, phaseAt } from './lives.ts';
 import { wrongAt } from './picture.ts';
 import type { Submission } from './records.ts';
 
+/** Fails if a job starts before its dependencies are done, or keeps waiting for one that failed. */
 export const jobDependencies = queueChecker({
   name: 'job-dependencies',
-  promise: 'A job must wait for all its dependencies, and die with any of them.',
+  promise: 'A job must wait for all its dependencies, and fail if any of them fails.',
   subjects: 'dependencies',
   // The audit may show no dependency, because the queue has forgotten those jobs.
   appliesTo: ({ jobs, accepted }) =>
@@ -45,7 +46,7 @@ export const jobDependencies = queueChecker({
           yield flaw(
             'stranded',
             id,
-            `Its dependency ${quoted(other)} died or was cancelled, but the job went on waiting.`,
+            `Its dependency ${quoted(other)} died or was cancelled, but the job kept waiting.`,
             both,
           );
         }
@@ -54,10 +55,11 @@ export const jobDependencies = queueChecker({
   },
 });
 
+/** Fails if a worker does not get the oldest due job of the highest priority. */
 export const jobPriority = queueChecker({
   name: 'job-priority',
   promise: 'A worker must get the due job with the highest priority, and the oldest among equals.',
-  subjects: 'attempts',
+  subjects: 'job attempts',
   count: countAttempts,
   *flaws(evidence) {
     for (const { job, waiting, moment, call } of dispatchesOf(evidence)) {
@@ -74,7 +76,7 @@ export const jobPriority = queueChecker({
         sentence:
           `${quoted(waiting.job.id)} was due with priority ${priority}, ` +
           `but a worker got ${quoted(job.id)}, which ${rival}.`,
-        marks: [wrongAt(moment.time, 'due, but passed over')],
+        marks: [wrongAt(moment.time, 'due, but skipped')],
         other: { job, wrong },
         at: [moment],
       });

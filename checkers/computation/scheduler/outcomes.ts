@@ -31,7 +31,7 @@ function* unkept(evidence: Evidence): Generator<Flaw> {
     const ids = new Set(idsOf(value as Submission, result.submitted, horizon.time));
     for (const id of ids)
       if (!byId.has(id) && !(id.includes('@') && waits.has(horizon.index)))
-        yield flaw('lost', id, 'The job was accepted, but the audit lacks it.');
+        yield flaw('lost', id, 'The job was accepted, but is missing from the final audit.');
     for (const { id, spec, submitted, state } of byRequest.get(call) ?? []) {
       if (call.invoke.f === 'run' && state !== 'done')
         yield flaw('changed', id, `A client saw the job done, but the audit has it as ${state}.`);
@@ -75,7 +75,7 @@ function* dropped(evidence: Evidence): Generator<Flaw> {
       yield flaw(
         'lost',
         id,
-        `${silence}, but the job did not return after its time-out of ${spec.visibilityMs} ms.`,
+        `${silence}, but the job was not requeued after its timeout of ${spec.visibilityMs} ms.`,
         {
           wrong: [last.attempt],
           // The first command after the time-out had to return the job.
@@ -108,6 +108,7 @@ function* wrongDeaths(job: Job, byId: Evidence['byId']): Generator<Flaw> {
   }
 }
 
+/** Fails if the queue loses, duplicates or changes an accepted job. */
 export const jobsKept = queueChecker({
   name: 'jobs-kept',
   promise: 'The queue must keep each accepted job once, until it has ended for a valid reason.',
@@ -188,10 +189,11 @@ function* wrongEffect(
   }
 }
 
+/** Fails if a completed job does not have the effect of exactly one attempt. */
 export const jobEffects = queueChecker({
   name: 'job-effects',
   promise: 'A job must have the effect of one attempt, and only the worker of that attempt may be told so.',
-  subjects: 'jobs that were taken',
+  subjects: 'jobs taken by workers',
   count: ({ jobs }) => jobs.filter(({ attempts }) => attempts.length > 0).length,
   *flaws(evidence) {
     yield* misinformed(evidence);

@@ -44,7 +44,7 @@ function* unextended({ worked, byId }: Evidence): Generator<Flaw> {
       yield flaw(
         'cut short',
         job.id,
-        `Attempt ${job.attempt} was granted an extension, but its time-out did not move.`,
+        `Attempt ${job.attempt} was granted an extension, but its timeout was not extended.`,
         { wrong: [job.attempt], at: [record.ended], marks: [wrongAt(extended.time, 'extension granted')] },
       );
   }
@@ -64,10 +64,11 @@ function* late(evidence: Evidence): Generator<Flaw> {
   }
 }
 
+/** Fails if an attempt starts or expires early, or a worker gets no job while one is due. */
 export const jobTiming = queueChecker({
   name: 'job-timing',
-  promise: 'No attempt may start or expire early, and no worker may be sent away while a job is due.',
-  subjects: 'attempts',
+  promise: 'No attempt may start or expire early, and no worker may be left without work while a job is due.',
+  subjects: 'job attempts',
   count: countAttempts,
   *flaws(evidence) {
     for (const job of evidence.jobs) yield* early(job);
@@ -77,13 +78,13 @@ export const jobTiming = queueChecker({
 });
 
 /**
- * False if the offset between the queue's clock and the history's clock changed. The queue reads its clock within each
+ * Fails if the offset between the queue's clock and the history's clock changed. The queue reads its clock within each
  * operation, so each operation bounds that offset.
  */
 export const queueClock = queueChecker({
   name: 'queue-clock',
-  promise: 'The clock of the queue must keep time.',
-  subjects: 'readings of the clock',
+  promise: 'The clock of the queue must not jump or drift.',
+  subjects: 'clock readings',
   count: ({ accepted, worked }) => accepted.length + worked.length,
   *flaws({ accepted, worked }) {
     let atLeast: { ms: number; call?: Call } = { ms: -Infinity };

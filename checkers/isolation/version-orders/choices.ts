@@ -128,7 +128,7 @@ export class Choices {
       return label < 0 ? label !== ASSUMED : this.#depth.at(label) === 0;
     };
     const cycle = this.#polygraph.cycle(run, later, choice, isFree);
-    if (cycle === undefined) throw new Error('a choice was refused, but closes no cycle');
+    if (cycle === undefined) throw new Error('a rejected write order must create a dependency cycle');
     const chosen = new Set(cycle.map(({ label }) => label).filter((label) => label >= 0));
     const choices = [...chosen].map((wrong) => wrong ^ 1);
     const clause = { choices, sources: [], assumed: this.#polygraph.assumedIn(cycle) };

@@ -65,7 +65,7 @@ export function startOrderSearch(
     return (
       found ?? {
         valid: 'unknown',
-        why: turns.areOver ? 'the search needs too much memory' : 'the time was up',
+        why: turns.areOver ? 'the search needs too much memory' : 'the check timed out',
       }
     );
   };

@@ -72,7 +72,7 @@ export class Search {
   run(remainingMs: () => number): Outcome {
     for (let step = 1; ; step++) {
       if (step % STEPS_BETWEEN_LOOKS === 0 && remainingMs() <= 0)
-        return { valid: 'unknown', why: 'the time was up' };
+        return { valid: 'unknown', why: 'the check timed out' };
       if (this.#choices.learned > LEARNED_MAX)
         return { valid: 'unknown', why: 'the search needs too much memory' };
       if (this.#contradiction === undefined) {

@@ -74,7 +74,7 @@ export class Predicates implements Contents {
     }
     if (!Array.isArray(value)) {
       throw new UsageError(
-        `operation ${index} is no transaction but ${f} with ${show(value)}; ` +
+        `operation ${index} is not a transaction, but ${f} with ${show(value)}; ` +
           'expected a list such as [["insert", "x", 1], ["rp", "true", null]]',
       );
     }

@@ -72,7 +72,7 @@ export class ReadFindings {
 
   reversed(key: number, writer: number): void {
     this.#transactions.findings.add('incompatible-order', ['read-committed'], [writer], () => {
-      return `reads of ${this.#name(key)} show the elements that T1 appended in another order, or only later ones`;
+      return `reads of ${this.#name(key)} show the elements that T1 appended in a different order, or only later ones`;
     });
   }
 

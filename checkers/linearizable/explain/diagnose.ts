@@ -145,7 +145,7 @@ class Rules {
         kind: 'duplicated write',
         subject: this.#subject,
         predicate: `saw ${elementWords(element)} ${times}, though it was added only once`,
-        mismatch: { expected: `${show(element.value)} once`, got: `it ${times}` },
+        mismatch: { expected: `${show(element.value)} once`, got: `${show(element.value)} ${times}` },
         witness: adders[0],
       };
     }
@@ -169,12 +169,20 @@ class Rules {
     const last = all.findLast((call) => this.#steps(call, READS).some(({ list }) => list === element.list));
     const isLost =
       onlyGrows && last !== undefined && this.#precedes(culprit, last) && this.#lacks(last)(element);
+    const kind = isLost ? 'lost write' : 'stale read';
+    const { result = null } = this.#calls.operation(culprit);
+    // Only a collection has elements. Any other object, such as a string or a user's counter, misses an operation.
+    if (added !== undefined && (result === null || typeof result === 'string'))
+      return {
+        ...this.#stale(witness, `a result that includes ${this.text(witness)}`, valueWords(result)),
+        kind,
+      };
     const by = added === undefined ? 'which another read had seen' : 'which had been added';
     return {
-      kind: isLost ? 'lost write' : 'stale read',
+      kind,
       subject: this.#subject,
       predicate: `missed ${elementWords(element)}, ${by} ${this.#earlier(witness)}`,
-      mismatch: { expected: `an answer with ${elementWords(element)}`, got: 'one without it' },
+      mismatch: { expected: `a result with ${elementWords(element)}`, got: 'one without it' },
       witness,
       inForce: `has ${elementWords(element)}`,
     };
@@ -282,14 +290,14 @@ class Rules {
     const base = { kind: 'impossible answer', subject: this.text(culprit) } as const;
     const last = this.#states.at(-1);
     if (last === undefined || this.#allows(last))
-      return { ...base, predicate: `fits no order of the operations${reason && `: ${reason}`}` };
+      return { ...base, predicate: `is impossible in any order of the operations${reason && `: ${reason}`}` };
     const state = stateWords(this.#machine, last);
     const needs = this.#cell(culprit)?.needs;
     const isSwap = needs !== undefined && !this.#isPure(culprit);
-    const alone = core.length === 1 ? ', nor in any other that was possible then' : '';
+    const alone = core.length === 1 ? ', or in any other state possible at that time' : '';
     return {
       ...base,
-      predicate: `${isSwap ? 'succeeded, which ' : ''}is not allowed in the state ${state}${alone}`,
+      predicate: `${isSwap ? 'succeeded, which ' : ''}is impossible when the ${this.#machine.model.name} state is ${state}${alone}`,
       ...(needs === undefined || isSwap ? {} : { mismatch: { expected: state, got: valueWords(needs) } }),
       witness: order.findLast((call) => !this.#isPure(call)),
       source: this.writerOf(culprit),

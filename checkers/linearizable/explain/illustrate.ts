@@ -38,9 +38,9 @@ export function pictureOf(
   const { hidden = 0 } = diagnosis;
   const isWhole = core.every(({ invoked }) => texts.has(invoked));
   const title =
-    `${isWhole ? 'The' : 'Some of the'} operations that show it` +
+    `${isWhole ? 'The' : 'Some of the'} operations that show the violation` +
     (key === null ? '' : `, on key ${show(key)}`) +
-    (hidden === 0 ? '' : ` (not drawn: ${plural(hidden, 'other update')} of that time)`);
+    (hidden === 0 ? '' : ` (not shown: ${plural(hidden, 'other update')} in this period)`);
   return {
     sentence: `${subjectOf(culprit, diagnosis.subject)} ${diagnosis.predicate}.`,
     figures: [{ shape: 'lanes', title, lanes: [...lanes, ...valueLane(diagnosis, calls, culprit)] }],

@@ -113,7 +113,7 @@ export function afterOrder(calls: Calls, machine: StateMachine, found: readonly 
   const [stuck, why] =
     forbidden.length > 0
       ? [forbidden, `not allowed in the state ${inWords}`]
-      : [next, 'allowed here, but no longer order was found'];
+      : [next, 'allowed here, but does not lead to a longer valid order'];
   return { order: [...order], state: inWords, stuck: stuck.map((call) => ({ call, why })) };
 }
 

@@ -165,7 +165,7 @@ class CounterCheck {
     if (first === -1) return 1;
     const amount = this.#calls.values.at(first);
     if (typeof amount !== 'number' || !Number.isInteger(amount) || amount === 0) {
-      return 'what is added is not a whole number other than 0';
+      return 'the amount added is not a non-zero integer';
     }
     const greatest = Math.abs(this.#initial) + Math.abs(amount) * f.length;
     return greatest <= Number.MAX_SAFE_INTEGER ? amount : 'the sums are too large to be exact';
@@ -182,7 +182,7 @@ class CounterCheck {
 
   #impossible(call: number, amount: number): MonitorVerdict {
     const result = this.#result(call);
-    const reason = `the counter reads ${result}, which additions of ${amount} to ${this.#initial} cannot give`;
+    const reason = `the counter reads ${result}, which additions of ${amount} to ${this.#initial} cannot produce`;
     return { valid: false, conflict: [call], reason };
   }
 
@@ -214,7 +214,7 @@ export const counterMonitor: Monitor = {
   name: 'counter-windows',
   check(calls, initial) {
     if (typeof initial !== 'number' || !Number.isSafeInteger(initial)) {
-      return inapplicable('the counter does not start with a whole number');
+      return inapplicable('the counter does not start with an integer');
     }
     return new CounterCheck(calls, initial).run();
   },

@@ -49,16 +49,16 @@ export const etcd = defineModel<Store>({
   name: 'etcd',
   summary: "etcd's keys, revisions and leases, as its robustness tests record them",
   operations: {
-    range: 'gives the keys in a range',
+    range: 'returns the keys in a range',
     txn: 'compares, and then gets, puts or deletes',
-    leaseGrant: 'makes a lease',
+    leaseGrant: 'grants a lease',
     leaseRevoke: 'ends a lease, and deletes its keys',
-    compact: 'drops the revisions before one',
+    compact: 'discards the revisions before the given revision',
     defragment: 'changes nothing',
   },
   init(value = null) {
     if (value === null) return EMPTY;
-    throw new UsageError('the model etcd begins empty; leave out --init');
+    throw new UsageError('the etcd model always starts empty; omit --init');
   },
   step: stepStore,
   pure(operation) {

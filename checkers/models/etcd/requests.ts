@@ -172,7 +172,7 @@ function number(holder: JsonObject, name: string): number {
 function text(holder: JsonObject, name: string): string {
   const value = holder[name] ?? '';
   if (typeof value === 'string') return value;
-  throw unreadable(name, 'a text', value);
+  throw unreadable(name, 'a string', value);
 }
 
 function unreadable(name: string, expected: string, got: Json = null): UsageError {

@@ -48,7 +48,7 @@ export function readContents(
   names: ContainerNames,
 ): Contents | MonitorVerdict {
   const roles = rolesOf(calls.functions, names);
-  if (!Array.isArray(initial)) return inapplicable('the first state is no list of elements');
+  if (!Array.isArray(initial)) return inapplicable('the initial state is not a list of elements');
   const first = initial.map((element: Json) => calls.values.idOf(element));
   if (knowledge.length < calls.values.size) knowledge = new Int32Array(2 * calls.values.size);
   try {
@@ -103,9 +103,10 @@ class Reading {
     const { f, argument, result, returned } = this.#calls.columns;
     for (let call = 0; call < this.#calls.length; call++) {
       const role = this.#roles[f[call]];
-      if (role === UNKNOWN) return inapplicable(`it does not know ${nameOf({ calls: this.#calls }, call)}`);
+      if (role === UNKNOWN)
+        return inapplicable(`the monitor does not support ${nameOf({ calls: this.#calls }, call)}`);
       if (role === INSERT) {
-        if (argument[call] === NIL) return inapplicable('nil is no element');
+        if (argument[call] === NIL) return inapplicable('nil is not a valid element');
         this.#inserts++;
       } else if (returned[call] === NEVER) {
         if (role === REMOVE) this.#crashed++;
@@ -130,7 +131,7 @@ class Reading {
     for (let element = 0; element < count; element++) {
       const call = inserts[element];
       const value = call === ABSENT ? this.#first[element] : argument[call];
-      if (value === NIL) return inapplicable('nil is no element');
+      if (value === NIL) return inapplicable('nil is not a valid element');
       const known = knowledge[value];
       if (known !== UNKNOWN && known !== SEEN) {
         return inapplicable(`${show(this.#calls.values.at(value))} is inserted twice`);
@@ -203,7 +204,7 @@ function resultOf({ values, columns }: Calls, call: number): string {
 function outOfNowhere(calls: Calls, call: number): MonitorVerdict {
   return invalid(
     [call],
-    `${nameOf({ calls }, call)} gave ${resultOf(calls, call)}, which was never inserted`,
+    `${nameOf({ calls }, call)} returned ${resultOf(calls, call)}, which was never inserted`,
   );
 }
 
@@ -218,7 +219,7 @@ function removedTwice(
 }
 
 function tooEarly(calls: Calls, { insert }: Elements, element: number, call: number): MonitorVerdict {
-  const reason = `${nameOf({ calls }, call)} gave ${resultOf(calls, call)} before it was inserted`;
+  const reason = `${nameOf({ calls }, call)} returned ${resultOf(calls, call)} before it was inserted`;
   return invalid([insert[element], call], reason);
 }
 
@@ -235,7 +236,7 @@ function wrongSighting({ calls, elements, sightings }: Contents): MonitorVerdict
       const conflict = [elements.insert[element], elements.remove[element], call];
       return invalid(
         conflict,
-        `${nameOf({ calls }, call)} gave ${resultOf(calls, call)} after it was removed`,
+        `${nameOf({ calls }, call)} returned ${resultOf(calls, call)} after it was removed`,
       );
     }
   }

@@ -37,7 +37,8 @@ export function searchTaken(
   const search = new Search(contents, known.limits, withoutTakers);
   const fits = search.run();
   if (fits !== undefined) return { fits };
-  if (search.isExhausted) return { undecided: 'it depends on which elements crashed removes took' };
+  if (search.isExhausted)
+    return { undecided: 'it depends on which elements were taken by removals with unknown outcomes' };
   return { core: coreOf(contents, known, search.found), contradicts };
 }
 
@@ -62,7 +63,7 @@ function coreOf(contents: Contents, known: Known, found: readonly Contradiction[
   const begun = contents.takers.first.filter((first) => first <= last);
   const takers = Array.from(begun.keys());
   const left = elements.filter((element) => remove[element] === ABSENT);
-  const reason = `whatever crashed removes took, no order explains the calls on ${namesOf(contents, left)}`;
+  const reason = `whatever the removals with unknown outcomes took, no order explains the calls on ${namesOf(contents, left)}`;
   return { elements, sightings, takers, reason };
 }
 

@@ -27,7 +27,7 @@ const INITIAL = -2;
 export const listMonitor: Monitor = {
   name: 'list-prefixes',
   check(calls, initial) {
-    if (!Array.isArray(initial)) return inapplicable('the state is no list');
+    if (!Array.isArray(initial)) return inapplicable('the state is not a list');
     return new ListCheck(calls, initial as List).check();
   },
 };
@@ -65,10 +65,10 @@ class ListCheck {
       if (appends[f]) {
         this.#appends.push(call);
       } else if (!reads[f]) {
-        return `a list does not know ${functions[f]}`;
+        return `a list does not support ${functions[f]}`;
       } else if (columns.returned[call] !== NEVER) {
         const list = values.at(columns.result[call]) ?? [];
-        if (!Array.isArray(list)) return `the read ${show(list)} is no list`;
+        if (!Array.isArray(list)) return `the read ${show(list)} is not a list`;
         this.#reads.push({ call, list: list as List });
         if (list.length > this.#longest.list.length) this.#longest = { call, list: list as List };
       }
@@ -81,13 +81,19 @@ class ListCheck {
     const longest = this.#longest;
     const wrongStart = firstDifference(this.#initial, longest.list);
     if (wrongStart !== undefined) {
-      return invalid([longest.call], `a read does not begin with ${show(this.#initial)}, as the list did`);
+      return invalid(
+        [longest.call],
+        `a read does not begin with ${show(this.#initial)}, the initial contents of the list`,
+      );
     }
     const compared = new Set<List>([longest.list]);
     for (const { call, list } of this.#reads) {
       this.#rank[call] = 2 * list.length + 1;
       if (list.length < this.#initial.length) {
-        return invalid([call], `a read does not begin with ${show(this.#initial)}, as the list did`);
+        return invalid(
+          [call],
+          `a read does not begin with ${show(this.#initial)}, the initial contents of the list`,
+        );
       }
       // Equal values are the same object, so this skips repeated results.
       if (compared.has(list)) continue;
@@ -100,7 +106,7 @@ class ListCheck {
       );
       return invalid(
         [call, longest.call, ...appends.slice(0, 2)],
-        `at place ${place} one read has ${show(here)} and another has ${show(there)}`,
+        `at position ${place} one read has ${show(here)} and another has ${show(there)}`,
       );
     }
     return undefined;
@@ -143,7 +149,7 @@ class ListCheck {
       const initial = place < this.#initial.length;
       if (repeated[element] === 1) return inapplicable(`${item} is appended more than once`);
       if (initial ? append !== NONE : append === INITIAL)
-        return inapplicable(`${item} is in the list from the start and comes again`);
+        return inapplicable(`${item} is in the list initially and appears again`);
       if (!initial && append === NONE) return invalid([call], `${item} was read, but nothing appended it`);
       if (!initial && placed.has(append))
         return invalid([append, call], `${item} was read twice, but appended once`);
@@ -177,13 +183,13 @@ class ListCheck {
         const lost = this.#appendAt[this.#lengthRead(late)];
         return invalid(
           [early, late, lost],
-          `the read lacks ${show(this.#element(lost))}, which an earlier read had`,
+          `the read is missing ${show(this.#element(lost))}, which an earlier read returned`,
         );
       }
       return invalid([early, late], `${show(this.#element(late))} was read before its append began`);
     }
     if (this.#isRead(late))
-      return invalid([early, late], `the read lacks ${element}, which was appended before it began`);
+      return invalid([early, late], `the read is missing ${element}, which was appended before it began`);
     // The shortest read that proves the order: it shows `early` after `late`, or shows `late` without `early`.
     const needed = this.#rank[late] / 2;
     const full = this.#rank[early] / 2;
@@ -192,7 +198,7 @@ class ListCheck {
     const shortest = witness.reduce((a, b) => (b.list.length < a.list.length ? b : a), this.#longest);
     return invalid(
       [early, late, shortest.call],
-      `${show(this.#element(late))} was read without ${element} before it, whose append had ended when its own began`,
+      `${show(this.#element(late))} was read without ${element} before it, although that element was appended first`,
     );
   }
 

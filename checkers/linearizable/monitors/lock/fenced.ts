@@ -52,12 +52,12 @@ function tokensOf(calls: Calls, acquires: Uint8Array): Tokens | undefined {
 function repeated({ byToken, tokens }: Tokens, last: number): MonitorVerdict | undefined {
   const lowest = byToken.at(0);
   if (lowest !== undefined && tokens[lowest] <= last) {
-    return invalid([lowest], `the token ${tokens[lowest]} is not above the last one before, ${last}`);
+    return invalid([lowest], `the token ${tokens[lowest]} is not greater than the previous token, ${last}`);
   }
   for (let at = 1; at < byToken.length; at++) {
     const a = byToken[at - 1];
     const b = byToken[at];
-    if (tokens[a] === tokens[b]) return invalid([a, b], `the token ${tokens[a]} was given twice`);
+    if (tokens[a] === tokens[b]) return invalid([a, b], `the token ${tokens[a]} was granted twice`);
   }
   return undefined;
 }
@@ -107,15 +107,15 @@ function outOfOrder(
   const [low, high] = [tokens[lower], tokens[higher]];
   return invalid(
     [lower, higher],
-    `the token ${low} was given to an acquire that began after ${high} was given`,
+    `the token ${low} was granted to an acquire that began after ${high} was granted`,
   );
 }
 
 function check(calls: Calls, initial: unknown): MonitorVerdict {
   const first = firstState(initial);
-  if (first === undefined) return inapplicable('the first state is not that of a fenced lock');
+  if (first === undefined) return inapplicable('the initial state is not that of a fenced lock');
   const acquires = acquiresOf(calls);
-  if (typeof acquires === 'string') return inapplicable(`${acquires} is not a lock's`);
+  if (typeof acquires === 'string') return inapplicable(`${acquires} is not a lock operation`);
   const tokens = tokensOf(calls, acquires);
   if (tokens === undefined) return inapplicable('a token is not a number');
   const operations = bounded(calls, acquires, tokens.byToken);

@@ -32,9 +32,9 @@ function permitsOf(state: unknown): Permits | undefined {
 
 function check(calls: Calls, initial: unknown): MonitorVerdict {
   const permits = permitsOf(initial);
-  if (permits === undefined) return inapplicable('the first state is not that of a lock');
+  if (permits === undefined) return inapplicable('the initial state is not that of a lock');
   const acquires = acquiresOf(calls);
-  if (typeof acquires === 'string') return inapplicable(`${acquires} is not a lock's`);
+  if (typeof acquires === 'string') return inapplicable(`${acquires} is not a lock operation`);
   const { invoked, returned } = calls.columns;
   const operations: LockOperations = { acquires, earliest: invoked, latest: returned };
   const { done, stuck } = scheduleLock(operations, permits);

@@ -46,7 +46,7 @@ class ReadWriteLockCheck {
     const isKnown = functions.map((name) => FUNCTIONS.includes(name));
     const unknown = columns.f.find((f) => !isKnown[f]);
     if (unknown !== undefined) {
-      return inapplicable(`${functions[unknown]} is not a read-write lock's`);
+      return inapplicable(`${functions[unknown]} is not a read-write lock operation`);
     }
     const moments = new Int32Array(this.#calls.length);
     for (let call = 0; call < moments.length; call++) moments[call] = this.#moment(call);
@@ -81,20 +81,20 @@ class ReadWriteLockCheck {
   #refused(call: number, moment: number): MonitorVerdict {
     if (this.#initial !== 0) return inapplicable('the lock is held from the start');
     if (!isAcquire(this.#kind(call))) {
-      return inapplicable('there is a release of what was not held');
+      return inapplicable('a lock was released while it was not held');
     }
     const wantsWrite = this.#kind(call) === 'acquire-write';
     const excludes = (held: number): boolean => wantsWrite || this.#kind(held) === 'acquire-write';
     const holder = this.#holdingAt(moment)?.find(excludes);
     if (holder === undefined) {
-      return inapplicable('a process released what it did not hold');
+      return inapplicable('a process released a lock that it did not hold');
     }
     const { process } = this.#calls.columns;
     const [wants, holds] = [call, holder].map((of) =>
       this.#kind(of) === 'acquire-write' ? 'write' : 'read',
     );
     const reason =
-      `process ${process[call]} was let in to ${wants} while process ${process[holder]}, let in to ${holds}, ` +
+      `process ${process[call]} got the lock to ${wants} while process ${process[holder]}, which held it to ${holds}, ` +
       'had not begun to release';
     return invalid([holder, call], reason);
   }
@@ -129,7 +129,7 @@ export const readWriteLockMonitor: Monitor = {
   name: 'read-write-lock-holds',
   check(calls, initial) {
     if (typeof initial !== 'number' || !Number.isInteger(initial)) {
-      return inapplicable('the first state is not that of a read-write lock');
+      return inapplicable('the initial state is not that of a read-write lock');
     }
     return new ReadWriteLockCheck(calls, initial).run();
   },

@@ -143,10 +143,10 @@ export function contradiction(
 
 function reason(isAcquire: boolean, held: number, total: number): string {
   const first = held === 0 ? '' : `, ${held} from the start`;
-  if (!isAcquire) return `a release returned though nothing was held that it could have given back${first}`;
+  if (!isAcquire) return `a release succeeded although no lock or permit was held${first}`;
   const permits = total === 1 ? 'the lock' : `all ${total} permits`;
   return (
-    `an acquire returned while ${permits} must have been held${first} ` +
+    `an acquire succeeded while ${permits} must have been held${first} ` +
     'and no release had begun that could have freed one'
   );
 }

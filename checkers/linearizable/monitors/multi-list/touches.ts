@@ -72,7 +72,7 @@ function visitOf(call: number, steps: readonly ListSteps[]): Visit {
     if (kind === 'append') visit.elements.push(value ?? null);
     else if (value !== undefined) {
       const items = value ?? [];
-      if (!Array.isArray(items)) throw new Wrong(`the read ${show(items)} is no list`);
+      if (!Array.isArray(items)) throw new Wrong(`the read ${show(items)} is not a list`);
       visit.reads.push({ items: items as readonly Json[], after: visit.elements.length });
     }
   }
@@ -101,12 +101,18 @@ function longestOf(visits: readonly Visit[], initial: readonly Json[]): ListTouc
   }
   const begins = (items: readonly Json[]): boolean =>
     items.every((item, place) => equal(item, longest.items[place] ?? null));
-  if (!begins(initial)) throw new Wrong('a read does not begin as the list did', longest.call);
+  if (!begins(initial))
+    throw new Wrong('a read does not begin with the initial contents of the list', longest.call);
   for (const { call, reads } of visits) {
     for (const { items } of reads) {
-      if (items.length < initial.length) throw new Wrong('a read does not begin as the list did', call);
+      if (items.length < initial.length)
+        throw new Wrong('a read does not begin with the initial contents of the list', call);
       if (!begins(items))
-        throw new Wrong('two reads of one list do not continue one another', call, longest.call);
+        throw new Wrong(
+          'two reads of one list conflict: neither is a prefix of the other',
+          call,
+          longest.call,
+        );
     }
   }
   return longest;
@@ -141,7 +147,7 @@ function touchOf(
   const observed = found.some((place) => place !== undefined);
   if (base === undefined) return { call, elements, base, observed };
   if (base < 0 || bases.some((other) => other !== base))
-    throw new Wrong('a transaction does not see the list as it left it itself', call, longest.call);
+    throw new Wrong('a transaction does not see its own earlier appends to the list', call, longest.call);
   elements.forEach((element, number) => {
     if (found[number] === undefined && base + number < longest.items.length)
       throw new Wrong(`${show(element)} is not where its transaction appended it`, call, longest.call);

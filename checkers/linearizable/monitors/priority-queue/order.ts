@@ -100,7 +100,7 @@ const SORTABLE_MAX = 2 ** 31;
 export function notANumber({ calls, elements }: Contents): string | undefined {
   for (const value of elements.value) {
     const element = calls.values.at(value);
-    if (typeof element !== 'number') return `${show(element)} is no number`;
+    if (typeof element !== 'number') return `${show(element)} is not a number`;
   }
   return undefined;
 }

@@ -42,7 +42,11 @@ function contradicts(contents: Contents): Core | undefined {
   const firsts = new Firsts(contents, windows);
   if (firsts.contradiction !== undefined) {
     const [a, b] = firsts.contradiction;
-    return pairCore(contents, [a, b], `${namesOf(contents, [a, b])} were first at the same time`);
+    return pairCore(
+      contents,
+      [a, b],
+      `${namesOf(contents, [a, b])} were both at the head of the queue at the same time`,
+    );
   }
   const stays = new Stays(windows, contents.end, () => true);
   // The original windows suffice for emptiness: the element at the head already covers what narrowing adds.
@@ -65,7 +69,7 @@ function overtaking(contents: Contents, windows: Windows, stays: Stays, firsts: 
     return pairCore(
       contents,
       involved,
-      `${name} was first while ${other}, inserted before it, was still there`,
+      `${name} was at the head of the queue while ${other}, inserted before it, was still there`,
     );
   }
   return undefined;

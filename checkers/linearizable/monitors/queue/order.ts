@@ -99,7 +99,10 @@ class Places {
       this.#clearInserts();
       this.#clearRemoves();
       const item = this.#ready.pop();
-      if (item === undefined) throw new Error('The queue monitor found an order to exist, and none exists.');
+      if (item === undefined)
+        throw new Error(
+          'Bug in splitbrain: the queue check accepted a history, but could not construct its order.',
+        );
       order[place] = item;
       this.#isPlaced[item] = 1;
       this.#link(this.#previous[item], this.#next[item]);

@@ -181,13 +181,13 @@ class Counts {
     const left = [...this.#left.subarray(0, begun + 1)];
     const seen =
       sightings.length === 0
-        ? `${namesOf(contents, dequeued.slice(0, 1))} was first`
+        ? `${namesOf(contents, dequeued.slice(0, 1))} was at the head of the queue`
         : `${nameOf(contents, contents.sightings.call[sightings[0]])} found nothing`;
     return {
       elements: [...left, ...dequeued],
       sightings,
       takers: Array.from({ length: begun }, (_, taker) => taker),
-      reason: `${seen} while not all of ${namesOf(contents, left)} can have been taken by crashed removes`,
+      reason: `${seen} while not all of ${namesOf(contents, left)} can have been taken by removals with unknown outcomes`,
     };
   }
 

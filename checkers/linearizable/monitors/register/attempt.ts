@@ -45,7 +45,7 @@ function refuteStale(steps: Steps, stuck: number): MonitorVerdict | undefined {
   }
   if (writer === NONE || later === NONE || invoked[later] < returned[writer]) return undefined;
   const [old, other] = [found, leftBy(later)].map((each) => show(steps.valueAt(each)));
-  const reason = `the value ${old} was there again after ${other}, and no call had written it again`;
+  const reason = `the value ${old} reappeared after ${other}, and no call had written it again`;
   // The writer may lie far back. With it, the explanation would search all calls in between.
   return { valid: false, conflict: [later, stuck], reason };
 }

@@ -30,7 +30,7 @@ export function contradictUnwritten(blocks: Blocks, value: number): MonitorVerdi
     evidence.add(swap);
     evidence.addHappened(periods.periodOf[swap]);
   }
-  return evidence.verdict(`the value ${evidence.show(value)} was found, but nothing had left it there`);
+  return evidence.verdict(`the value ${evidence.show(value)} was read, but no operation had written it`);
 }
 
 /** Two swaps found the same value, though it was produced once: `second` and an earlier one. */
@@ -45,7 +45,7 @@ export function contradictTwice(blocks: Blocks, second: number): MonitorVerdict 
     evidence.addHappened(period);
   }
   return evidence.verdict(
-    `two calls of ${steps.swapName} found the value ${evidence.show(value)}, which was there only once`,
+    `two calls of ${steps.swapName} found the value ${evidence.show(value)}, which was written only once`,
   );
 }
 
@@ -61,7 +61,7 @@ export function contradictRing(blocks: Blocks, swap: number): MonitorVerdict {
   } while (period !== start);
   evidence.addHappened(start);
   return evidence.verdict(
-    `calls of ${steps.swapName} found only values that others of them had left, ${evidence.show(start)} among them`,
+    `calls of ${steps.swapName} found only values that they had written for each other, ${evidence.show(start)} among them`,
   );
 }
 
@@ -82,12 +82,12 @@ export function contradictEarly(
   evidence.addReturn(periods.first[to]);
   if (from === to) {
     return evidence.verdict(
-      `the value ${evidence.showAt(to)} was found before the call began that left it there`,
+      `the value ${evidence.showAt(to)} was read before the operation that wrote it began`,
     );
   }
   evidence.addInvocation(periods.last[from]);
   return evidence.verdict(
-    `the value ${evidence.showAt(from)} was there again after ${evidence.showAt(to)}, which had replaced it`,
+    `the value ${evidence.showAt(from)} reappeared after ${evidence.showAt(to)}, which had replaced it`,
   );
 }
 
@@ -108,8 +108,8 @@ export function contradictBlocks(blocks: Blocks, one: number, other: number): Mo
   const overwriting = evidence.showAt(between.first);
   return evidence.verdict(
     again.first === again.last
-      ? `the value ${seen} was there both before and after ${overwriting}, though it came only once`
-      : `the value ${seen} followed without a gap from ${from}, but ${overwriting} was there in between`,
+      ? `the value ${seen} was seen both before and after ${overwriting}, though it was written only once`
+      : `the value ${seen} directly replaced ${from}, but ${overwriting} was the value in between`,
   );
 }
 
@@ -129,7 +129,7 @@ export function contradictMiss(blocks: Blocks, miss: number): MonitorVerdict {
     evidence.addChain(chainUpTo(blocks, next), value, next);
   }
   return evidence.verdict(
-    `${steps.swapName} did not find the value ${evidence.show(value)} while it was there`,
+    `${steps.swapName} did not find the value ${evidence.show(value)} while that was the current value`,
   );
 }
 

@@ -27,7 +27,9 @@ export function decideRegister(steps: Steps): MonitorVerdict {
   if (refuted !== undefined) return refuted;
   const witness = placeMisses(blocks, orderCalls(blocks, order));
   if (witness !== undefined) return { valid: true, order: () => [...witness] };
-  return inapplicable(`a ${steps.swapName} that did not match finds no place in the order of the others`);
+  return inapplicable(
+    `a ${steps.swapName} that did not match fits nowhere in the order of the other operations`,
+  );
 }
 
 /** The calls by block and period: first the period's producer, then the others by invocation. Without misses. */

@@ -42,7 +42,7 @@ export function registerAttempt(names: RegisterFunctions, lengthMin = ATTEMPTED_
 
 function checkOfSteps(names: RegisterFunctions, decide: (steps: Steps) => MonitorVerdict): Monitor['check'] {
   return (calls, initial) => {
-    if (!isJson(initial)) return inapplicable('the state is no JSON value');
+    if (!isJson(initial)) return inapplicable('the state is not a JSON value');
     const steps = new RegisterReader(calls, names).read(initial);
     return 'valid' in steps ? steps : decide(steps);
   };
@@ -116,9 +116,9 @@ class RegisterReader {
         this.#role[call] = SET;
         this.#value[call] = this.#numbers.of(argument[call]);
       } else if (kind === CAS) {
-        if (!this.#readCas(call)) return 'a compare-and-set does not take a pair';
+        if (!this.#readCas(call)) return 'the argument of a compare-and-set is not a pair';
       } else {
-        return `a register does not know ${this.#calls.functions[f[call]]}`;
+        return `a register does not support ${this.#calls.functions[f[call]]}`;
       }
     }
     return undefined;

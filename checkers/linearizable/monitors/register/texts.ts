@@ -40,7 +40,7 @@ export const textMonitor: Monitor = {
   name: 'text-zones',
   check(calls, initial) {
     if (initial !== null && typeof initial !== 'string') {
-      return inapplicable('the state is no text');
+      return inapplicable('the state is not a string');
     }
     const steps = new TextReader(calls, initial).read();
     return 'valid' in steps ? steps : decideRegister(steps);
@@ -95,14 +95,15 @@ class TextReader {
         continue;
       }
       const appended = f === 'append';
-      if (!appended && f !== 'put' && f !== 'write') return `a text does not know ${f}`;
+      if (!appended && f !== 'put' && f !== 'write') return `a string does not support ${f}`;
       const text = values.at(columns.argument[call]);
-      if (typeof text !== 'string' || text === '') return `${f} of ${show(text)}, which is no piece of text`;
+      if (typeof text !== 'string' || text === '')
+        return `${f} of ${show(text)}, which is not a non-empty string`;
       lengths.add(text.length);
       this.#addPiece({ call, text, appended, repeated: false, shown: undefined });
     }
     this.#lengths = [...lengths];
-    return lengths.size > LENGTHS_MAX ? 'the pieces are of too many lengths' : undefined;
+    return lengths.size > LENGTHS_MAX ? 'the written strings have too many different lengths' : undefined;
   }
 
   #addPiece(piece: Piece): void {
@@ -179,14 +180,14 @@ class TextReader {
   /** A read shows the piece after the text `after`. It is a contradiction if another read shows it elsewhere. */
   #place(piece: Piece, after: Node | undefined, read: number): Node | MonitorVerdict {
     const { text, call, repeated, shown } = piece;
-    if (repeated) return inapplicable(`the piece ${show(text)} comes from more than one call`);
+    if (repeated) return inapplicable(`the substring ${show(text)} comes from more than one call`);
     if (shown === undefined) {
       piece.shown = { node: this.#newNode(textOf(after) + text, after), read };
       return piece.shown.node;
     }
     if (shown.node.after === after) return shown.node;
     const did = piece.appended ? 'appended' : 'put';
-    const reason = `the piece ${show(text)} was ${did} once, but reads show it in two places`;
+    const reason = `the substring ${show(text)} was ${did} once, but reads show it in two places`;
     return invalid([call, shown.read, read], reason);
   }
 
@@ -226,9 +227,13 @@ function textOf(node: Node | undefined): string {
 }
 
 function fromNowhere(text: Json, read: number): MonitorVerdict {
-  return { valid: false, conflict: [read], reason: `${show(text)} was read, which no calls can have made` };
+  return {
+    valid: false,
+    conflict: [read],
+    reason: `${show(text)} was read, which no operations can have produced`,
+  };
 }
 
 function ambiguous(text: string): MonitorVerdict {
-  return inapplicable(`the text ${show(text)} may have been made in several ways`);
+  return inapplicable(`the string ${show(text)} may have been produced in several ways`);
 }

@@ -22,7 +22,7 @@ const NONE = -1;
 export const growOnlySetMonitor: Monitor = {
   name: 'set-inclusions',
   check(calls, initial) {
-    if (!isTexts(initial)) return inapplicable('the state is no list of elements');
+    if (!isTexts(initial)) return inapplicable('the state is not a list of elements');
     const numbers = new SmallNumbers(calls.values, calls.length);
     try {
       return new SetCheck(calls, numbers).check(initial);
@@ -98,10 +98,10 @@ class SetCheck {
         this.#adds.push(call);
         this.#numbers.of(columns.argument[call]);
       } else if (!reads[f]) {
-        return `a set that only grows does not know ${functions[f]}`;
+        return `a grow-only set does not support ${functions[f]}`;
       } else if (columns.returned[call] !== NEVER) {
         const list = values.at(columns.result[call]);
-        if (!Array.isArray(list)) return `the read ${show(list)} is no list`;
+        if (!Array.isArray(list)) return `the read ${show(list)} is not a list`;
         this.#reads.push(call);
       }
     }
@@ -172,7 +172,7 @@ class SetCheck {
       (element) => this.#levelOf[element] !== NONE && !has.has(element),
     );
     if (this.#levelOf[lost] === 0)
-      return invalid([reading.call], `a read lacks ${this.#show(lost)}, which was there from the start`);
+      return invalid([reading.call], `a read is missing ${this.#show(lost)}, which was there from the start`);
     const smaller = this.#readings.at(-1);
     const gained = fresh[0];
     return invalid(
@@ -201,21 +201,24 @@ class SetCheck {
       if (!this.#isRead(early)) {
         return invalid(
           [early, late],
-          `the read lacks ${this.#element(early)}, which was added before it began`,
+          `the read is missing ${this.#element(early)}, which was added before it began`,
         );
       }
       const [seen, lacking] = [this.#readings[this.#level(early)], this.#readings[this.#level(late)]];
       const has = new Set(lacking?.elements);
       const lost = seen?.elements.find((element) => !has.has(element)) ?? NONE;
       const add = this.#firstAdd[lost];
-      return invalid([early, late, add], `the read lacks ${this.#show(lost)}, which an earlier read had`);
+      return invalid(
+        [early, late, add],
+        `the read is missing ${this.#show(lost)}, which an earlier read returned`,
+      );
     }
     if (this.#isRead(early)) {
       return invalid([early, late], `${this.#element(late)} was read before its addition began`);
     }
     return invalid(
       [early, late, this.#readings[this.#level(late)]?.call ?? NONE],
-      `${this.#element(late)} was read without ${this.#element(early)}, whose addition had ended when its own began`,
+      `${this.#element(late)} was read without ${this.#element(early)}, which was added first`,
     );
   }
 

@@ -55,7 +55,7 @@ class SetCheck {
   }
 
   #neither(call: number): MonitorVerdict {
-    return { valid: false, conflict: [call], reason: `${this.#name(call)} gives neither true nor false` };
+    return { valid: false, conflict: [call], reason: `${this.#name(call)} returned neither true nor false` };
   }
 
   #judge(element: ElementCalls): MonitorVerdict {
@@ -84,7 +84,7 @@ class SetCheck {
 export const setMonitor: Monitor = {
   name: 'set-phases',
   check(calls, initial) {
-    if (!Array.isArray(initial)) return inapplicable('the first state is not a list of elements');
+    if (!Array.isArray(initial)) return inapplicable('the initial state is not a list of elements');
     return new SetCheck(calls).run(initial);
   },
 };

@@ -89,7 +89,9 @@ export class DiagramControls {
     this.#diagram.set({ items, selected: this.#selected });
     this.#diagram.draw();
     this.#list.show(items);
-    const many = this.#diagram.crowded ? `; zoom in to fewer than ${ARROWS_MAX} to see each` : '';
+    const many = this.#diagram.crowded
+      ? `; zoom in to fewer than ${ARROWS_MAX} to see individual events`
+      : '';
     element('diagram-count', HTMLElement).textContent =
       `${items.length.toLocaleString('en-US')} events in view${many}`;
   }

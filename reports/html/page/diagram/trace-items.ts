@@ -11,7 +11,7 @@ export type TraceKind = 'message' | 'request' | 'reply' | 'state' | 'life' | 'ti
 export const TRACE_KINDS: Readonly<Record<TraceKind, string>> = {
   message: 'messages',
   request: "clients' requests",
-  reply: 'answers to them',
+  reply: 'responses to clients',
   state: 'states of nodes',
   life: 'starts, stops, pauses',
   disk: 'disks',

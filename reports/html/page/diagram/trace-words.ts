@@ -16,7 +16,7 @@ export function itemWords({ kind, type, node, to }: TraceItem): string {
     case 'request':
       return `request ${type} at ${node}`;
     case 'reply':
-      return `answer to ${type} from ${node}`;
+      return `response to ${type} from ${node}`;
     case 'disk':
       return `disk of ${node}: ${type}`;
     default:

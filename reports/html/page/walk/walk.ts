@@ -128,7 +128,7 @@ function describe({ number, call, possible, before, after }: Step, steps: Steps)
     make('strong', { className: possible ? '' : 'walk-stuck' }, `${title}: ${callWords(call)}`),
     facts([
       ['State before', before],
-      [possible ? 'State after' : 'Why not', after],
+      [possible ? 'State after' : 'Why it is impossible', after],
       [
         'Called',
         `by process ${process}${node === undefined ? '' : ` on ${node}`} at ${(time / 1e9).toFixed(3)} s`,

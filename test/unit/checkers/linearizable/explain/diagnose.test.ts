@@ -13,6 +13,16 @@ const problemsOf = async (model, entries, options = {}) =>
 const read = (value) => alone(9, 'read', null, value);
 const txn = (list) => alone(9, 'txn', [['r', 'x', null]], [['r', 'x', list]]);
 
+/** A user's counter, whose state is not a number at first. */
+const LIKES = {
+  name: 'likes',
+  summary: 'a counter',
+  operations: { add: 'adds', read: 'returns the sum' },
+  init: () => null,
+  step: (sum, { f, argument, result }) => (f === 'add' ? sum + argument : result === sum ? sum : undefined),
+  pure: ({ f }) => f === 'read',
+};
+
 /** Model, the beginning, a wrong end, a right end, and the words for the wrong one. */
 const CASES = [
   [
@@ -41,7 +51,8 @@ const CASES = [
     alone(0, 'write', 1),
     read(7),
     read(1),
-    'impossible answer: Read → 7 by process 9 is not allowed in the state 1, nor in any other that was possible then.',
+    'impossible answer: Read → 7 by process 9 is impossible when the register state is 1, ' +
+      'or in any other state possible at that time.',
   ],
   [
     'list-append',
@@ -76,7 +87,28 @@ const CASES = [
     alone(0, 'acquire', null),
     alone(1, 'acquire', null),
     alone(0, 'release', null),
-    'impossible answer: Acquire by process 1 is not allowed in the state locked.',
+    'impossible answer: Acquire by process 1 is impossible when the mutex state is locked.',
+  ],
+  [
+    'counter',
+    alone(0, 'add', 1),
+    read(0),
+    read(1),
+    'stale read: Read by process 9 missed add 1, which had finished 1 µs earlier.',
+  ],
+  [
+    LIKES,
+    alone(0, 'add', 2),
+    read(null),
+    read(2),
+    'stale read: Read by process 9 missed add 2, which had finished 1 µs earlier.',
+  ],
+  [
+    'kv',
+    [...alone(0, 'append', 'a'), ...alone(0, 'append', 'b')],
+    read('a'),
+    read('ab'),
+    'stale read: Read by process 9 missed append "b", which had finished 1 µs earlier.',
   ],
 ];
 
@@ -88,6 +120,16 @@ describe('diagnosis of a history without an order', () => {
       assert.deepEqual(await problemsOf(model, history(...start, ...right)), []);
     });
   }
+
+  it('should quote a long list only as the wrong read and as the state', async () => {
+    const list = Array.from({ length: 60 }, (_, at) => at);
+    const start = [...list.flatMap((at) => alone(0, 'append', at)), ...read(list)];
+    for (const wrong of [[...list, 59], list.slice(0, -1)]) {
+      const [{ explanation }] = await problemsOf('list-append', history(...start, ...read(wrong)));
+      assert.equal(explanation.match(/56,57,58/g).length, 2, explanation);
+      assert.match(explanation, /process 9's operation \(index 122–123\)/);
+    }
+  });
 
   const stale = history(...alone(0, 'write', 5), ...read(null));
 
@@ -117,11 +159,14 @@ describe('diagnosis of a history without an order', () => {
     const writes = Array.from({ length: 5000 }, (_, value) => alone(0, 'write', value)).flat();
     const entries = history(...writes, ...read(4998));
     // The order of a plain register is replayed whatever the budget.
-    assert.match((await problemsOf('register', entries, { explainMs: 0 }))[0].explanation, /longest order/);
+    assert.match(
+      (await problemsOf('register', entries, { explainMs: 0 }))[0].explanation,
+      /longest valid order/,
+    );
     const [problem] = await problemsOf({ ...register, foresee: () => ({ admits: () => true }) }, entries, {
       explainMs: 0,
     });
-    assert.doesNotMatch(problem.explanation, /longest order/);
+    assert.doesNotMatch(problem.explanation, /longest valid order/);
     assert.match(problem.sentence, /missed write 4999/);
     assert.equal(problem.linearization.order.length, 5000);
     assert.deepEqual(problem.linearization.stuck, [
