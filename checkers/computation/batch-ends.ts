@@ -16,7 +16,7 @@ import { finding, verdictOn } from '../common/findings.ts';
 
 /** Each completes "Job 7 …". */
 const TITLES = {
-  'ended twice': 'reported two different outcomes',
+  'ended twice': 'ended in two ways',
   'cancelled with output': 'was cancelled, but has output',
   'failed with output': 'failed, but has output',
 } as const;

@@ -18,7 +18,10 @@ export function summaryOf(asked: readonly Level[], outcome: Outcome): string {
   const { valid, why, anomalies } = outcome;
   if (valid === 'unknown') {
     const question = asked.length === 0 ? '' : ` The check was for ${listed(asked)}.`;
-    return `Undecided: ${why ?? ''}.${question}${othersOf({ ...outcome, strongest: [], isComplete: false })}`;
+    return (
+      `Isolation is unknown: ${why ?? ''}.${question}` +
+      othersOf({ ...outcome, strongest: [], isComplete: false })
+    );
   }
   if (asked.length === 0) {
     const found = anomalies.filter(({ isForbidden }) => isForbidden).map(({ name }) => name);

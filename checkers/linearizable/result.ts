@@ -165,10 +165,10 @@ function withEvidence(bare: KeyResult, model: Model, calls: Calls, outcome: Part
     ...bare,
     explained: valid === true ? bare.completed : order.filter((call) => !calls.hasCrashed(call)).length,
     linearization: order.map((call) => invoked[call]),
-    last: valid === true ? [] : order.slice(-LAST_SHOWN).map(quote),
+    last: valid === true ? [] : order.slice(-LAST_SHOWN).map(inWords),
     stuck: stuck.map(({ call, why: whyNot }) => ({ ...inWords(call), why: whyNot })),
     prefix: failedAt === undefined ? null : { end: returned[failedAt], exact: failedAtIsExact },
-    core: core.map(quote),
+    core: core.map(inWords),
     reason: reason === '' ? null : reason,
     window: windowOf(calls, wrong),
     ...(core.length > 0 && !outcome.coreIsMinimal && { coreNote: NOT_PROVED }),
@@ -285,7 +285,8 @@ function impossible({ core, reason, coreNote, diagnosis }: KeyResult, quote: Quo
 function upTo({ prefix }: KeyResult): string[] {
   if (prefix === null) return [];
   return [
-    `The history up to index ${prefix.end} is enough to show the violation${prefix.exact ? ', and no shorter prefix is' : ''}.`,
+    `The history up to index ${prefix.end} is enough to show the violation` +
+      (prefix.exact ? ', and no shorter prefix is.' : '.'),
   ];
 }
 

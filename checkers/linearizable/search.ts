@@ -5,7 +5,7 @@
  */
 import type { StateMachine } from './state-machine.ts';
 
-/** The linearizability algorithms that `--algorithm` accepts. `auto`: a monitor if one applies, otherwise a race of the searches. */
+/** The linearizability algorithms for `--algorithm`. `auto` uses a monitor if one applies, or races the searches. */
 export const algorithms = ['auto', 'monitor', 'frontier', 'stream', 'wgl'] as const;
 
 export type Algorithm = (typeof algorithms)[number];

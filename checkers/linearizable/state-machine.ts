@@ -322,7 +322,7 @@ export class StateMachine {
     if (this.model.key === undefined || this.#keyOf(this.#states[state]) === this.#keys[state]) return;
     throw new ModelError(
       `the model ${this.model.name} changed the state that was passed to its step for ` +
-        `"${describeOperation(this.model, operation)}"; a step must return a new state instead of mutating its argument`,
+        `"${describeOperation(this.model, operation)}"; a step must return a new state instead`,
     );
   }
 

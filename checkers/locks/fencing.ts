@@ -79,7 +79,7 @@ function tokenProblem([earlier, later]: readonly [Grant, Grant]): Sketch {
     operations: entriesOf([earlier.call, later.call]),
     kind: 'fencing token did not increase',
     sentence: isLater
-      ? `Process ${other} got fencing token ${later.token}, though process ${one} had received token ${earlier.token} ` +
+      ? `Process ${other} got fencing token ${later.token}, though process ${one} received token ${earlier.token} ` +
         `${earlierWords(earlier.call, later.call)}.`
       : `Processes ${one} and ${other} both got fencing token ${later.token}.`,
     mismatch: {

@@ -48,7 +48,7 @@ function overwritten({ effects }: ResourceHistory, drawWrites: DrawWrites): Sket
           `It overwrote ${names === '' ? `versions ${base + 1} to ${version - 1}` : `${names}, accepted in between`}.`,
         operations: entriesOf([...shown.map((other) => other.call), call]),
         kind: 'lost update',
-        sentence: `Update ${id} overwrote ${victims} without reading first: it read version ${base}, and wrote version ${version}.`,
+        sentence: `Update ${id} overwrote ${victims}: it read version ${base}, and wrote version ${version}.`,
         culprit: call.invoke.index,
         draw: () =>
           drawWrites({

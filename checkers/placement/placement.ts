@@ -113,7 +113,7 @@ function disagreements([first, ...others]: readonly Placement[]): Problem[] {
         title: `Different owners in epoch ${first.epoch}: ${nodes}`,
         explanation: `Two placements of one epoch differ for ${told(keys, [first, other])}. ${cause}`,
         kind: 'different owners',
-        sentence: `In one epoch, ${other.node} assigned ${shareOf(keys, first)} to different owners than ${first.node} did.`,
+        sentence: `In one epoch, ${other.node} assigned ${shareOf(keys, first)} differently from ${first.node}.`,
         ...sideBySide(keys, [first, other]),
       },
     ];

@@ -186,7 +186,10 @@ function summaryOf(keys: readonly KeyStaleness[], valid: Validity, deltaNs: numb
   const rest = unknown === 0 ? '' : ` (not known for ${plural(unknown, 'key')})`;
   if (deltaNs === null) {
     const reads = keys.reduce((sum, { garbage }) => sum + garbage.length, 0);
-    return `No staleness bound (Δ) holds: ${plural(reads, 'read')} returned a value that no client had begun to write${rest}.`;
+    return (
+      `No staleness bound (Δ) holds: ` +
+      `${plural(reads, 'read')} returned a value that no client had begun to write${rest}.`
+    );
   }
   const stale = keys.find((key) => key.deltaNs === deltaNs && deltaNs > 0);
   if (stale === undefined) {

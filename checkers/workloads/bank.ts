@@ -132,7 +132,8 @@ function wrongTotal(
   const last =
     during.length === 0
       ? ''
-      : ` The read may have seen half of a transfer, such as the transfer at operation ${during[during.length - 1].invoke.index}.`;
+      : ` The read may have seen half of a transfer, ` +
+        `such as the transfer at operation ${during[during.length - 1].invoke.index}.`;
   return {
     ...explain(`Total of ${got} instead of ${total}`, read),
     explanation: `${plural(during.length, 'transfer')} ran during the read at operation ${read.invoke.index}.${last}`,

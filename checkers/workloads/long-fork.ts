@@ -200,7 +200,7 @@ function judge(calls: readonly Call[], { group }: LongForkOptions): Verdict {
   const odd = snapshots.find((snapshot) => sizeOf(snapshot) !== (group ?? sizeOf(snapshot)));
   if (odd !== undefined) {
     const why = `The read at operation ${odd.read.invoke.index} has ${sizeOf(odd)} keys instead of ${group ?? ''}.`;
-    return { ...undecided('Reads take other groups', why), examined };
+    return { ...undecided('Reads take other groups', why), summary: why, examined };
   }
   const fork = forkIn(snapshots, keys);
   return verdictOn(

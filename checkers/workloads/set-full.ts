@@ -103,7 +103,9 @@ function late(member: Member, latestFirst: readonly Answered[]): Problem {
   return {
     ...missed,
     title: `Element ${show(member.value)} was overdue`,
-    explanation: `${missed.explanation} That was ${gap.ns / NANOS_PER_MS} ms after the element was confirmed. Another read shows it.`,
+    explanation:
+      `${missed.explanation} That was ${gap.ns / NANOS_PER_MS} ms after the element was confirmed. ` +
+      `Another read shows it.`,
   };
 }
 
@@ -111,7 +113,7 @@ function duplicated({ value, doubled }: Member): Problem {
   assert(doubled !== undefined, 'only a read shows an element twice');
   return {
     title: `Element ${show(value)} was duplicated`,
-    explanation: `The read at operation ${doubled.invoke.index} shows it more than once. A set must not have duplicates.`,
+    explanation: `The read at operation ${doubled.invoke.index} shows it more than once. A set has no duplicates.`,
     operations: entriesOf([doubled]),
     ...blame('duplicated element', doubled, `returned a set that has ${show(value)} more than once`),
   };

@@ -80,7 +80,7 @@ function renderPage(record: RunRecord, extras: readonly ExtraSection[]): string 
   ]);
   const small = smallRunSection(record);
   const sections = [
-    ...(small === undefined ? [] : [['small-run', 'The small run']]),
+    ...(small === undefined ? [] : [['small-run', 'The shrunk run']]),
     ['problems', 'What failed'],
     ...extras.filter((_, place) => added[place] !== undefined).map(({ id, title }) => [id, title]),
     ...SECTIONS.filter(([id]) => !missing.has(id)),

@@ -19,10 +19,10 @@ export function smallRunSection(record: RunRecord): Child {
   if (diagnosis === undefined) return undefined;
   const { certain } = diagnosis;
   const none = markup`<p>No event was found after which nearly all reruns fail.
-    <code>npx splitbrain shrink repro.json</code> takes more time for that.</p>`;
+    <code>npx splitbrain shrink repro.json</code> searches longer for one.</p>`;
   return markup`
     <section id="small-run" aria-labelledby="small-run-title">
-      <h2 id="small-run-title">The small run</h2>
+      <h2 id="small-run-title">The shrunk run</h2>
       <p class="hint">Nodes, times and values here and above are those of repro.json. The sections below show the
         whole run.</p>
       ${certain === undefined ? none : moment(certain)}
@@ -34,7 +34,7 @@ function moment(certain: Certain): Markup {
   const { event, earlier } = certain;
   const rows = [...earlier, event].map((one) => {
     const [handler = '', ...others] = one.code.map(placeWords);
-    const more = markup`<details><summary>Its other functions, the rarest first</summary>
+    const more = markup`<details><summary>Other functions that this event ran, rarest first</summary>
       <ol>${others.map((words) => markup`<li>${words}</li>`)}</ol></details>`;
     return [
       seconds(one.time),
@@ -46,7 +46,7 @@ function moment(certain: Certain): Markup {
   return markup`<p><strong>${describeCertain(certain)}</strong> ${describeFutures(certain)}</p>
     <p class="hint">Reruns lose or delay later events at random. The bug may also be in an earlier or a later event.</p>
     ${codeFrame(event.code.at(0))}
-    ${table('The events that led to it', ['Time', 'Event', 'Message', 'Handler'], rows)}
+    ${table('The events that led to this event', ['Time', 'Event', 'Message', 'Handler'], rows)}
     ${states(certain)}`;
 }
 

@@ -36,7 +36,7 @@ export const FLAWS = {
   'half done': 'was left half done',
   'with a repeated effect': 'has a repeated effect',
   'in a wrong order': 'ran in the wrong order',
-  'reported wrongly': 'had its outcome reported incorrectly',
+  'reported wrongly': 'was reported wrongly',
 } as const;
 
 export interface Flaw {

@@ -191,7 +191,7 @@ function requestsFigure(
 
 /** `accepted a late copy of "take"`. */
 export function decisionWords({ call, result: { request, accepted } }: Answered<Decided>): string {
-  return `${accepted ? 'accepted' : 'refused'} ${call.invoke.f === 'resend' ? 'a delayed duplicate of ' : ''}"${request}"`;
+  return `${accepted ? 'accepted' : 'refused'} ${call.invoke.f === 'resend' ? 'a duplicate of ' : ''}"${request}"`;
 }
 
 /** The operations that tell the moment of their command. */

@@ -77,7 +77,7 @@ function addFinding({ transactions }: Recorded, level: Level, culprits: readonly
     ({ step, value }, at) =>
       `T${named.indexOf(readers[at]) + 1} read ${show(value)} from ${nameOfKey(keys.at(steps.key.at(step)))}`,
   );
-  const why = `some values were written more than once, but whichever writes the reads saw, the history violates ${level}`;
+  const why = `some values are not unique, but whichever writes the reads saw, the history violates ${level}`;
   findings.add('no-read-source', [level], named, () => [...new Set(reads), why].join('; '));
 }
 

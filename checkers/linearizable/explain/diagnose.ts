@@ -297,7 +297,9 @@ class Rules {
     const alone = core.length === 1 ? ', or in any other state possible at that time' : '';
     return {
       ...base,
-      predicate: `${isSwap ? 'succeeded, which ' : ''}is impossible when the ${this.#machine.model.name} state is ${state}${alone}`,
+      predicate:
+        `${isSwap ? 'succeeded, which ' : ''}is impossible ` +
+        `when the ${this.#machine.model.name} state is ${state}${alone}`,
       ...(needs === undefined || isSwap ? {} : { mismatch: { expected: state, got: valueWords(needs) } }),
       witness: order.findLast((call) => !this.#isPure(call)),
       source: this.writerOf(culprit),

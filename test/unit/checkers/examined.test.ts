@@ -115,7 +115,7 @@ describe('what checks against a model examine', () => {
     const entries = [...inTurn([['write', 1]]), ...timedOut('read')];
     const { valid, summary } = await verdictOf(linearizable('register'), entries);
     assert.equal(valid, 'unknown');
-    assert.match(summary, /no answers to judge.*Make sure that reads/);
+    assert.match(summary, /no responses to judge.*Make sure that reads/);
     const read = inTurn([['read', null, 1]]);
     assert.equal((await verdictOf(linearizable('register'), [...entries, ...read])).valid, true);
   });
@@ -178,7 +178,7 @@ describe('what isolation examines', () => {
   it('should count the committed transactions that read', async () => {
     const unread = [...inTurn([append]), ...timedOut('txn', read([])[1])];
     assert.equal((await checkIsolation(history(...unread))).examined.judged, 0);
-    assert.match((await verdictOf(isolation(), unread)).summary, /nothing to judge\..* Make sure/);
+    assert.match((await verdictOf(isolation(), unread)).summary, /nothing to check\..* Make sure/);
     const { valid, examined } = await verdictOf(isolation(), [...unread, ...inTurn([read([1])])]);
     assert.deepEqual([valid, examined?.judged], [true, 1]);
   });

@@ -164,7 +164,9 @@ class Deadlines {
     return {
       ...this.#involvedIn(due),
       takers: Array.from({ length: place }, (_, taker) => taker),
-      reason: `removals with unknown outcomes cannot have taken all of ${namesOf(this.#contents, [...due])}, which had to go first`,
+      reason:
+        `removals with unknown outcomes cannot have taken ` +
+        `all of ${namesOf(this.#contents, [...due])}, which had to be removed first`,
     };
   }
 

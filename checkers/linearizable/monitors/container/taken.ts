@@ -63,7 +63,9 @@ function coreOf(contents: Contents, known: Known, found: readonly Contradiction[
   const begun = contents.takers.first.filter((first) => first <= last);
   const takers = Array.from(begun.keys());
   const left = elements.filter((element) => remove[element] === ABSENT);
-  const reason = `whatever the removals with unknown outcomes took, no order explains the calls on ${namesOf(contents, left)}`;
+  const reason =
+    `whatever the removals with unknown outcomes took, ` +
+    `no order explains the calls on ${namesOf(contents, left)}`;
   return { elements, sightings, takers, reason };
 }
 

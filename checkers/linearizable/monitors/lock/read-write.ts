@@ -94,7 +94,7 @@ class ReadWriteLockCheck {
       this.#kind(of) === 'acquire-write' ? 'write' : 'read',
     );
     const reason =
-      `process ${process[call]} got the lock to ${wants} while process ${process[holder]}, which held it to ${holds}, ` +
+      `process ${process[call]} got the lock to ${wants} while process ${process[holder]}, holding it to ${holds}, ` +
       'had not begun to release';
     return invalid([holder, call], reason);
   }

@@ -187,7 +187,9 @@ class Counts {
       elements: [...left, ...dequeued],
       sightings,
       takers: Array.from({ length: begun }, (_, taker) => taker),
-      reason: `${seen} while not all of ${namesOf(contents, left)} can have been taken by removals with unknown outcomes`,
+      reason:
+        `${seen} while not all of ${namesOf(contents, left)} can have been taken ` +
+        `by removals with unknown outcomes`,
     };
   }
 

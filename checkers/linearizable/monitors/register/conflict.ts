@@ -61,7 +61,7 @@ export function contradictRing(blocks: Blocks, swap: number): MonitorVerdict {
   } while (period !== start);
   evidence.addHappened(start);
   return evidence.verdict(
-    `calls of ${steps.swapName} found only values that they had written for each other, ${evidence.show(start)} among them`,
+    `calls of ${steps.swapName} depend on each other's values in a cycle, ${evidence.show(start)} among them`,
   );
 }
 

@@ -18,7 +18,7 @@ describe('non-blocking', () => {
     assert.equal(check({ n2: waited(1000), n3: waited(1001) }).valid, true);
     const { valid, problems } = check({ n2: waited(1002), n3: waited(1001) });
     assert.equal(valid, false);
-    assert.match(problems[0].sentence, /^n3 was in doubt about transaction 7 for just over 1.0 s/);
+    assert.match(problems[0].sentence, /^n3 waited for the outcome of transaction 7 for just over 1.0 s/);
   });
 
   it('should allow one more round for a participant that crashed or decided sooner', () => {

@@ -9,10 +9,10 @@ const get = (value, f = 'read') => alone(1, f, null, value);
 
 const CASES = [
   [setFull(), [put('add', 5), get([])], 'missed element 5, which had been added 1 µs earlier'],
-  [setFull(), [get([5])], 'returned 5, but no client had put it there'],
+  [setFull(), [get([5])], 'returned 5, but no client had added it'],
   [bank(), [get({ a: -1 })], 'found account a overdrawn'],
   [causalReverse(), [put('write', 1), put('write', 2), get([2])], 'saw write 2 without write 1'],
-  [totalQueue, [put('enqueue', 5), get([], 'drain')], '5, enqueued 1 µs earlier, never came out'],
+  [totalQueue, [put('enqueue', 5), get([], 'drain')], '5, enqueued 1 µs earlier, was never dequeued'],
   [uniqueIds, [get(5, 'generate'), get(5, 'generate')], 'returned the id 5'],
 ];
 

@@ -31,7 +31,7 @@ describe('checkers for workloads', () => {
   it('should be unknown if a key is, and none is wrong', () => {
     const drained = [...keyed('a', 'enqueue', 1), ...keyed('a', 'drain', [1])];
     const { valid, summary } = judged(totalQueue, ...drained, ...keyed('b', 'enqueue', 1));
-    assert.deepEqual([valid, summary.startsWith('Of 2 keys, 1 undecided: "b".')], ['unknown', true]);
+    assert.deepEqual([valid, summary.startsWith('Of 2 keys, 1 unknown: "b".')], ['unknown', true]);
   });
 
   it('should add up the evidence of all keys before it weighs it', () => {
@@ -39,7 +39,7 @@ describe('checkers for workloads', () => {
     const some = judged(setFull(), ...keyed('a', 'add', 1), ...read('b'), ...read('c'));
     assert.deepEqual(
       [some.valid, some.examined?.judged, some.summary],
-      [true, 2, 'Of 3 keys, 2 valid and 1 with nothing to judge.'],
+      [true, 2, 'Of 3 keys, 2 valid and 1 with nothing to check.'],
     );
     const none = judged(setFull(), ...keyed('a', 'add', 1), ...keyed('b', 'add', 1));
     assert.deepEqual([none.valid, none.examined?.judged], ['unknown', 0]);

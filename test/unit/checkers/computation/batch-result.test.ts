@@ -51,13 +51,13 @@ describe('jobs that are cancelled or forgotten', () => {
     ],
     [
       forgetful,
-      /did not know it later/,
+      /later had no record of it/,
       [...k, submit(), ...l, forgotten()],
       [submit(), ...k, ...l, forgotten()],
     ],
     [
       forgetful,
-      /did not know it later/,
+      /later had no record of it/,
       [submit(), ...k, ...l, forgotten([])],
       [POISON, ...k, ...l, forgotten([])],
     ],
@@ -142,7 +142,7 @@ describe('batch-result', () => {
     [/counted \{"lines":3\}/, [submit(), result(PARTS, 3)], right],
     [/the job failed: map threw/, [submit(), FAILED], [POISON, FAILED]],
     [/fails, but the job did not/, [POISON, result()], [POISON, FAILED]],
-    [/did not know it/, [submit(), UNKNOWN, ...other], [submit('info'), UNKNOWN, ...other]],
+    [/had no record of it/, [submit(), UNKNOWN, ...other], [submit('info'), UNKNOWN, ...other]],
     [/accepted the job/, [submit('info'), result(), UNKNOWN], [submit('info'), UNKNOWN, result()]],
     [/no submission/, [submit('fail'), result()], [submit('info'), result()]],
   ];

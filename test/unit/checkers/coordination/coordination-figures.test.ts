@@ -109,7 +109,7 @@ describe('figures of locks', () => {
       ...ok(2, 20, 0, 'sleep', { expired: true }),
     );
     assert.deepEqual(drawn(problemOf(sessions(100), expired)), [
-      'session 8: promised to live @1-50',
+      'session 8: guaranteed lifetime @1-50',
       'process 0: open @0-1; !sleep → expired @2-20',
     ]);
     const change = (version) => ({ version, zxid: version + 1 });
@@ -263,7 +263,7 @@ describe('figures of sagas', () => {
   it('should draw the effects in the ledger, and not one that a crash undid', () => {
     const n2 = [entries[0], ...entries].map((fields, time) => entry(time, 'step', fields));
     const problem = problemOf(saga, history, { n2 });
-    assert.equal(problem.sentence, 'Saga "s" is half done: "b" stayed done, but "a" was compensated.');
+    assert.equal(problem.sentence, 'Saga "s" was left half done: "b" stayed done, but "a" was compensated.');
     assert.deepEqual(drawn(problem), [
       'n1, runs the saga: answers "failed" @0-9',
       'n2, a: done @1-3; !compensated @3-',

@@ -26,7 +26,7 @@ describe('durability', () => {
 
   it('should tell lost, stale and resurrected values apart', () => {
     assert.deepEqual(found(...write(1), ...read(null)), ['Value 1 was lost']);
-    assert.deepEqual(found(...write(1), ...write(2), ...read(1)), ['Value 2 gave way to an older one']);
+    assert.deepEqual(found(...write(1), ...write(2), ...read(1)), ['Value 2 was replaced by an older value']);
     assert.deepEqual(found(...write(1), ...write(2), ...read(2), ...read(1)), ['Value 1 was resurrected']);
     assert.deepEqual(found(...write(1), ...alone(0, 'delete', null), ...read(1)), [
       'Value 1 was resurrected',
@@ -103,7 +103,7 @@ describe('durability with siblings', () => {
   it('should find a replaced value that came back', () => {
     const replaced = [...replacing(1, []), ...replacing(2, [1])];
     assert.deepEqual(found(...replaced, ...read([1, 2])), ['Value 1 was resurrected']);
-    assert.deepEqual(found(...replaced, ...read([1])), ['Value 2 gave way to an older one']);
+    assert.deepEqual(found(...replaced, ...read([1])), ['Value 2 was replaced by an older value']);
     assert.deepEqual(found(...replaced, ...read([2])), []);
   });
 

@@ -73,7 +73,7 @@ describe('durability of transactions', () => {
     assert.deepEqual(partly.examined?.leftOut, [{ f: 'txn', count: 1, matters: false }]);
     const fully = verdictOn(append(1), append(1, 'y'), read([1]), read([1], 'y'));
     assert.deepEqual([fully.examined?.judged, fully.examined?.leftOut], [2, []]);
-    assert.match(verdictOn(append(1)).summary, /Let the test end with a read of each key/);
+    assert.match(verdictOn(append(1)).summary, /End the test with a read of each key/);
   });
 
   it('should keep the keys of independent objects apart', () => {

@@ -98,7 +98,7 @@ describe('checkIsolation with repeated values', () => {
       assert.equal((await check(2, { anomalies: ['G2-realtime'] })).valid, true);
       const { valid, anomalies } = await check(null);
       assert.equal(valid, false);
-      assert.match(anomalies[0].examples[0].explanation, /^T1 read nil from x; values recur/);
+      assert.match(anomalies[0].examples[0].explanation, /^T1 read nil from x; some values are not unique/);
       assert.equal((await check(null, { consistency: ['serializable'] })).valid, true);
       assert.equal((await check(null, { anomalies: ['G2-realtime'] })).valid, 'unknown');
     });

@@ -42,7 +42,7 @@ const plain = defineModel<Json>({
 /** Every order of the appends leads to another state. */
 const log = defineModel<string>({
   name: 'log',
-  summary: 'a text that is appended to',
+  summary: 'a string that is appended to',
   operations: { append: 'adds', read: 'gives it' },
   init: () => '',
   step: (text, { f, argument, result }) => {
@@ -77,10 +77,14 @@ describe('Decider', () => {
   it('should say why no monitor decides, if only monitors are allowed', () => {
     const [who, why] = verdict(plain, good, 'monitor');
     assert.equal(who, 'none');
-    assert.match(String(why), /no monitor applies .*the model plain has none/);
+    assert.match(String(why), /no monitor .* supports this history .*the model plain has none/);
     const again = [...alone(0, 'write', 1), ...alone(0, 'write', 2), ...alone(0, 'write', 1)];
     const [none, because] = verdict(models.register, again, 'monitor');
-    if (none === 'none') assert.match(String(because), /no monitor applies \(register-/);
+    if (none === 'none')
+      assert.match(
+        String(because),
+        /no monitor \(a fast algorithm for one model\) supports this history \(register-/,
+      );
     else assert.equal(because, true);
   });
 

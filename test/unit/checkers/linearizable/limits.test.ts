@@ -64,7 +64,7 @@ describe('limits of a search', () => {
     const [key] = keys;
     assert.equal(valid, 'unknown');
     assert.ok(elapsedMs > 1800 && elapsedMs < 2000 + BUSY_MS, `${elapsedMs} ms`);
-    assert.match(key?.why ?? '', /time was up before all orders were tried/);
+    assert.match(key?.why ?? '', /timed out before all operation orders were tried/);
     assert.ok(
       key !== undefined && key.explained === CLIENTS && key.configurations > 100,
       JSON.stringify(key),
@@ -95,7 +95,7 @@ describe('limits of a search', () => {
     const module = new URL('./stuck-model.ts', import.meta.url).href;
     const { valid, keys, elapsedMs } = await timed(HARD_FOR_WGL, { model: { module }, timeoutMs: 600 });
     assert.equal(valid, 'unknown');
-    assert.match(keys[0]?.why ?? '', /ended because it did not stop by itself/);
+    assert.match(keys[0]?.why ?? '', /worker thread had to be terminated/);
     assert.ok(elapsedMs < 600 + BUSY_MS, `${elapsedMs} ms`);
   });
 
@@ -185,7 +185,7 @@ describe('a model that is wrong', () => {
     assert.equal(compared.valid, 'unknown');
     assert.match(
       compared.keys[0]?.why ?? '',
-      /my-stack changed the state that it was given to answer "push 1"/,
+      /my-stack changed the state that was passed to its step for "push 1"/,
     );
   });
 

@@ -109,7 +109,7 @@ describe('checkLinearizable', () => {
   it('should refuse a model, a first state or an operation that makes no sense', async () => {
     await assert.rejects(check([], 'regster'), {
       name: 'UsageError',
-      message: /no model "regster".*cas-register/,
+      message: /unknown model "regster".*cas-register/,
     });
     await assert.rejects(check([], 'mutex', 3), {
       name: 'UsageError',
@@ -138,23 +138,20 @@ describe('linearizable', () => {
     assert.equal(valid, false);
     assert.equal(
       summary,
-      'No order of the operations explains their answers (model register, 5 operations).',
+      'No order of the operations explains their results (model register, 5 operations).',
     );
     const [problem] = problems;
     assert.equal(problem?.title, 'Key 7 is not linearizable');
     assert.match(
       problem.explanation,
-      /2 of the 4 operations shown are impossible together, .* The value 1 was there both before/,
+      /2 of the 4 operations shown are impossible together, .* The value 1 was seen both before/,
     );
     assert.match(problem.explanation, /^Process 2's read → 1 \(index 7–8\) is not allowed in the state 2\./);
     assert.match(
       problem.explanation,
-      /The history up to index 8 suffices to show it, and no less does\. The longest order found covers /,
+      /The history up to index 8 is enough to show the violation, and no shorter prefix is\. The longest valid order found covers /,
     );
-    assert.match(
-      problem.explanation,
-      /ends with process 1's read → 2 \(index 6–9\), and leaves the state 2\./,
-    );
+    assert.match(problem.explanation, /in the state 2\..* ends with process 1's read → 2 \(index 6–9\)\./);
     assert.deepEqual(problem.operations, [0, 1, 2, 3, 4, 5, 7, 8]);
     assert.deepEqual(problem.window, [7 * TICK, 8 * TICK]);
   });

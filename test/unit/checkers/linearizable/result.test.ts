@@ -59,7 +59,7 @@ describe('result of a check', () => {
       const explained = (key: KeyResult): string => problemsOf(resultOf(key))[0]?.explanation ?? '';
       assert.match(
         explained({ ...wrong(1, size), ...note }),
-        /impossible together.*\. Some of them may be unnecessary\./,
+        /impossible together.*\. A subset of them may be enough to show the violation\./,
       );
       assert.doesNotMatch(explained(wrong(1, size)), /unnecessary/);
     }
@@ -67,8 +67,8 @@ describe('result of a check', () => {
 
   it('should count the keys that were left', () => {
     const left: KeyResult = { ...wrong(5, 0), valid: 'unknown', why: 'no time' };
-    assert.match(summaryOf(resultOf(wrong(1, 2), left)), /on 1 of 2 keys; 1 was left undecided/);
-    assert.match(summaryOf(resultOf(wrong(1, 2), left, left)), /on 1 of 3 keys; 2 were left undecided/);
+    assert.match(summaryOf(resultOf(wrong(1, 2), left)), /on 1 of 2 keys; 1 was not fully checked/);
+    assert.match(summaryOf(resultOf(wrong(1, 2), left, left)), /on 1 of 3 keys; 2 were not fully checked/);
     assert.doesNotMatch(summaryOf(resultOf(wrong(1, 2))), /left/);
   });
 });

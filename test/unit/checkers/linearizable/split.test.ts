@@ -126,7 +126,7 @@ describe('requireKnown', () => {
     const calls = recordCalls(history(...alone(0, 'write', 1), ...alone(0, 'pop', null)));
     assert.throws(() => {
       requireKnown(calls, models.register);
-    }, /operation 2 is a "pop".*register does not know/);
+    }, /operation 2 is a "pop".*register does not support/);
     requireKnown(calls, { ...models.register, operations: { write: '', pop: '' } });
     // The columns know the name, but the call failed.
     requireKnown(recordCalls(history([0, 'invoke', 'pop'], [0, 'fail', 'pop'])), models.register);

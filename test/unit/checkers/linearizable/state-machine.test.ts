@@ -144,7 +144,8 @@ describe('StateMachine', () => {
     });
     assert.throws(() => after(new StateMachine(fickle(2), null), [TURN]), {
       name: 'ModelError',
-      message: /the model die is not deterministic: in the state 1 it answered "turn" with .* and then with /,
+      message:
+        /the model die is not deterministic: in the state 1 it responded to "turn" with .* and then with /,
     });
     times = 0;
     const machine = new StateMachine(fickle(3), null);

@@ -140,7 +140,7 @@ describe('delivery', () => {
       assert.equal(valid, true);
       assert.match(
         summary,
-        /^1 enqueued message \(and 1 missing, which unknown outcomes excuse\) under 1 key/,
+        /^1 enqueued message \(and 1 missing, possibly consumed by operations with unknown outcomes\) under 1 key/,
       );
       assert.equal(judge(enqueue(1, 2), unknown, drained), 'lost message,lost message');
       assert.equal(judge(enqueue(1), unknown, drained), 'unknown');

@@ -42,7 +42,7 @@ describe('fifo-queue', () => {
   });
 
   it('should refuse nil as an element, because it stands for an empty queue', () => {
-    const nil = { name: 'UsageError', message: /nil is no element/ };
+    const nil = { name: 'UsageError', message: /nil is not a valid element/ };
     assert.throws(() => allows(model, [], enqueue(null)), nil);
     assert.throws(() => model.init([1, null]), nil);
     assert.ok(allows(model, [], enqueue(0), dequeue(0)));
@@ -69,7 +69,7 @@ describe('stack', () => {
   });
 
   it('should start with a list', () => {
-    const message = /stack starts with a list.*not "x"/;
+    const message = /stack must be a list.*not "x"/;
     assert.throws(() => models.stack.init('x'), { name: 'UsageError', message });
     assert.deepEqual(models.stack.init(['x']), ['x']);
   });

@@ -182,7 +182,7 @@ describe('a model that changes its states', () => {
     const setting = (): Model => ({ ...keyed, step: step((state, value) => state.set('held', value)) });
     assert.equal((await ask(copying, GOOD, 'auto')).valid, true);
     assert.equal((await ask(copying, BAD, 'auto')).valid, false);
-    await requireNamed(setting, /my-register changed the state that it was given to answer "write \d"/);
+    await requireNamed(setting, /my-register changed the state that was passed to its step for "write \d"/);
   });
 });
 

@@ -190,7 +190,7 @@ describe('counter', () => {
   it('should refuse what is no number', () => {
     assert.throws(() => allows(models.counter, 0, op('add', 'x', 'x')), {
       name: 'UsageError',
-      message: /not in "x"/,
+      message: /must be a number, not "x"/,
     });
   });
 });

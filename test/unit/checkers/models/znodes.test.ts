@@ -96,9 +96,9 @@ describe('znodes', () => {
   });
 
   it('should start without nodes, and refuse what it does not understand', () => {
-    assert.throws(() => model.init({ a: 1 }), /starts without nodes/);
+    assert.throws(() => model.init({ a: 1 }), /must be nil \(no nodes\)/);
     assert.throws(() => allowed(op('get', 'a', null)), /get takes/);
-    assert.throws(() => allowed(op('create', { name: 'a' }, 'a')), /create gives an object/);
+    assert.throws(() => allowed(op('create', { name: 'a' }, 'a')), /create must return an object/);
   });
 
   it('should describe operations and states', () => {

@@ -45,7 +45,7 @@ describe('the life of a key', () => {
     const checker = withKeyLives(linearizable(models.register), inShards);
     const log = [500, 1012, 1500].flatMap(shardMove);
     const [life, table] = (await check(checker, [null, 5], log)).problems[0].figures;
-    assert.equal(life.title, 'The life of key 0 (shard 0)');
+    assert.equal(life.title, 'The history of key 0 (shard 0)');
     assert.deepEqual(
       drawn(life).filter((lane) => /^g\d/.test(lane)),
       ['g1 | gives up the shard | sends the shard', 'g2 | takes over the shard'],

@@ -92,6 +92,6 @@ describe('interruption', () => {
     assert.deepEqual(checkAll(...start).details, { key: 'x', atMs: 500, lengthMs: 20, neverServed: [] });
     const verdict = checkAll([0, 0, 'invoke', 'y'], [400, 0, 'fail', 'y', 'down']);
     assert.deepEqual([verdict.valid, verdict.details], [true, { neverServed: ['y'] }]);
-    assert.equal(verdict.summary, 'No key was interrupted. 1 keys never had an answer.');
+    assert.equal(verdict.summary, 'No key was interrupted. 1 keys never got a response.');
   });
 });

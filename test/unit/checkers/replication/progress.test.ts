@@ -50,7 +50,7 @@ describe('progress', () => {
     assert.deepEqual([valid, details], [true, { tookMs: (7 * TICK) / 1e6 }]);
     assert.match(
       summary,
-      /^n1, n2 and n3, left alone without n4 and n5, completed write and read within 0.00 s of 10.00 s\.$/,
+      /^n1, n2 and n3, a healthy majority without n4 and n5, completed write and read within 0.00 s of 10.00 s\.$/,
     );
   });
 
@@ -65,7 +65,7 @@ describe('progress', () => {
     const { valid, summary, problems } = await check(...entries);
     const [problem] = problems;
     assert.deepEqual([valid, problems.length], [false, 1]);
-    assert.match(summary, /n1, n2 and n3, left alone, completed no write in/);
+    assert.match(summary, /n1, n2 and n3, a healthy majority, completed no write in/);
     assert.deepEqual(problem?.operations, [4, 6]);
     assert.deepEqual(problem.window, [2 * TICK, 8 * TICK]);
     assert.deepEqual(
@@ -78,7 +78,7 @@ describe('progress', () => {
     );
     assert.match(
       problem.explanation,
-      /n4 and n5 were taken away \(kill\)\. The majority that was left, n1, n2 and n3, .* had 10\.00 s/,
+      /n4 and n5 were made unavailable \(kill\)\. The majority that was left, n1, n2 and n3, .* had 10\.00 s/,
     );
     assert.match(
       problem.explanation,
@@ -86,7 +86,7 @@ describe('progress', () => {
     );
     assert.match(
       problem.explanation,
-      /n1 said role "leader", epoch 4; n2 said role "follower"; n3 gave no answer; n4/,
+      /n1 said role "leader", epoch 4; n2 said role "follower"; n3 did not respond; n4/,
     );
     assert.equal((await check(...entries.slice(0, 3), alone(2, 'write', 2), end())).valid, true);
   });
@@ -128,9 +128,12 @@ describe('progress', () => {
     const { problems } = await check(begin(both), failing(1, 'write', 'no leader'), end());
     assert.match(
       problems[0]?.explanation ?? '',
-      /Then no node was taken away\. The majority that was left, n1 and n2,/,
+      /Then no node was made unavailable\. The majority that was left, n1 and n2,/,
     );
-    assert.match((await check(begin(both), write, end())).summary, /^n1 and n2, left alone, completed write/);
+    assert.match(
+      (await check(begin(both), write, end())).summary,
+      /^n1 and n2, a healthy majority, completed write/,
+    );
   });
 
   it('should apply to a history with such a phase only', async () => {

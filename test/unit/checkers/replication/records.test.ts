@@ -49,7 +49,7 @@ describe('record-append', () => {
 
   it('should name an operation of the wrong form', () => {
     assert.throws(() => valid(append('a\n', 'end')), /operation 1: expected append to return/);
-    assert.throws(() => valid(read(7)), /operation 1: expected a text/);
+    assert.throws(() => valid(read(7)), /operation 1: expected a string/);
   });
 
   it('should show a record from its start, unless that hides the difference', () => {
@@ -57,7 +57,7 @@ describe('record-append', () => {
       judged(recordAppend, ...append(record, 1), ...read(text)).problems[0].mismatch;
     assert.deepEqual(mismatch('.aXc'), { expected: '"abc" at byte 1', got: '"aXc"' });
     assert.deepEqual(mismatch('.12345678X', '123456789'), {
-      expected: 'it to go on with "9" at byte 9',
+      expected: 'it to continue with "9" at byte 9',
       got: '"X"',
     });
     assert.deepEqual(mismatch(''), { expected: '"abc" at byte 1', got: 'a file of 0 bytes' });

@@ -34,7 +34,7 @@ describe('assertions', () => {
   it('should name the first failure by the true time, with its line and details', () => {
     const skewed = logged('b', false, { time: 9e6, trueTime: 1200, at: 'node.ts:3', details: { n: 1 } });
     const { valid, summary, problems } = check({ n1: [logged('a', false)], n2: [skewed] });
-    assert.deepEqual([valid, summary], [false, 'n2 broke its invariant "b" after 200 ms, at node.ts:3.']);
+    assert.deepEqual([valid, summary], [false, 'n2 violated its invariant "b" after 200 ms, at node.ts:3.']);
     assert.match(problems[0].explanation, /^Its condition was false, with \{"n":1\}/);
   });
 

@@ -131,7 +131,7 @@ describe('checkSequential', () => {
     const impossible = [...entries, ...alone(20, 'dequeue', null, 99)];
     const { valid, why } = checkSequential(history(...impossible), { model: slow, timeoutMs: 200 });
     assert.equal(valid, 'unknown');
-    assert.match(why ?? '', /time was up/);
+    assert.match(why ?? '', /timed out/);
     assert.ok(performance.now() - begun < 5000, 'trying all orders takes far longer');
   });
 

@@ -28,7 +28,7 @@ describe('checkSessions', () => {
   it('should find a session that does not read its own write', () => {
     const stale = check(...write(0, 1), ...write(1, 2), ...read(1, null));
     assert.deepEqual(broken(stale), ['read your writes']);
-    assert.match(stale.summary, /read your writes is broken on key nil/);
+    assert.match(stale.summary, /read your writes is violated on key nil/);
     assert.equal(check(...write(0, 1), ...write(1, 2), ...read(1, 2)).valid, true);
     assert.equal(check(...write(0, 1), ...write(1, 2), ...read(1, 1)).valid, true);
   });

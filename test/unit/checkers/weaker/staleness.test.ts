@@ -48,7 +48,7 @@ describe('measureStaleness', () => {
     for (const written of [[], alone(0, 'write', 7)]) {
       const { valid, deltaNs, summary } = measure(...read(1, 7), ...written);
       assert.deepEqual({ valid, deltaNs }, { valid: false, deltaNs: null });
-      assert.match(summary, /No Δ is enough/);
+      assert.match(summary, /No staleness bound/);
     }
     assert.equal(measure(...alone(0, 'write', 7), ...read(1, 7)).deltaNs, 0);
   });

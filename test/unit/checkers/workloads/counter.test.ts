@@ -73,7 +73,10 @@ describe('counter', () => {
         },
       ],
     );
-    assert.throws(() => valid(...read('1')), { name: 'UsageError', message: /operation 1: .* not in "1"/ });
+    assert.throws(() => valid(...read('1')), {
+      name: 'UsageError',
+      message: /operation 1: .* must be a number, not "1"/,
+    });
   });
 
   it('should agree with a search through all sums of unit steps', () => {

@@ -73,7 +73,7 @@ describe('kafka', () => {
     const { problems } = judged(kafka, ...BEGINNING, ...poll(2, '5c'), ...poll(2, '5c'));
     assert.deepEqual(
       problems.map(({ sentence, culprit, operations }) => [sentence, culprit, operations]),
-      [['Poll by process 9 passed over "b" at offset 3 of log "k", and returned offset 5.', 8, [2, 3, 8, 9]]],
+      [['Poll by process 9 skipped "b" at offset 3 of log "k", and returned offset 5.', 8, [2, 3, 8, 9]]],
     );
   });
 

@@ -58,7 +58,7 @@ describe('set-full', () => {
       judged(setFull(), ...entries).problems.map(({ explanation }) => explanation.replace(/.* but /, ''));
     assert.deepEqual(reasons(...added('fail')), ['its add at operation 0 failed.']);
     assert.deepEqual(reasons(...add(2), ...read(1, 2), ...add(1)), ['its add at operation 4 had not begun.']);
-    assert.deepEqual(reasons(...add(2), ...read(1, 2)), ['no client had put it there.']);
+    assert.deepEqual(reasons(...add(2), ...read(1, 2)), ['no client had added it.']);
     assert.equal(valid(...add(2), ...add(1), ...read(1, 2)), true);
   });
 

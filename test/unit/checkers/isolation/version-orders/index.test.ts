@@ -152,7 +152,7 @@ describe('version orders', () => {
       findVersionOrders(problemOf(transactions, 'all'), () => 0),
       {
         valid: 'unknown',
-        why: 'the time was up',
+        why: 'the check timed out',
       },
     );
   });

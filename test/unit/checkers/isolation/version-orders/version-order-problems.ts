@@ -291,7 +291,7 @@ function verifyCycle(
   for (const [place, edge] of cycle.entries()) {
     const next = cycle[(place + 1) % cycle.length];
     const text = `${JSON.stringify(edge)} in ${JSON.stringify(cycle)}, given ${JSON.stringify(assumed)}`;
-    assert.equal(edge.to, next.from, `the cycle is broken after ${text}`);
+    assert.equal(edge.to, next.from, `the cycle is violated after ${text}`);
     assert.ok(follow(edge), `no reason for ${text}`);
     const isAllowed = {
       all: false,

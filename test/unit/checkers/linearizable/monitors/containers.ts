@@ -212,7 +212,7 @@ export function itShouldLetCrashedRemovesTake(kind: Kind): void {
     assert.equal(isValid, false);
     assert.deepEqual(evidence, {
       conflict: [0, 1, 2, 3, 4],
-      reason: 'whatever crashed removes took, no order explains the calls on 1 and 2',
+      reason: 'whatever the removals with unknown outcomes took, no order explains the calls on 1 and 2',
     });
     assert.equal(valid([...start, ...peek(2), ...peek(1)]), true);
   });

@@ -91,10 +91,10 @@ describe('the monitor of a counter', () => {
 
   it('should not apply to different amounts, other numbers or other operations', () => {
     requireInapplicable(check(0, add(1), add(2)), /different amounts/);
-    requireInapplicable(check(0, add(0.5)), /not a whole number/);
-    requireInapplicable(check(0, add(0)), /not a whole number/);
+    requireInapplicable(check(0, add(0.5)), /not a non-zero integer/);
+    requireInapplicable(check(0, add(0)), /not a non-zero integer/);
     requireInapplicable(check(0, add(Number.MAX_SAFE_INTEGER), add(Number.MAX_SAFE_INTEGER)), /too large/);
-    requireInapplicable(check(0.5, add(1)), /does not start with a whole number/);
+    requireInapplicable(check(0.5, add(1)), /does not start with an integer/);
     requireInapplicable(check(0, [[0, 'invoke', 'reset']]), /reset is neither an addition nor a read/);
   });
 });

@@ -60,14 +60,19 @@ describe('the monitor of a set that only grows', () => {
 
   it('should name a read that lacks what was added before it, or read before it', () => {
     const start = [...alone(0, 'add', 1), ...alone(0, 'add', 2)];
-    asserted.conflict([1, 2], /the read lacks 2, which was added/, ...start, ...alone(0, 'read', null, [1]));
+    asserted.conflict(
+      [1, 2],
+      /the read is missing 2, which was added/,
+      ...start,
+      ...alone(0, 'read', null, [1]),
+    );
     const read = alone(0, 'read', null, [2, 1]);
     asserted.linearizable(...start, ...read);
     const open: Entry = [1, 'invoke', 'add', 3];
     const full = alone(0, 'read', null, [1, 3]);
     asserted.conflict(
       [0, 2, 3],
-      /the read lacks 3, which an earlier/,
+      /the read is missing 3, which an earlier/,
       open,
       ...start.slice(0, 2),
       ...full,
@@ -100,8 +105,12 @@ describe('the monitor of a set that only grows', () => {
 
   it('should know what the set started with, and refuse what is removed', () => {
     const filled = new Asserted(monitor, ['"x"']);
-    filled.conflict([0], /a read lacks "x", which was there from the start/, ...alone(0, 'read', null, []));
+    filled.conflict(
+      [0],
+      /a read is missing "x", which was there from the start/,
+      ...alone(0, 'read', null, []),
+    );
     filled.linearizable(...alone(0, 'read', null, ['x']));
-    filled.inapplicable(/does not know remove/, ...alone(0, 'remove', 'x'));
+    filled.inapplicable(/does not support remove/, ...alone(0, 'remove', 'x'));
   });
 });

@@ -61,13 +61,13 @@ describe('the monitor of a list', () => {
     const start = [...alone(0, 'append', 1), ...alone(0, 'append', 2)];
     asserted.conflict(
       [1, 2],
-      /the read lacks 2, which was appended/,
+      /the read is missing 2, which was appended/,
       ...start,
       ...alone(0, 'read', null, [1]),
     );
     const read = alone(0, 'read', null, [1, 2]);
     asserted.linearizable(...start, ...read);
-    asserted.conflict([1, 3], /the read lacks 2/, ...start, ...read, ...alone(0, 'read', null, [1]));
+    asserted.conflict([1, 3], /the read is missing 2/, ...start, ...read, ...alone(0, 'read', null, [1]));
     asserted.linearizable(...start, ...read, ...read);
   });
 
@@ -79,13 +79,18 @@ describe('the monitor of a list', () => {
       ...alone(0, 'read', null, [1, 2]),
       ...alone(0, 'read', null, read),
     ];
-    asserted.conflict([0, 1, 2, 3], /at place 0 one read has 2 and another has 1/, ...history([2, 1]));
+    asserted.conflict([0, 1, 2, 3], /at position 0 one read has 2 and another has 1/, ...history([2, 1]));
     asserted.linearizable(...history([1, 2]));
   });
 
   it('should name appends that a read shows against real time', () => {
     const start = [...alone(0, 'append', 1), ...alone(0, 'append', 2)];
-    asserted.conflict([0, 1, 2], /1 .*whose append had ended/, ...start, ...alone(0, 'read', null, [2, 1]));
+    asserted.conflict(
+      [0, 1, 2],
+      /1 .*that element was appended first/,
+      ...start,
+      ...alone(0, 'read', null, [2, 1]),
+    );
     asserted.conflict([0, 1, 2], /2 was read without 1 before it/, ...start, ...alone(0, 'read', null, [2]));
     asserted.linearizable(...start, ...alone(0, 'read', null, [1, 2]));
   });

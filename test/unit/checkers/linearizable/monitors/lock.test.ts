@@ -55,12 +55,12 @@ describe('the monitor of a mutex', () => {
   });
 
   it('should refuse a release without a holder, unless a crashed acquire may have held the lock', () => {
-    requireConflict(check(whole(1, 'release')), [0], /nothing was held/);
+    requireConflict(check(whole(1, 'release')), [0], /no lock or permit was held/);
     requireOrder(check(crashed(0, 'acquire'), whole(1, 'release')), [0, 1]);
     requireConflict(
       check(crashed(0, 'acquire'), whole(1, 'release'), whole(1, 'release')),
       [2],
-      /nothing was held/,
+      /no lock or permit was held/,
     );
   });
 
@@ -85,7 +85,7 @@ describe('the monitor of a mutex', () => {
     const { monitor } = subjects.mutex;
     assert.deepEqual(monitor.check(calls, 'unlocked'), {
       valid: 'inapplicable',
-      why: "extend is not a lock's",
+      why: 'extend is not a lock operation',
     });
     assert.equal(monitor.check(recordCalls(history(...whole(0, 'acquire'))), 7).valid, 'inapplicable');
   });
@@ -109,9 +109,9 @@ describe('the monitor of a fenced lock', () => {
 
   it('should refuse tokens that are not greater than all before', () => {
     const first = whole(0, 'acquire', 5);
-    requireConflict(check(first, release, whole(1, 'acquire', 4)), [0, 2], /token 4 .* after 5 was given/);
-    requireConflict(check(first, release, whole(1, 'acquire', 5)), [0, 2], /token 5 was given twice/);
-    requireConflict(check(whole(0, 'acquire', 3)), [0], /token 3 is not above the last one before, 3/);
+    requireConflict(check(first, release, whole(1, 'acquire', 4)), [0, 2], /token 4 .* after 5 was granted/);
+    requireConflict(check(first, release, whole(1, 'acquire', 5)), [0, 2], /token 5 was granted twice/);
+    requireConflict(check(whole(0, 'acquire', 3)), [0], /token 3 is not greater than the previous token, 3/);
     requireOrder(check(first, release, whole(1, 'acquire', 6)), [0, 1, 2]);
   });
 
@@ -141,12 +141,12 @@ describe('the monitor of a read-write lock', () => {
     requireConflict(
       check(reader, whole(1, 'acquire-write')),
       [0, 1],
-      /process 1 was let in to write while process 0/,
+      /process 1 got the lock to write while process 0/,
     );
     requireConflict(
       check(whole(1, 'acquire-write'), reader),
       [0, 1],
-      /to read while process 1, let in to write/,
+      /to read while process 1, holding it to write/,
     );
     requireOrder(check(reader, whole(1, 'acquire-read')), [0, 1]);
     requireOrder(check(reader, [begin(0, 'release-read')], whole(1, 'acquire-write')), [0, 1, 2]);
@@ -162,7 +162,7 @@ describe('the monitor of a read-write lock', () => {
     requireConflict(
       check(twice, whole(1, 'acquire-write')),
       [0, 3],
-      /let in to write while process 0, let in to read/,
+      /got the lock to write while process 0, holding it to read/,
     );
     assert.equal(check(twice, whole(0, 'release-read'), whole(1, 'acquire-write')).valid, true);
   });

@@ -102,7 +102,7 @@ describe('the monitor of lists under transactions', () => {
       ...txn(1, ['r', 'x', [1]]),
       ...txn(1, ['r', 'x', [1, 2]]),
     );
-    asserted.conflict([0], /as it left it itself/, ...txn(0, ['append', 'x', 1], ['r', 'x', []]));
+    asserted.conflict([0], /its own earlier appends/, ...txn(0, ['append', 'x', 1], ['r', 'x', []]));
     asserted.linearizable(...txn(0, ['append', 'x', 1], ['r', 'x', [1]]));
   });
 

@@ -78,7 +78,7 @@ describe('the monitor of priority queues', () => {
     const twice = kind.monitor.check(recordCalls(history(...insert(1), ...poll(1), ...insert(1))), []);
     assert.deepEqual(twice, { valid: 'inapplicable', why: '1 is inserted twice' });
     const text = kind.monitor.check(recordCalls(history(...insert('a'))), []);
-    assert.deepEqual(text, { valid: 'inapplicable', why: '"a" is no number' });
+    assert.deepEqual(text, { valid: 'inapplicable', why: '"a" is not a number' });
   });
 
   itShouldBeExact(kind, [9002, 9001]);

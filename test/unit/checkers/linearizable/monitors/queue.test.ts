@@ -26,7 +26,7 @@ describe('the monitor of queues', () => {
     assert.deepEqual(verdict, {
       valid: false,
       conflict: [0, 1, 2, 3],
-      reason: '2 was first while 1, inserted before it, was still there',
+      reason: '2 was at the head of the queue while 1, inserted before it, was still there',
     });
     assert.equal(valid([...enqueue(1), ...enqueue(2), ...dequeue(1), ...dequeue(2)]), true);
   });
@@ -125,7 +125,10 @@ describe('the monitor of queues', () => {
 
   it('should not apply to operations and states that it does not know', () => {
     const size = recordCalls(history(...alone(0, 'size', null, 0)));
-    assert.deepEqual(kind.monitor.check(size, []), { valid: 'inapplicable', why: 'it does not know size' });
+    assert.deepEqual(kind.monitor.check(size, []), {
+      valid: 'inapplicable',
+      why: 'the monitor does not support size',
+    });
     const known = recordCalls(history(...enqueue(1)));
     assert.equal(kind.monitor.check(known, 'text').valid, 'inapplicable');
     assert.equal(kind.monitor.check(known, []).valid, true);

@@ -68,7 +68,7 @@ describe('the monitor of a text', () => {
     asserted.linearizable(...start, ...alone(0, 'get', null, 'a.b.'));
     asserted.conflict(
       [0, 1, 2],
-      /the value "b." was there again after/,
+      /the value "b." reappeared after/,
       ...start,
       ...alone(0, 'get', null, 'b.a.'),
     );
@@ -82,7 +82,7 @@ describe('the monitor of a text', () => {
       ...alone(0, 'get', null, last),
     ];
     asserted.linearizable(...history('c.'));
-    asserted.conflict([3], /which no calls can have made/, ...history('c.b.a.'));
+    asserted.conflict([3], /which no operations can have produced/, ...history('c.b.a.'));
     asserted.conflict(
       [0, 3, 4],
       /both before and after/,
@@ -94,11 +94,11 @@ describe('the monitor of a text', () => {
 
   it('should say so where a text falls into pieces in several ways', () => {
     const pieces = [...alone(0, 'append', 'a'), ...alone(0, 'append', 'ab'), ...alone(0, 'append', 'b')];
-    asserted.inapplicable(/made in several ways/, ...pieces, ...alone(0, 'get', null, 'aabb'));
+    asserted.inapplicable(/produced in several ways/, ...pieces, ...alone(0, 'get', null, 'aabb'));
     const unique = [...alone(0, 'append', 'a'), ...alone(0, 'append', 'cb'), ...alone(0, 'append', 'b')];
     asserted.linearizable(...unique, ...alone(0, 'get', null, 'acbb'));
     asserted.inapplicable(
-      /the piece "a" comes from more than one/,
+      /the substring "a" comes from more than one/,
       ...unique,
       ...unique,
       ...alone(0, 'get', null, 'a'),

@@ -94,19 +94,24 @@ describe('the monitor of a register', () => {
       ...alone(0, 'write', 2),
       ...alone(0, 'read', null, value),
     ];
-    asserted.conflict([0, 2, 3], /the value 1 was there both before and after 2/, ...history(1));
+    asserted.conflict([0, 2, 3], /the value 1 was seen both before and after 2/, ...history(1));
     asserted.linearizable(...history(2));
   });
 
   it('should name a value that nothing wrote, and one read before its write', () => {
     asserted.conflict(
       [1],
-      /the value 2 was found, but nothing/,
+      /the value 2 was read, but no operation/,
       ...alone(0, 'write', 1),
       ...alone(0, 'read', null, 2),
     );
     asserted.linearizable(...alone(0, 'write', 1), ...alone(0, 'read', null, 1));
-    asserted.conflict([0, 1], /before the call began/, ...alone(0, 'read', null, 1), ...alone(0, 'write', 1));
+    asserted.conflict(
+      [0, 1],
+      /before the operation that wrote it began/,
+      ...alone(0, 'read', null, 1),
+      ...alone(0, 'write', 1),
+    );
     asserted.linearizable(...alone(0, 'read', null, null), ...alone(0, 'write', 1));
   });
 
@@ -127,7 +132,7 @@ describe('the monitor of a register', () => {
       [0, 'ok', 'cas', [1, 2]],
       [1, 'ok', 'cas', [2, 1]],
     ];
-    asserted.conflict([0, 1], /only values that others of them had left/, ...round);
+    asserted.conflict([0, 1], /each other's values in a cycle/, ...round);
     asserted.linearizable(...alone(2, 'write', 1), ...round.slice(0, 1), ...round.slice(2, 3));
   });
 
@@ -141,7 +146,7 @@ describe('the monitor of a register', () => {
     const again = alone(0, 'read', null, 1);
     asserted.conflict(
       [0, 1, 2, 3],
-      /the value 1 was there both/,
+      /the value 1 was seen both/,
       ...crashed,
       ...again,
       ...alone(0, 'write', 2),
@@ -155,7 +160,7 @@ describe('the monitor of a register', () => {
       [2, 'invoke', 'cas', [2, 3]],
       ...alone(0, 'read', null, read),
     ];
-    asserted.conflict([0, 1, 2], /the value 1 was found, but nothing/, ...history(3));
+    asserted.conflict([0, 1, 2], /the value 1 was read, but no operation/, ...history(3));
     asserted.linearizable(...alone(3, 'write', 1), ...history(3));
     asserted.linearizable(...history(null));
   });
@@ -167,7 +172,7 @@ describe('the monitor of a register', () => {
       ...alone(1, 'cas', [expected, 9], false),
       ...alone(0, 'read', null, 1),
     ];
-    asserted.conflict([0, 2, 3], /did not find the value 1 while it was there/, ...history(1));
+    asserted.conflict([0, 2, 3], /did not find the value 1 while that was the current value/, ...history(1));
     asserted.linearizable(...history(2));
   });
 
@@ -180,19 +185,14 @@ describe('the monitor of a register', () => {
     );
     asserted.linearizable(...twice, ...alone(0, 'write', 2), ...alone(0, 'read', null, 2));
     asserted.inapplicable(/the value nil may/, ...alone(0, 'read', null, null), ...alone(0, 'write', null));
-    asserted.inapplicable(/does not know append/, ...alone(0, 'append', 1));
+    asserted.inapplicable(/does not support append/, ...alone(0, 'append', 1));
   });
 
   it('should not grow its conflict with a chain of compare-and-sets', () => {
     const chain = Array.from({ length: 1000 }, (_, at) =>
       alone(0, 'cas', [at === 0 ? null : at, at + 1]),
     ).flat();
-    asserted.conflict(
-      [899, 900, 1000],
-      /900 was there again after 901/,
-      ...chain,
-      ...alone(0, 'read', null, 900),
-    );
+    asserted.conflict([899, 900, 1000], /900 reappeared after 901/, ...chain, ...alone(0, 'read', null, 900));
     asserted.linearizable(...chain, ...alone(0, 'read', null, 1000));
   });
 });
