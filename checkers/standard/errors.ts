@@ -56,7 +56,7 @@ export function commonestError(operations: readonly Operation[]): string | undef
 
 function kindsIn(completions: readonly (Operation | undefined)[]): string[][] {
   return largestFirst(
-    completions.map((completion) => textOf(completion?.error ?? 'no response')),
+    completions.map((completion) => textOf(completion?.error ?? 'no answer')),
     kindOf,
   );
 }

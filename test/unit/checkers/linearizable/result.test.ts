@@ -61,7 +61,7 @@ describe('result of a check', () => {
         explained({ ...wrong(1, size), ...note }),
         /impossible together.*\. A subset of them may be enough to show the violation\./,
       );
-      assert.doesNotMatch(explained(wrong(1, size)), /unnecessary/);
+      assert.doesNotMatch(explained(wrong(1, size)), /A subset of them/);
     }
   });
 
@@ -69,6 +69,6 @@ describe('result of a check', () => {
     const left: KeyResult = { ...wrong(5, 0), valid: 'unknown', why: 'no time' };
     assert.match(summaryOf(resultOf(wrong(1, 2), left)), /on 1 of 2 keys; 1 was not fully checked/);
     assert.match(summaryOf(resultOf(wrong(1, 2), left, left)), /on 1 of 3 keys; 2 were not fully checked/);
-    assert.doesNotMatch(summaryOf(resultOf(wrong(1, 2))), /left/);
+    assert.doesNotMatch(summaryOf(resultOf(wrong(1, 2))), /not fully checked/);
   });
 });
