@@ -18,7 +18,10 @@ export function summaryOf(asked: readonly Level[], outcome: Outcome): string {
   const { valid, why, anomalies } = outcome;
   if (valid === 'unknown') {
     const question = asked.length === 0 ? '' : ` The check was for ${listed(asked)}.`;
-    return `Undecided: ${why ?? ''}.${question}${othersOf({ ...outcome, strongest: [], isComplete: false })}`;
+    return (
+      `Isolation is unknown: ${why ?? ''}.${question}` +
+      othersOf({ ...outcome, strongest: [], isComplete: false })
+    );
   }
   if (asked.length === 0) {
     const found = anomalies.filter(({ isForbidden }) => isForbidden).map(({ name }) => name);
@@ -38,7 +41,7 @@ function othersOf({ strongest, violated, isComplete }: Outcome): string {
     return failing.length === 0 ? known : `${known} Known not to hold: ${listed(failing)}.`;
   }
   if (failing.length === 0) return '';
-  if (strongest.length === 0) return ' No level holds.';
+  if (strongest.length === 0) return ' No isolation level holds.';
   const holds = strongest.length === 1 ? 'level that holds is' : 'levels that hold are';
   const fails = failing.length === 1 ? 'one that does not is' : 'ones that do not are';
   return ` The strongest ${holds} ${listed(strongest)}; the weakest ${fails} ${listed(failing)}.`;
