@@ -6,15 +6,15 @@ import { print, printNote } from './common/print.ts';
 
 const EXAMPLES = `
 Examples:
-  splitbrain faults                                 a table
-  splitbrain faults ./etcd.ts                       the same for one target
+  splitbrain faults                                 show which runtime supports which fault
+  splitbrain faults ./etcd.ts                       show the faults available for one target
   splitbrain faults --json                          each kind of fault with what it needs, and how each runtime does it
   splitbrain faults --markdown                      the table as Markdown
-  splitbrain faults --markdown docs/guides/faults.md    writes the table into this file, between two marks
+  splitbrain faults --markdown docs/guides/faults.md    update the table between the file's marker comments
 
   native      the real fault, or a fault of the simulated world
   emulated    splitbrain imitates the fault
-  impossible  a test with this fault is refused before anything starts`;
+  impossible  a test with this fault is rejected before anything starts`;
 
 interface FaultsOptions {
   readonly json?: boolean;
@@ -34,10 +34,10 @@ async function show(target: string | undefined, { json, markdown }: FaultsOption
 
 export function faultsCommand(): Command {
   return new Command('faults')
-    .description('show which runtime can do which fault, and how')
-    .argument('[target]', 'show only the faults that this target can suffer')
+    .description('show which faults each runtime can inject, and how')
+    .argument('[target]', 'show only the faults that can be injected into this target')
     .option('--json', 'print JSON')
-    .option('--markdown [file]', 'print Markdown, or write it into this file')
+    .option('--markdown [file]', 'print the fault table as Markdown, or update the table in this file')
     .addHelpText('after', EXAMPLES)
     .action(show);
 }

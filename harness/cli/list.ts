@@ -32,7 +32,7 @@ function renderNamed(name: string, all: readonly Section[]): string {
   if (named.length === 0) {
     const names = all.flatMap(({ entries }) => entries.map((entry) => entry.name));
     throw new UsageError(
-      `nothing is called "${name}"${didYouMean(name, names)}; \`splitbrain list\` shows all names`,
+      `no target, workload, fault, runtime, model or report is named "${name}"${didYouMean(name, names)}; \`splitbrain list\` shows all names`,
     );
   }
   return named
@@ -45,7 +45,7 @@ function renderNamed(name: string, all: readonly Section[]): string {
 export function listCommand(): Command {
   return new Command('list')
     .description('list targets, variants, workloads, faults, runtimes, models and reports')
-    .argument('[name]', 'show only what has this name, with its operations')
+    .argument('[name]', 'show only the item with this name, including its operations')
     .option('--json', 'print JSON')
     .addHelpText('after', EXAMPLES)
     .action(async (name: string | undefined, { json }: { json?: boolean }) => {

@@ -4,57 +4,76 @@ import { EXIT, HarnessError, UsageError, messageOf } from '../base/errors.ts';
 import { exitNow, guardCommand, setFinalExitCode } from '../base/threads/exit-guard.ts';
 import { printableLines } from '../base/words.ts';
 import { version } from '../base/version.ts';
+import { groupOptions } from './common/help.ts';
 
 const EXAMPLES = `
 Examples:
   splitbrain demo                                       see how it works: a correct Raft passes, a broken one is caught
-  splitbrain test raft --nemesis partition,kill,pause   five nodes in containers, thirty seconds of faults, a verdict
-  splitbrain test ./my-target.ts --runtime process      your own system, without Docker
-  splitbrain suite                                      all tests of splitbrain.config.ts, and one verdict for a merge
-  splitbrain cap raft                                   whom it serves under each fault, and what it keeps
+  splitbrain test raft --nemesis partition,kill,pause   test five Raft nodes in containers under these faults
+  splitbrain test ./my-target.ts --runtime process      test your own system, without Docker
+  splitbrain suite                                      run all tests in splitbrain.config.ts
+  splitbrain cap raft                                   measure availability and consistency under each fault type
   splitbrain replay store/latest --trace                repeat a simulated run, with every message in its report
   splitbrain check history.edn --model cas-register     check a history that another tool recorded
   splitbrain serve                                      browse the runs, and watch a running test
-  splitbrain up dfs                                     a cluster to try by hand, until Ctrl-C
-  splitbrain job run word-count book.txt                a batch job on a cluster of its own
-  splitbrain faults                                     which runtime can do which fault, and how
-  splitbrain init --ci github                           a target, a configuration and a workflow that gates merges
-  splitbrain doctor                                     what is missing on this machine, and what to do
+  splitbrain up dfs                                     start a cluster to try by hand, until Ctrl-C
+  splitbrain job run word-count book.txt                run a batch job on a temporary cluster
+  splitbrain faults                                     show which faults each runtime can inject
+  splitbrain init --ci github                           create an example target, a configuration and a CI workflow
+  splitbrain doctor                                     check that this machine has what splitbrain needs
 
-Exit codes: 0 valid, 1 invalid, 2 unknown, 254 bad usage or configuration, 255 the harness failed.`;
+Exit codes: 0 pass, 1 fail, 2 unknown, 254 bad usage or configuration, 255 splitbrain itself failed.`;
 
 /** How long a finished command waits for abandoned work. */
 const ABANDONED_MS = 1000;
 
-/** The commands by name, in the order of the help. Loading all of them takes longer than many a command does. */
-const COMMANDS: Readonly<Record<string, () => Promise<Command>>> = {
-  test: async () => (await import('./test.ts')).testCommand(),
-  explore: async () => (await import('./explore.ts')).exploreCommand(),
-  suite: async () => (await import('./suite/command.ts')).suiteCommand(),
-  merge: async () => (await import('./suite/command.ts')).mergeCommand(),
-  keep: async () => (await import('./suite/command.ts')).keepCommand(),
-  cap: async () => (await import('./cap.ts')).capCommand(),
-  check: async () => (await import('./check/command.ts')).checkCommand(),
-  replay: async () => (await import('./replay/command.ts')).replayCommand(),
-  shrink: async () => (await import('./shrink.ts')).shrinkCommand(),
-  report: async () => (await import('./report.ts')).reportCommand(),
-  serve: async () => (await import('./serve.ts')).serveCommand(),
-  maelstrom: async () => (await import('./maelstrom/command.ts')).maelstromCommand(await COMMANDS['serve']()),
-  up: async () => (await import('./up.ts')).upCommand(),
-  dfs: async () => (await import('../../targets/dfs/command/command.ts')).dfsCommand(),
-  job: async () => (await import('../../targets/batch/command/command.ts')).jobCommand(),
-  list: async () => (await import('./list.ts')).listCommand(),
-  faults: async () => (await import('./faults.ts')).faultsCommand(),
-  init: async () => (await import('./init.ts')).initCommand(),
-  doctor: async () => (await import('./doctor.ts')).doctorCommand(),
-  clean: async () => (await import('./clean.ts')).cleanCommand(),
-  demo: async () => (await import('./demo.ts')).demoCommand(),
-  pod: async () => (await import('./suite/command.ts')).podCommand(),
+/** The commands by group, in the order of the help. Loading all of them takes longer than many a command does. */
+const GROUPS: Readonly<Record<string, Record<string, () => Promise<Command>>>> = {
+  'Run tests:': {
+    test: async () => (await import('./test.ts')).testCommand(),
+    explore: async () => (await import('./explore.ts')).exploreCommand(),
+    check: async () => (await import('./check/command.ts')).checkCommand(),
+    cap: async () => (await import('./cap.ts')).capCommand(),
+    maelstrom: async () =>
+      (await import('./maelstrom/command.ts')).maelstromCommand((await import('./serve.ts')).serveCommand()),
+  },
+  'Get started:': {
+    demo: async () => (await import('./demo.ts')).demoCommand(),
+    init: async () => (await import('./init.ts')).initCommand(),
+    list: async () => (await import('./list.ts')).listCommand(),
+    faults: async () => (await import('./faults.ts')).faultsCommand(),
+  },
+  'Investigate a failure:': {
+    replay: async () => (await import('./replay/command.ts')).replayCommand(),
+    shrink: async () => (await import('./shrink.ts')).shrinkCommand(),
+    report: async () => (await import('./report.ts')).reportCommand(),
+    serve: async () => (await import('./serve.ts')).serveCommand(),
+  },
+  'Gate merges in CI:': {
+    suite: async () => (await import('./suite/command.ts')).suiteCommand(),
+    merge: async () => (await import('./suite/command.ts')).mergeCommand(),
+    keep: async () => (await import('./suite/command.ts')).keepCommand(),
+    pod: async () => (await import('./suite/command.ts')).podCommand(),
+  },
+  'Use a cluster by hand:': {
+    up: async () => (await import('./up.ts')).upCommand(),
+    dfs: async () => (await import('../../targets/dfs/command/command.ts')).dfsCommand(),
+    job: async () => (await import('../../targets/batch/command/command.ts')).jobCommand(),
+  },
+  'Maintain this machine:': {
+    doctor: async () => (await import('./doctor.ts')).doctorCommand(),
+    clean: async () => (await import('./clean.ts')).cleanCommand(),
+  },
 };
 
-function selectCommands(first: string): readonly string[] {
+const COMMANDS = Object.entries(GROUPS).flatMap(([group, commands]) =>
+  Object.entries(commands).map(([name, load]) => ({ name, group, load })),
+);
+
+function selectCommands(first: string): typeof COMMANDS {
   if (first === '--version' || first === '-V') return [];
-  return Object.hasOwn(COMMANDS, first) ? [first] : Object.keys(COMMANDS);
+  const named = COMMANDS.filter(({ name }) => name === first);
+  return named.length > 0 ? named : COMMANDS;
 }
 
 /** The command line, with only the commands that this first argument needs. */
@@ -63,16 +82,18 @@ export async function program(first = ''): Promise<Command> {
     .description('Tests distributed systems for correctness: real clusters, real faults, checked histories.')
     .version(version())
     .addHelpText('after', EXAMPLES);
-  for (const name of selectCommands(first))
-    root.addCommand(await COMMANDS[name](), { hidden: name === 'pod' });
-  throwOnUsageErrors(root, root.name());
+  for (const { name, group, load } of selectCommands(first))
+    root.addCommand((await load()).helpGroup(group), { hidden: name === 'pod' });
+  root.commandsGroup('Get started:').helpCommand(true);
+  configure(root, root.name());
   return root;
 }
 
-/** Makes Commander throw on a usage error instead of exiting with 1. Subcommands do not inherit that setting. */
-function throwOnUsageErrors(command: Command, path: string): void {
+/** Groups the help, and makes a usage error throw instead of exiting with 1. Subcommands inherit neither. */
+function configure(command: Command, path: string): void {
+  groupOptions(command);
   command.exitOverride().showHelpAfterError(`(see ${path} --help)`);
-  for (const child of command.commands) throwOnUsageErrors(child, `${path} ${child.name()}`);
+  for (const child of command.commands) configure(child, `${path} ${child.name()}`);
 }
 
 /** Runs the command line and sets the exit code. A user's mistake never shows a stack trace. */

@@ -11,17 +11,20 @@ Examples:
   splitbrain report store/latest                 write the reports of the newest run
   splitbrain report store/latest --open          and open the page in the browser
   splitbrain report store/raft/20260301T120000Z-1 --format junit
-  splitbrain report store                        write index.html and summary.md, with all runs of the store
+  splitbrain report store                        write index.html and summary.md, with all runs in the directory
 
 A run that was killed is checked first. Its verdict is FAIL if it shows a violation, and otherwise UNKNOWN.`;
 
 export function reportCommand(): Command {
   return new Command('report')
-    .description("write a run's reports again, or the suite page of a store")
-    .argument('<run>', "the run's directory, such as store/latest, or a store")
-    .option('--format <names>', 'names of reports, separated by commas (default: all)')
-    .option('--baseline <store>', 'a failure is new if this store lacks it (default: earlier commits)')
-    .option('--open', 'open the page in the browser')
+    .description('regenerate the reports of a run, or the overview page of a results directory')
+    .argument('<run>', 'a run directory such as store/latest, or a whole results directory')
+    .option('--format <names>', 'report formats to write, comma-separated (default: all)')
+    .option(
+      '--baseline <store>',
+      'results directory to compare with; failures that it lacks are marked new (default: runs of earlier commits)',
+    )
+    .option('--open', 'open the HTML report in the browser')
     .addHelpText('after', EXAMPLES)
     .action(report);
 }

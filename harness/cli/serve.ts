@@ -13,8 +13,8 @@ import { startServer } from '../tasks/serve/server.ts';
 const EXAMPLES = `
 Examples:
   splitbrain serve                               browse ./store, and watch the tests that write to it
-  splitbrain serve artefact --port 0             another store, on any free port
-  splitbrain serve --baseline store-of-main      mark the failures that the other store lacks as new
+  splitbrain serve artefact --port 0             serve ./artefact on any free port
+  splitbrain serve --baseline store-of-main      mark the failures that ./store-of-main lacks as new
 
 The server has no login. To reach it from another machine, prefer a tunnel (ssh -L) to --host.`;
 
@@ -29,10 +29,13 @@ interface ServeOptions {
 export function serveCommand(): Command {
   return new Command('serve')
     .description('browse, watch, compare, download and delete runs in the browser')
-    .argument('[store]', 'the directory with the runs', 'store')
-    .option('-p, --port <number>', 'the port; 0 takes any free one', '8080')
+    .argument('[store]', 'results directory to serve', 'store')
+    .option('-p, --port <number>', 'port to listen on; 0 picks a free port', '8080')
     .option('-b, --host <address>', 'the address to listen on', '127.0.0.1')
-    .option('--baseline <store>', 'a failure is new if this store lacks it (default: earlier commits)')
+    .option(
+      '--baseline <store>',
+      'results directory to compare with; failures that it lacks are marked new (default: runs of earlier commits)',
+    )
     .addHelpText('after', EXAMPLES)
     .action(serve);
 }

@@ -12,7 +12,7 @@ const EXAMPLES = `
 Examples:
   splitbrain up raft --runtime process     five local processes; curl <address> lists a node's requests
   splitbrain up raft --spares 1            n6 runs too, and joins when asked: members {"add":"n6"}
-  splitbrain up dynamo-kv --option r=1     changes a setting; a wrong name lists them all
+  splitbrain up dynamo-kv --option r=1     set a node option; an unknown name lists the valid ones
   splitbrain up dfs                        then: splitbrain dfs --help
   splitbrain up dataflow --memory 256MB    then: splitbrain job run word-count book.txt --at <address of n1>
 
@@ -21,11 +21,11 @@ Standard output has a line for each node: its name and its address. Ctrl-C remov
 export function upCommand(): Command {
   return addClusterOptions(new Command('up'))
     .description("start a target's cluster and print its addresses; it runs until Ctrl-C")
-    .argument('<target>', 'a registered target (see splitbrain list), or the path of your own')
-    .option('--nodes <number>', "number of nodes (default: the target's own)")
-    .option('--spares <number>', 'number of further nodes, which run but are no members at first')
-    .option('--option <name=value>', "a setting of the target's nodes; can be repeated", collect)
-    .option('--variant <name>', 'a broken version of the target')
+    .argument('<target>', 'name of a built-in target (see splitbrain list), or the path of your target file')
+    .option('--nodes <number>', 'number of nodes (default: set by the target)')
+    .option('--spares <number>', 'number of extra nodes that start outside the cluster and can join later')
+    .option('--option <name=value>', "set a configuration option of the target's nodes; repeatable", collect)
+    .option('--variant <name>', 'run this variant (a version with a deliberate bug) of the target')
     .addHelpText('after', EXAMPLES)
     .action(up);
 }

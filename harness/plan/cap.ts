@@ -61,7 +61,7 @@ export async function planCap(references: readonly string[], options: CapOptions
   const names = references.length === 0 ? Object.keys(targets) : [...new Set(references)];
   if (runtime.simulates !== true && names.length > 1)
     throw new UsageError(
-      `--runtime: ${runtime.name} takes real time, so it measures one target; name one, or leave --runtime out`,
+      `--runtime: ${runtime.name} runs in real time, so it measures one target only; name one, or omit --runtime`,
     );
   const seeds = listSeeds(seed, wholeNumber('--runs', runs, 1));
   const planned: PlannedTarget[] = [];

@@ -22,7 +22,7 @@ type Single<Value> = OptionType<Value, Value> & { readonly isSingle: true };
 export const isText = (value: unknown): value is string => typeof value === 'string' && value.trim() !== '';
 
 export function text(placeholder: string): OptionType<string, string> {
-  return { placeholder, accepts: isText, expected: 'a text', parse: (_, input) => String(input) };
+  return { placeholder, accepts: isText, expected: 'a string', parse: (_, input) => String(input) };
 }
 
 export function choice<Word extends string>(...choices: Word[]): Single<Word> {
@@ -47,7 +47,7 @@ const NUMBER = {
   placeholder: '<number>',
   // A configuration may take a number from an environment variable.
   accepts: (value: unknown): value is number => Number.isSafeInteger(value) || isText(value),
-  expected: 'a whole number',
+  expected: 'an integer',
 };
 
 export function count(least: number, limit: Limit): OptionType<number, number> {
@@ -78,10 +78,10 @@ export function countPerNode(limit: Limit): OptionType<number | `${number}n`, (n
 export const SEED: OptionType<number | string, string> = {
   placeholder: '<seed>',
   accepts: NUMBER.accepts,
-  expected: 'a whole number or a word',
+  expected: 'an integer or a word',
   parse(flag, input) {
     if (isText(String(input))) return String(input);
-    throw new UsageError(`${flag}: expected a number or a word; left out, one is drawn`);
+    throw new UsageError(`${flag}: expected a number or a word; omit the option to use a random seed`);
   },
 };
 

@@ -15,6 +15,8 @@ export type Mode = RunCommand | 'real' | 'property';
 export interface RunOption {
   readonly type: types.OptionType;
   readonly help: string;
+  /** The option's group in the help. Default: the common options. */
+  readonly group?: 'Fault' | 'Client' | 'Checking' | 'Simulator';
   /** Replaces `help` in these commands. */
   readonly helpIn?: Readonly<Partial<Record<RunCommand, string>>>;
   /** The commands that have the flag. Default: `test` and `explore`. A suite accepts every option. */
@@ -33,137 +35,160 @@ export const DEFAULT_NEMESIS = 'partition,kill,pause';
 
 /** In the order of the help and of the repeat command. */
 export const RUN_OPTIONS = {
-  variant: { type: types.text('<name>'), help: 'a broken version of the target' },
+  variant: {
+    type: types.text('<name>'),
+    help: 'run this variant (a version with a deliberate bug) of the target',
+  },
   runtime: {
     type: types.text('<name>'),
     commands: ['test', 'explore', 'cap'],
-    help: "docker, process or sim (default: docker, if the target's system runs there)",
+    help: 'where the nodes run: docker, process or sim, the simulator (default: docker, if the target supports it)',
     helpIn: {
-      explore: 'sim, docker or process (default: sim, or where an outside system runs)',
-      cap: 'sim, or process or docker for a single target, in real time (default: sim)',
+      explore:
+        'where the nodes run: sim, docker or process (default: sim; an external system uses its own runtime)',
+      cap: 'where the nodes run: sim, or for a single target also process or docker (default: sim)',
     },
   },
   workload: {
     type: types.text('<name>'),
-    help: "what clients do (default: the target's first workload)",
-    helpIn: { explore: 'what clients do (default: chosen at random for each run)' },
+    help: "workload to run: the operations that clients send (default: the target's first workload)",
+    helpIn: {
+      explore: 'workload to run: the operations that clients send (default: chosen at random for each run)',
+    },
   },
   nemesis: {
     type: types.text('<faults>'),
     commands: ['test', 'explore', 'cap'],
     help:
-      'families of faults, with or without kinds: partition:halves+ring,kill; or none ' +
-      `(default: the target's own, or else ${DEFAULT_NEMESIS}, as far as they fit the target's system)`,
+      'fault types to inject, each with optional kinds, such as partition:halves+ring,kill; or none ' +
+      `(default: set by the target, or else those of ${DEFAULT_NEMESIS} that it supports)`,
     helpIn: {
-      explore: 'families of faults to draw from, with or without kinds: partition:halves+ring,kill',
-      cap: 'families of faults, with or without kinds: partition,kill (default: all)',
+      explore:
+        'fault types to pick from at random, each with optional kinds, such as partition:halves+ring,kill',
+      cap: 'fault types to measure, such as partition,kill (default: all)',
     },
   },
   schedule: {
+    group: 'Fault',
     type: types.text('<file>'),
     commands: ['test'],
     help:
-      'faults given one by one, in place of --nemesis: ' +
+      'JSON file with the exact faults to inject, instead of --nemesis: ' +
       '[{ "family": "kill", "kind": "leader", "start": "2s", "lastsMs": 500 }, …]',
     conflicts: ['nemesis', 'interval'],
     fixesFaults: true,
   },
   interval: {
+    group: 'Fault',
     type: types.DURATION,
     commands: ['test'],
-    help: 'average time from one fault of a family to the next',
+    help: 'average time between two faults of the same type',
     default: '3s',
     fixesFaults: true,
   },
   nodes: {
     type: types.count(1, LIMITS.nodes),
-    help: "number of nodes (default: the target's own)",
+    help: 'number of nodes (default: set by the target)',
     helpIn: { explore: 'number of nodes' },
   },
   spares: {
+    group: 'Fault',
     type: types.count(0, LIMITS.nodes),
     commands: ['test'],
     help: 'number of nodes that can join later (default: as many as the faults need)',
     fixesFaults: true,
   },
   concurrency: {
+    group: 'Client',
     type: types.countPerNode(LIMITS.clients),
     help: 'number of clients, or 2n for twice the number of nodes',
     defaultIn: { test: '10', property: '5' },
   },
   rate: {
+    group: 'Client',
     type: types.rate(LIMITS.rate),
-    help: "operations of all clients in a second (default: the workload's, or no limit)",
-    helpIn: { explore: 'operations of all clients in a second' },
+    help: 'total operations per second across all clients (default: set by the workload, or unlimited)',
+    helpIn: { explore: 'total operations per second across all clients' },
     defaultIn: { property: '50' },
   },
   timeLimit: {
     type: types.DURATION,
-    help: 'how long clients work',
-    helpIn: { explore: 'time for which clients work in each run; on real clusters 10s unless given' },
+    help: 'how long clients send operations in each run',
+    helpIn: { explore: 'how long clients send operations in each run; on real clusters the default is 10s' },
     default: '30s',
     defaultIn: { explore: '20s', real: '10s', property: '5s' },
   },
   operationTimeout: {
+    group: 'Client',
     type: types.DURATION,
     commands: ['test', 'explore', 'cap'],
     help: 'how long a client waits for one operation',
-    helpIn: { cap: 'a request that takes longer was not served' },
+    helpIn: { cap: 'request timeout; a slower request counts as unavailable' },
     default: '3s',
     defaultIn: { cap: '1s', property: '1s' },
   },
   finalTimeout: {
+    group: 'Client',
     type: types.DURATION,
     commands: ['test'],
-    help: 'the same for a final read (default: as above, but at least 10s for an outside system)',
+    help:
+      'timeout for each read at the end of a run (default: --operation-timeout, but at least 10s for an ' +
+      'external system)',
   },
   progressLimit: {
+    group: 'Checking',
     type: types.DURATION_OR_ZERO,
     commands: ['test'],
     help:
-      'after the faults, only a majority stays connected, and must make progress within this time; ' +
-      '0 turns this off (default: 10s in the simulator, otherwise 0)',
+      'liveness check: after the faults, only a majority of nodes stays connected and must complete ' +
+      'operations within this time; 0 disables the check (default: 10s in the simulator, otherwise 0)',
     defaultIn: { property: '0' },
   },
   recoveryLimit: {
+    group: 'Checking',
     type: types.DURATION_OR_ZERO,
     commands: ['test'],
     help:
-      'when nothing succeeds, and after the time limit, all faults are healed, and the system must serve again ' +
-      'within this time; 0 turns this off (default: 1m)',
+      'how long the system may take to respond again after all faults are healed, which happens when ' +
+      'clients stall and at the end of a run; 0 disables the check (default: 1m)',
     defaultIn: { cap: '0', property: '0' },
   },
   checkLimit: {
+    group: 'Checking',
     type: types.DURATION,
     commands: ['test'],
-    help: 'real time for all checks of a run together (default: 2m)',
+    help: 'time limit for checking the history of a run, for all checkers together (default: 2m)',
   },
   /** Stops a run at its first violation, and an entry of a suite after its first failure that blocks. */
   failFast: {
+    group: 'Checking',
     type: types.FLAG,
     commands: ['test'],
-    help: 'stop a run at its first violation, and after the first run that is not valid',
+    help: 'stop a run at its first violation, and start no more runs after one that does not pass',
   },
   claims: {
+    group: 'Checking',
     type: types.choice('all'),
-    help: 'all: judge every claim, also under faults for which the target does not make it',
+    help: 'all: check every claim (guarantee) of the target, even under faults that the claim excludes',
   },
   sim: {
+    group: 'Simulator',
     type: types.text('<settings>'),
-    help: 'settings of the simulator for network, disks and timers: latency=exp:0.2+20,loss=0.01',
+    help: 'simulator settings for network, disks and timers, such as latency=exp:0.2+20,loss=0.01',
   },
   verifyDeterminism: {
+    group: 'Simulator',
     type: types.FLAG,
     commands: ['test'],
-    help: 'simulator only: first run it twice; if the runs differ, name the first difference and exit with 254',
+    help: 'simulator only: first run the test twice; if the runs differ, print the first difference and exit with 254',
     isPassive: true,
   },
   /** The seed of the first run; the others follow it. A suite derives its default from the commit. */
   seed: {
     type: types.SEED,
     commands: ['test', 'cap'],
-    help: 'the same seed gives the same operations and faults (default: a random one)',
-    helpIn: { cap: 'the same seed gives the same table (default: a random one)' },
+    help: 'random seed; the same seed generates the same operations and faults (default: random)',
+    helpIn: { cap: 'random seed; the same seed reproduces the same measurements (default: random)' },
   },
 } as const satisfies Record<string, RunOption>;
 

@@ -117,7 +117,7 @@ export function requireVariant(target: Target, name: string | undefined): void {
 export function requireSimulator(option: string, { runtime, testbed }: Subject): void {
   if (runtime.simulates === true) return;
   const remedy =
-    testbed.target.system === undefined ? 'add --runtime sim' : 'an outside system cannot run there';
+    testbed.target.system === undefined ? 'add --runtime sim' : 'an external system cannot be simulated';
   throw new UsageError(`${option} works only in the simulator: ${remedy}`);
 }
 
@@ -126,7 +126,7 @@ export function planNodes(count: number | undefined, target: Target, runtime: Ru
   const nodes = nodesOn(runtime, wholeNumber('--nodes', String(count), target.nodesMin ?? 1));
   if (count === nodes.length) return nodes;
   throw new UsageError(
-    `--nodes: the system of ${target.name} has the nodes ${nodes.join(' ')}; leave it out`,
+    `--nodes: the system of ${target.name} has the nodes ${nodes.join(' ')}; remove the option`,
   );
 }
 
@@ -143,7 +143,7 @@ function planProgress(plan: Omit<Plan, 'fixed' | 'settings'>): number {
   throw new UsageError(
     `--progress-limit: there is nothing to limit: ${target.name} must claim progress ` +
       '(a claim with the checker "progress"), ' +
-      `and the workload ${workloads[0].name} must have a progressGenerator; leave the option out`,
+      `and the workload ${workloads[0].name} must have a progressGenerator; remove the option`,
   );
 }
 

@@ -34,7 +34,7 @@ export function planTest(subject: Subject, given: RunOptions): PlannedTest {
   const { intervalMs } = planned.requested;
   const spares = values.spares ?? sparesWanted(planned.nemesis);
   if (spares > 0 && !runtime.abilities.has('spares'))
-    throw new UsageError(`--spares: the ${runtime.name} runtime cannot start nodes later; leave it out`);
+    throw new UsageError(`--spares: the ${runtime.name} runtime cannot start nodes later; remove the option`);
   const clients = {
     workload: workload.name,
     concurrency: values.concurrency(nodes.length),

@@ -29,7 +29,7 @@ export function wholeNumber(
 ): number {
   const value = Number(text);
   if (!Number.isInteger(value) || value < least || text.trim() === '')
-    throw new UsageError(`${option}: expected a whole number of at least ${least}, got "${text}"`);
+    throw new UsageError(`${option}: expected an integer of at least ${least}, got "${text}"`);
   return limit === undefined ? value : withinLimit(limit, option, value, `"${text}"`);
 }
 

@@ -32,7 +32,7 @@ export interface Joined {
 }
 
 const NAMED_MAX = 10;
-const FRESH = 'Begin each shard with an empty store.';
+const FRESH = 'Start each shard with an empty results directory.';
 
 export function joinAttempts(journals: readonly Journal[], expected: Expected = {}): Joined {
   // Prefers the longest copy of a journal, which may have been copied while it was written.
@@ -52,7 +52,7 @@ export function joinAttempts(journals: readonly Journal[], expected: Expected = 
     runs: runsOf(own),
     whole,
     problems: [
-      ...(journals.length === 0 ? ['No shard has left a journal, so nothing was tested.'] : []),
+      ...(journals.length === 0 ? ['No shard results were found, so nothing was tested.'] : []),
       ...gapsIn(own, expected),
       ...foreign.map((suite) => foreignWords(suite, own.at(0)?.header, expected)),
     ],
@@ -105,13 +105,15 @@ function gapsIn(own: readonly Journal[], { shard }: Expected): string[] {
   const all = shard === undefined ? Array.from({ length: count }, (_, place) => place + 1) : [shard];
   const missing = all.filter((index) => !attempts.has(index));
   const cut = all.filter((index) => attempts.get(index)?.every(({ end }) => end === undefined));
-  const why = 'interrupted or killed, or the journal is damaged';
-  if (count === 1 && cut.length === 1) return [`The suite was cut off (${why}). Its finished runs count.`];
+  const why = 'interrupted or killed, or its results file is corrupt';
+  if (count === 1 && cut.length === 1) return [`The suite did not finish (${why}). Its finished runs count.`];
   return [
     ...(missing.length === 0
       ? []
-      : [`Missing: ${shardWords(missing, count)}. Give merge the store of every shard.`]),
-    ...(cut.length === 0 ? [] : [`Cut off (${why}): ${shardWords(cut, count)}. Run again what was cut off.`]),
+      : [`Missing: ${shardWords(missing, count)}. Pass the results directory of every shard to merge.`]),
+    ...(cut.length === 0
+      ? []
+      : [`Incomplete (${why}): ${shardWords(cut, count)}. Rerun the incomplete shards.`]),
   ];
 }
 
@@ -129,15 +131,15 @@ function foreignWords(suite: readonly Journal[], own: Header | undefined, expect
   const lost = failed.length === 0 ? '' : ` (with ${plural(failed.length, 'failed run')})`;
   if (isSameCommit) {
     const same = 'configuration, targets, profile, filters, durations and number of shards';
-    return `From another plan: ${shards}${lost}. All shards need the same ${same}. ${FRESH}`;
+    return `Run with different settings: ${shards}${lost}. All shards need the same ${same}. ${FRESH}`;
   }
   const wanted = commitWords(own?.checkout ?? (commit === undefined ? undefined : { commit, dirty: false }));
-  return `From another commit: ${shards}${lost}, of ${commitWords(header.checkout)} and not of ${wanted}. ${FRESH}`;
+  return `Run on a different commit: ${shards}${lost}, of ${commitWords(header.checkout)} and not of ${wanted}. ${FRESH}`;
 }
 
 export function commitWords(checkout: Header['checkout']): string {
   if (checkout === undefined) return 'an unknown commit';
-  return `commit ${checkout.commit.slice(0, 10)}${checkout.dirty ? ' with changes' : ''}`;
+  return `commit ${checkout.commit.slice(0, 10)}${checkout.dirty ? ' with uncommitted changes' : ''}`;
 }
 
 function repetitionsIn(attempts: ReadonlyMap<number, readonly Journal[]>): string[] {

@@ -39,7 +39,7 @@ function shown(value: unknown): string {
 const single = ({ expected, accepts }: OptionType): z.ZodType => kind(expected, accepts);
 const oneOf = (...words: string[]): z.ZodType => single(choice(...words));
 
-const TEXT = kind('a text', isText);
+const TEXT = kind('a string', isText);
 const RUN_FIELDS = Object.fromEntries(
   OPTION_ROWS.map(([name, { type }]) => [
     name,
@@ -47,7 +47,7 @@ const RUN_FIELDS = Object.fromEntries(
   ]),
 );
 const RUNS = kind(
-  `a whole number from 1 to ${LIMITS.runs.most}`,
+  `an integer from 1 to ${LIMITS.runs.most}`,
   (value) => Number.isInteger(value) && (value as number) >= 1 && (value as number) <= LIMITS.runs.most,
 );
 
@@ -67,7 +67,9 @@ const TEST = only({
     testCount: RUNS,
     expect: oneOf('pass', 'caught'),
     search: single(FLAG),
-    profiles: z.array(TEXT, "expected a list of names, such as ['night']").min(1, 'expected a name at least'),
+    profiles: z
+      .array(TEXT, "expected a list of names, such as ['night']")
+      .min(1, 'expected at least one name'),
     coverage: single(FLAG),
     requireSometimes: kind(
       'true, or a list of names that is not empty',
@@ -79,14 +81,14 @@ const TEST = only({
 });
 
 const KNOWN = only({
-  target: kind('a target as in the tests', isText),
+  target: kind('a target, spelled as in `tests`', isText),
   variant: TEXT.optional(),
   failure: each(
-    "one kind of failure as the summary names it, such as 'linearizable: stale read' (a whole claim cannot be known)",
+    "one kind of failure as the summary names it, such as 'linearizable: stale read' (a whole claim cannot be excused)",
     (value) => isText(value) && (/^[^:]+: \S/.test(value) || isFatal(checkerInName(value))),
   ),
-  reason: kind('the reason why it may fail, such as the address of its issue', isText),
-  expires: kind("its last day, such as '2027-03-01'", (value) => z.iso.date().safeParse(value).success),
+  reason: kind('the reason why the failure is accepted, such as the URL of its issue', isText),
+  expires: kind("an expiry date, such as '2027-03-01'", (value) => z.iso.date().safeParse(value).success),
 } satisfies Record<keyof KnownFailure, z.ZodType>);
 
 const PROFILE = optional<keyof Profile>({
@@ -96,7 +98,7 @@ const PROFILE = optional<keyof Profile>({
   oldFailures: oneOf('block', 'report'),
 });
 
-const SOME_TESTS = "expected a list with a test at least, such as [{ target: './likes.ts' }]";
+const SOME_TESTS = "expected a list with at least one test, such as [{ target: './likes.ts' }]";
 
 const CONFIG = only({
   tests: z.array(TEST, SOME_TESTS).min(1, SOME_TESTS),
@@ -127,7 +129,9 @@ export function requireConfig(value: unknown, place: Place): asserts value is Su
   for (const [index, { profiles = [], runs, testCount }] of config.tests.entries()) {
     for (const name of profiles) requireProfile(config, name, place(['tests', index, 'profiles']));
     if (runs !== undefined && testCount !== undefined)
-      throw new UsageError(`${place(['tests', index, 'testCount'])}: means the same as runs; leave one out`);
+      throw new UsageError(
+        `${place(['tests', index, 'testCount'])}: means the same as runs; remove one of the two`,
+      );
   }
 }
 
@@ -147,7 +151,7 @@ export function findConfig(given = '.'): string {
   const file = candidates.find((candidate) => existsSync(candidate));
   if (file !== undefined) return file;
   throw new UsageError(
-    `there is no configuration ${resolve(candidates[0])}; name yours, or write one with: npx splitbrain init`,
+    `there is no configuration ${candidates[0]}; pass its path, or create one with: npx splitbrain init`,
   );
 }
 
@@ -159,7 +163,7 @@ export async function loadConfig(file: string): Promise<SuiteConfig> {
   );
   if (typeof config !== 'object' || config === null || Array.isArray(config) || 'workloads' in config)
     throw new UsageError(
-      `${file}: the default export is no suite; write export default defineSuite({ tests: [{ target: … }] })`,
+      `${file}: the default export is not a suite; write export default defineSuite({ tests: [{ target: … }] })`,
     );
   requireConfig(config, placeIn(file));
   return config;

@@ -12,19 +12,20 @@ type Duration = string;
 export interface EntryOptions<Nemesis = unknown> extends Omit<SuiteRunOptions, 'nemesis'> {
   /** Names the entry in reports, in JUnit and in the file of durations. Default: made from its options. */
   readonly name?: string;
-  /** Default: 20 in the simulator, and 1 elsewhere. With `expect`, the most runs: 200 and 10. */
+  /** Number of runs. Default: 20 in the simulator, and 1 elsewhere. With `expect`, the maximum: 200 and 10. */
   readonly runs?: number;
   /** Another name for `runs`. */
   readonly testCount?: number;
-  /** `caught`: the entry is green as soon as a run fails, and red if none does. */
+  /** `caught`: the entry passes as soon as a run fails, and fails if none does. */
   readonly expect?: 'pass' | 'caught';
   /**
-   * Whether simulated runs draw everything that is not given, as `explore` does. Default: yes, unless there is a
+   * Whether simulated runs pick all unset options at random, as `explore` does. Default: yes, unless there is a
    * `schedule`, an `interval` or `spares`. Otherwise they run as `test` does.
    */
   readonly search?: boolean;
+  /** The fault types to inject, such as `partition,kill`. */
   readonly nemesis?: EachFaults<Nemesis>;
-  /** Counts the code of the node program that simulated runs reach, and writes `lcov.info` into the store. */
+  /** Counts the code of the node program that simulated runs reach, and writes `lcov.info` into the results directory. */
   readonly coverage?: boolean;
   /** No pass unless these `sometimes` (`true`: all) are true in some run of the suite with this target and variant. */
   readonly requireSometimes?: boolean | readonly string[];
@@ -43,12 +44,14 @@ export interface SuiteTest<Nemesis = unknown> extends EntryOptions<Nemesis> {
 export interface KnownFailure {
   /** The target, written as in `tests`. */
   readonly target: string;
+  /** The variant in which the failure occurs. */
   readonly variant?: string;
   /**
    * The failure as the summary names it, such as `linearizable: stale read`; or several. A message in brackets may end
    * with `*`.
    */
   readonly failure: Each<string>;
+  /** Why the failure is accepted, such as the URL of its issue. */
   readonly reason: string;
   /** The last day on which it holds, in UTC: `2027-03-01`. */
   readonly expires: string;
@@ -58,7 +61,7 @@ export interface KnownFailure {
 export interface Profile {
   /** Real time on each machine after which no run begins. Default: no limit. */
   readonly budget?: Duration;
-  /** `tree` (default): derived from the commit's tree. `fresh`: drawn each time, and recorded. */
+  /** `tree` (default): derived from the commit's tree. `fresh`: random each time, and recorded. */
   readonly seeds?: 'tree' | 'fresh';
   /** Multiplies the runs of every entry that must pass. */
   readonly scale?: number;
@@ -67,8 +70,11 @@ export interface Profile {
 }
 
 export interface SuiteConfig<Nemeses extends readonly unknown[] = readonly unknown[]> extends Profile {
+  /** The tests to run. */
   readonly tests: { readonly [At in keyof Nemeses]: SuiteTest<Nemeses[At]> };
+  /** Named sets of settings, selected with `--profile`. */
   readonly profiles?: Readonly<Record<string, Profile>>;
+  /** Failures that do not fail the suite until they expire. */
   readonly knownFailures?: readonly KnownFailure[];
   /** A shell command that installs and builds in a checkout of the base, such as `npm ci && npm run build`. */
   readonly baseSetup?: string;

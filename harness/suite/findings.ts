@@ -73,7 +73,7 @@ function explainUnexcused(rules: Rules, entry: number, failure: string): string 
   if (findKnown(rules, entry, failure) === undefined) return '';
   return isKept(rules.entries[entry], failure)
     ? 'knownFailures does not excuse the failure of a regression. Fix the bug, or remove the file.'
-    : 'The name in knownFailures fits several messages. Add the known one to it, with its brackets.';
+    : 'The name in knownFailures matches several different failures. Use the full name, with its message in brackets.';
 }
 
 export function groupFailures(given: Rules, runs: readonly RunLine[], lines: readonly Line[]): FailedRuns[] {
@@ -107,16 +107,17 @@ function againstBase(
 ): Partial<FailedRuns> {
   const [tried, same] = (['tried', 'same'] as const).map((field) => sumOf(tries.map((line) => line[field])));
   const doubt = tries.find((line) => line.doubt !== undefined)?.doubt;
-  if (tried === 0) return doubt === undefined ? {} : { note: `Not tried on the base: ${doubt}.` };
-  const share = `${same} of ${plural(tried, 'run')} that were tried on the base failed there in this way`;
+  if (tried === 0) return doubt === undefined ? {} : { note: `Not rerun on the base commit: ${doubt}.` };
+  const share = `${same} of ${plural(tried, 'run')} repeated on the base commit failed in the same way`;
   if (2 * same < tried) return { status: 'new', note: `New: ${share}.` };
   const seen = new Set(tries.flatMap((line) => line.seen));
   const unseen = runs
     .flatMap(({ failures = [] }) => failures)
     .find((failure) => !seen.has(failure) && knownAs(rules, entry, failure) === undefined);
-  if (unseen !== undefined) return { status: 'new', note: `New in part: the base did not show "${unseen}".` };
+  if (unseen !== undefined)
+    return { status: 'new', note: `Partly new: the base commit did not show "${unseen}".` };
   const why = rules.oldFailures === 'block' ? "oldFailures is not 'report'" : doubt;
-  const blocking = why === undefined ? '' : ` It blocks, because ${why}.`;
+  const blocking = why === undefined ? '' : ` It still fails the suite, because ${why}.`;
   return { status: 'old', blocks: why !== undefined, note: `Old: ${share}.${blocking}` };
 }
 

@@ -43,7 +43,7 @@ export interface Base {
 export function findBase(directory: string, ref: string): Base {
   const root = git(directory, ['rev-parse', '--show-toplevel']);
   if (root === undefined)
-    throw new UsageError(`--base: git finds no repository at ${directory}; leave it out`);
+    throw new UsageError(`--base: git finds no repository at ${directory}; remove the option`);
   const commit = commitOf(root, ref);
   if (commit === undefined)
     throw new UsageError(

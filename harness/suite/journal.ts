@@ -264,6 +264,6 @@ function whyUnreadable(first: unknown): string {
     .object({ splitbrainGate: z.number().gt(VERSION), version: z.string() })
     .safeParse(first).data;
   return newer === undefined
-    ? 'line 1 is not the header of a journal; run that shard again'
+    ? 'line 1 is not the header of a journal (the results file of a shard); run that shard again'
     : `was written by splitbrain ${newer.version}, in a newer format; use that version`;
 }

@@ -62,7 +62,7 @@ function ofTest(evidence: EntryEvidence): Ruling {
   if (blocking.length > 0) return { state: 'failed', words: failedWords(blocking, runs) };
   if (expired.length > 0) {
     const [{ failures: kinds, expires, reason }] = expired;
-    const remedy = 'Mend it and remove it from knownFailures, or give it a new date.';
+    const remedy = 'Fix the bug and remove it from knownFailures, or extend its expiry date.';
     return {
       state: 'expired',
       words: `The known failure "${kinds[0]}" (${reason}) expired on ${expires}. ${remedy}`,
@@ -75,9 +75,9 @@ function ofTest(evidence: EntryEvidence): Ruling {
     return { state, words: `${failedWords(failures, runs)} ${failures[0].note}` };
   }
   if (entry.kind === 'regression')
-    return { state: 'passed', words: `The bug did not show in ${plural(runs.length, 'run')}.` };
+    return { state: 'passed', words: `The bug did not occur in ${plural(runs.length, 'run')}.` };
   const passed = runs.filter(({ valid }) => valid === true).length;
-  const rest = passed === runs.length ? '' : `, and ${runs.length - passed} had no verdict`;
+  const rest = passed === runs.length ? '' : `, and ${runs.length - passed} had an unknown verdict`;
   return { state: 'passed', words: `${plural(passed, 'run')} passed${rest}.` };
 }
 
@@ -92,12 +92,12 @@ function ofVariant(evidence: EntryEvidence): Ruling {
   const doubt = trouble ?? doubtOf(evidence) ?? findMissing(evidence);
   if (doubt !== undefined) return doubt;
   const by = entry.caughtBy === undefined ? '' : ` by ${entry.caughtBy}`;
-  const missed = `Not caught${by} in ${plural(runs.length, 'run')}`;
+  const missed = `The deliberate bug was not caught${by} in ${plural(runs.length, 'run')}`;
   if (noTime > 0)
     return { state: 'unknown', words: `${missed}, and there was no time for more. Raise the budget.` };
-  if (!isWhole) return { state: 'unknown', words: `${missed}, and its shard may not have ended.` };
+  if (!isWhole) return { state: 'unknown', words: `${missed}, and its shard may not have finished.` };
   const others = failures.length === 0 ? '' : ` ${failedWords(failures, runs)}`;
-  const remedy = 'Give it more runs, or the workload and faults that show its mistake.';
+  const remedy = 'Increase `runs`, or choose a workload and faults that trigger the bug.';
   return { state: 'missed', words: `${missed}, so the gate may miss such a bug.${others} ${remedy}` };
 }
 
@@ -112,18 +112,18 @@ function troubleIn({ entry, runs }: EntryEvidence): Ruling | undefined {
   if (run === undefined) return undefined;
   const [state, lead] =
     run.trouble === 'usage'
-      ? (['refused', 'It cannot be run'] as const)
-      : (['harness', 'The harness failed'] as const);
+      ? (['refused', 'The test cannot be run'] as const)
+      : (['harness', 'splitbrain itself failed'] as const);
   return { state, words: `${lead}: ${run.sentence ?? ''}`, command: commandFor(entry, run.seed) };
 }
 
 function unmetIn({ entry, assertions }: EntryEvidence): Ruling | undefined {
   const missing = unmet(assertions, entry.required ?? []);
   if (missing.length === 0) return undefined;
-  const remedy = 'Give it more runs, or the workload and faults that reach that state.';
+  const remedy = 'Increase `runs`, or choose a workload and faults that make the condition true.';
   return {
     state: 'unknown',
-    words: `Required, but true in no judged run: ${namedWords(missing)}. ${remedy}`,
+    words: `Required assertions were never true in a checked run: ${namedWords(missing)}. ${remedy}`,
   };
 }
 
@@ -131,12 +131,15 @@ function unmetIn({ entry, assertions }: EntryEvidence): Ruling | undefined {
 function doubtOf({ entry, runs, noTime }: EntryEvidence): Ruling | undefined {
   const state = 'unknown';
   if (runs.length === 0) {
-    const why = noTime > 0 ? 'There was no time for it. Raise the budget, or add shards.' : 'It did not run.';
+    const why =
+      noTime > 0
+        ? 'The time budget ran out before this test started. Raise the budget, or add shards.'
+        : 'The test did not run.';
     return { state, words: why };
   }
   // The runs of a regression are too short to earn a pass each. But any of them may be the one that shows its bug.
   if (entry.kind === 'regression') {
-    const words = `There was no time for ${noTime} of its runs. Raise the budget, or add shards.`;
+    const words = `The time budget was too short for ${noTime} of this test's runs. Raise the budget, or add shards.`;
     return noTime === 0 ? undefined : { state, words };
   }
   const tally = new UnjudgedRuns();
@@ -150,8 +153,8 @@ function doubtOf({ entry, runs, noTime }: EntryEvidence): Ruling | undefined {
   const [{ reason, seeds }] = unjudged.reasons;
   const part = unjudged.untested.at(0);
   const words = part
-    ? `None of ${plural(part.runs, 'run')} with ${part.part} has a verdict.`
-    : `No verdict in ${unjudged.runs} of ${plural(runs.length, 'run')}: ${reason}`;
+    ? `The verdict is unknown for all ${plural(part.runs, 'run')} with ${part.part}.`
+    : `Unknown verdict in ${unjudged.runs} of ${plural(runs.length, 'run')}: ${reason}`;
   return { state, words, command: commandFor(entry, (part?.seeds ?? seeds)[0]) };
 }
 

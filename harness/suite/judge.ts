@@ -70,7 +70,7 @@ function judgeOwn(
           assertions: assertions.at(place) ?? [],
         }),
   );
-  const leftOut = `Filters have left out ${plural(header.leftOut, 'entry', 'entries')}.`;
+  const leftOut = `Filters skipped ${plural(header.leftOut, 'entry', 'entries')}.`;
   const gone = isAll ? goneFailures(header, groups, runsOf) : [];
   return {
     entries,
@@ -97,8 +97,8 @@ function goneFailures(
     );
     return gone.map(
       (kind) =>
-        `The known failure "${kind}" of ${all[entries[0]].targetName} did not show in ${plural(runs, 'run')}. ` +
-        'If it is mended, remove it from knownFailures.',
+        `The known failure "${kind}" of ${all[entries[0]].targetName} did not occur in ${plural(runs, 'run')}. ` +
+        'If the bug is fixed, remove it from knownFailures.',
     );
   });
 }
@@ -116,8 +116,8 @@ const COUNTED: Readonly<Record<EntryState, string>> = {
   missed: 'not caught',
   expired: 'with an expired known failure',
   refused: 'refused',
-  harness: 'with a failure of the harness',
-  unknown: 'without a verdict',
+  harness: 'with an error in splitbrain',
+  unknown: 'unknown',
   old: 'with old failures',
   known: 'with known failures',
   caught: 'caught as expected',
@@ -133,11 +133,11 @@ function headlineOf(entries: readonly EntryVerdict[], { own, problems }: Joined,
   const isPart = shard !== undefined && count > 1;
   return [
     ...(isPart ? [`Shard ${shard} of ${count}.`] : []),
-    ...(problems.length > 0 ? ['The suite is not whole.'] : []),
+    ...(problems.length > 0 ? ['The results are incomplete.'] : []),
     counts.length === 0
       ? 'No entry has run.'
       : `${plural(entries.length, 'entry', 'entries')}: ${counts.join(', ')}.`,
-    ...(isPart ? ['Only the merge of all shards is a verdict.'] : []),
+    ...(isPart ? ['Run `splitbrain merge` on all shards for the final verdict.'] : []),
   ].join(' ');
 }
 

@@ -41,7 +41,7 @@ export function unreachedNotes(
     const program = variant === undefined ? targetName : `${targetName} / ${variant}`;
     return never.length === 0
       ? []
-      : `No judged run of ${program} reached ${plural(never.length, 'assertion')}: ${namedWords(never)}.`;
+      : `No checked run of ${program} reached ${plural(never.length, 'assertion')}: ${namedWords(never)}.`;
   });
 }
 

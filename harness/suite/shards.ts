@@ -21,7 +21,7 @@ export function parseShard(text: string | undefined): Shard {
   const [index, count] = /^(\d+)\/(\d+)$/.exec(text)?.slice(1).map(Number) ?? [0, 0];
   if (index >= 1 && index <= count && count <= SHARDS_MAX) return { index, count };
   throw new UsageError(
-    `--shard: expected which shard of how many, from 1/20 to 20/20 (of ${SHARDS_MAX} at most), got "${text}"`,
+    `--shard: expected <index>/<total>, such as 3/20 (a total of ${SHARDS_MAX} at most), got "${text}"`,
   );
 }
 
@@ -82,6 +82,6 @@ export function readDurations(file: string): ReadonlyMap<string, number> {
   if (data !== undefined) return new Map(Object.entries(data));
   const where = [file, ...error.issues[0].path.map((name) => JSON.stringify(name))].join(': ');
   throw new UsageError(
-    `${where}: expected milliseconds by entry; copy the durations.json that a suite writes`,
+    `${where}: expected an object that maps test names to milliseconds; copy the durations.json that a suite writes`,
   );
 }

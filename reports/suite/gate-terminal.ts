@@ -39,7 +39,7 @@ export function gateSummary(
       findingBlock(finding, room, findings.length > 1 ? 1 : CODE_LINES),
     ),
     ...findings.slice(0, 1).flatMap(({ repro }) => (repro === undefined ? [] : debugLines(repro))),
-    ...some(red, ITEMS_MAX, 'red entry', ({ name, state, words, command }) => [
+    ...some(red, ITEMS_MAX, 'unsuccessful entry', ({ name, state, words, command }) => [
       ...told(ENTRY_STATES[state].word, `${name}: ${words}`),
       ...whole([command]),
     ]),
@@ -47,7 +47,7 @@ export function gateSummary(
     ...(open.length === 0 ? [] : told('Not tested', untested.join('; '), 2)),
     ...told('Runs', gate.effort, 3),
     ...told('Seeds', gate.origin, 2),
-    ...(options.page === undefined ? [] : labelled('Page', [printable(options.page)])),
+    ...(options.page === undefined ? [] : labelled('Report', [printable(options.page)])),
   ].join('\n');
 }
 

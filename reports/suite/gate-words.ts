@@ -22,7 +22,7 @@ export function findingLines({ sentence, also, note, shrunk, seed }: Finding): s
 export function entryWords({ words, untested, runs }: EntryVerdict): string {
   return [
     words,
-    ...(runs.noTime === 0 ? [] : [`No time for ${plural(runs.noTime, 'run')}.`]),
+    ...(runs.noTime === 0 ? [] : [`The time budget was too short for ${plural(runs.noTime, 'run')}.`]),
     ...(untested.length === 0 ? [] : [`Not tested: ${untested.map((claim) => `"${claim}"`).join(', ')}.`]),
   ].join(' ');
 }

@@ -95,7 +95,7 @@ function ratesChart(rates: Progress['rates']): Markup {
   );
   const words = `Operations in each of the last ${plural(rates.length, 'second')}, up to ${formatCount(most)}`;
   return markup`<svg class="rates" viewBox="0 0 ${RATE_SECONDS} ${most}" preserveAspectRatio="none" role="img"
-    aria-label="${words}">${bars}</svg><p class="hint">${words}. The top part of a bar is fail and info.</p>`;
+    aria-label="${words}">${bars}</svg><p class="hint">${words}. The top part of a bar is failed or unknown.</p>`;
 }
 
 /** The faults in force come first. */

@@ -143,19 +143,19 @@ function matrixSection({ runs, families }: Suite, served: boolean): Markup {
   const key = (state: string, sign: string, words: string): Markup =>
     markup`<span><span class="cell is-${state}">${sign}</span> ${words}</span>`;
   const content = markup`
-    <p class="hint">A run counts under each family of which a probe confirmed a fault. That fault need not be the
+    <p class="hint">A run counts under each fault type that was confirmed in it. That fault need not be the
       cause of its failure.</p>
     <div class="controls">${key('fail', SIGNS.fail, 'failed')}${key('unknown', SIGNS.unknown, 'unknown')}
       ${key('pass', SIGNS.pass, 'passed')}${key('running', SIGNS.running, 'running')}
       ${key('untested', NOT_TESTED, 'not tested')}</div>
-    ${scrolling('Runs of each target under each family', table)}`;
+    ${scrolling('Runs of each target under each fault type', table)}`;
   return section('matrix', 'Targets and faults', content);
 }
 
 function runsSection(served: boolean): Markup {
   const content = markup`<noscript><p>The list of runs and the filters need JavaScript.</p></noscript>
     <div class="controls"><span class="hint" id="runs-shown" role="status"></span>
-      ${served ? markup`<button type="button" id="compare" disabled>Compare two ticked runs</button>` : ''}</div>
+      ${served ? markup`<button type="button" id="compare" disabled>Compare two selected runs</button>` : ''}</div>
     <table>${tableHead('Verdict', 'Run', 'Started', 'What happened')}<tbody id="run-rows"></tbody></table>
     <button type="button" id="more-runs" hidden>Show more runs</button>`;
   return section('runs', 'Runs', content);

@@ -119,7 +119,8 @@ export function gateFailures({ findings }: Gate, runs: readonly ListedRun[]): Di
       );
       const example = alike.find(({ path }) => path === directory) ?? alike.at(0);
       if (example === undefined) return [];
-      const novelty = note || (status === 'caught' ? 'no: it is expected' : 'unknown: not tried on a base');
+      const novelty =
+        note || (status === 'caught' ? 'no: it is expected' : 'unknown: not rerun on a base commit');
       return { name: failure, count, first: example, example, isNew: status === 'new', novelty, command };
     },
   );
@@ -139,7 +140,8 @@ function reproSize({ repro, path }: ListedRun): number {
 type Age = Pick<DistinctFailure, 'isNew' | 'novelty'>;
 
 function againstBaseline(name: string, earlier: readonly SuiteRun[], where = 'in the baseline'): Age {
-  if (earlier.length === 0) return { isNew: false, novelty: `unknown: the target has no verdict ${where}` };
+  if (earlier.length === 0)
+    return { isNew: false, novelty: `unknown: the target has no passed or failed run ${where}` };
   if (earlier.some(({ failure }) => failure === name)) return { isNew: false, novelty: `no: seen ${where}` };
   return { isNew: true, novelty: `yes: not seen in ${plural(countOf(earlier), 'run')} ${where}` };
 }
@@ -176,7 +178,7 @@ export function headlineOf({ runs, failures, gate }: Suite): {
   const found = [
     plural(failures.length, 'distinct failure'),
     ...(fresh === 0 ? [] : [`${fresh} new`]),
-    ...(wanted === 0 ? [] : [`${wanted} in variants that are wrong on purpose`]),
+    ...(wanted === 0 ? [] : [`${wanted} in variants with deliberate bugs`]),
   ];
   return { state, counts: words, found: `${found.join(', ')}.` };
 }

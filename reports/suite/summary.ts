@@ -27,7 +27,7 @@ export function suiteSummary(suite: Suite): string {
     suite.gate === undefined ? found : escaped(found),
     ...(suite.gate === undefined ? [] : gateLists(suite.gate)),
     ...list('Distinct failures', suite.failures.map(failureItem)),
-    ...list('Runs without a verdict', undecided),
+    ...list('Runs with an unknown verdict', undecided),
     ...matrix(suite),
     SIGNATURE,
   ];

@@ -28,7 +28,7 @@ export function viewPage({ title, regions }: View, mode: 'file' | 'served' | 'li
     about: title,
     controls: markup`<span class="links">${served ? markup`<a href="/">All runs</a>` : ''}
       <button type="button" id="theme">Dark colours</button></span>`,
-    banner: markup`<p class="alert" id="lost" role="alert" hidden>The server does not answer, so this page may be out
+    banner: markup`<p class="alert" id="lost" role="alert" hidden>The server does not respond, so this page may be out
       of date.</p>`,
     main: markup`<div id="view" data-mode="${mode}">${parts}</div>`,
     footer: `${SIGNATURE} Times are in UTC.`,

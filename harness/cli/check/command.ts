@@ -36,39 +36,39 @@ import { collect } from '../common/repeatable.ts';
 
 const examples = (): string => `
 Examples:
-  splitbrain check etcd.log                                   the format tells the model
-  splitbrain check history.edn --model cas-register --init 0  a register of Jepsen's that starts with 0
+  splitbrain check etcd.log                                   detect the model from the file format
+  splitbrain check history.edn --model cas-register --init 0  check a compare-and-set register that starts at 0
   splitbrain check history.json --model register --key tuple  independent registers, whose values are [key, value]
-  splitbrain check log.json --model kv --order time           a log whose entries are not in the order of their times
-  splitbrain check calls.csv --model kv --field process=who   a row for each call, with the client in the column who
-  splitbrain check kv.jsonl --model kv --only-key user-17     one key; the others take no memory
-  splitbrain check store/latest                               a run of splitbrain, by its own checkers
-  splitbrain check store/latest --model kv                    the history of that run, by this model alone
+  splitbrain check log.json --model kv --order time           sort the entries by timestamp before checking
+  splitbrain check calls.csv --model kv --field process=who   read the client id from the CSV column "who"
+  splitbrain check kv.jsonl --model kv --only-key user-17     check one key only, to save memory
+  splitbrain check store/latest                               check a stored run again with its own checkers
+  splitbrain check store/latest --model kv                    check a stored run against the kv model only
   splitbrain check queue.jsonl --model ./my-model.ts          your own model, the default export of the module
-  splitbrain check logs --timeout 10s --json                  all histories in a directory, a JSON object a line
-  splitbrain check 'logs/**/*.log.gz'                         all files that match, even if your shell knows no **
-  zcat big.log.gz | splitbrain check -                        standard input
-  splitbrain check etcd.log --witness --json                  an order of the operations that explains the history
-  splitbrain check hard.log --algorithm wgl --memory 4GB      a second opinion, by another algorithm
+  splitbrain check logs --timeout 10s --json                  check a directory, and print one JSON line per file
+  splitbrain check 'logs/**/*.log.gz'                         check all files that match a glob pattern
+  zcat big.log.gz | splitbrain check -                        read the history from standard input
+  splitbrain check etcd.log --witness --json                  also print a valid order of the operations
+  splitbrain check hard.log --algorithm wgl --memory 4GB      confirm a result with a different algorithm
   splitbrain check kv.jsonl --consistency staleness --max-staleness 50ms
-                                                              how stale the reads were, and whether that is too much
+                                                              fail if a read is more than 50 ms out of date
   splitbrain check txns.edn                                   transactions: the strongest isolation level that holds
-  splitbrain check txns.edn --consistency snapshot-isolation  the same as a yes or no
+  splitbrain check txns.edn --consistency snapshot-isolation  check one isolation level
   splitbrain check txns.edn --checker durability              whether the final reads show all committed writes
-  splitbrain check history.edn --checker set-full             a workload of Jepsen's, by the rules of its checker
-  splitbrain check bank.json --checker bank --total 100       the same for a bank whose accounts hold 100 together
+  splitbrain check history.edn --checker set-full             check a history of Jepsen's set workload
+  splitbrain check bank.json --checker bank --total 100       check that the balances always add up to 100
   splitbrain check hits.edn --checker counter --rename incr=add,get=read
-                                                              a history with its own names for the functions
+                                                              map the file's operation names to the checker's
 
-Promises for --consistency:
+Consistency models for --consistency:
 ${describeProperties(consistencies)}
 The last three work for registers (read and write, get and put) if no value is written twice. staleness also prints how
 stale the reads were.
 
 Isolation levels for --consistency, for transactions that read and append or read and write, the weakest first:
 ${fold(`  ${isolationLevels.join(', ')}`, 118)}
-A history of transactions is recognised. Without --consistency, the question is whether it is strict-serializable, and
-the answer names the strongest level that holds.
+Transactions are detected automatically. Without --consistency, they are checked for strict-serializable, and
+the output names the strongest level that holds.
 
 Checkers for workloads, for --checker:
 ${describeProperties(checkers)}
@@ -76,14 +76,14 @@ ${describeProperties(checkers)}
 Fields for --field; their usual names are recognised without it:
 ${fold(`  ${FIELDS.join(', ')}`, 118)}
 
-A pass says what was judged and left out. A history is undecided if nothing in it could have shown a violation, or if
-the check had to leave out operations that could change its answer.
+A pass says what was checked and skipped. The verdict is unknown if no operation could have shown a violation, or if
+the check had to skip operations that could change the result.
 
 Files are recognised by content, gzip or not. In directories and patterns, files without a history are skipped.
 The directory of a run of Jepsen or Maelstrom is one history. Maelstrom's is checked by the rule of its workload.
 
-Exit codes: 0 every history keeps the promise, 1 one breaks it, 2 one is undecided, 254 bad usage or an unreadable file
-            (the other files are checked nevertheless), 255 the harness failed.`;
+Exit codes: 0 every history passed, 1 a history failed, 2 a verdict is unknown, 254 bad usage or an unreadable file
+            (the other files are checked nevertheless), 255 splitbrain itself failed.`;
 
 function describeProperties(names: readonly (Consistency | CheckerName)[]): string {
   return formatTable(...names.map((name) => [name, PROPERTIES[name].meaning])).join('\n');
@@ -92,60 +92,72 @@ function describeProperties(names: readonly (Consistency | CheckerName)[]): stri
 export function checkCommand(): Command {
   const names = FORMAT_NAMES.join(', ');
   return new Command('check')
-    .description('check recorded histories for linearizability, or for a weaker promise')
+    .description('check recorded operation histories for linearizability or another consistency model')
     .argument('<history...>', 'history files, directories, patterns, or - for standard input')
     .option(
       '--model <name>',
-      "the kind of object: a model's name (see splitbrain list), or ./module.ts[#export]",
+      'data type to check against: a model name (see splitbrain list), or your own as ./module.ts[#export]',
     )
     .option(
       '--consistency <name>',
-      'the promise or the isolation level to check, or several levels (default: linearizable, or for ' +
+      'consistency model or isolation level to check, or several levels (default: linearizable, or for ' +
         'transactions strict-serializable)',
     )
     .addOption(
       new Option(
         '--checker <name>',
-        "check a workload of Jepsen's or Maelstrom's instead, by these rules",
+        'use the checker of a Jepsen or Maelstrom workload instead of a consistency model',
       ).choices(checkers),
     )
     .option(
       '--init <value>',
-      "first state, as JSON or in the notation of the file (default: the format's, or the model's own)",
+      "initial value of the object, as JSON or in the file's notation (default: set by the format or model)",
     )
+    .option(
+      '--timeout <duration>',
+      'time limit for checking each file; a check that times out has the verdict unknown',
+      '60s',
+    )
+    .option('--json', 'print one line of JSON for each file')
+    .optionsGroup('Input options:')
     .addOption(
       new Option(
         '--key <place>',
-        'place of the key of an independent object: its field, [key, value], or none ' +
-          '(default: the field, or [key, value] if reads show it)',
+        'where each operation has its key: in a key field, in a [key, value] tuple, or nowhere (default: detected)',
       ).choices(['field', 'tuple', 'none']),
     )
     .option(
       '--field <field=name>',
-      'where entries keep a field, such as process=worker,key=request.id; repeatable',
+      'map a history field to its name in your file, such as process=worker,key=request.id; repeatable',
       collect,
     )
     .option(
       '--rename <old=new>',
-      'read a function under another name, such as incr=add,get=read; repeatable',
+      'rename operations while reading the file, such as incr=add,get=read; repeatable',
       collect,
     )
     .option(
       '--ignore <functions>',
-      'leave out functions that change nothing, such as ping,compact; repeatable',
+      'skip these operations, which must not change state, such as ping,compact; repeatable',
       collect,
     )
     .option('--only-key <value>', 'check only the operations of this key')
     .addOption(
       new Option(
         '--order <by>',
-        'order the entries by their place in the file, or by their time (default: both, if they conflict)',
+        'order the history by position in the file or by timestamp (default: check both orders if they conflict)',
       ).choices(['file', 'time']),
     )
     .option('--format <name>', `format of the files: ${names} (default: recognised by content)`)
-    .addOption(new Option('--algorithm <name>', 'search algorithm (default: auto)').choices(algorithms))
+    .optionsGroup('Search options:')
+    .addOption(
+      new Option('--algorithm <name>', 'algorithm for the linearizability check (default: auto)').choices(
+        algorithms,
+      ),
+    )
     .option('--memory <size>', 'memory limit for the search of one key, such as 512MB (default: 1GB)')
-    .option('--witness', 'also give an order of the operations that explains the history, if there is one')
+    .option('--witness', 'if the check passes, also print a valid sequential order of the operations')
+    .optionsGroup('Checker options:')
     .option(
       '--max-staleness <duration>',
       'largest staleness that --consistency staleness (default: 0) or --checker set-full (default: no limit) allows',
@@ -155,20 +167,22 @@ export function checkCommand(): Command {
       'sum of all balances, for --checker bank (default: what most of the first reads show)',
     )
     .option('--negative-balances', 'allow negative balances, for --checker bank')
-    .option('--at-least-once', 'allow an element to come out again, for --checker total-queue')
+    .option('--at-least-once', 'allow an element to be dequeued more than once, for --checker total-queue')
     .option('--group <size>', 'number of keys in each read, for --checker long-fork (default: not fixed)')
     .option('--unordered', 'ignore the order of lists that reads return, for --checker causal-reverse')
     .option('--siblings', 'reads return all concurrent values as a list, for --checker durability')
-    .option('--anomalies <names>', 'check that transactions have none of these, such as G1,lost-update')
+    .optionsGroup('Transaction options:')
+    .option(
+      '--anomalies <names>',
+      'check that transactions have none of these anomalies, such as G1,lost-update',
+    )
     .option('--wfr-keys', 'assume that a transaction which reads and writes a register replaces what it read')
-    .option('--sequential-keys', 'assume that no process sees a register go back')
+    .option('--sequential-keys', 'assume that no client reads an older value of a key after a newer one')
     .option('--linearizable-keys', 'assume that each register by itself is linearizable')
     .option(
       '--transaction-order <order>',
       'assume that transactions took effect in this order, such as 1,3,2: numbers in the order of invocation',
     )
-    .option('--timeout <duration>', 'time limit for one file; its verdict is unknown after that', '60s')
-    .option('--json', 'print a JSON object a line for each file')
     .addHelpText('after', examples)
     .action(check);
 }
@@ -177,7 +191,7 @@ async function check(paths: readonly string[], given: CheckArguments): Promise<v
   const options = parseCheckOptions(given);
   const { jobs, skipped } = await planJobs(paths, options);
   if (skipped > 0)
-    process.stderr.write(`splitbrain: ${formatFileCount(skipped)} without a history skipped\n`);
+    process.stderr.write(`splitbrain: ${formatFileCount(skipped)} skipped (not in a known history format)\n`);
   const isJson = given.json === true;
   const isOne = jobs.length === 1;
   const all: FileVerdict[] = [];
@@ -204,11 +218,11 @@ async function check(paths: readonly string[], given: CheckArguments): Promise<v
   }
   if (!isOne && !isJson)
     process.stdout.write(
-      `${printableLines(formatTotals(all, adjectives.size > 1 ? 'as promised' : [...adjectives].at(0)))}\n`,
+      `${printableLines(formatTotals(all, adjectives.size > 1 ? 'passed' : [...adjectives].at(0)))}\n`,
     );
   if (timedOut > 0 && !isJson)
     process.stderr.write(
-      `splitbrain: the time was up${isOne ? '' : ` for ${formatFileCount(timedOut)}`}. ${MORE_TIME.check}\n`,
+      `splitbrain: the check timed out${isOne ? '' : ` for ${formatFileCount(timedOut)}`}. ${MORE_TIME.check}\n`,
     );
   process.exitCode = chooseExitCode(all);
 }

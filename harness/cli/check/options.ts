@@ -83,7 +83,7 @@ function parseFields(texts: readonly string[]): FieldNames {
     const parts = item.split('=').map(parseName);
     if (parts.length !== 2) {
       throw new UsageError(
-        `--field: "${item}" is no pair of names; expected a field and its name in the file, such as process=worker`,
+        `--field: "${item}" is not a pair of names; expected a field and its name in the file, such as process=worker`,
       );
     }
     const [wanted, name] = parts;
@@ -108,7 +108,7 @@ function parseProperty(
   const about = defined({ assume: parseAssumptions(given), anomalies: ifGiven(anomalies, parseAnomalies) });
   if (consistency === undefined) return about;
   if (anomalies !== undefined) {
-    throw new UsageError('--anomalies asks for anomalies instead of a level: leave out --consistency');
+    throw new UsageError('--anomalies cannot be combined with --consistency; remove one of them');
   }
   const model = consistencies.find((name) => name === consistency);
   return model === undefined
@@ -123,11 +123,15 @@ function parseLevels(text: string): readonly Level[] {
     const level = levelNamed(name);
     if (level !== undefined) return level;
     if (consistencies.some((model) => model === name)) {
-      throw new UsageError(`--consistency: ${name} is no isolation level, so it must stand alone`);
+      throw new UsageError(
+        `--consistency: ${name} is not an isolation level, so it cannot be part of a list; check it separately`,
+      );
     }
     const all = [...consistencies, ...isolationLevels];
     const hint = didYouMean(name, all);
-    throw new UsageError(`--consistency: there is no "${name}"${hint}; expected one of ${all.join(', ')}`);
+    throw new UsageError(
+      `--consistency: unknown model or level "${name}"${hint}; expected one of ${all.join(', ')}`,
+    );
   });
 }
 
@@ -136,7 +140,7 @@ function parseAnomalies(text: string): readonly string[] {
     if (anomalyNames.includes(name)) return name;
     const hint = didYouMean(name, anomalyNames);
     throw new UsageError(
-      `--anomalies: there is no "${name}"${hint}; expected some of ${anomalyNames.join(', ')}`,
+      `--anomalies: unknown anomaly "${name}"${hint}; expected some of ${anomalyNames.join(', ')}`,
     );
   });
 }
@@ -158,7 +162,7 @@ function parseOrder(text: string): readonly number[] {
   const areNumbers = numbers.every((number) => Number.isSafeInteger(number) && number > 0);
   if (areNumbers && new Set(numbers).size === numbers.length) return numbers;
   throw new UsageError(
-    `--transaction-order: "${text}" is no order; expected numbers of transactions from 1, each once, such as 1,3,2`,
+    `--transaction-order: "${text}" is not a valid order; expected numbers of transactions from 1, each once, such as 1,3,2`,
   );
 }
 
@@ -171,9 +175,7 @@ function rejectIneffectiveOptions(given: CheckArguments, propertyName: PropertyN
   const { consistency, checker, model, key, onlyKey } = given;
   if (checker !== undefined && (consistency !== undefined || model !== undefined)) {
     const other = consistency === undefined ? '--model' : '--consistency';
-    throw new UsageError(
-      `--checker ${checker} has rules of its own, so it excludes ${other}: leave out one of the two`,
-    );
+    throw new UsageError(`--checker ${checker} cannot be combined with ${other}; remove one of them`);
   }
   const special = Object.values(PROPERTIES).flatMap(({ accepts }) => accepts);
   for (const option of special.sort()) {
@@ -191,11 +193,11 @@ function rejectIneffectiveOptions(given: CheckArguments, propertyName: PropertyN
   if (model !== undefined && models?.includes(model) === false) {
     throw new UsageError(
       `--model: ${formatPropertyOption(propertyName)} works with ${models.join(', ')}, not with ${model}; ` +
-        'leave --model out, or use --consistency sequential',
+        'omit --model, or use --consistency sequential',
     );
   }
   if (onlyKey !== undefined && key === 'none') {
-    throw new UsageError('--only-key: --key none says that there are no keys; leave out one of the two');
+    throw new UsageError('--only-key: --key none says that there are no keys; remove one of the two options');
   }
 }
 

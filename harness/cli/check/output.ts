@@ -12,7 +12,7 @@ import { formatFileCount } from '../../tasks/check/files.ts';
 import { getAdjective, getProperty, type Checked } from '../../tasks/check/properties.ts';
 
 const RUN_LABELS = { true: 'PASS', false: 'FAIL', unknown: 'UNKNOWN' } as const;
-const BAD_LABELS = { true: '', false: 'NOT     ', unknown: 'unknown ', unread: 'not read' } as const;
+const BAD_LABELS = { true: '', false: 'failed  ', unknown: 'unknown ', unread: 'not read' } as const;
 /** Lines that surely fit on a screen. */
 const SCREEN = 20;
 const BAD_NAMED = 8;
@@ -37,11 +37,13 @@ function describeResult(checked: Checked, witness: boolean): Description {
   };
 }
 
-/** The evidence for a pass: `Judged: 12 reads. Left out: ping (3).` Empty for other verdicts. */
+/** The evidence for a pass: `Checked: 12 reads. Skipped: ping (3).` Empty for other verdicts. */
 function examinedLines({ valid, examined }: Checked): readonly string[] {
   if (valid !== true || examined === undefined) return [];
   const { leftOut = [] } = examined;
-  return [`Judged: ${judgedWords(examined)}. Left out: ${leftOutWords(leftOut) || 'nothing'}.`];
+  return [
+    `Checked: ${judgedWords(examined)}.${leftOut.length === 0 ? '' : ` Skipped: ${leftOutWords(leftOut)}.`}`,
+  ];
 }
 
 const displayPath = (path: string): string => (path === STANDARD_INPUT ? 'standard input' : path);
@@ -93,7 +95,7 @@ export interface FileVerdict {
 }
 
 /**
- * Several verdicts in one line: `120 files: 118 linearizable, 1 NOT, 1 unknown`. If the lines about single files may
+ * Several verdicts in one line: `120 files: 118 linearizable, 1 failed, 1 unknown`. If the lines about single files may
  * have left the screen, those that need a look are named again.
  *
  * @param adjective what a history is called that passes
@@ -105,7 +107,7 @@ export function formatTotals(all: readonly FileVerdict[], adjective = 'lineariza
   };
   const counts = [
     ...counted(true, adjective),
-    ...counted(false, 'NOT'),
+    ...counted(false, 'failed'),
     ...counted('unknown', 'unknown'),
     ...counted(undefined, 'not read'),
   ];

@@ -14,6 +14,7 @@ export function addRunOptions(command: Command): Command {
       `${toFlag(field)} ${placeholder}`.trim(),
       (row.helpIn?.[name] ?? row.help) + note,
     );
+    if (row.group !== undefined) option.helpGroup(`${row.group} options:`);
     if (choices !== undefined) option.choices(choices);
     command.addOption(option.conflicts([...(row.conflicts ?? [])]));
   }
@@ -23,7 +24,7 @@ export function addRunOptions(command: Command): Command {
 /** Adds the options of every command that starts a cluster outside a test. */
 export function addClusterOptions(command: Command): Command {
   return command
-    .option('--runtime <name>', 'docker or process (default: docker)')
+    .option('--runtime <name>', 'where the nodes run: docker or process (default: docker)')
     .option('--memory <size>', 'memory limit of each container, such as 256MB (default: 512MB)')
-    .option('--out <directory>', 'store for logs and pages', 'store');
+    .option('--out <directory>', 'directory to write logs and reports to', 'store');
 }

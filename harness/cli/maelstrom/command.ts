@@ -25,13 +25,13 @@ Examples:
 
 const EXIT_CODES = `
 
-Exit codes: 0 valid, 1 invalid, 2 unknown, 254 bad usage or configuration, 255 the harness failed.`;
+Exit codes: 0 pass, 1 fail, 2 unknown, 254 bad usage or configuration, 255 splitbrain itself failed.`;
 
 /** Maelstrom's other commands, and what to do instead. */
 const REFUSED = {
   analyze: 'check a stored run again with "splitbrain check store/latest"',
-  demo: 'it needs the programs that come with Maelstrom; try "splitbrain demo"',
-  doc: "it writes Maelstrom's own manual; see docs/guides/maelstrom.md",
+  demo: 'that command needs the programs that come with Maelstrom; try "splitbrain demo"',
+  doc: "that command writes Maelstrom's own manual; see docs/guides/maelstrom.md",
 };
 
 /** @param serve the command `splitbrain serve` */
@@ -42,14 +42,14 @@ export function maelstromCommand(serve: Command): Command {
     .addHelpText('after', EXAMPLES + EXIT_CODES)
     .action((args: string[]): Promise<void> => runTests(test, args));
   const command = new Command('maelstrom')
-    .description("Maelstrom's command line: test a solution to Gossip Glomers, without a target file")
+    .description("test a Maelstrom program, such as a Gossip Glomers solution, using Maelstrom's flags")
     .addHelpText('after', EXAMPLES)
     .addCommand(addFlags(test, TOPOLOGIES))
     .addCommand(serve);
   for (const [name, remedy] of Object.entries(REFUSED)) {
     const refused = command.command(name, { hidden: true }).allowUnknownOption().allowExcessArguments();
     refused.action(() => {
-      throw new UsageError(`there is no "maelstrom ${name}": ${remedy}`);
+      throw new UsageError(`"maelstrom ${name}" is not supported: ${remedy}`);
     });
   }
   return command;

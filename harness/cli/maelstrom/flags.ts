@@ -49,13 +49,14 @@ export interface Flags {
   readonly json?: boolean;
 }
 
-const NO_LOGIN = 'nodes are local processes, so nobody logs in';
+const NO_LOGIN = 'nodes are local processes, so SSH settings are not supported';
 const REFUSED = {
   '--username <user>': NO_LOGIN,
   '--password <password>': NO_LOGIN,
   '--ssh-private-key <file>': NO_LOGIN,
   '--strict-host-key-checking': NO_LOGIN,
-  '--leave-db-running': 'nodes cannot outlive the test, which is their network',
+  '--leave-db-running':
+    'nodes cannot keep running after the test, because the test process routes their messages',
   '--logging-json': "the run's log is plain text, and --json prints the results as JSON",
 };
 
@@ -75,40 +76,81 @@ export function addFlags(command: Command, topologies: readonly string[]): Comma
   const choice = (flags: string, text: string, names: readonly string[], fallback: string): Option =>
     new Option(flags, text).choices(names).default(fallback);
   command
-    .addOption(choice('-w, --workload <name>', 'what clients do', Object.keys(WORKLOADS), 'lin-kv'))
-    .requiredOption('--bin <file>', 'the program of a node', path)
+    .addOption(
+      choice(
+        '-w, --workload <name>',
+        'workload to run: the operations that clients send',
+        Object.keys(WORKLOADS),
+        'lin-kv',
+      ),
+    )
+    .requiredOption('--bin <file>', 'executable to run as each node', path)
     .option('--node-count <number>', 'number of nodes, named from n0 (default: five, named from n1)')
-    .option('--nodes <names>', 'names of the nodes, with commas between them')
-    .option('-n, --node <name>', 'name of one more node; may be repeated', repeated)
-    .option('--nodes-file <file>', 'names of more nodes, one on each line')
     .option('--concurrency <number>', 'number of clients, or 2n for twice the number of nodes', '1n')
-    .option('--time-limit <seconds>', 'how long clients work', '60')
-    .option('--rate <number>', 'operations of all clients in a second', '5')
+    .option('--time-limit <seconds>', 'how long clients send operations in each run', '60')
+    .option('--rate <number>', 'total operations per second across all clients', '5')
+    .option('--nemesis <faults>', 'faults to inject, comma-separated, such as partition,pause,packets')
+    .option('--test-count <number>', 'number of runs; stops at the first run that does not pass', '1')
+    .option(
+      '--seed <seed>',
+      'random seed; the same seed generates the same operations and faults (default: random)',
+    )
+    .option('--out <directory>', 'directory to write results to', 'store')
+    .option('--json', 'print one line of JSON for each run')
+    .optionsGroup('Node options:')
+    .option('--nodes <names>', 'names of the nodes, with commas between them')
+    .option('-n, --node <name>', 'add a node with this name; repeatable', repeated)
+    .option('--nodes-file <file>', 'file with additional node names, one per line')
+    .optionsGroup('Network options:')
     .option('--latency <ms>', 'mean delay of messages among nodes and services', '0')
     .addOption(
-      choice('--latency-dist <name>', 'how delays vary', ['constant', 'uniform', 'exponential'], 'constant'),
+      choice(
+        '--latency-dist <name>',
+        'probability distribution of the message delays',
+        ['constant', 'uniform', 'exponential'],
+        'constant',
+      ),
     )
-    .option('--nemesis <faults>', 'partition, or any faults of splitbrain test: partition,pause,packets')
-    .option('--nemesis-interval <seconds>', 'mean length of a fault', '10')
-    .option('--availability <share>', 'the share of operations that must succeed: total, or from 0 to 1')
-    .addOption(choice('--topology <name>', 'broadcast: the neighbours of the nodes', topologies, 'grid'))
-    .option('--consistency-models <levels>', 'transactions: levels that must hold', 'strict-serializable')
-    .option('--key-count <number>', 'transactions and kafka: keys in use at a time', '10')
-    .option('--max-txn-length <number>', 'transactions: most steps in one', '4')
-    .option('--max-writes-per-key <number>', 'transactions and kafka: writes before a key is replaced', '16')
+    .option('--nemesis-interval <seconds>', 'average duration of each fault, in seconds', '10')
+    .optionsGroup('Workload options:')
+    .option(
+      '--availability <share>',
+      'fraction of operations that must succeed: a number from 0 to 1, or total for all',
+    )
+    .addOption(
+      choice(
+        '--topology <name>',
+        'network topology that the broadcast workload gives the nodes',
+        topologies,
+        'grid',
+      ),
+    )
+    .option(
+      '--consistency-models <levels>',
+      'isolation levels that transaction workloads must satisfy',
+      'strict-serializable',
+    )
+    .option(
+      '--key-count <number>',
+      'number of keys in use at a time, in transaction and kafka workloads',
+      '10',
+    )
+    .option('--max-txn-length <number>', 'maximum number of reads and writes in one transaction', '4')
+    .option(
+      '--max-writes-per-key <number>',
+      'writes to a key before a new key replaces it, in transaction and kafka workloads',
+      '16',
+    )
+    .optionsGroup('Logging options:')
     .option('--log-stderr', 'print what the nodes log')
     .option('--log-net-send', 'print each message when it is sent')
     .option('--log-net-recv', 'print each message when it arrives')
-    .option('--test-count <number>', 'number of runs; the first that does not pass is the last', '1')
-    .option('--seed <seed>', 'the same seed gives the same operations and faults (default: a random one)')
-    .option('--out <directory>', 'store for the run directories', 'store')
-    .option('--json', 'print a JSON object a line for each run')
     // This flag asks for what is always so.
     .addOption(new Option('--no-ssh').hideHelp());
   for (const [flags, reason] of Object.entries(REFUSED)) {
     const option = new Option(flags).hideHelp();
     command.addOption(option).on(`option:${option.name()}`, () => {
-      throw new UsageError(`--${option.name()}: ${reason}; leave it out`);
+      throw new UsageError(`--${option.name()}: ${reason}; remove the option`);
     });
   }
   return command;

@@ -91,13 +91,17 @@ function explainUnusedFlags(
   const { workload } = flags;
   const unused = Object.entries(USED_BY).filter(([, users]) => !users.includes(workload));
   return {
-    ...Object.fromEntries(unused.map(([flag]) => [flag, `the workload ${workload} does not use it`])),
-    ...(flags.nodeCount !== undefined && { nodes: '--node-count replaces it' }),
-    ...(latencyMs === 0 && { latencyDist: 'it has no effect, because the latency is 0' }),
-    ...(nemesis === 'none' && { nemesisInterval: 'it has no effect, because the test has no faults' }),
+    ...Object.fromEntries(
+      unused.map(([flag]) => [flag, `the workload ${workload} does not use this option`]),
+    ),
+    ...(flags.nodeCount !== undefined && { nodes: 'ignored, because --node-count overrides this option' }),
+    ...(latencyMs === 0 && { latencyDist: 'this option has no effect, because the latency is 0' }),
+    ...(nemesis === 'none' && {
+      nemesisInterval: 'this option has no effect, because the test has no faults',
+    }),
     ...(nodes === 1 &&
       splitList(flags.nemesis ?? '').includes('partition') && {
-        nemesis: 'one node has no links, so no partition happens',
+        nemesis: 'a cluster of one node cannot be partitioned, so no partition happens',
       }),
   };
 }

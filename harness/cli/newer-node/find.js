@@ -23,7 +23,7 @@ export async function newerNode() {
   const named = process.env[VARIABLE];
   if (named !== undefined) {
     if (runs(named)) return named;
-    throw new Error(`${VARIABLE} is ${named}, which is no Node ${NEEDED} or newer`);
+    throw new Error(`${VARIABLE} is ${named}, which is not Node ${NEEDED} or newer`);
   }
   return [...inNodeModules(), ...onPath(), ...besideThisOne()].find(runs) ?? cached();
 }
@@ -73,7 +73,7 @@ async function cached() {
   const node = join(cache, `node-${version}`);
   if (runs(node)) return node;
   const lacking = `Node ${NEEDED} or newer is needed, and this is ${process.versions.node}`;
-  const remedy = `Install a newer Node, or name its program in ${VARIABLE}.`;
+  const remedy = `Install a newer Node, or set ${VARIABLE} to the path of one.`;
   // Node's own builds, which the packages hold, need glibc.
   if (version === undefined || process.report.getReport().header.glibcVersionRuntime === undefined)
     throw new Error(`${lacking}. ${remedy}`);

@@ -17,63 +17,90 @@ import { print } from '../common/print.ts';
 import { formatPlan } from './list.ts';
 
 const EXIT_CODES = `
-Exit codes: 0 green; 1 a violation, a variant that was not caught, or a known failure that has expired; 2 an entry
-            without a verdict, or a shard that is missing, cut off or foreign; 254 bad usage or configuration; 255 the
-            harness failed. 1 outranks all others.`;
+Exit codes: 0 pass; 1 a violation, a variant that was not caught, or a known failure that has expired; 2 a test
+            with an unknown verdict, or a shard that is missing, incomplete or from a different commit or configuration;
+            254 bad usage or configuration; 255 splitbrain itself failed. 1 takes precedence.`;
 
 const SUITE_EXAMPLES = `
 Examples:
-  splitbrain suite                               all tests of splitbrain.config.ts, on all cores
-  splitbrain suite --base origin/main            and says of each failure whether it is new
-  splitbrain suite --profile night               with the settings and the tests of a profile
-  splitbrain suite --grep raft --runtime sim     some entries; --list names them
-  splitbrain suite --last-failed                 only the runs that failed last time
-  splitbrain suite --shard 3/20                  one machine's part; splitbrain merge joins the parts
+  splitbrain suite                               run all tests in splitbrain.config.ts, on all cores
+  splitbrain suite --base origin/main            also report whether each failure occurs on origin/main
+  splitbrain suite --profile night               use the settings and tests of the profile "night"
+  splitbrain suite --grep raft --runtime sim     run only simulated tests with "raft" in their name
+  splitbrain suite --last-failed                 repeat only the runs that failed last time
+  splitbrain suite --shard 3/20                  run shard 3 of 20; splitbrain merge combines the results
   splitbrain suite --kubernetes staging/tests --image gate:4f2a --shards 20
-                                                 all parts in pods, and their merge
+                                                 run 20 shards as pods, and merge their results
 
-The store gets index.html, summary.md, junit.xml, gate.json and durations.json.
+The results directory receives index.html, summary.md, junit.xml, gate.json and durations.json.
 ${EXIT_CODES}`;
 
 const MERGE_EXAMPLES = `
 Examples:
-  splitbrain merge shards                        the stores of all shards lie somewhere below this directory
+  splitbrain merge shards                        merge all shard results found under ./shards
   splitbrain merge a b c --commit "$GITHUB_SHA"
 
-Give it every attempt of every shard: a repeated shard cannot erase a violation.
+Pass the results of every attempt of every shard: retrying a shard cannot erase a violation.
 ${EXIT_CODES}`;
 
 const KEEP_EXAMPLES = `
 Examples:
-  splitbrain keep store/latest                   writes regressions/<name>.json beside the configuration
+  splitbrain keep store/latest                   writes regressions/<name>.json next to the configuration
   splitbrain keep repro.json --name lost-like`;
 
 const FOR_KUBERNETES = ['kubernetes', 'image', 'shards', 'podTemplate', 'startTimeout', 'deadline'] as const;
 
 export function suiteCommand(): Command {
   return new Command('suite')
-    .description('run all tests of a configuration, and give one verdict for a merge')
-    .argument('[config]', 'the configuration (default: splitbrain.config.ts)')
-    .option('--profile <name>', 'a profile of the configuration')
-    .option('--grep <pattern>', 'only the entries whose names fit this regular expression')
-    .option('--runtime <name>', 'only the entries on this runtime')
-    .option('--last-failed', 'only the entries and seeds that were red in the last suite of the store')
-    .option('--list', 'show the plan, and run nothing')
-    .option('--budget <duration>', "real time after which no run begins (default: the configuration's)")
-    .option('--seed <seed>', "the seed from which all others derive (default: the commit's tree)")
-    .option('--base <ref>', 'try each failure on this commit, to tell old failures from new ones')
-    .option('--shard <i/n>', 'this part of the runs, for one of n machines')
-    .option('--durations <file>', 'balances the shards (default: splitbrain.durations.json, if it exists)')
-    .option('--jobs <number>', 'runs at a time (default: one for each core)')
-    .option('--out <directory>', 'store for the runs and the verdict', 'store')
+    .description('run all tests in a configuration file, and report one verdict for CI')
+    .argument('[config]', 'suite configuration file (default: splitbrain.config.ts)')
+    .option(
+      '--profile <name>',
+      'use this profile (a named set of settings and tests) from the configuration file',
+    )
+    .option('--grep <pattern>', 'run only the tests whose names match this regular expression')
+    .option('--runtime <name>', 'run only the tests that use this runtime')
+    .option('--last-failed', 'rerun only the tests and seeds that did not pass in the previous suite run')
+    .option('--list', 'list the tests that would run, without running them')
+    .option(
+      '--budget <duration>',
+      'stop starting new runs after this much wall-clock time (default: budget in the configuration)',
+    )
+    .option(
+      '--seed <seed>',
+      "random seed from which each run's seed is derived (default: derived from the commit's git tree)",
+    )
+    .option(
+      '--base <ref>',
+      'rerun each failure on this base branch or commit, to find out whether the failure is new',
+    )
+    .option('--shard <i/n>', 'split the runs across n machines and run only part i, such as 3/20')
+    .option(
+      '--durations <file>',
+      'file of test durations used to balance the shards (default: splitbrain.durations.json, if it exists)',
+    )
+    .option('--jobs <number>', 'number of runs to execute in parallel (default: one per CPU core)')
+    .option('--out <directory>', 'directory to write results to', 'store')
     .option('--json', 'print one JSON object instead of a summary')
-    .optionsGroup('On Kubernetes:')
-    .option('--kubernetes <context/namespace>', 'run the shards as a job there, and merge them')
-    .option('--image <image>', 'an image of this project, built from this commit')
-    .option('--shards <number>', 'the number of pods')
-    .option('--pod-template <file>', "YAML that is laid over the pods' own: resources, tolerations, secrets")
+    .optionsGroup('Kubernetes options:')
+    .option(
+      '--kubernetes <context/namespace>',
+      'run the suite as a Kubernetes Job in this context and namespace, and merge the results',
+    )
+    .option(
+      '--image <image>',
+      'container image for the pods; must contain this project at the current commit',
+    )
+    .option('--shards <number>', 'number of pods to split the suite across')
+    .option(
+      '--pod-template <file>',
+      'YAML file merged into the pod template, to set resources, tolerations or secrets',
+    )
     .option('--start-timeout <duration>', 'give up when no pod has run for this long (default: 5m)')
-    .option('--deadline <duration>', 'the cluster ends the job after this time (default: 3 budgets and 15m)')
+    .option(
+      '--deadline <duration>',
+      'time after which Kubernetes stops the Job (default: three times the budget plus 15m)',
+    )
     .addHelpText('after', SUITE_EXAMPLES)
     .action(async (config: string | undefined, options: SubmitOptions) => {
       if (FOR_KUBERNETES.every((name) => options[name] === undefined)) await runHere(config, options);
@@ -113,13 +140,13 @@ export function podCommand(): Command {
 
 export function mergeCommand(): Command {
   return new Command('merge')
-    .description('join the shards of a suite or a search into one page and one verdict')
-    .argument('<directory...>', 'the stores of the shards, or directories above them')
+    .description('combine the results of sharded suite or explore runs into one report and one verdict')
+    .argument('<directory...>', 'results directories of the shards, or directories that contain them')
     .option(
       '--commit <ref>',
-      "the commit that they must have tested (default: this checkout's, if it is their project)",
+      'commit that the shards must have tested (default: the current commit, if run in the same project)',
     )
-    .option('--out <directory>', 'store for the runs and the verdict', 'store')
+    .option('--out <directory>', 'directory to write results to', 'store')
     .option('--json', 'print one JSON object instead of a summary')
     .addHelpText('after', MERGE_EXAMPLES)
     .action(async (directories: string[], options: MergeOptions) => {
@@ -129,11 +156,15 @@ export function mergeCommand(): Command {
 
 export function keepCommand(): Command {
   return new Command('keep')
-    .description('shrink a failure, and keep it as a regression that every suite runs first')
+    .description('shrink a failed run and save it as a regression test that every suite runs first')
     .argument('<run>', "the failed run's directory, or its repro.json")
-    .option('--name <name>', 'of the file (default: made from the target and the failure)')
-    .option('--config <file>', 'the configuration (default: splitbrain.config.ts)')
-    .option('--budget <duration>', 'real time for shrinking, if that has not finished yet', '60s')
+    .option('--name <name>', 'name of the regression file (default: derived from the target and the failure)')
+    .option('--config <file>', 'suite configuration file (default: splitbrain.config.ts)')
+    .option(
+      '--budget <duration>',
+      'time limit for shrinking the failed run, unless it is already fully shrunk',
+      '60s',
+    )
     .addHelpText('after', KEEP_EXAMPLES)
     .action(async (run: string, options: KeepOptions) => {
       const interruption = 'keeping the smallest run so far';

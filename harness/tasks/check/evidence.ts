@@ -71,7 +71,7 @@ function describeFirstViolation(wrong: readonly KeyResult[]): string[] {
   return [
     ...lines,
     '',
-    `The same holds for ${named.join(', ')}${more}; --only-key shows one key, --json all.`,
+    `The check also fails for ${named.join(', ')}${more}; --only-key shows one key, --json all.`,
   ];
 }
 
@@ -91,10 +91,10 @@ function describeSearch({ explained, last, stuck, state, core, diagnosis }: KeyR
   return [
     ...(few.length === 0
       ? []
-      : ['', '  Impossible by themselves:', ...formatTable(OPERATION_COLUMNS, ...few)]),
+      : ['', '  These operations have no valid order:', ...formatTable(OPERATION_COLUMNS, ...few)]),
     ...(end.length === 0 || isCutShort
       ? []
-      : ['', '  Where the longest order ends:', ...formatTable(OPERATION_COLUMNS, ...end)]),
+      : ['', '  Where the longest valid order ends:', ...formatTable(OPERATION_COLUMNS, ...end)]),
   ];
 }
 
@@ -118,7 +118,8 @@ export function describeSequential(
   witness: boolean,
 ): readonly string[] {
   if (valid === true) return witness && order.length > 0 ? [orderLine('', order, false)] : [];
-  if (valid === 'unknown') return ['', `The longest order that was found has ${order.length} operations.`];
+  if (valid === 'unknown')
+    return ['', `The longest valid order that was found has ${order.length} operations.`];
   if (garbage !== null) return formatOperations([row('✗', garbage, 'no operation wrote this value')]);
   if (cycle.length === 0)
     return formatOperations(stuck.map((operation) => row('✗', operation, 'cannot come next')));
@@ -130,7 +131,7 @@ export function describeSequential(
   );
 }
 
-const KEPT = { true: 'kept', false: 'BROKEN', unknown: 'unknown' } as const;
+const KEPT = { true: 'holds', false: 'VIOLATED', unknown: 'unknown' } as const;
 
 export function describeSessions(result: SessionResult): readonly string[] {
   const names = Object.keys(result.guarantees) as Guarantee[];
@@ -167,7 +168,7 @@ export function describeTwoAtomicity({ keys }: TwoAtomicityResult): readonly str
     const name = key === null ? 'The history' : `Key ${show(key)}`;
     lines.push('', `${name}: these values cannot be ordered.`, ...formatZones(conflict));
   }
-  if (wrong.length > 1) lines.push(`  The same holds for ${wrong.length - 1} more keys.`);
+  if (wrong.length > 1) lines.push(`  The check also fails for ${wrong.length - 1} more keys.`);
   return [...lines, ...formatUnwritten(keys.flatMap(({ garbage }) => garbage))];
 }
 
@@ -216,7 +217,7 @@ function formatZones(versions: readonly ZoneEvidence[]): string[] {
 }
 
 function formatUnwritten(reads: readonly OperationEvidence[]): string[] {
-  return formatOperations(reads.map((read) => row('✗', read, 'no write of this value had begun')));
+  return formatOperations(reads.map((read) => row('✗', read, 'read before any write of this value began')));
 }
 
 const PROBLEMS_SHOWN = 5;

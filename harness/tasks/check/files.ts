@@ -159,7 +159,7 @@ export async function locateHistory(path: string): Promise<HistoryFile> {
     const run = await findRun(dirname(path));
     if (run?.recordedBy === 'jepsen') return run;
     throw new UsageError(
-      `${path}: Jepsen's binary format cannot be read; expected the history.edn or history.txt of that run beside it`,
+      `${path}: Jepsen's binary format cannot be read; expected the history.edn or history.txt of that run next to it`,
     );
   }
   const isOwn = basename(path).startsWith('history.') && (await findOwnHistory(dirname(path))) === join(path);
@@ -176,6 +176,6 @@ async function listDirectory(directory: string): Promise<Dirent[]> {
     const entries = await readdir(directory, { withFileTypes: true });
     return entries.filter(({ name }) => !name.startsWith('.')).sort((a, b) => (a.name < b.name ? -1 : 1));
   } catch (error) {
-    throw new UsageError(`cannot look into ${directory}: ${messageOf(error)}`, { cause: error });
+    throw new UsageError(`cannot read the directory ${directory}: ${messageOf(error)}`, { cause: error });
   }
 }

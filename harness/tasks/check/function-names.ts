@@ -33,14 +33,14 @@ export function parseNameOptions(
     const names = item.split('=').map(parseName);
     if (names.length !== 2 || names.includes('')) {
       throw new UsageError(
-        `--rename: "${item}" is no pair of names; expected the name in the file and the new one, such as incr=add`,
+        `--rename: "${item}" is not a pair of names; expected the name in the file and the new one, such as incr=add`,
       );
     }
     const [from, to] = names;
     const earlier = rename.get(from) ?? to;
     if (earlier !== to) throw new UsageError(`--rename: ${from} cannot become both ${earlier} and ${to}`);
     if (ignore.includes(from))
-      throw new UsageError(`--rename: --ignore names ${from} too; leave out one of the two`);
+      throw new UsageError(`--rename: --ignore names ${from} too; remove one of the two options`);
     rename.set(from, to);
   }
   return { ...(rename.size > 0 && { rename }), ...(ignore.length > 0 && { ignore }) };
@@ -105,9 +105,7 @@ export function nameHints(text: string): readonly string[] {
   if (f !== undefined && /^\d+$/.test(f)) {
     return ['if the file has numbers for functions, name them, as in --rename 0=get,1=put,2=append'];
   }
-  return f === undefined
-    ? []
-    : [`--rename ${f}=<name> gives the function another name, and --ignore ${f} leaves it out`];
+  return f === undefined ? [] : [`--rename ${f}=<name> renames the operation, and --ignore ${f} skips it`];
 }
 
 export function rethrowWithNameHint(error: unknown): never {

@@ -141,7 +141,7 @@ const otherInitialState: Hint = (calls, { model, init = null, isInitGiven }) => 
   if (beginnings.size !== 1) return undefined;
   const [{ value, index }] = beginnings.values();
   if (equal(value, init)) return undefined;
-  const remedy = `if the object began with it, add --init ${formatForShell(value)}`;
+  const remedy = `if that is the initial value, add --init ${formatForShell(value)}`;
   return `operation ${index} found ${show(value)} before any operation had written it; ${remedy}`;
 };
 
@@ -178,8 +178,8 @@ const numbersAsTexts: Hint = (calls) => {
   for (const text of calls.flatMap((call) => getReadElements(call))) {
     if (typeof text !== 'string' || written.has(text) || !written.has(Number(text))) continue;
     return (
-      `the number ${text} was written, and the text ${show(text)} was read; ` +
-      'these are different values, so record both as numbers or both as text'
+      `the number ${text} was written, and the string ${show(text)} was read; ` +
+      'these are different values, so record both as numbers or both as strings'
     );
   }
   return undefined;

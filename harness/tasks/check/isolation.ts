@@ -78,7 +78,7 @@ function suggestInit({ kind, anomalies }: IsolationResult, init: Json = null): r
   const hasGarbage = anomalies.some(({ name }) => name === 'garbage-read');
   if (!hasGarbage || kind === 'list-append' || init !== null) return [];
   return [
-    'registers were taken to begin with nil; if they begin with another value, name it, as in --init 0',
+    'registers were assumed to start as nil; if they have a different initial value, pass it, as in --init 0',
   ];
 }
 

@@ -35,7 +35,7 @@ export async function runJob(
 /** Throws the error again if it is a failure of the harness. */
 export function errorToOutcome(path: string, error: unknown): CheckOutcome {
   if (isOutOfMemory(error))
-    return { kind: 'ended', path, summary: `Undecided: the check ended early: ${OUT_OF_MEMORY}.` };
+    return { kind: 'ended', path, summary: `The check ended early: ${OUT_OF_MEMORY}.` };
   if (!(error instanceof UsageError)) throw error;
   // A model that throws does not know the path.
   const hasPath = path === STANDARD_INPUT || error.message.includes(path);

@@ -99,7 +99,7 @@ export class CheckThread extends PoolWorker<CheckJob, CheckOutcome> {
       stdin: path === STANDARD_INPUT,
       onMessage: (message: CheckMessage) => this.#receive(message),
       onEnded: (why: string) => {
-        const message = `${this.#path}: its check ended early: ${why}; check it by itself`;
+        const message = `${this.#path}: its check ended early: ${why}; try checking this file alone`;
         this.abandon(errorToOutcome(this.#path, new UsageError(message, { cause: why })));
       },
     };

@@ -86,7 +86,7 @@ const consistencyModels: Readonly<Record<Consistency, Property>> = {
   },
   sequential: {
     adjective: 'sequentially consistent',
-    meaning: "there is one order of all operations that keeps each client's own; real time is ignored",
+    meaning: "all operations fit one order that preserves each client's order; real time is ignored",
     accepts: ['--init', '--memory', '--model', '--witness'],
     isTimeless: true,
     async check(source, options, listener) {
@@ -99,7 +99,7 @@ const consistencyModels: Readonly<Record<Consistency, Property>> = {
   },
   sessions: {
     adjective: 'session-consistent',
-    meaning: 'each client reads its own writes, never goes back, and writes after what it wrote and read',
+    meaning: 'each client gets read-your-writes, monotonic reads, monotonic writes and writes-follow-reads',
     accepts: ['--init', '--model'],
     models: REGISTERS,
     needsClients: true,
@@ -111,7 +111,7 @@ const consistencyModels: Readonly<Record<Consistency, Property>> = {
   },
   '2-atomic': {
     adjective: '2-atomic',
-    meaning: 'every read gives one of the two latest values',
+    meaning: 'every read returns one of the two latest values',
     accepts: ['--init', '--model'],
     models: REGISTERS,
     async check(source, _, listener) {
@@ -122,7 +122,7 @@ const consistencyModels: Readonly<Record<Consistency, Property>> = {
   },
   staleness: {
     adjective: 'fresh enough',
-    meaning: 'every read gives a value that was the latest at most --max-staleness before the read began',
+    meaning: 'every read returns a value that was the latest at most --max-staleness before the read began',
     accepts: ['--init', '--max-staleness', '--model'],
     models: REGISTERS,
     async check(source, { maxStalenessNs = 0 }, listener) {
@@ -158,7 +158,7 @@ async function compareWithKnossos(
   if ((result as LinearizableResult).valid !== true) return [];
   return [
     'without its reads of nil, the history is linearizable. Knossos lets a read of nil match any value, so it ' +
-      'does not see this violation. If nil means that a read got no answer, record that read as fail',
+      'does not see this violation. If nil means that a read got no response, record that read as fail',
   ];
 }
 
@@ -216,7 +216,9 @@ export async function checkFile(
   if (run === undefined) return checkHistory(path, options, listener);
   const { workload, rule, note, availability } = run;
   if (rule.checker !== undefined && options.init !== undefined)
-    throw new UsageError(`${path}: --init has no effect with Maelstrom's workload ${workload}; leave it out`);
+    throw new UsageError(
+      `${path}: --init has no effect with Maelstrom's workload ${workload}; remove the option`,
+    );
   const outcomes = new Outcomes();
   const checked = await checkHistory(
     path,
@@ -279,7 +281,7 @@ export function createTimeoutResult(
   file: ReadFile,
   options: CheckOptions,
 ): Checked & TimedJudgement {
-  const summary = 'Undecided: the time was up, and the check was ended because it did not stop by itself.';
+  const summary = 'The check was stopped because the time was up.';
   const requested = describeRequest(getPropertyName(options) ?? 'linearizable', options, false);
   return { path, ...file, ...requested, valid: 'unknown', result: null, summary, tookMs: options.timeoutMs };
 }

@@ -80,7 +80,7 @@ async function recheckPerClient<Result extends Found>(
 const CHOICE =
   'Add --order time if all times come from one clock, or --order file if the lines are in the order of the events.';
 const TIED =
-  'The history fails in the order of its lines, but only by the order of entries with equal times. ' +
+  'The history fails in file order, but passes if entries with equal timestamps count as concurrent. ' +
   'Add --order file if the lines are in the order of the events, or --order time if they were sorted or joined.';
 const OUTCOMES: Readonly<Record<`${Validity}`, string>> = {
   true: 'passes',
@@ -109,7 +109,7 @@ function reconcile<Result extends Found>(listed: Result, timed: Result | undefin
 
 function describeCutLine(line: number): string {
   return (
-    `The violation rests on line ${line}, which has no line end and may be cut off in its last cell. ` +
-    'Add a line end if it is complete, or else remove it.'
+    `The violation depends on line ${line}, which has no trailing newline and may be cut off in its last cell. ` +
+    'Add a newline if the line is complete, or else remove it.'
   );
 }

@@ -177,7 +177,7 @@ export async function resolveModel(source: CheckSource): Promise<ModelSource> {
   if (await source.holdsTransactions()) {
     throw new UsageError(
       `${path}: transactions need a model here: --model multi-list if they append, --model multi-register if they ` +
-        'write; to learn which isolation level holds, leave out --consistency, --algorithm and --witness',
+        'write; to learn which isolation level holds, remove --consistency, --algorithm and --witness',
     );
   }
   throw new UsageError(
@@ -200,7 +200,7 @@ async function parseModelOption(text: string): Promise<ModelSource> {
   if (!isPath(path)) return text;
   if (!existsSync(path))
     throw new UsageError(
-      `--model: there is no file ${resolve(path)}; a model is a registered name or the path of a module`,
+      `--model: there is no file ${path}; a model is a registered name or the path of a module`,
     );
   const module = pathToFileURL(resolve(path)).href;
   return name === undefined ? { module } : { module, export: name };

@@ -112,7 +112,7 @@ class SilentReads implements Transform {
   get notes(): readonly string[] {
     if (this.#count === 0) return [];
     return [
-      `Reads that returned nil (${this.#count}) were left out: where a register begins with ` +
+      `Reads that returned nil (${this.#count}) were skipped: where a register begins with ` +
         `${JSON.stringify(this.#init)}, nil means that the value is unknown (Knossos's rule). ` +
         'With --init null, nil is a value.',
     ];
@@ -171,7 +171,7 @@ class Drains implements Transform {
 
   get notes(): readonly string[] {
     if (this.#drains === 0) return [];
-    const read = `Drains (${this.#drains}) were read as dequeues, each with an index of its own.`;
+    const read = `Drains (${this.#drains}) were read as dequeues, each with its own index.`;
     if (this.#shared === 0) return [read];
     return [
       read,
@@ -247,6 +247,6 @@ function getDrainedElements({ index, value }: Operation): readonly Json[] {
 function crashedDrainError({ index }: Operation): UsageError {
   return new UsageError(
     `operation ${index} is a drain without a result: the elements it removed are unknown, so the queue cannot be ` +
-      'checked; leave out the drain and all operations after it',
+      'checked; remove the drain and all operations after it',
   );
 }

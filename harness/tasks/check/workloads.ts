@@ -41,7 +41,7 @@ function workloadProperty(
 
 function getInitialSum({ path, init = 0 }: CheckSource): Decimal {
   if (isDecimal(init)) return init;
-  throw new UsageError(`${path}: --init: expected the number with which the counter begins`);
+  throw new UsageError(`${path}: --init: expected a number, the initial value of the counter`);
 }
 
 function maelstromProperty(
@@ -62,7 +62,7 @@ export const workloadProperties: Readonly<Record<CheckerName, Property>> = {
     async () => (await import('../../../checkers/workloads/set.ts')).set,
   ),
   'set-full': workloadProperty(
-    'as set, and no earlier read shows an element twice, from nowhere, or later than --max-staleness',
+    'like set, and no earlier read has duplicates or unknown elements, or exceeds --max-staleness',
     ['--max-staleness'],
     async ({ maxStalenessNs }) => {
       const { setFull } = await import('../../../checkers/workloads/set-full.ts');
@@ -70,7 +70,7 @@ export const workloadProperties: Readonly<Record<CheckerName, Property>> = {
     },
   ),
   counter: workloadProperty(
-    'each read gives a sum that was possible while it ran',
+    'each read returns a sum that was possible while it ran',
     ['--init'],
     async (_, source) => {
       const { counter } = await import('../../../checkers/workloads/counter.ts');
@@ -78,7 +78,7 @@ export const workloadProperties: Readonly<Record<CheckerName, Property>> = {
     },
   ),
   'total-queue': workloadProperty(
-    'what goes into a queue comes out: once, or --at-least-once',
+    'every enqueued element is dequeued exactly once (or more often, with --at-least-once)',
     ['--at-least-once'],
     async ({ atLeastOnce = false }) => {
       const { totalQueue } = await import('../../../checkers/workloads/total-queue.ts');
@@ -91,7 +91,7 @@ export const workloadProperties: Readonly<Record<CheckerName, Property>> = {
     async () => (await import('../../../checkers/workloads/unique-ids.ts')).uniqueIds,
   ),
   bank: workloadProperty(
-    'each read gives balances with the same --total, and none is negative',
+    'each read returns balances with the same --total, and none is negative',
     ['--negative-balances', '--total'],
     async ({ total, negativeBalances }) => {
       const { bank } = await import('../../../checkers/workloads/bank.ts');
@@ -103,7 +103,7 @@ export const workloadProperties: Readonly<Record<CheckerName, Property>> = {
     return longFork(defined({ group }));
   }),
   'causal-reverse': workloadProperty(
-    'no read shows a write without those that had finished before it began, or before them',
+    'a read that shows a write also shows, before it, all writes that finished before that write began',
     ['--unordered'],
     async ({ unordered = false }) => {
       const { causalReverse } = await import('../../../checkers/workloads/causal-reverse.ts');
@@ -111,7 +111,7 @@ export const workloadProperties: Readonly<Record<CheckerName, Property>> = {
     },
   ),
   kafka: {
-    ...workloadProperty('each message of a log has one offset, and polls pass over none', [], async () => {
+    ...workloadProperty('each message of a log has one offset, and polls skip no message', [], async () => {
       const { recordedKafka } = await import('../../../checkers/workloads/kafka-recorded.ts');
       return recordedKafka;
     }),
@@ -121,12 +121,15 @@ export const workloadProperties: Readonly<Record<CheckerName, Property>> = {
     'after the final pause, every read shows each acknowledged message',
     'recordedSet',
   ),
-  'g-set': maelstromProperty('the same as broadcast', 'recordedSet'),
+  'g-set': maelstromProperty('grow-only set: the final reads show every acknowledged element', 'recordedSet'),
   'g-counter': maelstromProperty(
-    'after the final pause, every read gives the sum of the additions',
+    'after the final pause, every read returns the sum of the additions',
     'recordedCounter',
   ),
-  'pn-counter': maelstromProperty('the same as g-counter', 'recordedCounter'),
+  'pn-counter': maelstromProperty(
+    'counter with increments and decrements: the final reads return their sum',
+    'recordedCounter',
+  ),
   echo: maelstromProperty('each request gets its own text back', 'recordedEcho'),
   durability: workloadProperty(
     'the last read of each key shows what was acknowledged; also for transactions that append or write',

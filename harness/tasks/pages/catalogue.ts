@@ -57,7 +57,7 @@ export class Catalogue {
   constructor(store: string, { baseline, served = false }: CatalogueOptions = {}) {
     if (!existsSync(store) || !statSync(store).isDirectory()) {
       throw new UsageError(
-        `there is no store at ${store}; run a test first, or name the directory that --out named`,
+        `there is no results directory at ${store}; run a test first, or pass the directory given to --out`,
       );
     }
     this.store = realpathSync(store);
@@ -171,7 +171,10 @@ export class Catalogue {
     const { sentence, report, path } = run;
     if (path === '') return { sentence, cause: [] };
     if (report === RUN_FILES.repro)
-      return { sentence, cause: ['Only its repro is stored. Replay it for a report.'] };
+      return {
+        sentence,
+        cause: ['Only the repro.json of this run is stored. Run "splitbrain replay" on it to get a report.'],
+      };
     try {
       const story = buildStory(await this.load(run));
       // The cause names the nodes and times of the small run, so the sentence must be about that run too.
@@ -212,7 +215,11 @@ function readFacts(directory: string, served: boolean): Facts {
   if (names.includes(RUN_FILES.repro)) return readReproFacts(directory);
   if (names.includes(RUN_FILES.history)) throw new UsageError(`${RUN_FILES.plan} is missing`);
   const report = names.find((name) => name.endsWith('.html'));
-  return { state: 'other', sentence: 'No test: the output of a command such as cap, job or up.', report };
+  return {
+    state: 'other',
+    sentence: 'Not a test run: this is the output of a command such as cap, job or up.',
+    report,
+  };
 }
 
 function readRunFacts(directory: string, names: readonly string[]): Facts {
@@ -253,7 +260,9 @@ function requireInside(directory: string, names: readonly string[]): void {
   for (const name of names) {
     const path = join(directory, name);
     if (existsSync(path) && !realpathSync(path).startsWith(directory + sep)) {
-      throw new UsageError(`${name} leads out of the run's directory; put a copy in its place`);
+      throw new UsageError(
+        `${name} links to a file outside the run's directory; replace the link with a copy`,
+      );
     }
   }
 }

@@ -24,15 +24,16 @@ export async function rewriteReports(
   say: (line: string) => void,
 ): ReturnType<typeof writeReports> {
   if (!isRunDirectory(path) && listStore(path).length + findJournals(path).length > 0) {
-    if (format !== undefined) throw new UsageError(`--format is for a single run, and ${path} is a store`);
+    if (format !== undefined)
+      throw new UsageError(`--format is for a single run, and ${path} is a directory of runs`);
     const { page, summary } = await writeSuite(path, baseline);
     return { paths: [page, summary], notes: [], problems: [] };
   }
   if (baseline !== undefined)
-    throw new UsageError(`--baseline is for a store with runs, and ${path} is none`);
+    throw new UsageError(`--baseline is for a directory of runs, and ${path} is not one`);
   const chosen = format?.split(',').map((name) => findReporter(name.trim())) ?? reporters;
   if (open === true && !chosen.some(({ file }) => isPage(file)))
-    throw new UsageError('--open needs the page; add html to --format');
+    throw new UsageError('--open needs the HTML report; add html to --format');
   const record = await finishRun(resolve(path), say);
   const written = await writeReports(record.directory, record, chosen);
   return { ...written, notes: [...record.notes, ...written.notes] };

@@ -6,6 +6,7 @@ import type { Suite } from '../../../reports/suite/suite.ts';
 import { suiteSummary } from '../../../reports/suite/summary.ts';
 import { SIGNATURE, viewPage } from '../../../reports/suite/view.ts';
 import { UsageError } from '../../base/errors.ts';
+import { fromHere } from '../../base/shell.ts';
 import { writeRunFile } from '../../base/files/run-file.ts';
 import { Catalogue } from './catalogue.ts';
 
@@ -27,7 +28,9 @@ export async function writeSuite(store: string, baseline?: string): Promise<Writ
 export function requireSigned(store: string, names: readonly string[]): void {
   for (const path of names.map((name) => resolve(store, name))) {
     if (existsSync(path) && !readFileSync(path, 'utf8').includes(SIGNATURE)) {
-      throw new UsageError(`${path} was not written by splitbrain; move it away, or name the store itself`);
+      throw new UsageError(
+        `${fromHere(path)} was not written by splitbrain; move the file so that it is not overwritten, or use a different directory`,
+      );
     }
   }
 }

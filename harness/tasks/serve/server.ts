@@ -40,7 +40,8 @@ export async function startServer(
   port: number,
   baseline?: string,
 ): Promise<ServerType> {
-  if (isRunDirectory(store)) throw new UsageError(`${store} is a single run; name the store that holds it`);
+  if (isRunDirectory(store))
+    throw new UsageError(`${store} is a single run; pass the results directory that contains it`);
   const catalogue = new Catalogue(store, { baseline, served: true });
   await catalogue.suite(createProgressPrinter());
   const app = new Hono();
@@ -71,7 +72,7 @@ export async function startServer(
   await once(server.listen(port, host), 'listening').catch((error: unknown) => {
     throw new UsageError(
       (error as NodeJS.ErrnoException).code === 'EADDRINUSE'
-        ? `--port: ${port} is taken on ${host}; choose another, or --port 0 for any free one`
+        ? `--port: ${port} is already in use on ${host}; choose another, or --port 0 for any free one`
         : `cannot listen on ${host}, port ${port}: ${messageOf(error)}; choose another --host or --port`,
     );
   });
@@ -80,14 +81,17 @@ export async function startServer(
 
 function requireRun(catalogue: Catalogue, path = ''): SuiteRun {
   const run = catalogue.find(path);
-  if (run === undefined) throw new HTTPException(404, { message: `The store has no run "${path}".` });
+  if (run === undefined)
+    throw new HTTPException(404, { message: `The results directory has no run "${path}".` });
   return run;
 }
 
 function requireEndedRun(context: Context, catalogue: Catalogue): SuiteRun {
   const run = requireRun(catalogue, context.req.query('run'));
   if (!isRunning(join(catalogue.store, run.path))) return run;
-  throw new HTTPException(409, { message: `${run.path} is still running. Wait for its end, or stop it.` });
+  throw new HTTPException(409, {
+    message: `${run.path} is still running. Wait for it to finish, or stop it.`,
+  });
 }
 
 /**
@@ -189,7 +193,7 @@ function safeName(path: string): string {
 
 async function compare(context: Context, catalogue: Catalogue): Promise<Response> {
   const runs = (context.req.queries('run') ?? []).map((path) => requireRun(catalogue, path));
-  if (runs.length !== 2) throw new HTTPException(400, { message: 'Tick two runs to compare them.' });
+  if (runs.length !== 2) throw new HTTPException(400, { message: 'Select two runs to compare them.' });
   const [a, b] = await Promise.all(runs.map(async (run) => ({ run, record: await catalogue.load(run) })));
   return context.html(viewPage(compareView(a, b), 'served'));
 }

@@ -56,7 +56,7 @@ export async function tryOnBase(
     for (const group of groups) {
       if (signal.aborted) return;
       const entry = entries[group.entry];
-      const phase = `trying the failure of ${entry.name} on the base, ${base.commit.slice(0, 10)}`;
+      const phase = `trying the failure of ${entry.name} on the base commit ${base.commit.slice(0, 10)}`;
       const found = await withProgress(phase, watch, async () => {
         const inBase = await (prepared ??= prepareBase(base, scratch, signal));
         return tryGroup(entry, group, { base, inBase, scratch, store: journal.store, jobs, signal });
@@ -75,7 +75,7 @@ async function tryGroup(
 ): Promise<Omit<BaseLine, 'line' | 'entry' | 'failure'>> {
   const { target, runtime } = entry.about;
   if (isPath(target) && request.inBase(target) === undefined)
-    throw new HarnessError(`the base lacks ${target}`);
+    throw new HarnessError(`the base commit does not contain ${target}`);
   // Try one run of each symptom first. The failure counts as old only if the base shows every symptom.
   const unlike = [...Map.groupBy(runs, ({ failures }) => String(failures)).values()].map(([first]) => first);
   const chosen = [...new Set([...unlike, ...runs])].slice(0, TRIED_MAX[runtime === 'sim' ? 'sim' : 'real']);
@@ -95,9 +95,9 @@ async function tryGroup(
 }
 
 function findDoubt({ testbed }: PlannedEntry, base: BaseSettings): string | undefined {
-  if (isUnchanged(base)) return 'the base is the very code that is tested';
+  if (isUnchanged(base)) return 'the base commit is identical to the code under test';
   if (testbed.target.system === undefined || base.setup !== undefined) return undefined;
-  return "an outside system may run this change's build there too; give the configuration a baseSetup";
+  return 'the external system may have run the current build on the base commit too; set baseSetup to rebuild it';
 }
 
 /** The kinds of failures that the run shows on the base. Rejects if it cannot be run there. */
@@ -116,7 +116,7 @@ async function tryRun(
     launcher: inBase(LAUNCHER) ?? LAUNCHER,
   };
   const cwd = inBase('.');
-  if (cwd === undefined) throw new HarnessError('the base lacks the working directory');
+  if (cwd === undefined) throw new HarnessError('the base commit does not contain the working directory');
   const seen: string[] = [];
   for (const words of listRepeatCommands(entry, run, request)) {
     signal.throwIfAborted();

@@ -130,13 +130,15 @@ function refuseConflicts(entry: Entry, subject: Subject): void {
     if (entry[field] !== undefined && entry[field] !== false) requireSimulator(`--${field}:`, subject);
   if (entry.expect === 'caught' && (entry.requireSometimes ?? false) !== false)
     throw new UsageError(
-      '--require-sometimes: an entry that must be caught stops early; leave one of them out',
+      "--require-sometimes: cannot be combined with expect: 'caught', which stops at the first failure; remove one",
     );
   for (const [name, { fixesFaults, conflicts = [] }] of listGiven(entry)) {
     if (entry.search === true && fixesFaults)
-      throw new UsageError(`--${name}: a search draws this itself; leave it out, or search`);
+      throw new UsageError(
+        `--${name}: cannot be combined with search: true, which picks faults at random; remove one of the two`,
+      );
     if (conflicts.some((other) => other in entry))
-      throw new UsageError(`--${name}: replaces ${conflicts.join(' and ')}; leave them out`);
+      throw new UsageError(`--${name}: replaces ${conflicts.join(' and ')}; remove those options`);
   }
 }
 

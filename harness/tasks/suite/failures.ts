@@ -54,9 +54,9 @@ export async function followUpFirstFailures(
     // The entry's command does not know the known failures, so its run would stop at one.
     const command = scenario.known === undefined ? commandFor(about, scenario.seed) : undefined;
     const context = { testbed, runtime: simRuntime, evaluator: getEvaluator(testbed), watch };
-    watch.observer.phase(`following up the failure of ${about.name}, seed ${scenario.seed}`);
+    watch.observer.phase(`analysing the failure of ${about.name}, seed ${scenario.seed}`);
     const stored = await storeFailure(first, { store, run, command }, context).catch((error: unknown) => {
-      watch.observer.phase(`no report: ${messageOf(error)}`);
+      watch.observer.phase(`could not write the report: ${messageOf(error)}`);
     });
     if (stored === undefined) continue;
     const failure = await followUp(stored, { ...context, budgetMs: isShrunk ? shrinkMs : undefined });

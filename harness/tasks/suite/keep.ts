@@ -48,7 +48,7 @@ export async function keepRegression(path: string, options: KeepOptions, watch: 
   const file = fromHere(join(directory, name));
   const text = reproText(repro, `npx splitbrain replay ${quoted(file)}${runtimeFlag(repro.runtime)}`);
   if (existsSync(file) && readFileSync(file, 'utf8') !== text)
-    throw new UsageError(`${file} holds another regression; choose another --name`);
+    throw new UsageError(`${file} already contains a different regression; choose another --name`);
   makeDirectory(directory);
   writeRunFile(directory, name, text);
   return file;

@@ -64,7 +64,7 @@ export async function launch(words: readonly string[], options: LaunchOptions): 
     const [code, killedBy] = (await once(child, 'close')) as [number | null, string | null];
     const at = output.lastIndexOf(RESULT);
     const said = errors.lastIndexOf('splitbrain: ');
-    const ended = `the process of the run ended with ${killedBy ?? `exit code ${String(code)}`}`;
+    const ended = `the process of the run exited with ${killedBy ?? `exit code ${String(code)}`}`;
     const error =
       said < 0 ? `${ended} ${errors}`.trim() : errors.slice(said).replace('splitbrain: ', '').trim();
     // A run that a user's `process.exit()` has cut short is printed too, but only the error explains it.

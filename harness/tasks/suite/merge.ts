@@ -60,7 +60,7 @@ function readJournals(
     } catch (error) {
       if (!(error instanceof UsageError)) throw error;
       // An unreadable journal makes the gate red, because it may hold a violation.
-      unreadable.push(`A journal cannot be read: ${error.message}.`);
+      unreadable.push(`The results file of a shard cannot be read: ${error.message}.`);
       return [];
     }
   });

@@ -188,7 +188,9 @@ function listTests({ config, home, place }: SuiteSource, profile: string, { scal
           `${at([])}: "${name}" is in tests[${String(places.get(name))}] already; remove one, or give it a name`,
         );
       if (runs > LIMITS.runs.most)
-        throw new UsageError(`${at(['runs'])}: scaled, they exceed ${LIMITS.runs.most}; lower the scale`);
+        throw new UsageError(
+          `${at(['runs'])}: runs multiplied by scale exceeds ${LIMITS.runs.most}; lower the scale`,
+        );
       places.set(name, index);
       const files = [resolveTarget(home, target), schedule && resolve(home, schedule)].map(readSource);
       const plan = (seed: string): Promise<PlannedEntry> =>
@@ -229,7 +231,7 @@ async function choose(
 function explainEmptySelection(candidates: readonly Candidate[], profile: string): string {
   if (candidates.length === 0)
     return `--profile: no test belongs to the profile ${profile}; name another one`;
-  return 'no entry fits the filters, so nothing would be tested; --list without them names all entries';
+  return 'no test matches the filters, so nothing would be tested; --list without filters shows all tests';
 }
 
 function chooseSeed(

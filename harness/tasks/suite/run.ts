@@ -166,7 +166,7 @@ class ShardRun {
       this.#firsts.set(key, { place, entry, scenario, failure, run, lead });
       return { ...facts, directory: inStore(store, run.directory) };
     } catch (error) {
-      this.#say(`not stored: ${messageOf(error)}`);
+      this.#say(`could not save the failed run: ${messageOf(error)}`);
       return facts;
     }
   }

@@ -103,12 +103,12 @@ function parseJobSettings(options: SubmitOptions) {
     throw new UsageError(problem);
   };
   if (options.base)
-    refuse('--base: pods have no git history. Leave it out, or run the suite without --kubernetes');
+    refuse('--base: pods have no git history. Remove the option, or run the suite without --kubernetes');
   if (options.lastFailed)
-    refuse('--last-failed: pods lack your store. Repeat the failures without --kubernetes');
-  if (options.shard !== undefined) refuse('--shard: each pod gets its own. Give their number with --shards');
-  if (options.list)
-    refuse('--list: shows the plan without a cluster. Leave out --kubernetes and its options');
+    refuse('--last-failed: pods cannot read your previous results. Repeat the failures without --kubernetes');
+  if (options.shard !== undefined)
+    refuse('--shard: cannot be combined with --kubernetes. Set the number of pods with --shards');
+  if (options.list) refuse('--list: shows the plan without a cluster. Remove --kubernetes and its options');
   if (image === undefined || !/^\S+$/.test(image))
     return refuse(
       '--kubernetes needs --image: an image of this project. `splitbrain init --ci kubernetes` writes its Dockerfile',
@@ -152,7 +152,7 @@ function refuseContainers({ entries }: SuitePlan): void {
   if (names.length === 0) return;
   const more = names.length === 1 ? 'needs' : `and ${names.length - 1} more need`;
   throw new UsageError(
-    `--kubernetes: pods have no Docker engine, and ${names[0]} ${more} one. ` +
+    `--kubernetes: pods cannot use Docker, and ${names[0]} ${more} it. ` +
       `Set runtime: 'process' or 'sim' there, or choose other entries with --runtime, --grep or --profile`,
   );
 }
@@ -161,7 +161,7 @@ type Origin = Partial<Pick<Header, 'plan' | 'checkout'>>;
 
 /** The digest does not cover the modules that a target imports. So an image must also name its commit. */
 function whyForeign(own: Origin, { plan, checkout }: Origin, image: string): string | undefined {
-  const again = 'Build it again from this commit, with a new tag';
+  const again = 'Rebuild the image from this commit, with a new tag';
   if (own.checkout !== undefined && checkout === undefined)
     return `the image ${image} does not say which commit it has. Set SPLITBRAIN_COMMIT in it`;
   if (own.checkout !== undefined && checkout?.commit !== own.checkout.commit)

@@ -98,11 +98,10 @@ export function readLastFailed(store: string): Pick<Selection, 'only' | 'seed' |
   const last = existsSync(file) ? lastShape.safeParse(readJson(file)).data : undefined;
   if (last === undefined)
     throw new UsageError(
-      `--last-failed: ${file} has no verdict; run the suite first, or name its store with --out`,
+      `--last-failed: ${file} has no suite results; run the suite first, or pass its results directory with --out`,
     );
   const red = last.entries.filter(({ state }) => ENTRY_STATES[state].valid !== true);
-  if (red.length === 0)
-    throw new UsageError(`--last-failed: no entry in ${file} is red; leave the option out`);
+  if (red.length === 0) throw new UsageError(`--last-failed: no entry in ${file} failed; remove the option`);
   return {
     only: new Map(red.map(({ name, seeds }) => [name, seeds])),
     seed: last.seeds[0],

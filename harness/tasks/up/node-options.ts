@@ -12,7 +12,8 @@ export function parseNodeOptions(target: Target, changes: readonly string[] = []
     const [name, text] = change.split(/=(.*)/s) as [string, string?];
     if (text === undefined) throw new UsageError(`--option: expected name=value, got "${change}"`);
     if (Object.hasOwn(defaults, name)) return [name, parseValue(name, text, defaults[name])];
-    const known = names.length === 0 ? 'list its options in its upOptions' : `it has ${names.join(', ')}`;
+    const known =
+      names.length === 0 ? "declare its options in the target's upOptions" : `it has ${names.join(', ')}`;
     throw new UsageError(
       `--option: ${target.name} has no option "${name}"${didYouMean(name, names)}; ${known}`,
     );

@@ -25,7 +25,7 @@ export async function planCluster(reference: string, options: UpOptions): Promis
     throw new UsageError(`up starts nodes that have addresses, which ${system.kind}(…) does not; use test`);
   if (system !== undefined && options.memory !== undefined)
     throw new UsageError(
-      '--memory: an outside system sets its own limit, by memoryMiB or in its compose file',
+      '--memory: an external system sets its own limit, by memoryMiB or in its compose file',
     );
   const host = parseHost(options, await resolveRuntime(target, targetModule, options));
   const { nodes: count, spares = 0 } = parseOptions(options, 'test');

@@ -39,21 +39,22 @@ function runCommand(): Command {
     .description('upload text files, run a job over their lines, and write its result')
     .argument(
       '<name>',
-      'word-count, inverted-index, sort, page-rank, join, k-means, fingerprint, reachable, or an export of --module',
+      'job to run: word-count, inverted-index, sort, page-rank, join, k-means, fingerprint, reachable, or ' +
+        'an export of --module',
     )
     .argument('<input...>', 'text files, in UTF-8 or UTF-16')
     .addOption(
-      new Option('--engine <name>', 'what runs the job')
+      new Option('--engine <name>', 'batch engine that runs the job')
         .choices(['mapreduce', 'dataflow'])
         .default('mapreduce'),
     )
-    .option('--module <file>', 'a module whose exports are jobs')
+    .option('--module <file>', 'module that exports your own job definitions')
     .option('--output <file>', 'file for the result (default: standard output)')
     .option('--set <name=value>', 'a parameter of the job, as JSON or text; can be repeated', collect)
     .option('--partitions <number>', "number of tasks after a shuffle (default: the engine's own)")
     .option(
       '--deadline <duration>',
-      "processor time for the job's functions in one task (default: the engine's own)",
+      "CPU time limit for the job's functions in one task (default: the engine's own)",
     )
     .option('--workers <number>', 'number of workers', '4');
   const at = new Option('--at <address>', 'use the running cluster whose master has this address');
@@ -69,7 +70,7 @@ function cancelCommand(): Command {
   return new Command('cancel')
     .description('cancel a job of a running cluster; it then has no output')
     .argument('<id>', 'the id that job run and job watch print')
-    .requiredOption('--at <address>', "the master's address")
+    .requiredOption('--at <address>', "address of the cluster's master node (n1)")
     .addHelpText(
       'after',
       '\nExit codes: 0 the job is cancelled, 1 it had ended before, 254 there is no such job.',
@@ -88,7 +89,7 @@ async function cancel(id: string, { at }: { readonly at: string }): Promise<void
 function watchCommand(): Command {
   return new Command('watch')
     .description('follow the jobs of a running cluster: stages, tasks, attempts, and which worker committed')
-    .requiredOption('--at <address>', "the master's address")
+    .requiredOption('--at <address>', "address of the cluster's master node (n1)")
     .addHelpText('after', WATCH_EXAMPLES)
     .action(({ at }: { readonly at: string }) => watchJobs(at));
 }

@@ -53,8 +53,8 @@ export class Master {
     const master = new Master(url.origin, signal);
     const reply = await master.#retry('events', {}, FIRST_TIMEOUT_MS);
     if (reply.kind === 'answer' && eventsShape.safeParse(reply.body).success) return master;
-    const why = reply.kind === 'answer' ? 'its answer has no events' : printable(reply.error);
-    throw new UsageError(`--at: no master answers at ${url.origin} (${why}); ${REMEDY}`);
+    const why = reply.kind === 'answer' ? 'its response has no events' : printable(reply.error);
+    throw new UsageError(`--at: no master responds at ${url.origin} (${why}); ${REMEDY}`);
   }
 
   /** The same master, for requests under another signal. */
@@ -108,9 +108,9 @@ export class Master {
     const reply = await this.#retry(path, body, TIMEOUT_MS);
     if (reply.kind === 'answer') return reply.body;
     const error = printable(reply.error);
-    if (isFinal(reply)) throw new UsageError(`the master refused the request "${path}": ${error}`);
+    if (isFinal(reply)) throw new UsageError(`the master rejected the request "${path}": ${error}`);
     throw new MasterGone(
-      `the master at ${this.#address} has not answered for ${TIMEOUT_MS / 1000} s: ${error}`,
+      `the master at ${this.#address} has not responded for ${TIMEOUT_MS / 1000} s: ${error}`,
     );
   }
 

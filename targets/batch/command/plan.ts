@@ -104,7 +104,7 @@ async function requireJob(name: string, module: string | undefined, engine: stri
   const names = [...jobs.keys()];
   const drivers = Object.keys(PROGRAM_MAKERS).filter((driver) => isJobFor(driver, jobs.get(name)));
   if (drivers.length > 0 && !drivers.includes(engine))
-    throw new UsageError(`${name} has no driver for ${engine}; add --engine ${drivers[0]}`);
+    throw new UsageError(`${name} is not implemented for ${engine}; add --engine ${drivers[0]}`);
   if (names.includes(name)) return;
   const known =
     module === undefined
@@ -114,7 +114,7 @@ async function requireJob(name: string, module: string | undefined, engine: stri
 }
 
 async function loadJobs(module: string): Promise<object> {
-  if (!existsSync(module)) throw new UsageError(`--module: there is no file ${resolve(module)}`);
+  if (!existsSync(module)) throw new UsageError(`--module: there is no file ${module}`);
   try {
     return await importUserModule(pathToFileURL(module).href);
   } catch (error) {

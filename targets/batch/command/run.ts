@@ -43,7 +43,9 @@ export async function runJob(name: string, inputs: readonly string[], options: J
     return master === undefined ? undefined : runOn(master, plan, watch);
   };
   const stopping =
-    typeof cluster === 'string' ? 'cancelling the job (once more to leave it in the cluster)' : undefined;
+    typeof cluster === 'string'
+      ? 'cancelling the job (press Ctrl-C again to exit without cancelling)'
+      : undefined;
   const job = await interruptibly((line) => observer.phase(line), run, stopping);
   if (job === undefined || job.state === 'cancelled') return EXIT.unknown;
   if (job.state === 'succeeded') return EXIT.valid;
@@ -133,7 +135,7 @@ async function cleanUp(
     if (cancels) say(`${id}: ${await master.cancel(id).catch(neverSubmitted)}`);
     await master.files.remove(`/${id}`);
   } catch {
-    say(`the master does not answer, so ${id} and the folder /${id} stay in the cluster`);
+    say(`the master does not respond, so ${id} and the folder /${id} stay in the cluster`);
   }
 }
 

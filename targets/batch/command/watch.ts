@@ -19,7 +19,7 @@ export async function watchJobs(address: string): Promise<void> {
     await interruptibly(
       (line) => observer.phase(line),
       (signal) => Promise.race([untilAborted(signal), follow(address, { observer, signal })]),
-      'the jobs go on',
+      'the jobs keep running',
     );
   } catch (error) {
     // A test removes its cluster at the end, which is no failure.

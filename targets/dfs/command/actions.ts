@@ -37,11 +37,11 @@ export async function run(action: Action, args: readonly string[], options: Opti
 async function connect(at: string): Promise<RemoteFiles> {
   const address = URL.parse(at.includes('://') ? at : `http://${at}`)?.origin ?? '';
   if (!/^http:.*:\d+$/.test(address))
-    throw new UsageError(`--at: "${printable(at)}" is no address; ${REMEDY}`);
+    throw new UsageError(`--at: "${printable(at)}" is not an address; ${REMEDY}`);
   const probe = await callNode(address, 'begin-upload', {}, TIMEOUT_MS);
-  const response = probe.kind === 'answer' ? 'an unexpected answer' : printable(probe.error);
+  const response = probe.kind === 'answer' ? 'an unexpected response' : printable(probe.error);
   if (!response.startsWith('bad-request')) {
-    throw new UsageError(`--at: no file system answers at ${address} (${response}); ${REMEDY}`);
+    throw new UsageError(`--at: no file system responds at ${address} (${response}); ${REMEDY}`);
   }
   return new RemoteFiles(async (path, body) => {
     const reply = await callNode(address, path, body, TIMEOUT_MS);

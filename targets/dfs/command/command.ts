@@ -25,10 +25,14 @@ export function dfsCommand(): Command {
     const command = dfs.command(usage).description(description);
     return command.action(() => run(action, command.args, command.optsWithGlobals()));
   };
-  add('put <local> [path]', 'copy a local file, or - for standard input, to a new file', put);
-  add('get <path> [local]', 'copy a file to a local file, or to standard output', get);
+  add(
+    'put <local> [path]',
+    'upload a local file, or - for standard input, to a new file in the cluster',
+    put,
+  );
+  add('get <path> [local]', 'download a file from the cluster to a local file, or to standard output', get);
   add('append <path> <line>', 'append a line as one record, and print its offset', append);
-  add('ls [path]', 'list a file or all files under a folder, with their bytes', list).option(
+  add('ls [path]', 'list a file or all files under a folder, with their sizes in bytes', list).option(
     '--chunks',
     'show each chunk with the servers of its replicas',
   );

@@ -74,7 +74,7 @@ export class Attempt {
     if (reason === 'OOMKilled' && this.isDisrupted)
       return `the pod ${name} ran out of memory. Give it more in --pod-template`;
     if (this.receiver.isWhole || this.#isKilledAndRead || this.#neverSent) return undefined;
-    return `results of the pod ${name} were lost or damaged on their way through its log`;
+    return `results of the pod ${name} were lost or corrupted in its log, which is how results are collected`;
   }
 
   /** Whether the pod failed before it sent any result. It is not replaced, so its shard counts as missing. */

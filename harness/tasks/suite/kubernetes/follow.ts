@@ -21,7 +21,7 @@ const NO_PODS_MS = 3000;
 const REMOVAL_MS_MAX = (GRACE_SECONDS + 30) * 1000;
 
 const PULL = 'Check --image, push the image, or add imagePullSecrets with --pod-template';
-const TEMPLATE = 'Fit the pods to your cluster with --pod-template';
+const TEMPLATE = 'Adapt the pods to your cluster with --pod-template';
 /** Remedies for errors that waiting does not fix, by Kubernetes's reason code. */
 const REMEDIES: Readonly<Partial<Record<string, string>>> = {
   ErrImagePull: PULL,
@@ -96,7 +96,7 @@ export class Follower {
       if (this.#ended === shards || this.foreign !== undefined) return;
       if (state === undefined) {
         if (performance.now() - this.#respondedAt < startTimeoutMs) continue;
-        throw new HarnessError(`the cluster has stopped answering: ${this.#pollError ?? ''}`);
+        throw new HarnessError(`the cluster has stopped responding: ${this.#pollError ?? ''}`);
       }
       if (!state.exists) throw new HarnessError(`somebody else has deleted the job ${name}`);
       if (state.ending === 'DeadlineExceeded' || performance.now() - this.#begun > deadlineMs)
@@ -117,7 +117,9 @@ export class Follower {
       const { ok, reason } = await kubectl.call([...deletion, '--wait=false']);
       const command = ['kubectl', ...kubectl.place, ...deletion].map(quoted).join(' ');
       if (!ok) {
-        say(`the job was not deleted: ${reason}. It goes by itself after its deadline, or with: ${command}`);
+        say(
+          `the job was not deleted: ${reason}. Kubernetes removes it after its deadline, or run: ${command}`,
+        );
         return;
       }
       const limit = performance.now() + REMOVAL_MS_MAX;
@@ -211,7 +213,7 @@ export class Follower {
       this.#lastErrorFreeAt = now;
     if (now - this.#runningAt < startTimeoutMs && now - this.#lastErrorFreeAt < ERROR_MS_MAX) return;
     const { name = this.#job.name, reason = 'no reason given', message } = obstacle ?? {};
-    const why = `${reason}: ${message ?? (await fetchLastWarning(kubectl, name)) ?? 'Kubernetes says no more'}`;
+    const why = `${reason}: ${message ?? (await fetchLastWarning(kubectl, name)) ?? 'Kubernetes gave no details'}`;
     if (remedy !== undefined) throw new UsageError(`the pods cannot start. ${why}\n${remedy}`);
     throw new HarnessError(
       `no pod has run for ${formatDuration(startTimeoutMs)}. ${why}\n${TEMPLATE}, or wait longer with --start-timeout`,

@@ -55,7 +55,7 @@ export async function runJob(job: Job, observer: TerminalObserver, signal: Abort
     problems: [
       ...(foreign === undefined ? [] : [`Wrong image: ${foreign}.`]),
       ...(stopped === undefined ? [] : [`The job was stopped early: ${stopped.message}.`]),
-      ...[...losses].map(([shard, loss]) => `Shard ${shard} counts as cut off: ${loss}.`),
+      ...[...losses].map(([shard, loss]) => `Shard ${shard} is incomplete: ${loss}.`),
       ...troubles,
     ],
     notes: [
@@ -79,7 +79,7 @@ async function submit(kubectl: Kubectl, job: JobRequest): Promise<void> {
   if (!/invalid|BadRequest|forbidden|denied|validat|spec\./i.test(reason))
     throw new HarnessError(`the job could not be submitted: ${reason}`);
   throw new UsageError(
-    `the cluster refuses the job: ${reason}\nCheck --image and --pod-template. The job needs Kubernetes 1.31 or newer`,
+    `the cluster rejected the job: ${reason}\nCheck --image and --pod-template. The job needs Kubernetes 1.31 or newer`,
   );
 }
 

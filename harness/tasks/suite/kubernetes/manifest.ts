@@ -48,7 +48,7 @@ const TEMPLATE = z.strictObject({
   metadata: z.looseObject({}).optional(),
   spec: z
     .looseObject({
-      restartPolicy: reservedField('a restart would be a silent retry; remove the field'),
+      restartPolicy: reservedField('restarting a container could hide a failure; remove the field'),
       activeDeadlineSeconds: reservedField('remove the field, and use --deadline'),
       containers: z
         .array(

@@ -87,6 +87,6 @@ function classifyExit(
     };
   if (Object.values<number | null>(EXIT).includes(code)) return { exit: code ?? EXIT.harness };
   const how = signal ?? `code ${String(code)}`;
-  const trouble = `its suite ended with ${how}. If it lacks memory, give it more in --pod-template`;
+  const trouble = `its suite exited with ${how}. If it lacks memory, give it more in --pod-template`;
   return { exit: EXIT.harness, trouble };
 }

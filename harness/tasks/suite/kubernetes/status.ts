@@ -79,7 +79,7 @@ async function list(kubectl: Kubectl, kinds: string, selector: string): Promise<
   try {
     return [...(JSON.parse(stdout) as { items: Item[] }).items];
   } catch {
-    return 'kubectl printed no list in JSON';
+    return 'the output of kubectl is not the expected JSON list';
   }
 }
 
