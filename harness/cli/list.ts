@@ -32,7 +32,8 @@ function renderNamed(name: string, all: readonly Section[]): string {
   if (named.length === 0) {
     const names = all.flatMap(({ entries }) => entries.map((entry) => entry.name));
     throw new UsageError(
-      `no target, workload, fault, runtime, model or report is named "${name}"${didYouMean(name, names)}; \`splitbrain list\` shows all names`,
+      `no target, workload, fault, runtime, model or report is named "${name}"${didYouMean(name, names)}; ` +
+        '`splitbrain list` shows all names',
     );
   }
   return named

@@ -134,7 +134,7 @@ function foreignWords(suite: readonly Journal[], own: Header | undefined, expect
     return `Run with different settings: ${shards}${lost}. All shards need the same ${same}. ${FRESH}`;
   }
   const wanted = commitWords(own?.checkout ?? (commit === undefined ? undefined : { commit, dirty: false }));
-  return `Run on a different commit: ${shards}${lost}, of ${commitWords(header.checkout)} and not of ${wanted}. ${FRESH}`;
+  return `Run on a different commit: ${shards}${lost} tested ${commitWords(header.checkout)}, not ${wanted}. ${FRESH}`;
 }
 
 export function commitWords(checkout: Header['checkout']): string {

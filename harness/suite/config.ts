@@ -25,7 +25,7 @@ export interface EntryOptions<Nemesis = unknown> extends Omit<SuiteRunOptions, '
   readonly search?: boolean;
   /** The fault types to inject, such as `partition,kill`. */
   readonly nemesis?: EachFaults<Nemesis>;
-  /** Counts the code of the node program that simulated runs reach, and writes `lcov.info` into the results directory. */
+  /** Measures the code coverage of simulated runs, and writes `lcov.info` into the results directory. */
   readonly coverage?: boolean;
   /** No pass unless these `sometimes` (`true`: all) are true in some run of the suite with this target and variant. */
   readonly requireSometimes?: boolean | readonly string[];

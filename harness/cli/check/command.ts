@@ -118,6 +118,7 @@ export function checkCommand(): Command {
       'time limit for checking each file; a check that times out has the verdict unknown',
       '60s',
     )
+    .option('--verbose', 'print the full explanation of a violation')
     .option('--json', 'print one line of JSON for each file')
     .optionsGroup('Input options:')
     .addOption(
@@ -204,7 +205,12 @@ async function check(paths: readonly string[], given: CheckArguments): Promise<v
     if (outcome.kind === 'error' && isOne) throw new UsageError(outcome.message);
     progress.clear();
     if (outcome.kind === 'history') adjectives.add(getAdjective(outcome.checked));
-    const verdict = print(outcome, { isJson, isOne, witness: given.witness === true });
+    const verdict = print(outcome, {
+      isJson,
+      isOne,
+      witness: given.witness === true,
+      verbose: given.verbose === true,
+    });
     all.push(verdict);
     // Each kind of check has its reason in another field.
     if (verdict.valid === 'unknown' && mentionsTimeout(JSON.stringify(outcome))) timedOut++;
@@ -232,9 +238,10 @@ interface Style {
   readonly isJson: boolean;
   readonly isOne: boolean;
   readonly witness: boolean;
+  readonly verbose: boolean;
 }
 
-function print(outcome: CheckOutcome, { isJson, isOne, witness }: Style): FileVerdict {
+function print(outcome: CheckOutcome, { isJson, isOne, witness, verbose }: Style): FileVerdict {
   // Programs parse the one-line results of several files, so these are never wrapped.
   const width = (isOne ? knownWidth() : undefined) ?? Infinity;
   const write = (value: unknown, text: () => string): void =>
@@ -256,7 +263,7 @@ function print(outcome: CheckOutcome, { isJson, isOne, witness }: Style): FileVe
     return { path: rechecked.directory, valid: rechecked.valid };
   }
   const { checked } = outcome;
-  write(checked, () => (isOne ? formatDetails(checked, witness) : formatBrief(checked)));
+  write(checked, () => (isOne ? formatDetails(checked, witness, verbose) : formatBrief(checked)));
   return { path: checked.path, valid: checked.valid };
 }
 

@@ -41,6 +41,7 @@ interface TextOptions {
   readonly maxStaleness?: string;
   readonly timeout: string;
   readonly json?: boolean;
+  readonly verbose?: boolean;
 }
 
 export type CheckArguments = TextOptions & Omit<Partial<CheckOptions>, keyof TextOptions>;
@@ -162,7 +163,7 @@ function parseOrder(text: string): readonly number[] {
   const areNumbers = numbers.every((number) => Number.isSafeInteger(number) && number > 0);
   if (areNumbers && new Set(numbers).size === numbers.length) return numbers;
   throw new UsageError(
-    `--transaction-order: "${text}" is not a valid order; expected numbers of transactions from 1, each once, such as 1,3,2`,
+    `--transaction-order: "${text}" is not a valid order; expected distinct transaction numbers, such as 1,3,2`,
   );
 }
 

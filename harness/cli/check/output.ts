@@ -34,6 +34,7 @@ function describeResult(checked: Checked, witness: boolean): Description {
     summary: withheld,
     brief: `(${description.measured})  ${withheld}`,
     evidence: () => [],
+    proof: undefined,
   };
 }
 
@@ -49,7 +50,7 @@ function examinedLines({ valid, examined }: Checked): readonly string[] {
 const displayPath = (path: string): string => (path === STANDARD_INPUT ? 'standard input' : path);
 
 /** One history with its evidence. `witness`: the user asked for an order of the operations. */
-export function formatDetails(checked: Checked, witness = false): string {
+export function formatDetails(checked: Checked, witness = false, verbose = true): string {
   const { valid, notes } = checked;
   const description = describeResult(checked, witness);
   return [
@@ -58,7 +59,7 @@ export function formatDetails(checked: Checked, witness = false): string {
     `  ${description.measured}`,
     ...examinedLines(checked).map((line) => `  ${line}`),
     ...notes.map((note) => `  Note: ${note}`),
-    ...description.evidence(),
+    ...((verbose ? undefined : description.proof) ?? description.evidence()),
   ].join('\n');
 }
 

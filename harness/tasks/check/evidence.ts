@@ -35,6 +35,8 @@ export interface Description {
   /** The text after the verdict and the path, if the history is one of several. */
   readonly brief: string;
   evidence(): readonly string[];
+  /** Replaces `evidence` without `--verbose`, if a few lines prove the violation. */
+  readonly proof?: readonly string[] | undefined;
 }
 
 export function describeLinearizability(result: LinearizableResult): Description {
@@ -44,6 +46,7 @@ export function describeLinearizability(result: LinearizableResult): Description
     summary: summaryOf(result),
     measured,
     brief: `(model ${result.model}, ${result.operations} operations, ${measured})`,
+    proof: result.why === null ? describeProof(wrong) : undefined,
     evidence: () => [
       ...(result.why === null ? describeFirstViolation(wrong) : ['', `${result.why}.`]),
       ...(result.valid === true ? describeWitness(result.keys) : []),
@@ -60,6 +63,21 @@ function describeCost({ keys, algorithm, configurations, tookMs }: LinearizableR
   return `${parts}${formatDuration(tookMs)}, ${who}${tried}`;
 }
 
+/** One sentence and a small table for the first violation. Undefined if the search found no such short proof. */
+function describeProof(wrong: readonly KeyResult[]): string[] | undefined {
+  const first = wrong.at(0);
+  if (first?.diagnosis === undefined || first.core.length === 0 || first.core.length > ROWS_SHOWN)
+    return undefined;
+  const problem = problemOf(first);
+  return [
+    '',
+    [`${problem.title}.`, ...leadLines(problem)].join(' '),
+    ...formatOperations(first.core.map((operation) => row('✗', operation))),
+    '',
+    'Add --verbose for the full explanation.',
+  ];
+}
+
 /** The first key with a violation, and the names of some others. */
 function describeFirstViolation(wrong: readonly KeyResult[]): string[] {
   if (wrong.length === 0) return [];
@@ -71,7 +89,7 @@ function describeFirstViolation(wrong: readonly KeyResult[]): string[] {
   return [
     ...lines,
     '',
-    `The check also fails for ${named.join(', ')}${more}; --only-key shows one key, --json all.`,
+    `More keys did not pass: ${named.join(', ')}${more}; --only-key shows one key, --json all.`,
   ];
 }
 

@@ -204,7 +204,7 @@ function checkTimeUnit(source: CheckSource, history: History): readonly string[]
   const tookNs = (history.at(-1)?.time ?? 0) - (history.at(0)?.time ?? 0);
   if (tookNs >= GAP_MIN * history.length) return [];
   return [
-    `times were read as nanoseconds, so the whole history lasts only ${tookNs} ns; if the unit is different, convert them`,
+    `times were read as nanoseconds, so the history lasts only ${tookNs} ns; if the unit is different, convert them`,
   ];
 }
 

@@ -29,7 +29,7 @@ export function requireSigned(store: string, names: readonly string[]): void {
   for (const path of names.map((name) => resolve(store, name))) {
     if (existsSync(path) && !readFileSync(path, 'utf8').includes(SIGNATURE)) {
       throw new UsageError(
-        `${fromHere(path)} was not written by splitbrain; move the file so that it is not overwritten, or use a different directory`,
+        `${fromHere(path)} was not written by splitbrain and would be overwritten; move the file elsewhere`,
       );
     }
   }

@@ -235,7 +235,7 @@ const CASES: Readonly<Record<string, readonly Case[]>> = {
       json(...timed([...TWICE, ...done(1, 'read', null, 1)], [0, 100, 5000, 5100, 15000, 15100])),
       '--consistency staleness --max-staleness 50ms',
       0,
-      /times were read as nanoseconds, by which all took only 15100 ns/,
+      /times were read as nanoseconds, so the whole history lasts only 15100 ns/,
     ],
   ],
   'entries sorted by something else than their indices': [
@@ -381,7 +381,7 @@ const CASES: Readonly<Record<string, readonly Case[]>> = {
       json(...done(0, 'write', 1), ...done(1, 'read', null, '1')),
       '--model register',
       1,
-      /the number 1 was written, and the text "1" was read/,
+      /the number 1 was written, and the string "1" was read/,
     ],
     [json(...done(0, 'write', '1'), ...done(1, 'read', null, '1')), '--model register', 0],
   ],

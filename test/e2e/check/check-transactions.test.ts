@@ -133,9 +133,9 @@ const CASES: Readonly<Record<string, readonly Case[]>> = {
       edn(...SKEW),
       '--consistency serialisable',
       254,
-      /there is no "serialisable" \(did you mean serializable\?/,
+      /unknown model or level "serialisable" \(did you mean serializable\?/,
     ],
-    [edn(...SKEW), '--consistency serializable,linearizable', 254, /linearizable is no isolation level/],
+    [edn(...SKEW), '--consistency serializable,linearizable', 254, /linearizable is not an isolation level/],
   ],
   "Elle's rarer levels, and speak of them only on request": [
     [edn(...SKEW), '--consistency causal-cerone,monotonic-view,forward-consistent-view', 0],
@@ -182,8 +182,8 @@ const CASES: Readonly<Record<string, readonly Case[]>> = {
   'a question about anomalies': [
     [edn(...SKEW), '--anomalies G1,lost-update', 0, /free of G1,lost-update/],
     [edn(...SKEW), '--anomalies G2', 1, /The history has G2-item\./],
-    [edn(...SKEW), '--anomalies G3', 254, /there is no "G3"/],
-    [edn(...SKEW), '--anomalies G2 --consistency serializable', 254, /leave out --consistency/],
+    [edn(...SKEW), '--anomalies G3', 254, /unknown anomaly "G3"/],
+    [edn(...SKEW), '--anomalies G2 --consistency serializable', 254, /cannot be combined with --consistency/],
   ],
   'transactions that abort, crash or see the past': [
     [
@@ -230,7 +230,7 @@ const CASES: Readonly<Record<string, readonly Case[]>> = {
   ],
   'registers that begin with a value': [
     [edn(...readOf('0'), ...WRITE, ...readOf('1')), '', 1, /T1 read 0 from x, which no .*\n/],
-    [edn(...readOf('0'), ...WRITE), '', 1, /Note: registers were taken to begin with nil; .* --init 0/],
+    [edn(...readOf('0'), ...WRITE), '', 1, /Note: registers were assumed to start as nil; .* --init 0/],
     [edn(...readOf('0'), ...WRITE, ...readOf('1')), '--init 0', 0],
   ],
   'assumptions about registers': [

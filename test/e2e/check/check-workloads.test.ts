@@ -61,7 +61,7 @@ const CASES: Readonly<Record<string, readonly (readonly [string, string, number,
       '--checker counter --init 5',
       0,
     ],
-    [edn(':read', 'nil', '5'), '--checker counter --init five', 254, /--init: expected the number/],
+    [edn(':read', 'nil', '5'), '--checker counter --init five', 254, /--init: expected a number/],
   ],
   'queues with and without a drain': [
     [QUEUE, '--checker total-queue', 2, /1 element did not come out/],
@@ -82,7 +82,7 @@ const CASES: Readonly<Record<string, readonly (readonly [string, string, number,
   'functions with other names': [
     [HITS, '--checker counter', 2, /left out: incr \(1\), get \(1\), ping \(1\)\..*--rename incr=/],
     [HITS, '--checker counter --rename incr=add --rename :get=:read', 2, /left out: ping \(1\)\./],
-    [HITS, `--checker counter ${NAMES}`, 0, /\n {2}Judged: 1 reads?\. Left out: ping \(1\)\.\n/],
+    [HITS, `--checker counter ${NAMES}`, 0, /\n {2}Checked: 1 reads?\. Skipped: ping \(1\)\.\n/],
     [
       HITS,
       `--checker counter ${NAMES} --json`,
@@ -90,17 +90,17 @@ const CASES: Readonly<Record<string, readonly (readonly [string, string, number,
       /"examined":\{"judged":1,.*"f":"ping","count":1,"matters":false/,
     ],
     [HITS, `--checker counter ${NAMES} --init 5`, 1],
-    [HITS, `--model counter ${NAMES}`, 0, /Left out: ping \(1\)/],
+    [HITS, `--model counter ${NAMES}`, 0, /Skipped: ping \(1\)/],
     [HITS, '--model counter', 254, /does not know.*--rename/],
     [HITS, '--consistency sessions', 2, /Note: --rename incr=<name>/],
     // This check runs in a thread.
-    [HITS, `--model counter --consistency sequential ${NAMES}`, 0, /Left out: ping \(1\)/],
+    [HITS, `--model counter --consistency sequential ${NAMES}`, 0, /Skipped: ping \(1\)/],
     [GOOD.replaceAll(':add', ':broadcast'), '--model set', 0],
     [BAD.replaceAll(':add', ':broadcast'), '--model set', 1],
   ],
   'names that are wrong': [
-    [HITS, '--checker counter --rename incr', 254, /--rename: "incr" is no pair of names/],
-    [HITS, '--checker counter --rename incr=', 254, /--rename: "incr=" is no pair of names/],
+    [HITS, '--checker counter --rename incr', 254, /--rename: "incr" is not a pair of names/],
+    [HITS, '--checker counter --rename incr=', 254, /--rename: "incr=" is not a pair of names/],
     [HITS, '--checker counter --rename incr=add,incr=read', 254, /incr cannot become both add and read/],
     [
       HITS,
@@ -146,7 +146,7 @@ const CASES: Readonly<Record<string, readonly (readonly [string, string, number,
       const register = (found: string): string =>
         edn(write, '[[:w :x 1]]') + edn(read, '[[:r :x nil]]', `[[:r :x ${found}]]`);
       return [
-        [lists('[1 2]'), '--checker durability', 0, /Judged: 2 acknowledged writes/],
+        [lists('[1 2]'), '--checker durability', 0, /Checked: 2 acknowledged writes/],
         [lists('[1]'), '--checker durability', 1, /The append of 2 to x was lost/],
         [register('1'), '--checker durability', 0],
         [register('nil'), '--checker durability', 1, /was lost/],
@@ -159,18 +159,18 @@ const CASES: Readonly<Record<string, readonly (readonly [string, string, number,
       edn(':add', '1') + edn(':read', 'nil', '["1"]'),
       '--checker set',
       1,
-      /the number 1 was written, and the text "1"/,
+      /the number 1 was written, and the string "1"/,
     ],
     [GOOD, '--checker bank', 254, /operation 5: expected a read to return balances by account, got #\{2,1\}/],
     [GOOD, '--checker unique-ids', 2, /left out: add \(2\), read \(1\)\./],
   ],
   'options that do not belong together': [
-    [GOOD, '--checker set --model set', 254, /--checker set has rules of its own, so it excludes --model/],
+    [GOOD, '--checker set --model set', 254, /--checker set cannot be combined with --model/],
     [
       GOOD,
       '--checker set --consistency linearizable',
       254,
-      /excludes --consistency: leave out one of the two/,
+      /cannot be combined with --consistency; remove one of them/,
     ],
     [
       GOOD,
@@ -229,7 +229,7 @@ describe('splitbrain check --checker', () => {
     assert.equal(text?.code, 1);
     assert.match(
       text?.stdout ?? '',
-      /^valid {6}\S+run .*\nNOT valid {2}\S+bad\.edn .*1 lost\.\n2 files: 1 valid, 1 NOT\n$/,
+      /^valid {6}\S+run .*\nNOT valid {2}\S+bad\.edn .*1 lost\.\n2 files: 1 valid, 1 failed\n$/,
     );
     const [first, second] = (json?.stdout ?? '')
       .trim()

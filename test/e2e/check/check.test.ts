@@ -41,7 +41,7 @@ describe('splitbrain check', () => {
     assert.equal(code, 1);
     assert.match(
       stdout,
-      /^NOT linearizable {2}\S+bad\.jsonl .*\nlinearizable {6}\S+good\.jsonl .*\n2 files: 1 linearizable, 1 NOT\n$/,
+      /^NOT linearizable {2}\S+bad\.jsonl .*\nlinearizable {6}\S+good\.jsonl .*\n2 files: 1 linearizable, 1 failed\n$/,
     );
   });
 
@@ -74,7 +74,7 @@ describe('splitbrain check', () => {
     assert.match(alone.stdout, /good\.jsonl: linearizable\n/);
     const all = await splitbrain(['check', join(directory.path, '**/{good,bad}*'), '--model', 'register']);
     assert.equal(all.code, 1);
-    assert.match(all.stdout, /\n2 files: 1 linearizable, 1 NOT\n$/);
+    assert.match(all.stdout, /\n2 files: 1 linearizable, 1 failed\n$/);
     rmSync(only, { recursive: true });
     const none = await splitbrain(['check', join(directory.path, '*.tsv')]);
     assert.equal(none.code, 254);
@@ -127,7 +127,7 @@ describe('splitbrain check', () => {
       ['NOT linearizable', '2.jsonl'],
       ['linearizable', '3.jsonl'],
     ]);
-    assert.match(stdout, /\n4 files: 2 linearizable, 1 NOT, 1 not read\n$/);
+    assert.match(stdout, /\n4 files: 2 linearizable, 1 failed, 1 not read\n$/);
     assert.match(stderr, /0\.jsonl: holds no operations/);
   });
 
@@ -186,7 +186,7 @@ describe('splitbrain check', () => {
       both.stdout,
       /^NOT session-consistent {2}\S+backwards\.jsonl .*\nsession-consistent {6}\S+good/,
     );
-    assert.match(both.stdout, /\n2 files: 1 session-consistent, 1 NOT\n$/);
+    assert.match(both.stdout, /\n2 files: 1 session-consistent, 1 failed\n$/);
     const launcher = join(ROOT, 'harness/cli/splitbrain.js');
     const args = [launcher, 'check', '-', '--consistency', 'sessions'];
     const input = formatHistory(history(...backwards), 'jsonl');

@@ -19,19 +19,19 @@ const SITUATIONS: Record<string, Situation> = {
     ...old,
     more: { oldFailures: undefined },
     ...red,
-    says: /Old failure .* It blocks, because oldFailures is not 'report'/,
+    says: /Old failure .* It still fails the suite, because oldFailures is not 'report'/,
   },
   'a new failure behind an old one': {
     before: ['late'],
     after: ['late', 'lost'],
     ...red,
-    says: /New in part: the base did not show "answers: lost"/,
+    says: /Partly new: the base commit did not show "answers: lost"/,
   },
   'a failure that may come from a new dependency': {
     ...old,
     files: { 'package-lock.json': '{}' },
     ...red,
-    says: /Not tried on the base: package-lock.json has changed; give the configuration a baseSetup/,
+    says: /Not rerun on the base commit: package-lock.json has changed; give the configuration a baseSetup/,
   },
   'an old failure on a base that installs its own dependencies': {
     ...old,
@@ -45,7 +45,7 @@ const SITUATIONS: Record<string, Situation> = {
     ...old,
     files: {},
     ...red,
-    says: /the base is the very code that is tested/,
+    says: /the base commit is identical to the code under test/,
   },
 };
 

@@ -14,23 +14,35 @@ const SITUATIONS: Record<string, Expected & { stores: string }> = {
   'all shards': { stores: 'a b', code: 0, junit: ['passed'], says: /6 runs in 2 shards/ },
   'a missing shard': { stores: 'a', ...whole, says: /Missing: shard 2 of 2/ },
   'no shard at all': { stores: 'nowhere', code: 2, junit: ['error'], says: /nothing was tested/ },
-  'a shard that was cut off': { stores: 'a cut', ...whole, says: /Cut off .*: shard 2 of 2/ },
+  'a shard that was cut off': { stores: 'a cut', ...whole, says: /Incomplete .*: shard 2 of 2/ },
   'a shard that was cut off and repeated': {
     stores: 'a cut b',
     code: 0,
     junit: ['passed'],
     says: /Started more than once: shard 2 of 2.* 6 runs/,
   },
-  'a journal that has lost a line': { stores: 'a damaged', ...whole, says: /Cut off .*: shard 2 of 2/ },
-  'a journal that cannot be read': { stores: 'a b junk', ...whole, says: /A journal cannot be read/ },
-  'a shard of another commit': { stores: 'a earlier', ...whole, says: /From another commit: shard 2 of 2/ },
+  'a journal that has lost a line': { stores: 'a damaged', ...whole, says: /Incomplete .*: shard 2 of 2/ },
+  'a journal that cannot be read': {
+    stores: 'a b junk',
+    ...whole,
+    says: /The results file of a shard cannot be read/,
+  },
+  'a shard of another commit': {
+    stores: 'a earlier',
+    ...whole,
+    says: /Run on a different commit: shard 2 of 2/,
+  },
   'only shards of another commit': {
     stores: 'earlier',
     code: 2,
     junit: ['error'],
-    says: /From another commit/,
+    says: /Run on a different commit/,
   },
-  'a shard of another plan': { stores: 'a b night', ...whole, says: /From another plan: shard 2 of 2/ },
+  'a shard of another plan': {
+    stores: 'a b night',
+    ...whole,
+    says: /Run with different settings: shard 2 of 2/,
+  },
   'a violation and a missing shard': {
     stores: 'failed',
     code: 1,
@@ -62,7 +74,10 @@ describe('splitbrain merge', () => {
       project.write('answers.ts', `export default ['${answer}'];`);
       const result = await project.run(`suite --jobs 1 --shard ${words}`);
       assert.equal(result.code, code, result.stdout + result.stderr);
-      assert.match(result.stdout.replaceAll(/\s+/g, ' '), /Only the merge of all shards is a verdict/);
+      assert.match(
+        result.stdout.replaceAll(/\s+/g, ' '),
+        /Run `splitbrain merge` on all shards for the final verdict/,
+      );
     };
     project.git('commit', '--quiet', '--all', '--message', 'import the answers');
     await shard('2/2 --out earlier');

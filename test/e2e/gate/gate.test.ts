@@ -44,7 +44,7 @@ const SITUATIONS: Record<string, Expected & { tests: object[]; more?: object; an
     tests: [QUICK, { ...QUICK, variant: 'unclear' }],
     code: 2,
     junit: ['error', 'passed'],
-    says: /No verdict in 2 of 2 runs: No answer is clear. npx splitbrain explore .* --seeds (\d+)\.\.\1/,
+    says: /Unknown verdict in 2 of 2 runs: No answer is clear. npx splitbrain explore .* --seeds (\d+)\.\.\1/,
   },
   'a few runs without a verdict': {
     tests: [{ ...QUICK, variant: 'moody', runs: 12, seed: 1 }],
@@ -63,7 +63,7 @@ const SITUATIONS: Record<string, Expected & { tests: object[]; more?: object; an
     answers: ['random'],
     code: 254,
     junit: ['error'],
-    says: /REFUSED .* It cannot be run/,
+    says: /REFUSED .* The test cannot be run/,
   },
   'a budget that ends before all runs': {
     tests: [{ ...QUICK, runs: 1_000_000 }],
@@ -77,7 +77,7 @@ const SITUATIONS: Record<string, Expected & { tests: object[]; more?: object; an
     more: { budget: '0.001ms' },
     code: 2,
     junit: ['error', 'error', 'error'],
-    says: /There was no time for it/,
+    says: /The time budget ran out before this test started/,
   },
   'a known failure': {
     tests: [late],
@@ -98,7 +98,7 @@ const SITUATIONS: Record<string, Expected & { tests: object[]; more?: object; an
     more: known(undefined, '2999-01-01'),
     code: 0,
     junit: ['passed'],
-    says: /"answers: late" of oracle did not show in 2 runs/,
+    says: /"answers: late" of oracle did not occur in 2 runs/,
   },
   'another failure of the same claim, in the same runs as a known one': {
     tests: [QUICK],
@@ -121,7 +121,7 @@ describe('splitbrain suite', () => {
       const env = { DOCKER_HOST: `unix://${join(project.path, 'no-engine.sock')}` };
       await project.assertGate('suite --jobs 1 --seed 1', expected, { env });
       if (situation.startsWith('a few'))
-        assert.match(project.read('store/summary.md'), /and \d had no verdict/);
+        assert.match(project.read('store/summary.md'), /and \d had an unknown verdict/);
     });
   }
 

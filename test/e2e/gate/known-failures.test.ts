@@ -22,7 +22,7 @@ describe('a known failure', () => {
       /Failure \S+ \S+ no node has nine/,
     ],
     ['early error', [`${ERROR} [cache … is cold]`], 'late error', /Failure .* \[the index is corrupt\]/],
-    ['early error', [ERROR], 'late error', /fits several messages/],
+    ['early error', [ERROR], 'late error', /matches several different failures/],
     ['reads the copy', WRONG_READS, 'forgets', LOSS],
   ])
     it(`should excuse "${old}" as ${known[0]}, and not hide "${fresh}"`, async () => {

@@ -61,12 +61,12 @@ describe('splitbrain suite --kubernetes', () => {
     [{ kubernetes: '/tests' }, /expected <context>\/<namespace>/],
     [{ kubernetes: 'othr/tests' }, /no context "othr" \(did you mean other\?\)/],
     [{ image: undefined }, /needs --image/],
-    [{ shards: '0' }, /--shards: expected a whole number/],
+    [{ shards: '0' }, /--shards: expected an integer/],
     [{ base: 'main' }, /--base: pods have no git history/],
-    [{ lastFailed: true }, /--last-failed: pods lack your store/],
-    [{ shard: '1/2' }, /--shard: each pod gets its own/],
+    [{ lastFailed: true }, /--last-failed: pods cannot read your previous results/],
+    [{ shard: '1/2' }, /--shard: cannot be combined with --kubernetes/],
     [{ profile: 'nigth' }, /--profile: .*night/],
-    [{ profile: 'containers' }, /pods have no Docker engine, and "real" needs one/],
+    [{ profile: 'containers' }, /pods cannot use Docker, and "real" needs it/],
   ] as const)
     it(`should refuse with ${String(message)}`, () => assertRefused(options, message));
 

@@ -1,14 +1,15 @@
 /** Makes the page of the API from the declarations of everything that the package's entry points export. */
 import ts from 'typescript';
-import { type Export, exportsOf } from './exports.ts';
+import { type Export, listExports } from './exports.ts';
+import { formatTable, listFields } from './fields.ts';
 import { wrap } from './wrap.ts';
 
 const HEAD = `# API
 
 <!-- Written by "npm run reference" from the types. Do not edit. -->
 
-Every exported name, with the first sentence of its comment. Your editor shows the rest.
-\`splitbrain list\` describes the workloads and the faults.`;
+Every exported name, with the first sentence of its comment, and the fields of every exported object type.
+[Workloads](workloads.md) lists the operations and options of each workload.`;
 
 const KINDS = ['Functions', 'Classes', 'Values', 'Types'] as const;
 
@@ -16,19 +17,41 @@ const KINDS = ['Functions', 'Classes', 'Values', 'Types'] as const;
 const SHORT = 44;
 
 /** `entries` has the source file for each name that can be imported. */
-export function apiPage(entries: ReadonlyMap<string, string>): string {
+export function apiPage(program: ts.Program, entries: ReadonlyMap<string, string>): string {
   const contents = [...entries.keys()].map((name) => `[${name}](#${name.replace('/', '')})`);
-  const sections = [...entries].flatMap(([name, path]) => [`## ${name}`, ...groups(exportsOf(path))]);
+  const described = new Set<ts.Node>();
+  const sections = [...entries].flatMap(([name, path]) => {
+    const exports = listExports(program, path).sort((a, b) => a.name.localeCompare(b.name, 'en'));
+    const listed: Export[] = [];
+    const tables = exports.flatMap((each) => {
+      const table = described.has(each.declaration) ? [] : describeType(program.getTypeChecker(), each);
+      described.add(each.declaration);
+      if (table.length === 0) listed.push(each);
+      return table;
+    });
+    return [`## ${name}`, ...groups(listed), ...tables];
+  });
   return `${[HEAD, wrap(contents.join(', ')), ...sections].join('\n\n')}\n`;
+}
+
+/** A section for a type that has fields; otherwise nothing. */
+function describeType(checker: ts.TypeChecker, { name, declaration }: Export): string[] {
+  const rows =
+    kindOf(declaration) === 'Types' ? listFields(checker, checker.getTypeAtLocation(declaration)) : [];
+  if (rows.length === 0) return [];
+  return [
+    `### ${name}`,
+    wrap(firstSentence(declaration)),
+    formatTable(['field', 'type', 'description'], rows),
+  ].filter(Boolean);
 }
 
 /** A list for each kind. The names without a comment share its last item. */
 function groups(exports: readonly Export[]): string[] {
-  const sorted = exports.toSorted((a, b) => (a.name.toLowerCase() < b.name.toLowerCase() ? -1 : 1));
   return KINDS.flatMap((kind) => {
     const items: string[] = [];
     const bare: string[] = [];
-    for (const each of sorted.filter(({ declaration }) => kindOf(declaration) === kind)) {
+    for (const each of exports.filter(({ declaration }) => kindOf(declaration) === kind)) {
       const sentence = firstSentence(each.declaration);
       if (sentence === '') bare.push(`\`${signature(each)}\``);
       else items.push(`\`${signature(each)}\`: ${sentence}`);

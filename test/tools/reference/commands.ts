@@ -64,14 +64,21 @@ function section(command: Command, described: Described): string {
 /** The arguments and the given options, laid out as in the help. */
 function table(command: Command, options: readonly Option[]): string {
   const help = Object.assign(command.createHelp(), { helpWidth: COLUMNS });
-  const rows = [
-    ...help
+  const width = help.padWidth(command, help);
+  const item = (term: string, text: string): string => help.formatItem(term, width, text, help);
+  const groups = help.groupItems([...options], [...options], (each) => each.helpGroupHeading ?? 'Options:');
+  return [
+    help
       .visibleArguments(command)
-      .map((each) => [help.argumentTerm(each), help.argumentDescription(each)]),
-    ...options.map((each) => [help.optionTerm(each), help.optionDescription(each)]),
-  ];
-  const width = Math.max(...rows.map(([term]) => term.length));
-  return rows.map(([term, description]) => help.formatItem(term, width, description, help)).join('\n');
+      .map((each) => item(help.argumentTerm(each), help.argumentDescription(each))),
+    ...[...groups].map(([heading, group]) => [
+      heading,
+      ...group.map((each) => item(help.optionTerm(each), help.optionDescription(each))),
+    ]),
+  ]
+    .map((lines) => lines.join('\n'))
+    .filter(Boolean)
+    .join('\n\n');
 }
 
 /** The paragraphs that follow the options in the help, except the examples. */

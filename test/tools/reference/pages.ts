@@ -4,6 +4,8 @@ import { join } from 'node:path';
 import { program } from '../../../harness/cli/main.ts';
 import { apiPage } from './api.ts';
 import { commandsPage } from './commands.ts';
+import { compile } from './exports.ts';
+import { workloadsPage } from './workloads.ts';
 
 export const ROOT = join(import.meta.dirname, '../../..');
 
@@ -22,9 +24,11 @@ export function entryPoints(): Map<string, string> {
 }
 
 const commandLine = await program();
+const compiled = compile([...entryPoints().values()]);
 
 /** What makes the text of each page, by its path. */
 export const PAGES: Readonly<Record<string, () => string>> = {
   'docs/reference/commands.md': () => commandsPage(commandLine),
-  'docs/reference/api.md': () => apiPage(entryPoints()),
+  'docs/reference/api.md': () => apiPage(compiled, entryPoints()),
+  'docs/reference/workloads.md': () => workloadsPage(compiled, entryPoints()),
 };

@@ -13,6 +13,18 @@ describe('the reference', () => {
     });
   }
 
+  for (const [page, heading, row] of [
+    ['api', 'Claim', /`needs\?` \| `Need\[\]` \| \w/],
+    ['api', 'CheckContext', /`logs\??` \|/],
+    ['api', 'SuiteTest', /`timeLimit\?` \| `string.* \| how long/],
+    ['workloads', 'queue', /`dequeue` \|.*`redeliveryMs` \| `number`/s],
+    ['workloads', 'Maelstrom broadcast', /`topology` \| .*"grid"/],
+  ] as const)
+    it(`should list the fields of ${heading}`, () => {
+      const sections = read(`docs/reference/${page}.md`).split(/^#+ /m);
+      assert.match(sections.find((text) => text.startsWith(`${heading}\n`)) ?? '', row);
+    });
+
   it('should name every value that Node finds in an entry point', async () => {
     const sections = read('docs/reference/api.md').split(/^## /m);
     for (const [entry, source] of entryPoints()) {

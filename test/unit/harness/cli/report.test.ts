@@ -56,7 +56,7 @@ describe('splitbrain report', () => {
       `${join(store, 'index.html')}\n${join(store, 'summary.md')}\n`,
     );
     await assert.rejects(run(store, '--format', 'junit'), /--format is for a single run/);
-    await assert.rejects(run(directory, '--baseline', store), /--baseline is for a store/);
+    await assert.rejects(run(directory, '--baseline', store), /--baseline is for a directory of runs/);
   });
 
   it('should say where the page is when nothing here can open it', async () => {
@@ -81,7 +81,7 @@ describe('splitbrain report', () => {
     const cases: [args: string[], expected: RegExp][] = [
       [[directory, '--format', 'pdf'], /--format: there is no report "pdf"; there are html, junit/],
       [[join(directory, 'nowhere')], /not the directory of a run/],
-      [[directory, '--format', 'junit', '--open'], /--open needs the page; add html/],
+      [[directory, '--format', 'junit', '--open'], /--open needs the HTML report; add html/],
     ];
     for (const [args, expected] of cases) {
       await assert.rejects(

@@ -37,7 +37,7 @@ describe('plan', () => {
   it('should read numbers and durations, and nothing else', () => {
     assert.equal(wholeNumber('--nodes', '3', 1), 3);
     for (const text of ['0', '-1', '1.5', 'x', '', ' '])
-      assert.throws(() => wholeNumber('--nodes', text, 1), /--nodes: expected a whole number of at least 1/);
+      assert.throws(() => wholeNumber('--nodes', text, 1), /--nodes: expected an integer of at least 1/);
     assert.equal(duration('--interval', '250ms'), 250);
     for (const text of ['0s', 'soon', '']) assert.throws(() => duration('--interval', text), /--interval/);
     assert.deepEqual([countClients('10', 5), countClients('2n', 5)], [10, 10]);
@@ -125,7 +125,7 @@ describe('plan', () => {
     for (const [reference, progressLimit, message] of [
       ['raft', '5s', /--progress-limit: expected at least twice the --operation-timeout of 3s, got "5s"/],
       ['raft', 'soon', /--progress-limit: expected a duration such as/],
-      [CHECKED, '10s', /--progress-limit: .* checked must claim progress .*; leave the option out/],
+      [CHECKED, '10s', /--progress-limit: .* checked must claim progress .*; remove the option/],
     ] as const)
       await assert.rejects(prepare(reference, { ...OPTIONS, progressLimit }), {
         name: 'UsageError',

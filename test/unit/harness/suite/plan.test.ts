@@ -31,11 +31,11 @@ describe('the plan of a suite', () => {
     (await plan(config, selection)).entries.map(({ name }) => name);
 
   const MISTAKES: [object, RegExp][] = [
-    [{ tests: [] }, /^c.ts: tests: expected a list with a test at least/],
+    [{ tests: [] }, /^c.ts: tests: expected a list with at least one test/],
     [{ test: [RAFT] }, /^c.ts: there is no option "test" \(did you mean tests\?\)/],
     [{ tests: [RAFT], budget: 600 }, /^c.ts: budget: expected a duration such as '30s' or '10m', got 600/],
     [{ tests: [{ ...RAFT, 'time-limit': '1s' }] }, /^c.ts: tests\[0\]: .*did you mean timeLimit/],
-    [{ tests: [{ ...RAFT, runs: 0 }] }, /^c.ts: tests\[0\].runs: expected a whole number from 1/],
+    [{ tests: [{ ...RAFT, runs: 0 }] }, /^c.ts: tests\[0\].runs: expected an integer from 1/],
     [{ tests: [{ ...RAFT, nemesis: [] }] }, /^c.ts: tests\[0\].nemesis: .* not empty/],
     [{ tests: [{ ...RAFT, profiles: ['nite'] }] }, /^c.ts: tests\[0\].profiles: there is no profile "nite"/],
     [{ tests: [{ target: 'rafd' }] }, /^c.ts: tests\[0\].target: .*did you mean raft/],
@@ -48,13 +48,16 @@ describe('the plan of a suite', () => {
       /^c.ts: tests\[0\].recoveryLimit: .*twice the operationTimeout/,
     ],
     [{ tests: [{ target: 'raft', shrink: '1s' }] }, /^c.ts: tests\[0\].shrink: .*add runtime: 'sim'/],
-    [{ tests: [{ ...RAFT, search: true, interval: '1s' }] }, /^c.ts: tests\[0\].interval: a search draws/],
+    [
+      { tests: [{ ...RAFT, search: true, interval: '1s' }] },
+      /^c.ts: tests\[0\].interval: cannot be combined with search/,
+    ],
     [{ tests: [RAFT, { ...RAFT, runs: 3 }] }, /^c.ts: tests\[1\]: "raft on sim" is in tests\[0\] already/],
     [{ tests: [RAFT], durations: 'none.json' }, /none.json: there is no such file/],
     [{ tests: [RAFT], knownFailures: [{ ...KNOWN, failure: 'linearizable' }] }, /failure: .*a whole claim/],
     [
       { tests: [RAFT], knownFailures: [{ ...KNOWN, expires: '2027-02-30' }] },
-      /\[0\].expires: expected its last day/,
+      /\[0\].expires: expected an expiry date/,
     ],
     [
       { tests: [RAFT], knownFailures: [{ ...KNOWN, reason: undefined }] },

@@ -63,10 +63,10 @@ describe('options of splitbrain check', () => {
       { ...workload, group: '2' },
       /--group has no effect with --checker set-full, only with --checker long-/,
     );
-    refused({ ...workload, model: 'set' }, /--checker set-full has rules of its own, so it excludes --model/);
+    refused({ ...workload, model: 'set' }, /--checker set-full cannot be combined with --model/);
     refused(
       { ...workload, consistency: 'sessions' },
-      /so it excludes --consistency: leave out one of the two/,
+      /cannot be combined with --consistency; remove one of them/,
     );
     refused({ checker: 'long-fork', consistency: undefined, group: 'all' }, /--group: "all" is not a number/);
     refused(

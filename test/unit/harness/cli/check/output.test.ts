@@ -19,13 +19,13 @@ describe('many results', () => {
   it('should be summed up in a line', () => {
     assert.equal(formatTotals(some(3, true)), '3 files: 3 linearizable');
     const all = [...some(1, true), ...some(2, false), ...some(1, 'unknown'), ...some(1, undefined)];
-    assert.equal(formatTotals(all), '5 files: 1 linearizable, 2 NOT, 1 unknown, 1 not read');
+    assert.equal(formatTotals(all), '5 files: 1 linearizable, 2 failed, 1 unknown, 1 not read');
   });
 
   it('should be named after the question', () => {
     assert.equal(
       formatTotals([...some(2, true), ...some(1, false)], 'sequentially consistent'),
-      '3 files: 2 sequentially consistent, 1 NOT',
+      '3 files: 2 sequentially consistent, 1 failed',
     );
     assert.equal(formatTotals(some(3, true), '2-atomic'), '3 files: 3 2-atomic');
   });
@@ -33,8 +33,8 @@ describe('many results', () => {
   it('should name the bad ones again if there are more lines than on a screen', () => {
     const lines = formatTotals([...some(118, true), ...some(1, false), ...some(1, 'unknown')]).split('\n');
     assert.deepEqual(lines, [
-      '120 files: 118 linearizable, 1 NOT, 1 unknown',
-      '  NOT       false-0',
+      '120 files: 118 linearizable, 1 failed, 1 unknown',
+      '  failed    false-0',
       '  unknown   unknown-0',
     ]);
     assert.equal(formatTotals(some(100, false)).split('\n').at(-1), '  … and 92 more');
@@ -81,7 +81,7 @@ describe('one result', () => {
   const LOST = [...alone(0, 'write', 1), ...alone(0, 'write', 2), ...alone(1, 'read', null, 1)];
   const KEPT = [...alone(0, 'write', 1), ...alone(0, 'write', 2), ...alone(1, 'read', null, 2)];
 
-  it('should show the operations that are impossible by themselves, and where the longest order ends', async () => {
+  it('should show the operations that are impossible by themselves, and where the longest valid order ends', async () => {
     const text = await inWords(LOST);
     assert.match(text, /^x\.jsonl: NOT linearizable\n/);
     assert.match(text, /missed write 2, .* Expected 2, got 1\.$/m);
@@ -89,14 +89,22 @@ describe('one result', () => {
       text,
       /The history is not linearizable\. .* in the state 2\. 2 of the 3 operations shown are impossible/,
     );
-    assert.match(text, /\n {2}Impossible by themselves:\n.*process.*\n {2}✗ {2}0 {8}write 2/);
+    assert.match(text, /\n {2}These operations have no valid order:\n.*process.*\n {2}✗ {2}0 {8}write 2/);
     assert.match(
       text,
-      /\n {2}Where the longest order ends:\n[^]* {2}✗ {2}1 +read → 1 +4–5 +not allowed in the state 2$/,
+      /\n {2}Where the longest valid order ends:\n[^]* {2}✗ {2}1 +read → 1 +4–5 +not allowed in the state 2$/,
     );
     const kept = await inWords(KEPT);
     assert.match(kept, /^x\.jsonl: linearizable\n {2}Linearizable: 3 operations/);
-    assert.doesNotMatch(kept, /Impossible|longest/);
+    assert.doesNotMatch(kept, /no valid order|longest/);
+  });
+
+  it('should show one sentence and one table without --verbose', async () => {
+    const result = await checkLinearizable(history(...LOST), { model: 'register', explainMs: 1000 });
+    const checked = { path: 'x', notes: [], consistency: 'linearizable', valid: result.valid, result };
+    const text = formatDetails(checked, false, false);
+    assert.match(text, /got 1\.\n\n.*process.*\n.*write 2.*\n.*read → 1.*\n\nAdd --verbose .*$/);
+    assert.match(formatDetails(checked, false, true), /longest valid order/);
   });
 
   it('should tell why it is undecided, without empty tables', async () => {

@@ -50,7 +50,7 @@ describe('the evidence of a checked file', () => {
       const checked = await check(...write, ...read);
       assert.deepEqual([checked.valid, checked.examined?.judged], [true, 1]);
       for (const text of [formatDetails(checked), formatBrief(checked)])
-        assert.match(text, /Judged: 1 .*\. Left out: nothing\./);
+        assert.match(text, /Checked: 1 .*\.$/m);
     });
   }
 });

@@ -59,7 +59,7 @@ describe('questions about a history', () => {
     assert.equal(lost.valid, 'unknown');
     assert.match(
       formatDetails(lost),
-      /undecided[^]*\nThe longest order that was found has \d+ operations\.$/,
+      /undecided[^]*\nThe longest valid order that was found has \d+ operations\.$/,
     );
     assert.equal((await check('sequential', hard, { model: 'register' })).valid, false);
   });
@@ -81,8 +81,8 @@ describe('questions about a history', () => {
       /\n {2}read your writes {5}NOT together with monotonic writes\n {2}monotonic reads {6}kept\n/,
     );
     assert.match(text, /read → 1 {3}6–7 {4}so \d before 1: read your writes/);
-    assert.match(formatDetails(initial), /NOT session-consistent\n[^]*read your writes {5}BROKEN\n/);
-    assert.doesNotMatch(formatDetails(other), /BROKEN|NOT/);
+    assert.match(formatDetails(initial), /NOT session-consistent\n[^]*read your writes {5}VIOLATED\n/);
+    assert.doesNotMatch(formatDetails(other), /VIOLATED|NOT/);
   });
 
   it('should accept reads that are late by one version at most', async () => {
@@ -122,7 +122,7 @@ describe('questions about a history', () => {
     assert.equal(garbage.valid, false);
     assert.match(
       formatDetails(garbage),
-      /No Δ is enough: [^]*✗ {2}1 {8}read → 9 {3}6–7 {4}no write of this value/,
+      /No Δ is enough: [^]*✗ {2}1 {8}read → 9 {3}6–7 {4}read before any write of this value/,
     );
   });
 
@@ -148,7 +148,7 @@ describe('questions about a history', () => {
     );
     const silent = await check('sessions', path, { init: '0' });
     assert.deepEqual([silent.valid, silent.notes.length], [true, 1]);
-    assert.match(silent.notes.join(' '), /returned nil \(1\) were left out/);
+    assert.match(silent.notes.join(' '), /returned nil \(1\) were skipped/);
     assert.equal((await check('sessions', path, { init: 'null' })).valid, false);
   });
 
@@ -176,7 +176,7 @@ describe('questions about a history', () => {
         assert.deepEqual([result.valid, result.result], ['unknown', null]);
         assert.match(
           formatDetails(result),
-          /history\.jsonl: unknown\n {2}Undecided: the time was up, and the check/,
+          /history\.jsonl: unknown\n {2}The check was stopped because the time was up/,
         );
       }
       const { kind, message } = await thread.run({ kind: 'history', path: join(directory, 'none') });

@@ -182,7 +182,8 @@ describe('a table without a final line end', () => {
       assert.equal(await verdict(table), true);
       for (let end = table.lastIndexOf('\n') + 1; end < table.length; end++) {
         const { valid, withheld } = await checkText(table.slice(0, end));
-        if (valid !== true) assert.match(withheld ?? table.slice(0, end), /line 4, which has no line end/);
+        if (valid !== true)
+          assert.match(withheld ?? table.slice(0, end), /line 4, which has no trailing newline/);
       }
     }
   });

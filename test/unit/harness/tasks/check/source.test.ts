@@ -79,7 +79,7 @@ describe('checkFile', () => {
     assert.deepEqual([strict.result.operations, silent.result.operations], [3, 2]);
     assert.match(
       silent.notes.join(' '),
-      /returned nil \(1\) were left out: where a register begins with 0, nil means/,
+      /returned nil \(1\) were skipped: where a register begins with 0, nil means/,
     );
     const ours = await checkFile(file('y.jsonl', REGISTER, 'jsonl'), { model: 'register', init: '0' });
     assert.equal(ours.result.valid, false, 'our own histories mean what they say');
@@ -95,7 +95,7 @@ describe('checkFile', () => {
     const path = file('long.json', [...writes.flat(), ...alone(3, 'read', null, null)], 'jepsen-json');
     const silent = await checkFile(path, { model: 'register', init: '0' });
     assert.deepEqual([silent.valid, silent.result.operations], [true, 39_999]);
-    assert.match(silent.notes.join(' '), /returned nil \(2\) were left out/);
+    assert.match(silent.notes.join(' '), /returned nil \(2\) were skipped/);
     assert.equal((await checkFile(path, { model: 'register' })).valid, false);
   });
 

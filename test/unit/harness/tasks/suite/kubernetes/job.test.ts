@@ -93,7 +93,7 @@ describe('a job on Kubernetes', () => {
       replace(RUNNING, damage(shard().run(false).run(true).log));
       const { code, problems } = await follow();
       assert.equal(code, 2);
-      assert.match(problems, /^Shard 1 counts as cut off: results of the pod first were lost/);
+      assert.match(problems, /^Shard 1 is incomplete: results of the pod first were lost/);
     });
 
   it('should not be green after a pod that it has never seen', async () => {

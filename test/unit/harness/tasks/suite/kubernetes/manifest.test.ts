@@ -54,7 +54,10 @@ describe('the manifest of a job', () => {
   for (const [yaml, message] of [
     ['spec: [', /cannot read .*pod\.yaml/],
     ['tolerations: []', /pod\.yaml: expected "metadata" and "spec"/],
-    ['spec: { restartPolicy: OnFailure }', /spec\.restartPolicy: a restart would be a silent retry/],
+    [
+      'spec: { restartPolicy: OnFailure }',
+      /spec\.restartPolicy: restarting a container could hide a failure/,
+    ],
     ['spec: { containers: [{ name: main }] }', /spec\.containers\[0\]\.name: expected "shard"/],
     ['spec: { containers: [{ name: shard, command: ["true"] }] }', /command: splitbrain sets the command/],
   ] as const)
