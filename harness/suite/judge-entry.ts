@@ -153,7 +153,7 @@ function doubtOf({ entry, runs, noTime }: EntryEvidence): Ruling | undefined {
   const [{ reason, seeds }] = unjudged.reasons;
   const part = unjudged.untested.at(0);
   const words = part
-    ? `The verdict is unknown for all ${plural(part.runs, 'run')} with ${part.part}.`
+    ? `The verdict is unknown for the ${plural(part.runs, 'run')} with ${part.part}.`
     : `Unknown verdict in ${unjudged.runs} of ${plural(runs.length, 'run')}: ${reason}`;
   return { state, words, command: commandFor(entry, (part?.seeds ?? seeds)[0]) };
 }

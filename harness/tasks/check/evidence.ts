@@ -175,7 +175,7 @@ function describeGuarantee(guarantee: Guarantee, { guarantees, conflicts }: Sess
   const others = new Set(together.flatMap((conflict) => conflict.guarantees));
   others.delete(guarantee);
   if (valid === false || others.size === 0) return KEPT[`${valid}`];
-  return `NOT together with ${[...others].join(', ')}`;
+  return `conflicts with ${[...others].join(', ')}`;
 }
 
 export function describeTwoAtomicity({ keys }: TwoAtomicityResult): readonly string[] {

@@ -157,7 +157,7 @@ describe('splitbrain suite', () => {
     await project.assertGate('suite --last-failed', {
       code: 0,
       junit: ['passed'],
-      says: /left out 2 entries.* 3 runs/,
+      says: /skipped 2 entries.* 3 runs/,
     });
     const junit = ['passed', 'passed', 'passed'] as const;
     await project.assertGate('suite --jobs 1 --out mended', { code: 0, junit, says: /2 passed/ });

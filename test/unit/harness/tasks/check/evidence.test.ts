@@ -41,7 +41,7 @@ describe('the evidence of a checked file', () => {
         assert.deepEqual([checked.valid, checked.examined?.judged], ['unknown', 0]);
         for (const text of [formatDetails(checked), formatBrief(checked)]) {
           assert.equal(text.split(checked.examined?.remedy ?? 'a remedy').length, 2, text);
-          assert.doesNotMatch(text, /Judged/);
+          assert.doesNotMatch(text, /Checked:/);
         }
       }
     });

@@ -78,11 +78,11 @@ describe('questions about a history', () => {
     const initial = await check('sessions', file(thenRead(null, 0)));
     assert.match(
       text,
-      /\n {2}read your writes {5}NOT together with monotonic writes\n {2}monotonic reads {6}kept\n/,
+      /\n {2}read your writes {5}conflicts with monotonic writes\n {2}monotonic reads {6}holds\n/,
     );
     assert.match(text, /read → 1 {3}6–7 {4}so \d before 1: read your writes/);
     assert.match(formatDetails(initial), /NOT session-consistent\n[^]*read your writes {5}VIOLATED\n/);
-    assert.doesNotMatch(formatDetails(other), /VIOLATED|NOT/);
+    assert.doesNotMatch(formatDetails(other), /VIOLATED|NOT|conflicts/);
   });
 
   it('should accept reads that are late by one version at most', async () => {

@@ -153,9 +153,9 @@ describe('a job on Kubernetes', () => {
       await assert.rejects(follow({ startTimeoutMs: 20 }), { name, message });
     });
 
-  it('should give up on a cluster that has stopped answering', async () => {
+  it('should give up on a cluster that has stopped responding', async () => {
     mock.write('fails.get', 'connection refused');
     mock.write('fails.delete', 'connection refused');
-    await assert.rejects(follow({ startTimeoutMs: 20 }), /stopped answering: connection refused/);
+    await assert.rejects(follow({ startTimeoutMs: 20 }), /stopped responding: connection refused/);
   });
 });
