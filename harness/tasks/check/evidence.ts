@@ -35,6 +35,8 @@ export interface Description {
   /** The text after the verdict and the path, if the history is one of several. */
   readonly brief: string;
   evidence(): readonly string[];
+  /** Replaces `evidence` without `--verbose`, if a few lines prove the violation. */
+  readonly proof?: readonly string[] | undefined;
 }
 
 export function describeLinearizability(result: LinearizableResult): Description {
@@ -44,6 +46,7 @@ export function describeLinearizability(result: LinearizableResult): Description
     summary: summaryOf(result),
     measured,
     brief: `(model ${result.model}, ${result.operations} operations, ${measured})`,
+    proof: result.why === null ? describeProof(wrong) : undefined,
     evidence: () => [
       ...(result.why === null ? describeFirstViolation(wrong) : ['', `${result.why}.`]),
       ...(result.valid === true ? describeWitness(result.keys) : []),
@@ -60,6 +63,21 @@ function describeCost({ keys, algorithm, configurations, tookMs }: LinearizableR
   return `${parts}${formatDuration(tookMs)}, ${who}${tried}`;
 }
 
+/** One sentence and a small table for the first violation. Undefined if the search found no such short proof. */
+function describeProof(wrong: readonly KeyResult[]): string[] | undefined {
+  const first = wrong.at(0);
+  if (first?.diagnosis === undefined || first.core.length === 0 || first.core.length > ROWS_SHOWN)
+    return undefined;
+  const problem = problemOf(first);
+  return [
+    '',
+    [`${problem.title}.`, ...leadLines(problem)].join(' '),
+    ...formatOperations(first.core.map((operation) => row('✗', operation))),
+    '',
+    'Add --verbose for the full explanation.',
+  ];
+}
+
 /** The first key with a violation, and the names of some others. */
 function describeFirstViolation(wrong: readonly KeyResult[]): string[] {
   if (wrong.length === 0) return [];
@@ -71,7 +89,7 @@ function describeFirstViolation(wrong: readonly KeyResult[]): string[] {
   return [
     ...lines,
     '',
-    `The same holds for ${named.join(', ')}${more}; --only-key shows one key, --json all.`,
+    `More keys did not pass: ${named.join(', ')}${more}; --only-key shows one key, --json all.`,
   ];
 }
 
@@ -91,10 +109,10 @@ function describeSearch({ explained, last, stuck, state, core, diagnosis }: KeyR
   return [
     ...(few.length === 0
       ? []
-      : ['', '  Impossible by themselves:', ...formatTable(OPERATION_COLUMNS, ...few)]),
+      : ['', '  These operations have no valid order:', ...formatTable(OPERATION_COLUMNS, ...few)]),
     ...(end.length === 0 || isCutShort
       ? []
-      : ['', '  Where the longest order ends:', ...formatTable(OPERATION_COLUMNS, ...end)]),
+      : ['', '  Where the longest valid order ends:', ...formatTable(OPERATION_COLUMNS, ...end)]),
   ];
 }
 
@@ -118,7 +136,8 @@ export function describeSequential(
   witness: boolean,
 ): readonly string[] {
   if (valid === true) return witness && order.length > 0 ? [orderLine('', order, false)] : [];
-  if (valid === 'unknown') return ['', `The longest order that was found has ${order.length} operations.`];
+  if (valid === 'unknown')
+    return ['', `The longest valid order that was found has ${order.length} operations.`];
   if (garbage !== null) return formatOperations([row('✗', garbage, 'no operation wrote this value')]);
   if (cycle.length === 0)
     return formatOperations(stuck.map((operation) => row('✗', operation, 'cannot come next')));
@@ -130,7 +149,7 @@ export function describeSequential(
   );
 }
 
-const KEPT = { true: 'kept', false: 'BROKEN', unknown: 'unknown' } as const;
+const KEPT = { true: 'holds', false: 'VIOLATED', unknown: 'unknown' } as const;
 
 export function describeSessions(result: SessionResult): readonly string[] {
   const names = Object.keys(result.guarantees) as Guarantee[];
@@ -156,7 +175,7 @@ function describeGuarantee(guarantee: Guarantee, { guarantees, conflicts }: Sess
   const others = new Set(together.flatMap((conflict) => conflict.guarantees));
   others.delete(guarantee);
   if (valid === false || others.size === 0) return KEPT[`${valid}`];
-  return `NOT together with ${[...others].join(', ')}`;
+  return `conflicts with ${[...others].join(', ')}`;
 }
 
 export function describeTwoAtomicity({ keys }: TwoAtomicityResult): readonly string[] {
@@ -167,7 +186,7 @@ export function describeTwoAtomicity({ keys }: TwoAtomicityResult): readonly str
     const name = key === null ? 'The history' : `Key ${show(key)}`;
     lines.push('', `${name}: these values cannot be ordered.`, ...formatZones(conflict));
   }
-  if (wrong.length > 1) lines.push(`  The same holds for ${wrong.length - 1} more keys.`);
+  if (wrong.length > 1) lines.push(`  The check also fails for ${wrong.length - 1} more keys.`);
   return [...lines, ...formatUnwritten(keys.flatMap(({ garbage }) => garbage))];
 }
 
@@ -216,7 +235,7 @@ function formatZones(versions: readonly ZoneEvidence[]): string[] {
 }
 
 function formatUnwritten(reads: readonly OperationEvidence[]): string[] {
-  return formatOperations(reads.map((read) => row('✗', read, 'no write of this value had begun')));
+  return formatOperations(reads.map((read) => row('✗', read, 'read before any write of this value began')));
 }
 
 const PROBLEMS_SHOWN = 5;

@@ -93,7 +93,7 @@ describe('a job on Kubernetes', () => {
       replace(RUNNING, damage(shard().run(false).run(true).log));
       const { code, problems } = await follow();
       assert.equal(code, 2);
-      assert.match(problems, /^Shard 1 counts as cut off: results of the pod first were lost/);
+      assert.match(problems, /^Shard 1 is incomplete: results of the pod first were lost/);
     });
 
   it('should not be green after a pod that it has never seen', async () => {
@@ -153,9 +153,9 @@ describe('a job on Kubernetes', () => {
       await assert.rejects(follow({ startTimeoutMs: 20 }), { name, message });
     });
 
-  it('should give up on a cluster that has stopped answering', async () => {
+  it('should give up on a cluster that has stopped responding', async () => {
     mock.write('fails.get', 'connection refused');
     mock.write('fails.delete', 'connection refused');
-    await assert.rejects(follow({ startTimeoutMs: 20 }), /stopped answering: connection refused/);
+    await assert.rejects(follow({ startTimeoutMs: 20 }), /stopped responding: connection refused/);
   });
 });
