@@ -20,9 +20,9 @@ const NODES = 3;
 export interface ClusterSettings {
   /** The number of nodes. Default: the target's own, or 3. */
   readonly nodes?: number;
-  /** The program's options. Those of a target are as in `splitbrain up`, unless these replace them. */
+  /** Options for the node program. For a target, they override the defaults that `splitbrain up` uses. */
   readonly options?: JsonObject;
-  /** Keeps the nodes' files, so that a later cluster goes on from there. Default: they end with the cluster. */
+  /** Where the nodes keep their files, for a later cluster to reuse. Default: a temporary directory. */
   readonly directory?: string;
 }
 
@@ -42,7 +42,7 @@ export async function startCluster(
   const options = { ...own.options, ...settings.options };
   const names = nodeNames(withinLimit(LIMITS.nodes, 'nodes', settings.nodes ?? own.nodes));
   if (names.length === 0)
-    throw new UsageError(`nodes: expected a number from 1, got ${String(settings.nodes)}`);
+    throw new UsageError(`nodes: expected a number of at least 1, got ${String(settings.nodes)}`);
   const directory = settings.directory ?? (await mkdtemp(join(tmpdir(), 'splitbrain-cluster-')));
   const ports: ReservedPort[] = [];
   const running = new Map<NodeId, EmbeddedNode>();

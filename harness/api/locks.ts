@@ -32,7 +32,7 @@ const DIRECTORY_BYTES_MAX = KEY_BYTES_MAX - 100;
 export interface LockSettings {
   /** The target that runs at the addresses. */
   readonly service: keyof typeof SERVICES;
-  /** All its nodes, the resource included. */
+  /** The addresses of all nodes, including the resource node. */
   readonly addresses: Addresses;
   /** How long the lock outlives a holder that died: 500 to 60,000. Default: 10,000. */
   readonly ttlMs?: number;
@@ -57,11 +57,13 @@ export async function acquireLock(name: string, settings: LockSettings): Promise
     throw new UsageError(`service: expected one of ${Object.keys(SERVICES).join(', ')}, got "${kind}"`);
   if (!(Number.isFinite(ttlMs) && ttlMs >= TTL_MS.least && ttlMs <= TTL_MS.most))
     throw new UsageError(`ttlMs: expected ${TTL_MS.least} to ${TTL_MS.most}, got ${ttlMs}`);
-  if (!(waitMs >= 0)) throw new UsageError(`waitMs: expected a number from 0, got ${waitMs}`);
+  if (!(waitMs >= 0)) throw new UsageError(`waitMs: expected a number of at least 0, got ${waitMs}`);
   requireName(name, kind);
   const context = connect(addresses);
   if (context.nodes.length < 2)
-    throw new UsageError('addresses: expected those of all nodes, the resource included');
+    throw new UsageError(
+      'addresses: expected the addresses of all nodes, including the resource node that the lock protects',
+    );
   const service = SERVICES[kind](context, ttlMs);
   const until = context.now() + waitMs;
   for (let attempt = 1; ; attempt++) {
@@ -73,7 +75,8 @@ export async function acquireLock(name: string, settings: LockSettings): Promise
     );
     if (asked.kind === 'done' && context.now() < asked.value.validUntil)
       return held({ name, service, context }, asked.value);
-    const error = asked.kind === 'done' ? 'the lease was over when the answer came' : asked.error;
+    const error =
+      asked.kind === 'done' ? 'the lease had already expired when the response arrived' : asked.error;
     if (context.now() >= until) throw new Refusal(`the lock "${name}" was not granted: ${error}`);
     await context.sleep(RETRY_MS);
   }
@@ -81,7 +84,7 @@ export async function acquireLock(name: string, settings: LockSettings): Promise
 
 /** The protocols take a server's refusal of a name for a lock that is held, and would ask until the time is over. */
 function requireName(name: unknown, kind: LockSettings['service']): void {
-  if (typeof name !== 'string') throw new UsageError(`name: expected a text, got ${typeof name}`);
+  if (typeof name !== 'string') throw new UsageError(`name: expected a string, got ${typeof name}`);
   if (kind === 'coordination' && directoryOf(name).length > DIRECTORY_BYTES_MAX)
     throw new UsageError(
       `name: expected at most ${DIRECTORY_BYTES_MAX} bytes as a URL-encoded path; shorten it`,
@@ -102,7 +105,11 @@ function held({ name, service, context }: Holder, first: Grant): Lock {
   let grant = first;
   const leftMs = (): number => grant.validUntil - context.now();
   const watch = (): (() => void) =>
-    startTimer(leftMs(), () => ended.abort(new Error(`the lease of the lock "${name}" may have ended`)));
+    startTimer(leftMs(), () =>
+      ended.abort(
+        new Error(`the lease of the lock "${name}" may have expired, so another client may hold the lock`),
+      ),
+    );
   const renew = async (): Promise<void> => {
     let cancel = watch();
     for (;;) {

@@ -13,19 +13,22 @@ import { loadStoredTestbed } from '../stock/testbed.ts';
 import { runRegression } from '../explore/regression/regression.ts';
 import { readStoredRun } from '../explore/replay.ts';
 import { writeRepro } from '../run/repro/repro.ts';
+import { loadInMainContext } from './sandbox.ts';
 
 /**
  * Runs the scenario of a `repro.json` in the simulator, and then similar ones with other timing.
  *
  * @throws AssertionError with the failure and the scenario as a table, as long as a run fails; also if a run could not
  * be made as planned, or if the runs lack the faults, the operations or the check of the failure
- * @throws UsageError when the file is no `repro.json`, or names a target, variant or workload that does not exist
+ * @throws UsageError when the file is not a `repro.json`, or names a target, variant or workload that does not exist
  */
 export async function assertMended(file: string | URL): Promise<void> {
+  const main = loadInMainContext<{ assertMended: typeof assertMended }>(import.meta.url);
+  if (main !== undefined) return main.assertMended(file);
   const path = file instanceof URL ? fileURLToPath(file) : file;
   const earlier = await readStoredRun(path);
   const testbed = await loadStoredTestbed(earlier);
-  requireNodeProgram(testbed.target, 'a test of a repro');
+  requireNodeProgram(testbed.target, 'assertMended()');
   const regression = { ...earlier.repro, ...earlier };
   const notFixed = await guardExit(() => runRegression(regression, evaluatorHere(testbed)));
   if (notFixed === undefined) return;
@@ -38,7 +41,7 @@ export async function assertMended(file: string | URL): Promise<void> {
           scenario,
           failure: outcome.failure,
         });
-  const more = `To see more: npx splitbrain replay ${quoted(fromHere(replayed))}`;
+  const more = `To replay the failure: npx splitbrain replay ${quoted(fromHere(replayed))}`;
   throw new AssertionError({
     message: `${notFixed.why}\n\n${describeScenario(scenario)}\n\n${more}`,
     stackStartFn: assertMended,

@@ -33,6 +33,7 @@ import { rewriteForFields } from '../plan/options.ts';
 import { createPlan } from '../plan/plan.ts';
 import { createSpace } from '../plan/search.ts';
 import { duration } from '../plan/values.ts';
+import { loadInMainContext } from './sandbox.ts';
 
 /** Options of the simulated runs. All have defaults. */
 export interface ClusterPropertyOptions {
@@ -46,7 +47,7 @@ export interface ClusterPropertyOptions {
   readonly concurrency?: number;
   /** Operations per simulated second over all clients; default: 50. */
   readonly rate?: number;
-  /** Fault families, such as those of `splitbrain/nemesis`. Each run draws some of them. Default: none. */
+  /** Fault types, such as those of `splitbrain/nemesis`. Each run picks some at random. Default: none. */
   readonly faults?: readonly FaultFamily[];
   /** How long clients work, in simulated time; default: `5s`. */
   readonly timeLimit?: string;
@@ -54,7 +55,7 @@ export interface ClusterPropertyOptions {
   readonly operationTimeout?: string;
   /** Real time for shrinking a failure; default: `30s`. Mocha's timeout must be longer. */
   readonly shrinkBudget?: string;
-  /** The store in which `repro.json` is written; default: `store`. */
+  /** The results directory in which `repro.json` is written; default: `store`. */
   readonly out?: string;
 }
 
@@ -70,9 +71,9 @@ interface Found {
 }
 
 /**
- * The property that the target keeps its promises in a simulated cluster.
+ * The property that the target's claims hold in a simulated cluster.
  *
- * A run without a verdict does not count, as if it had not met fast-check's `pre`.
+ * A run whose verdict is unknown does not count, as if it had not met fast-check's `pre`.
  *
  * @param target - the target, or the path or URL of the module whose default export it is. With a path or URL, a
  * `repro.json` is written that repeats the failure elsewhere.
@@ -84,7 +85,7 @@ interface Found {
  * import { clusterProperty, fc } from 'splitbrain/explore';
  * import { kill, partition } from 'splitbrain/nemesis';
  *
- * it('should keep its promises', async () => {
+ * it('should satisfy its claims', async () => {
  *   const target = new URL('./my-target.ts', import.meta.url);
  *   await fc.assert(clusterProperty(target, { nodes: 3, faults: [partition, kill], timeLimit: '5s' }));
  * });
@@ -94,6 +95,8 @@ export function clusterProperty(
   target: Target | string | URL,
   options: ClusterPropertyOptions = {},
 ): fc.IAsyncPropertyWithHooks<[Scenario]> {
+  const main = loadInMainContext<{ clusterProperty: typeof clusterProperty }>(import.meta.url);
+  if (main !== undefined) return main.clusterProperty(target, options);
   return new ClusterRuns(target, options).property;
 }
 
@@ -198,9 +201,9 @@ function formatCounterexample(scenario: Scenario, found: Found | undefined): str
   const { failure, file } = found;
   const hint =
     file === undefined
-      ? "Give clusterProperty the URL of the target's module, and it writes a repro.json."
-      : `Written to ${fromHere(file)}, with a test beside it. ` +
-        `To see more: npx splitbrain replay ${quoted(fromHere(file))}`;
+      ? "To save this failure as a repro.json that you can replay, pass clusterProperty the URL of the target's module."
+      : `Saved the failure to ${fromHere(file)}, with a regression test next to it. ` +
+        `To replay the failure: npx splitbrain replay ${quoted(fromHere(file))}`;
   return `\n${failure.kind}: ${failure.summary}\n\n${table}\n\n${hint}\n`;
 }
 

@@ -17,16 +17,17 @@ import { prepareOutDirectory } from '../plan/values.ts';
 import { terminalObserver } from '../tasks/common/terminal.ts';
 import { type Selection, type SuiteSource, planSuite } from '../tasks/suite/plan.ts';
 import { Simulators, runShard } from '../tasks/suite/run.ts';
+import { loadInMainContext } from './sandbox.ts';
 
 export interface VerifyOptions<Nemesis = unknown> extends EntryOptions<Nemesis> {
-  /** Real time after which no run begins. Default: no limit. */
+  /** Wall-clock time after which no new run starts. Default: no limit. */
   readonly budget?: string;
   readonly knownFailures?: readonly Omit<KnownFailure, 'target'>[];
-  /** The store for real runs and for failures. Default: `store`. */
+  /** The results directory, for real runs and failures. Default: `store`. */
   readonly out?: string;
-  /** Runs at a time. Default: one for each core. */
+  /** The number of parallel runs. Default: one for each CPU core. */
   readonly jobs?: number;
-  /** Further assertions on each entry of a green verdict, such as on how many operations succeeded. */
+  /** Your own assertions, called for each entry after a pass. For example, check how many operations succeeded. */
   readonly check?: (entry: EntryVerdict) => void;
   /** Stops the runs and removes their clusters. */
   readonly signal?: AbortSignal;
@@ -56,7 +57,7 @@ export function prepareVerification(reference: string | URL, options: VerifyOpti
   const place: Place = (path) =>
     [`verify ${target}`, ...(path[0] === 'tests' ? path.slice(2) : path)].map(String).join(': ');
   if (!Number.isInteger(jobs) || jobs < 1)
-    throw new UsageError(`${place(['jobs'])}: expected a whole number above 0`);
+    throw new UsageError(`${place(['jobs'])}: expected an integer above 0`);
   withinLimit(LIMITS.jobs, place(['jobs']), jobs);
   const config: unknown = {
     tests: [{ ...test, target }],
@@ -101,12 +102,12 @@ async function runAndJudge(
 }
 
 /**
- * Tests a target as an entry of a suite is tested, and resolves with the verdict if it is green. Works in every test
- * runner, for simulated and for outside systems. The runner's time-out must allow for all runs.
+ * Tests a target like an entry of a suite, and resolves with the results if it passes. Works in every test runner, for
+ * node programs and external systems. Give the test a timeout that is long enough for all runs.
  *
  * @param target a registered name, a path relative to the working directory, or the URL of a module
- * @throws Error with the summary and the path of the report, if a run fails or there is no verdict
- * @throws UsageError if the target or an option is wrong
+ * @throws Error with the summary and the path of the report, if a run fails or the verdict is unknown
+ * @throws UsageError if the target or an option is invalid
  * @example
  * test('likes', { timeout: 120_000 }, async () => void (await verifyTarget('./likes.ts', { runtime: 'sim' })));
  */
@@ -114,6 +115,8 @@ export async function verifyTarget<const Nemesis>(
   target: string | URL,
   options: VerifyOptions<Nemesis> = {},
 ): Promise<Gate> {
+  const main = loadInMainContext<{ verifyTarget: typeof verifyTarget }>(import.meta.url);
+  if (main !== undefined) return main.verifyTarget(target, options);
   const verification = prepareVerification(target, options);
   const simulators = new Simulators(verification.jobs);
   try {

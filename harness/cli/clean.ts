@@ -5,14 +5,14 @@ import { clean } from '../tasks/clean.ts';
 import { print } from './common/print.ts';
 
 const HELP = `
-The next test builds what it needs again. Your own images and BuildKit's cache stay.
+The next test rebuilds the images that it needs. Your own images and BuildKit's cache are not removed.
 
-Exit codes: 0 all is removed, 2 something stays because it is in use, 255 the engine does not answer.`;
+Exit codes: 0 everything was removed, 2 something is in use and was kept, 255 Docker does not respond.`;
 
 export function cleanCommand(): Command {
   return new Command('clean')
-    .description('remove the images that splitbrain has built, and what dead runs have left in the engine')
-    .option('--dry-run', 'only list them')
+    .description('remove the Docker images that splitbrain built, and containers left by interrupted runs')
+    .option('--dry-run', 'list what would be removed, without removing anything')
     .addHelpText('after', HELP)
     .action(async ({ dryRun = false }: { readonly dryRun?: boolean }) => {
       if ((await clean(dryRun, print)) > 0) process.exitCode = EXIT.unknown;

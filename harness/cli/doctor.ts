@@ -10,12 +10,12 @@ import { print } from './common/print.ts';
 
 const HELP = `
 Examples:
-  splitbrain doctor           report, and change nothing
+  splitbrain doctor           check this machine without changing anything
   splitbrain doctor --fix     install and start Docker (Debian and Ubuntu, as root), build the base image,
-                              remove what dead runs left behind
-  splitbrain doctor --json    the findings as JSON
+                              and remove the containers that interrupted runs left behind
+  splitbrain doctor --json    print the results as JSON
 
-Exit codes: 0 nothing is missing, 2 something is missing for containers but --runtime process works, 255 nothing runs.`;
+Exit codes: 0 nothing is missing, 2 containers cannot run but --runtime process works, 255 no test can run.`;
 
 export function chooseExitCode(findings: readonly Finding[]): number {
   const missing = findings.filter(({ status }) => status === 'missing');
@@ -29,8 +29,8 @@ export function render(findings: readonly Finding[]): string {
   return findings
     .flatMap(({ name, status, detail, cost, remedy }) => [
       `${status.padEnd('limited'.length)}  ${name.padEnd(width)}  ${detail}`,
-      ...(cost === undefined ? [] : [`${indent}cost: ${cost}`]),
-      ...(remedy === undefined ? [] : [`${indent}do:   ${remedy}`]),
+      ...(cost === undefined ? [] : [`${indent}impact: ${cost}`]),
+      ...(remedy === undefined ? [] : [`${indent}fix:    ${remedy}`]),
     ])
     .join('\n');
 }
@@ -47,9 +47,9 @@ async function runDoctor(options: { readonly fix?: boolean; readonly json?: bool
 
 export function doctorCommand(): Command {
   return new Command('doctor')
-    .description('tell what is missing for runs on this machine, what that costs and what to do')
-    .option('--fix', 'repair what can be repaired')
-    .option('--json', 'print JSON')
+    .description('check that this machine can run tests (Node.js, Docker, disk, memory), and suggest fixes')
+    .option('--fix', 'install and start Docker, build the base image, and remove leftover containers')
+    .option('--json', 'print the results of the checks as JSON')
     .addHelpText('after', HELP)
     .action(runDoctor);
 }

@@ -7,10 +7,10 @@ import { initProject, PIPELINES } from '../tasks/init/init.ts';
 
 const HELP = `
 Examples:
-  splitbrain init               a small target, and a configuration for \`splitbrain suite\`
-  splitbrain init --ci github   the same, and a workflow that gates merges
+  splitbrain init               create an example target and a configuration for \`splitbrain suite\`
+  splitbrain init --ci github   also create a GitHub Actions workflow that tests each pull request
 
-Files that exist are kept. The store and node_modules are added to .gitignore.`;
+Existing files are never overwritten. The results directory store/ and node_modules/ are added to .gitignore.`;
 
 function init({ ci }: { readonly ci?: keyof typeof PIPELINES }): void {
   const steps = initProject(ci, (path, { verb, remark }) =>
@@ -22,8 +22,14 @@ function init({ ci }: { readonly ci?: keyof typeof PIPELINES }): void {
 
 export function initCommand(): Command {
   return new Command('init')
-    .description('write a target, a configuration and a pipeline that gates merges')
-    .addOption(new Option('--ci <system>', 'also write the pipeline').choices(Object.keys(PIPELINES)))
+    .description(
+      'set up a project: create an example target, a suite configuration and, with --ci, a pipeline',
+    )
+    .addOption(
+      new Option('--ci <system>', 'also create a pipeline that runs the suite in this CI system').choices(
+        Object.keys(PIPELINES),
+      ),
+    )
     .addHelpText('after', HELP)
     .action(init);
 }

@@ -73,7 +73,7 @@ export class Kubectl {
     if (lacking.length > 0)
       throw new UsageError(
         `${this.#option}: in the namespace ${this.namespace}, the user of ${this.context} may not ` +
-          `${lacking.join(', ')}. Check the namespace's name, or ask for a role with these rights${otherRemedy}`,
+          `${lacking.join(', ')}. Check the namespace's name, or ask for a role with these permissions${otherRemedy}`,
       );
   }
 
@@ -100,7 +100,7 @@ export class Kubectl {
       child.stdout.setEncoding('utf8').on('data', (text: string) => (stdout += text));
       child.stdin.end(input);
     });
-    return { ok, stdout, reason: late.aborted ? `no answer in ${CALL_MS_MAX / 1000} s` : reason };
+    return { ok, stdout, reason: late.aborted ? `no response in ${CALL_MS_MAX / 1000} s` : reason };
   }
 
   /**
@@ -158,7 +158,7 @@ export class Kubectl {
       return code;
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code === 'ENOENT')
-        throw new UsageError(`${this.#option} needs kubectl, and there is none on PATH: install it`);
+        throw new UsageError(`${this.#option} needs kubectl, which is not on PATH: install kubectl`);
       throw new HarnessError(`kubectl could not be started: ${messageOf(error)}`);
     }
   }

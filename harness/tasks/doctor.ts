@@ -28,7 +28,12 @@ function diagnoseLoopDevices(): Finding {
   const name = 'Loop devices';
   const obstacle = tryLoopDisk();
   if (obstacle === undefined) return { name, status: 'ok', detail: 'ext4 can be mounted' };
-  return { name, status: 'limited', detail: obstacle, cost: 'outside systems cannot suffer the fault power' };
+  return {
+    name,
+    status: 'limited',
+    detail: obstacle,
+    cost: 'power failures (--nemesis power) cannot be injected into external systems',
+  };
 }
 
 export function diagnoseNode(version: string): Finding {
@@ -41,9 +46,9 @@ export function diagnoseNode(version: string): Finding {
     name: NODE_FINDING,
     status: 'missing',
     detail: `${version}, older than ${NODE_MIN.join('.')}`,
-    cost: 'nothing runs',
+    cost: 'splitbrain cannot run any test',
     remedy:
-      'start through npm (npm start, npm test, npx splitbrain), which brings Node 24 along, or install it',
+      'install Node 24, or run splitbrain through npm (npm start, npx splitbrain), which provides Node 24',
   };
 }
 
@@ -54,8 +59,8 @@ export function diagnoseMemory(bytesFree: number): Finding {
     name: 'Memory',
     status: 'limited',
     detail,
-    cost: 'nodes may be ended by the system, which looks like a crash of theirs',
-    remedy: `free some (at least ${MEMORY_MIN_GIB} GiB), or use fewer nodes (--nodes)`,
+    cost: 'the operating system may kill nodes for lack of memory, which looks like a node crash',
+    remedy: `free at least ${MEMORY_MIN_GIB} GiB of memory, or use fewer nodes (--nodes)`,
   };
 }
 
@@ -63,18 +68,22 @@ export async function diagnoseDisk(paths: readonly string[], gibMin = DISK_MIN_G
   const missing = {
     name: 'Disk',
     status: 'missing',
-    cost: 'the base image cannot be built, and histories may be cut short',
+    cost: 'the base image cannot be built, and histories may be truncated',
   } as const;
   const places = await Promise.all(paths.map(freeSpace)).catch(messageOf);
   if (typeof places === 'string')
-    return { ...missing, detail: places, remedy: 'create the directory, or name another in TMPDIR' };
+    return {
+      ...missing,
+      detail: places,
+      remedy: 'create the directory, or set TMPDIR to an existing directory',
+    };
   const least = places.reduce((a, b) => (b.gibFree < a.gibFree ? b : a));
   const detail = `${least.gibFree.toFixed(1)} GiB free in ${least.path}`;
   if (least.gibFree >= gibMin) return { name: 'Disk', status: 'ok', detail };
   return {
     ...missing,
     detail,
-    remedy: `free some (at least ${gibMin} GiB), or write runs elsewhere (--out DIR)`,
+    remedy: `free at least ${gibMin} GiB of disk space, or write results elsewhere (--out DIR)`,
   };
 }
 
@@ -101,7 +110,7 @@ export async function fix(progress: (line: string) => void): Promise<string[]> {
       await ensureImage(engine, { progress, signal: interrupted.signal });
     }
     const { removed, failed } = await reapLeftovers(engine);
-    for (const line of removed) progress(`removed ${line} of a dead run`);
+    for (const line of removed) progress(`removed ${line}, left over from an interrupted run`);
     return [...failed];
   } catch (error) {
     return [messageOf(error)];

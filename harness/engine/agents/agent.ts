@@ -43,9 +43,13 @@ export class Agent<Served> extends Conversation {
   readonly call: Remote<Served> = async (...call): Promise<never> => {
     this.write(`${JSON.stringify(call)}\n`);
     const line = await this.next(performance.now() + CALL_MS_MAX);
-    if (!line.startsWith('{')) throw new HarnessError(`The agent beside a node said: ${line}`);
+    if (!line.startsWith('{'))
+      throw new HarnessError(
+        `The helper process that injects faults into a node printed unexpected output: ${line}`,
+      );
     const reply = JSON.parse(line) as AgentReply;
-    if ('error' in reply) throw new HarnessError(`The agent beside a node failed: ${reply.error}`);
+    if ('error' in reply)
+      throw new HarnessError(`The helper process that injects faults into a node failed: ${reply.error}`);
     return reply.answer as never;
   };
 }

@@ -70,7 +70,9 @@ class Disk extends Directory {
   #fill(): { file: number; refill: NodeJS.Timeout } {
     const { blocks, bsize } = statfsSync(this.path);
     if (blocks * bsize > Math.ceil(Number(SIZE_MIB)) * 2 ** 20)
-      throw new Error("the volume has no size of its own, and ballast would fill the machine's disk");
+      throw new Error(
+        "cannot fill the node's volume: it has no size limit, so the host's disk would fill up too",
+      );
     const file = openSync(this.path, NAMELESS);
     const fill = (): void => {
       // ext4 may refuse a large write although some blocks are free.

@@ -59,9 +59,10 @@ export class HelperContainer<Served> {
     const { engine, runId } = this.#site;
     const { name, script, mounts } = this.#job;
     const image = this.#site.image();
-    if (image === undefined) throw new HarnessError(`The nodes have no ${name}: they were not started.`);
+    if (image === undefined)
+      throw new HarnessError(`Cannot access the nodes' ${name}, because the nodes have not been started.`);
     const files = new Map([[SCRIPT_PATH, await bundleScript(script)]]);
-    const container = await Container.make(engine, `a container that keeps the ${name}`, {
+    const container = await Container.make(engine, `the helper container for the ${name}`, {
       Image: image,
       // Containers of nodes have a hyphen in place of the dot, so a node called `disks` does not clash.
       name: `splitbrain-${runId}.${name}`,

@@ -23,10 +23,11 @@ export function findAddress(): string {
 /** Advice for when the engine of DOCKER_HOST or of the Docker context does not answer. Undefined if neither is set. */
 export function remedyForNamed(): string | undefined {
   const address = addressOfVariable();
-  if (address !== undefined) return `start the engine that DOCKER_HOST names (${address}), or unset it`;
+  if (address !== undefined)
+    return `start the Docker daemon at DOCKER_HOST (${address}), or unset DOCKER_HOST`;
   const context = contextInUse();
   if (context === undefined) return undefined;
-  return `start the engine of the Docker context ${context.name} (${context.address}), or choose another context`;
+  return `start the daemon of the Docker context ${context.name} (${context.address}), or choose another context`;
 }
 
 /** The settings of TLS for the engine at this TCP address. Undefined if it speaks plain HTTP. */

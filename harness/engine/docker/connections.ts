@@ -71,8 +71,8 @@ export async function endConnections(
   const still = connectionsIn(await run(resetOf(left)));
   if (still.length === 0) return;
   throw new HarnessError(
-    `Node ${node}: neither ss --kill nor iptables could end its connections ${still.map(nameOf).join(', ')}; ` +
-      '--runtime process needs neither',
+    `Node ${node}: neither ss --kill nor iptables could close its TCP connections ${still.map(nameOf).join(', ')}; ` +
+      'use --runtime process, which does not need these tools',
   );
 }
 

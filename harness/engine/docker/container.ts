@@ -62,7 +62,7 @@ export class Container {
 
   /** Writes texts by absolute path. Works in any state, but not atomically. */
   async putFiles(files: ReadonlyMap<string, string>): Promise<void> {
-    await this.ask('write files of', (container) => container.putArchive(tarOf(files), { path: '/' }));
+    await this.ask('write files into', (container) => container.putArchive(tarOf(files), { path: '/' }));
   }
 
   /** Starts a command for a `Conversation`. Rejects with an EngineError when the container is down or paused. */
@@ -82,7 +82,7 @@ export class Container {
 
   /** Waits for the container to exit, and returns its exit code. */
   async wait(): Promise<number> {
-    const end: unknown = await this.ask('await the end of', (container) => container.wait());
+    const end: unknown = await this.ask('wait for the exit of', (container) => container.wait());
     return (end as { StatusCode: number }).StatusCode;
   }
 

@@ -58,7 +58,11 @@ export class Conversation {
     const waiter = Promise.withResolvers<string>();
     this.#waiting.push(waiter);
     const cancel = startTimer(deadline - performance.now(), () => {
-      waiter.reject(new HarnessError('A command in a container did not answer in time'));
+      waiter.reject(
+        new HarnessError(
+          'A helper command in a container timed out; check whether Docker or the machine is overloaded',
+        ),
+      );
       this.close();
     });
     return waiter.promise.finally(cancel);
@@ -90,6 +94,8 @@ export class Conversation {
 
   #over(): HarnessError {
     const rest = this.#text.trim();
-    return new HarnessError(`A command in a container ended${rest === '' ? '' : `: ${rest}`}`);
+    return new HarnessError(
+      `A helper command in a container exited unexpectedly${rest === '' ? '' : `: ${rest}`}`,
+    );
   }
 }

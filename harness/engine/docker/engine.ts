@@ -81,9 +81,9 @@ export class DockerEngine {
   async ask<T>(what: string, request: (docker: Docker) => Promise<T>): Promise<T> {
     const over = new AbortController();
     const deadline = new Promise<never>((_, reject) => {
-      const expire = (): void => reject(this.#silent(what, `no answer in ${this.#timeoutMs / 1000} s`));
+      const expire = (): void => reject(this.#silent(what, `no response in ${this.#timeoutMs / 1000} s`));
       over.signal.addEventListener('abort', startTimer(this.#timeoutMs, expire));
-      const stop = (): void => reject(new HarnessError(`Stopped while Docker was asked to ${what}.`));
+      const stop = (): void => reject(new HarnessError(`Interrupted while waiting for Docker to ${what}.`));
       if (this.#signal?.aborted === true) stop();
       this.#signal?.addEventListener('abort', stop, { signal: over.signal });
     });
@@ -102,7 +102,7 @@ export class DockerEngine {
 
   /** Asks for the version, the cheapest request that proves that the engine works. */
   async version(): Promise<EngineVersion> {
-    const answer = await this.ask('tell its version', (docker) => docker.version());
+    const answer = await this.ask('report its version', (docker) => docker.version());
     return { version: answer.Version, architecture: answer.Arch, kernel: answer.KernelVersion };
   }
 
@@ -128,9 +128,9 @@ export class DockerEngine {
   }
 
   #silent(what: string, reason: string): EngineError {
-    const verb = this.#answered ? 'stopped answering' : 'does not answer';
+    const verb = this.#answered ? 'stopped responding' : 'does not respond';
     return new EngineError(
-      `Docker engine ${verb} at ${this.address}, asked to ${what} (${reason}). \`splitbrain doctor\` says what to do.`,
+      `Docker ${verb} at ${this.address} when asked to ${what} (${reason}). Run \`splitbrain doctor\` to find the cause.`,
       reason,
     );
   }

@@ -45,10 +45,11 @@ export async function createNetwork(
     const IPAM = { Config: [{ Subnet: cidr, Gateway: gateway }] };
     const options = { Name: name, CheckDuplicate: true, Driver: 'bridge', IPAM, Labels: labels };
     try {
-      await engine.ask(`make network ${name}`, (docker) => docker.createNetwork(options));
+      await engine.ask(`create network ${name}`, (docker) => docker.createNetwork(options));
       return true;
     } catch (error) {
-      const overlaps = error instanceof Error && /overlap/i.test(error.message);
+      // Docker says that the pool "overlaps", and Podman that the subnet is "already used".
+      const overlaps = error instanceof Error && /overlap|subnet .*already used/i.test(error.message);
       if (!overlaps || isRefusal(error, 409)) throw error;
       return false;
     }
@@ -58,7 +59,7 @@ export async function createNetwork(
     if (neighbour === undefined && (await isMade(demanded))) return { name, ...demanded };
     throw new UsageError(
       `${demanded.place}: the fixed addresses need the subnet ${demanded.cidr}, but it overlaps with ` +
-        `${neighbour ?? 'a network that exists (docker network ls)'}. Remove the network of your own stack ` +
+        `${neighbour ?? 'an existing Docker network (docker network ls)'}. Remove the network of your own stack ` +
         '(docker compose down), or choose another subnet.',
     );
   }
@@ -72,8 +73,8 @@ export async function createNetwork(
     if (await isMade(network)) return network;
   }
   throw new HarnessError(
-    `No free subnet for network ${name}: ${ATTEMPTS} of 10.213.0.0/16 overlap with networks that exist. ` +
-      'Remove networks that are not used (docker network ls).',
+    `No free subnet for network ${name}: all ${ATTEMPTS} subnets tried in 10.213.0.0/16 overlap with existing networks. ` +
+      'Remove unused Docker networks (docker network ls).',
   );
 }
 

@@ -64,8 +64,8 @@ export async function onFreePorts<T>(
     }
   }
   throw new HarnessError(
-    `Node ${node}: ports ${tried.join(', ')} of ${published.boundTo} were all taken when Docker came to publish ` +
-      'them; see what listens there (ss -ltnp)',
+    `Node ${node}: ports ${tried.join(', ')} of ${published.boundTo} were all in use when Docker tried to publish ` +
+      'them; find the process that uses them (ss -ltnp)',
   );
 }
 
@@ -101,7 +101,7 @@ export async function findPublishedPorts(
   const { engine, progress, signal } = options;
   const before = known.get(engine.address);
   if (before !== undefined) return before;
-  progress(`asking whether ports that ${engine.address} publishes can be reached from here`);
+  progress(`checking whether ports that ${engine.address} publishes can be reached from here`);
   const tried: string[] = [];
   for (const ports of candidates(engine)) {
     const obstacle = await obstacleTo(ports, network, options);
@@ -109,13 +109,16 @@ export async function findPublishedPorts(
       known.set(engine.address, ports);
       return ports;
     }
-    if (signal.aborted) throw new HarnessError('Stopped while the ports of the Docker engine were tried.');
+    if (signal.aborted)
+      throw new HarnessError(
+        'Interrupted while checking whether the ports that Docker publishes are reachable.',
+      );
     tried.push(obstacle);
   }
   throw new PortsUnreachable(
     `The Docker engine at ${engine.address} works, but ports that it publishes cannot be reached from here:\n` +
       tried.map((obstacle) => `  - ${obstacle}\n`).join('') +
-      `Open TCP ports ${PORT_RANGE} of the engine's machine to this one, name the address by which it is reached in ` +
+      `Open TCP ports ${PORT_RANGE} on the Docker host to this machine, set the Docker host's address in ` +
       'TESTCONTAINERS_HOST_OVERRIDE, or use --runtime process.',
     tried.join('; '),
   );
@@ -160,7 +163,7 @@ export async function obstacleTo(
   const program = `require('http').createServer((_, answer) => answer.end('${word}')).listen(${CLIENT_PORT})`;
   let container: Container | undefined;
   try {
-    container = await Container.make(engine, 'a container that answers', {
+    container = await Container.make(engine, 'a container for the port check', {
       Image: image,
       Cmd: ['node', '-e', program],
       Labels: { ...labels },
@@ -176,7 +179,7 @@ export async function obstacleTo(
   } catch (error) {
     if (attempts > 1 && isPortConflict(error)) return await obstacleTo(ports, network, options, attempts - 1);
     const isForeign = /cannot assign requested address/.test(messageOf(error));
-    return isForeign ? `${ports.boundTo} is no address of the engine's machine` : messageOf(error);
+    return isForeign ? `${ports.boundTo} is not an address of the Docker host` : messageOf(error);
   } finally {
     await container?.remove();
   }
@@ -185,12 +188,12 @@ export async function obstacleTo(
 /** Polls the URL until it answers with `word`. Returns the last error on a timeout. */
 async function obstacleBefore(url: string, word: string, signal: AbortSignal): Promise<string | undefined> {
   const over = AbortSignal.any([signal, AbortSignal.timeout(ANSWER_TIMEOUT_MS)]);
-  let obstacle = 'no answer';
+  let obstacle = 'no response';
   for (;;) {
     try {
       const answer = await fetch(url, { signal: over });
       if ((await answer.text()) === word) return undefined;
-      obstacle = 'something else answers';
+      obstacle = 'a different program responded';
     } catch (error) {
       if (over.aborted) return `${obstacle} at ${url} in ${ANSWER_TIMEOUT_MS / 1000} s`;
       // oxlint-disable-next-line no-useless-assignment -- the next round reads it if the time is up

@@ -36,10 +36,11 @@ export async function takeLock(path: string, options: LockOptions): Promise<() =
   for (let owner = take(path); owner !== undefined; owner = take(path)) {
     if (performance.now() > deadline) {
       throw new HarnessError(
-        `Gave up waiting for process ${owner}, which holds ${path}. End it, or remove the file.`,
+        `Timed out waiting for process ${owner}, which holds the lock file ${path}. Stop that process, or remove the file.`,
       );
     }
-    if (options.signal?.aborted === true) throw new HarnessError(`Stopped while waiting for ${path}.`);
+    if (options.signal?.aborted === true)
+      throw new HarnessError(`Interrupted while waiting for the lock file ${path}.`);
     if (!waiting) options.onWait(owner);
     waiting = true;
     await sleep(POLL_MS);

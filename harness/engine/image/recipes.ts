@@ -63,10 +63,11 @@ const bootstrap: Recipe = {
   how: 'with mmdebstrap and this Node, from a Debian mirror',
   text: BOOTSTRAP.join(' '),
   obstacle(architecture) {
-    if (process.platform !== 'linux' || osRelease('ID') !== 'debian') return 'this is not Debian';
-    if (process.getuid?.() !== 0) return 'not root';
+    if (process.platform !== 'linux' || osRelease('ID') !== 'debian')
+      return 'this machine does not run Debian';
+    if (process.getuid?.() !== 0) return 'splitbrain is not running as root';
     if (dockerArchitecture() !== architecture)
-      return `this Node is for ${process.arch}, the engine for ${architecture}`;
+      return `Node.js is built for ${process.arch}, but Docker runs on ${architecture}`;
     if (findOnPath('mmdebstrap') === undefined)
       return 'mmdebstrap is not installed (apt-get install mmdebstrap)';
     return undefined;
@@ -102,7 +103,7 @@ const INSTALL = [
 
 /** For any machine that reaches a registry. */
 const dockerfile: Recipe = {
-  how: `from ${BASE} of the registry`,
+  how: `from the registry image ${BASE}`,
   text: `FROM ${BASE}\n${INSTALL}`,
   obstacle: () => undefined,
   async build({ engine, hash, repository, tag, signal }) {
@@ -115,7 +116,7 @@ const dockerfile: Recipe = {
     try {
       await buildImage(engine, contextOf(text), options, signal);
     } catch (error) {
-      const remedy = `see whether \`docker pull ${base.string}\` works`;
+      const remedy = `check whether \`docker pull ${base.string}\` works`;
       throw new HarnessError(`${messageOf(error)}; ${remedy}`, { cause: error });
     }
   },

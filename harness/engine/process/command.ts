@@ -35,7 +35,8 @@ function remedyFor(command: string, base: string): string {
   const [first] = command.split(/\s/);
   if (first !== command && (!isAbsolute(first) || canAccess(first, constants.X_OK)))
     return 'give only the program here, and its arguments in `args`';
-  if (command.includes('/')) return `build it, or correct the path (a relative one starts at ${base})`;
+  if (command.includes('/'))
+    return `build it, or correct the path (relative paths are resolved from ${base})`;
   if (existsSync(resolve(base, command))) return `write ./${command} for the file in ${base}`;
   return 'install it, or give its path';
 }

@@ -95,7 +95,7 @@ export class LoopDisk {
     const found = await readFile(join(this.#live, CANARY), 'utf8').catch(messageOf);
     if (found !== this.#synced && found !== unsynced)
       throw new HarnessError(
-        `The disk in ${this.#directory} has lost a synced file, so it is unfit for a test.`,
+        `The disk in ${this.#directory} has lost a synced file, so it cannot simulate a power failure correctly. Try a different machine or kernel.`,
       );
     await this.flush();
     return found !== unsynced;
@@ -110,7 +110,9 @@ export class LoopDisk {
       return this.#writes() === before;
     };
     if (!(await eventually(isCopied, { withinMs: QUIET_MS_MAX, everyMs: 20 })))
-      throw new HarnessError(`Something still writes to ${this.data}, although its node is down.`);
+      throw new HarnessError(
+        `A process still writes to ${this.data}, although its node is down. Check for background processes of the node.`,
+      );
   }
 
   /** The number of completed writes. Undefined while a request is under way. */
@@ -148,7 +150,7 @@ function removeOthers(live: string, after: string): void {
 
 /** The bit of the capability that mounting needs. */
 const CAP_SYS_ADMIN = 1n << 21n;
-const MAY_MOUNT = 'run `modprobe loop`, or use a machine that may mount';
+const MAY_MOUNT = 'run `modprobe loop`, or use a machine that allows mounting file systems';
 
 /** Why this machine cannot make such a disk, and the remedy. Mounts nothing, so it misses rare obstacles. */
 export function loopDiskObstacle(): string | undefined {
@@ -158,7 +160,7 @@ export function loopDiskObstacle(): string | undefined {
     return 'only root may mount a loop device: run sudo env "PATH=$PATH" npx splitbrain …';
   const capabilities = /^CapEff:\s*(\w+)/m.exec(readFileSync('/proc/self/status', 'utf8'))?.[1] ?? '0';
   if ((BigInt(`0x${capabilities}`) & CAP_SYS_ADMIN) === 0n)
-    return 'this process may not mount: run splitbrain outside a container, or in a privileged one';
+    return 'this process is not allowed to mount file systems: run splitbrain outside a container, or in a privileged one';
   if (!existsSync('/dev/loop-control')) return `there is no /dev/loop-control: ${MAY_MOUNT}`;
   const missing = ['mkfs.ext4', 'mount', 'mountpoint'].find((name) => !findOnPath(name, COMMAND.env.PATH));
   return missing && `there is no ${missing}: install e2fsprogs and util-linux`;

@@ -90,10 +90,10 @@ export function reapMarked(): string[] {
     if (record.namespace !== undefined && record.namespace !== ownNamespace()) continue;
     for (const [node, leader] of Object.entries(record.nodes)) {
       for (const { mark } of killGroup({ leader, tag: record.tags[node] }))
-        done.push(`ended process ${mark} (${node} of ${basename(name, '.json')})`);
+        done.push(`killed leftover process ${mark} (${node} of ${basename(name, '.json')})`);
     }
     removeRecord(file);
-    done.push(`removed the record of run ${basename(name, '.json')}, whose harness is gone`);
+    done.push(`removed the record of run ${basename(name, '.json')}, whose splitbrain process has exited`);
   }
   return done;
 }

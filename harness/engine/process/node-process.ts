@@ -231,7 +231,7 @@ export class NodeProcess {
       }
       await sleep(POLL_MS);
     }
-    throw new HarnessError(`${this.#node} is down (${this.end}): no ${signal} reaches it`);
+    throw new HarnessError(`${this.#node} is down (${this.end}), so it cannot receive ${signal}`);
   }
 
   async #endOthers(closed: Promise<unknown>): Promise<void> {

@@ -35,8 +35,8 @@ export class Clocks {
   async skew(node: NodeId, skew: ClockSkew): Promise<void> {
     if (!this.#options.prepared)
       throw new UsageError(
-        'The docker runtime cannot skew clocks in a test whose plan does not say that it would: ' +
-          'it has to prepare them.',
+        'The docker runtime cannot skew clocks, because the containers were started without libfaketime. ' +
+          'A fault that changes clocks must declare that in its `needs`.',
       );
     this.#skews.set(node, { ...skew, since: Date.now() });
     await this.#apply(node);

@@ -70,7 +70,9 @@ export class DockerCluster extends RealCluster<DockerNode> implements Cluster {
       // Far above the container's limit, so that the kernel always kills the node first.
       await this.injector.memory.exhaust(node, 2 * this.#memoryMiB);
       if (await this.member(node).diedOfMemory()) return;
-      throw new HarnessError(`Node ${node} died, but not because it had used up its memory: see its log.`);
+      throw new HarnessError(
+        `Node ${node} exited during an out-of-memory fault, but not from lack of memory. Check its log for the cause.`,
+      );
     },
   };
 
@@ -145,7 +147,7 @@ export class DockerCluster extends RealCluster<DockerNode> implements Cluster {
       });
       this.members.set(id, node);
     }
-    progress(`a container for each node on network ${network.cidr}`);
+    progress(`starting a container for each node on network ${network.cidr}`);
     try {
       await allOrAbort(this.nodes, signal, (node, over) => this.member(node).launch(over));
     } catch (error) {

@@ -65,9 +65,9 @@ async function diagnoseImage(engine: DockerEngine): Promise<Finding[]> {
     {
       name: 'Base image',
       status: 'limited',
-      detail: `${image} is not built yet, so ports, packet filters, link delay and clocks were not tried`,
-      cost: 'the first run builds it, which takes about half a minute',
-      remedy: 'splitbrain doctor --fix builds it now',
+      detail: `${image} is not built yet, so ports, packet filters, link delay and clocks were not checked`,
+      cost: 'the first run builds the base image, which takes about half a minute',
+      remedy: 'run `splitbrain doctor --fix` to build the base image now',
     },
   ];
 }
@@ -87,7 +87,7 @@ async function diagnosePorts(engine: DockerEngine, image: string): Promise<Findi
     return { name, status: 'ok', detail: `nodes are reached at ${ports.reachedAt}` };
   } catch (error) {
     const detail = error instanceof PortsUnreachable ? error.reason : messageOf(error);
-    const remedy = `open TCP ports ${PORT_RANGE} of the engine's machine to this one`;
+    const remedy = `open TCP ports ${PORT_RANGE} on the Docker host to this machine`;
     return { name, status: 'missing', detail, cost: NO_CONTAINERS, remedy };
   } finally {
     await removeRun(engine, labels);
@@ -102,8 +102,8 @@ const KERNEL_FEATURES = [
     script: `printf %s "$RULES" | ${RESTORE}`,
     detail: 'containers may set iptables rules',
     status: 'missing',
-    cost: 'no container can be partitioned from another',
-    remedy: 'use an engine that grants NET_ADMIN and a kernel with iptables, or --runtime process',
+    cost: 'network partitions cannot be injected between containers',
+    remedy: 'use a Docker daemon that grants NET_ADMIN and a kernel with iptables, or --runtime process',
   },
   {
     name: 'Link delay',
@@ -111,17 +111,18 @@ const KERNEL_FEATURES = [
     script: NETEM_TRIAL,
     detail: 'the kernel has netem',
     status: 'limited',
-    cost: 'delay and rate of links between containers are emulated by a proxy beside each node',
-    remedy: 'none is needed; a kernel with sch_netem, sch_htb and cls_u32 does it itself',
+    cost: 'network delays and bandwidth limits are emulated by a proxy next to each node',
+    remedy:
+      'no action is needed; to let the kernel delay packets, load the modules sch_netem, sch_htb and cls_u32',
   },
   {
     name: 'Clocks',
     tool: 'libfaketime',
     script: FAKETIME_TRIAL,
-    detail: 'libfaketime sets clocks of containers wrong',
+    detail: 'libfaketime can shift the clocks of containers',
     status: 'limited',
-    cost: 'no container can have a wrong wall clock',
-    remedy: 'use --runtime process for faults of clocks',
+    cost: 'clock faults cannot be injected into containers',
+    remedy: 'use --runtime process for clock faults',
   },
 ] as const;
 
@@ -142,14 +143,16 @@ async function diagnoseKernel(engine: DockerEngine, image: string): Promise<Find
 
 /** Limits of the kernel that the engine reports, and what does not work without them. */
 const LIMITS: Readonly<Record<string, readonly [field: string, cost: string]>> = {
-  processor: ['CpuCfsQuota', 'no container can be kept from the processor'],
-  memory: ['MemoryLimit', 'no container can run out of memory'],
+  processor: ['CpuCfsQuota', 'CPU starvation cannot be injected into containers'],
+  memory: ['MemoryLimit', 'out-of-memory faults cannot be injected into containers'],
   swap: ['SwapLimit', 'a container that runs out of memory on a machine with swap space gets slow first'],
 };
 
 async function diagnoseLimits(engine: DockerEngine): Promise<Finding> {
   const name = 'Limits';
-  const info = (await engine.ask('say what it limits', (docker) => docker.info())) as Record<string, unknown>;
+  const info = (await engine.ask('report which resource limits it supports', (docker) =>
+    docker.info(),
+  )) as Record<string, unknown>;
   const lacking = Object.keys(LIMITS).filter((limit) => info[LIMITS[limit][0]] !== true);
   if (lacking.length === 0)
     return {
@@ -162,19 +165,27 @@ async function diagnoseLimits(engine: DockerEngine): Promise<Finding> {
     status: 'limited',
     detail: `the kernel does not limit ${lacking.join(', ')} of containers`,
     cost: lacking.map((limit) => LIMITS[limit][1]).join('; '),
-    remedy: 'boot a kernel with these controllers of cgroups (cgroup_enable=memory swapaccount=1)',
+    remedy:
+      'boot a kernel with the cgroup controllers for CPU and memory enabled (cgroup_enable=memory swapaccount=1)',
   };
 }
 
 async function diagnoseLeftovers(engine: DockerEngine): Promise<Finding[]> {
   const leftovers = await findLeftovers(engine);
-  if (leftovers.length === 0) return [{ name: 'Leftovers', status: 'ok', detail: 'none of dead runs' }];
+  if (leftovers.length === 0)
+    return [
+      {
+        name: 'Leftovers',
+        status: 'ok',
+        detail: 'no containers, networks or volumes are left over from earlier runs',
+      },
+    ];
   return [
     {
       name: 'Leftovers',
       status: 'limited',
       detail: leftovers.map(({ kind, name }) => `${kind} ${name}`).join(', '),
-      cost: 'they take up memory and addresses until the next run removes them',
+      cost: 'leftover containers and networks use memory and IP addresses until the next run removes them',
       remedy: 'splitbrain doctor --fix',
     },
   ];

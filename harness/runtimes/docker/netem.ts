@@ -91,5 +91,5 @@ export function noteNetem(works: boolean): void {
 export function queueingWay(): Way {
   return found
     ? native('tc netem in the container of the sender')
-    : emulated('a proxy beside the sender, where the kernel has no netem');
+    : emulated('a proxy next to the sender, if the kernel has no netem');
 }

@@ -246,7 +246,9 @@ export class NodeNetwork {
       const run = isPaused ? this.#runBeside(container, script) : this.#runWithin(container, script);
       const { exitCode, output } = await run;
       if (exitCode === 0) return output.split('\n').filter((line) => line !== '');
-      throw new HarnessError(`Node ${this.#options.id}: its network could not be changed: ${output}`);
+      throw new HarnessError(
+        `Node ${this.#options.id}: could not change the network rules in its container: ${output}`,
+      );
     } catch (error) {
       const found = await stateAfterFailure(error, isPaused ? 'paused' : 'running', () => this.#node.state());
       if (found === 'down') return undefined;

@@ -194,9 +194,13 @@ export class DockerNode {
     await mkdir(directory, { recursive: true });
     const { text, doubt } = await wholeLog({
       write: (line) =>
-        this.#runInside(['sh', '-c', 'echo "$LINE" > /proc/1/fd/1'], 'its output took no mark', {
-          LINE: line,
-        }),
+        this.#runInside(
+          ['sh', '-c', 'echo "$LINE" > /proc/1/fd/1'],
+          'splitbrain could not write an end marker to the container output',
+          {
+            LINE: line,
+          },
+        ),
       read: () => this.log(),
     });
     await writeFile(join(directory, 'node.log'), text + this.#silentExits);
@@ -262,7 +266,7 @@ export class DockerNode {
   async #applyDescriptors(): Promise<void> {
     if (this.#descriptors === undefined || this.container === undefined) return;
     const command = ['sh', '-e', '-c', `read -r pid < ${PID_PATH}\n${DESCRIPTOR_SCRIPTS[this.#descriptors]}`];
-    if (!(await this.#runInside(command, 'the limit of its descriptors could not be changed'))) return;
+    if (!(await this.#runInside(command, 'its limit of open files could not be changed'))) return;
     if (this.#descriptors === 'restore') this.#descriptors = undefined;
   }
 
@@ -293,7 +297,7 @@ export class DockerNode {
         if (!isPortConflict(error)) throw error;
         if (attempt === PORT_ATTEMPTS) {
           throw this.#error(
-            `its port ${this.#hostPort ?? 0} was taken while it was down; see what listens there (ss -ltnp)`,
+            `its port ${this.#hostPort ?? 0} was taken by another process while the node was down; find that process (ss -ltnp)`,
           );
         }
         await sleep(PORT_RETRY_MS);
@@ -317,23 +321,25 @@ export class DockerNode {
     const state = await this.#made.inspect();
     if (state.Status !== 'exited' && state.Status !== 'dead') return;
     throw this.#error(
-      `its program ended with ${endWords(state)} before it answered. ${await this.#lastWords()}`,
+      `its program exited with ${endWords(state)} before it was ready. ${await this.#lastWords()}`,
     );
   }
 
   async #neverReady(): Promise<HarnessError> {
-    const waited = `no answer on its client port ${CLIENT_PORT} (${this.endpoint}) in ${READY_TIMEOUT_MS / 1000} s`;
-    return this.#error(`${waited}. Its program must resolve \`start\`. ${await this.#lastWords()}`);
+    const waited = `no response on its client port ${CLIENT_PORT} (${this.endpoint}) in ${READY_TIMEOUT_MS / 1000} s`;
+    return this.#error(
+      `${waited}. Check that \`start()\` of the node program returns. ${await this.#lastWords()}`,
+    );
   }
 
   /** The end of the log, for an error message. Throws a UsageError if the first start shows a bug in the program. */
   async #lastWords(): Promise<string> {
-    if (this.container === undefined) return 'Docker did not even make its container.';
+    if (this.container === undefined) return 'Docker did not create the container of the node.';
     const log = await this.log();
     const mistake = this.#incarnation === 1 ? mistakeInLog(this.#options.id, log) : undefined;
     if (mistake !== undefined) throw mistake;
     const words = lastLines(log, LOG_LINES_SHOWN);
-    return words === '' ? 'It logged nothing.' : `The last lines of its log:\n${words}`;
+    return words === '' ? 'The node logged nothing.' : `The last lines of its log:\n${words}`;
   }
 
   /**

@@ -34,26 +34,26 @@ const ABILITIES: Abilities = new Map<Ability, Way>([
   ['cut', native('iptables in the container, at both ends')],
   ['reset', native('ss --kill in the container of the sender, or a TCP reset by its iptables')],
   ['half-open', native('as a reset, in the container of the receiver, whose RST iptables drops')],
-  ['loss', emulated('a proxy beside the sender leaves messages out')],
-  ['duplicate', emulated('a proxy beside the sender sends messages twice')],
-  ['reorder', emulated('a proxy beside the sender lets messages overtake')],
-  ['corrupt', emulated('a proxy beside the sender flips bits in messages')],
-  ['slow-close', emulated('a proxy beside the sender holds the end of connections back')],
-  ['names', native("/etc/hosts in the container of the sender loses the receiver's name")],
+  ['loss', emulated('a proxy next to the sender drops messages')],
+  ['duplicate', emulated('a proxy next to the sender sends messages twice')],
+  ['reorder', emulated('a proxy next to the sender reorders messages')],
+  ['corrupt', emulated('a proxy next to the sender flips bits in messages')],
+  ['slow-close', emulated('a proxy next to the sender delays the closing of connections')],
+  ['names', native("the receiver's name is removed from /etc/hosts in the sender's container")],
   [
     'clock',
-    native('libfaketime; the node itself adds drift and strobe, as libfaketime would bend timers too'),
+    native('libfaketime; the node itself adds drift and strobe, as libfaketime would also distort timers'),
   ],
   ...DISK_ABILITIES,
-  ['cpu', native("docker update: a quota of the kernel's scheduler")],
+  ['cpu', native('docker update: a CPU quota for the container')],
   ['descriptors', native('prlimit --nofile in the container')],
-  ['upgrade', native('another bundle in the container at the restart')],
-  ['spares', native('containers that are made and started later')],
+  ['upgrade', native('the container restarts with a different version of the node program')],
+  ['spares', native('containers for new nodes are started during the run')],
 ]);
 
 export const dockerRuntime: Runtime = {
   name: 'docker',
-  summary: 'one Docker container a node: real TCP, real files, packet filters (needs a Docker engine)',
+  summary: 'one Docker container per node: real TCP, real files, packet filters (needs a Docker engine)',
   get abilities() {
     return new Map([...ABILITIES, ['delay', queueingWay()], ['rate', queueingWay()]] as const);
   },
@@ -64,7 +64,7 @@ export const dockerRuntime: Runtime = {
       return { available: true, detail: `Docker ${version} at ${engine.address}` };
     } catch (error) {
       const reason = error instanceof EngineError ? error.reason : messageOf(error);
-      return { available: false, detail: `no Docker engine answers (${reason})`, remedy: remedyFor(reason) };
+      return { available: false, detail: `Docker does not respond (${reason})`, remedy: remedyFor(reason) };
     }
   },
   create: (plan) => new DockerCluster(plan),
@@ -80,12 +80,12 @@ export const dockerRuntime: Runtime = {
 export function remedyFor(problem: string): string {
   if (/EACCES/.test(problem)) {
     const join = 'sudo usermod -aG docker "$USER"';
-    return `this user may not use the socket: join the group (${join}, then log in anew), or run as root`;
+    return `you have no permission to use the Docker socket: join the docker group (${join}, then log in again), or run as root`;
   }
   const named = remedyForNamed();
   if (named !== undefined) return named;
   if (process.platform === 'linux') {
-    return 'start it (`npx splitbrain doctor --fix` installs and starts it on Debian and Ubuntu as root)';
+    return 'start Docker (`npx splitbrain doctor --fix` installs and starts it on Debian and Ubuntu as root)';
   }
-  return 'start Docker Desktop, or set DOCKER_HOST to your engine';
+  return 'start Docker Desktop, or set DOCKER_HOST to the address of your Docker daemon';
 }

@@ -12,6 +12,6 @@ export function memoryMiBOf({ memoryMiB = MEMORY_MIB_DEFAULT }: JsonObject = {})
   if (typeof memoryMiB === 'number' && Number.isInteger(memoryMiB) && memoryMiB >= MEMORY_MIB_MIN)
     return memoryMiB;
   throw new UsageError(
-    `settings.memoryMiB: expected a whole number of at least ${MEMORY_MIB_MIN}, got ${JSON.stringify(memoryMiB)}`,
+    `settings.memoryMiB: expected an integer of at least ${MEMORY_MIB_MIN}, got ${JSON.stringify(memoryMiB)}`,
   );
 }

@@ -40,7 +40,7 @@ export const BUILDER_PROGRAMS: readonly Program[] = ['mmdebstrap'];
 export function setupObstacle(): string | undefined {
   const system = osRelease('ID');
   if (process.platform !== 'linux')
-    return 'on this system Docker is installed by hand: https://docs.docker.com/get-docker/';
+    return 'splitbrain cannot install Docker on this operating system; install it yourself: https://docs.docker.com/get-docker/';
   const named = remedyForNamed();
   if (named !== undefined) return named;
   if (system !== 'debian' && system !== 'ubuntu')
@@ -94,7 +94,10 @@ export async function startDaemon(
   const daemon = spawn(program, parameters, { detached: true, cwd: '/', stdio: ['ignore', log, log] });
   closeSync(log);
   daemon.once('error', (error) => (ended = `could not be started: ${messageOf(error)}`));
-  daemon.once('exit', (code, signal) => (ended = `ended at once (${signal ?? `exit code ${code ?? 0}`})`));
+  daemon.once(
+    'exit',
+    (code, signal) => (ended = `exited immediately (${signal ?? `exit code ${code ?? 0}`})`),
+  );
   daemon.unref();
   try {
     await untilReady(engine, () => ended);
@@ -107,7 +110,7 @@ export async function startDaemon(
 async function untilReady(engine: DockerEngine, ended: () => string | undefined): Promise<void> {
   const isDecided = (isUp: boolean): boolean => isUp || ended() !== undefined;
   if (await poll(() => answers(engine), isDecided, { withinMs: READY_TIMEOUT_MS, everyMs: POLL_MS })) return;
-  throw new HarnessError(ended() ?? `no answer at ${engine.address} in ${READY_TIMEOUT_MS / 1000} s`);
+  throw new HarnessError(ended() ?? `no response at ${engine.address} in ${READY_TIMEOUT_MS / 1000} s`);
 }
 
 export async function answers(engine: DockerEngine): Promise<boolean> {

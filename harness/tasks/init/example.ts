@@ -2,12 +2,35 @@
  * The target and the configuration that `init` writes. They are texts in a module, because the build ships only what it
  * compiles. test/e2e/project/package.test.ts checks their types and runs them.
  */
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { readTsconfig } from '../../base/loading/tsconfig.ts';
+import { readManifest } from './package-manager.ts';
 import type { Template } from './project.ts';
 
-export const TARGET: Template = {
-  path: 'splitbrain.target.ts',
+/**
+ * The files in the form that the project's `tsc` accepts. With `"module": "commonjs"`, it rejects `import.meta` in every
+ * file. Otherwise a CommonJS package needs the extension `.mts` for it.
+ */
+export function createExample(project: string): Template[] {
+  const { compilerOptions = {} } = readTsconfig(join(project, 'index.ts'));
+  const isCommonJs = 'module' in compilerOptions && compilerOptions.module === 'commonjs';
+  const { type } = readManifest(project) ?? { type: 'module' };
+  const extension = isCommonJs || type === 'module' ? 'ts' : 'mts';
+  const exists = (path: string): boolean => existsSync(join(project, path));
+  const [target, config] = ['splitbrain.target', 'splitbrain.config'].map(
+    (name) =>
+      ['ts', 'mts', 'js', 'mjs'].map((end) => `${name}.${end}`).find(exists) ?? `${name}.${extension}`,
+  );
+  // A project that has a configuration has its own targets, and may have deleted the example.
+  const example = exists(config) && !exists(target) ? [] : [createTarget(target, isCommonJs)];
+  return [...example, createConfiguration(config, target)];
+}
+
+const createTarget = (path: string, isCommonJs: boolean): Template => ({
+  path,
   text: `// A counter on two nodes. The first one counts, and the other keeps a copy. Replace it with your own system.
-import type { ClientFactory, NodeProgram, Workload } from 'splitbrain';
+${isCommonJs ? "import { pathToFileURL } from 'node:url';\n" : ''}import type { ClientFactory, NodeProgram, Workload } from 'splitbrain';
 import { completionOf, defineTarget, fromFunction } from 'splitbrain';
 import { linearizable, models } from 'splitbrain/checkers';
 
@@ -42,11 +65,11 @@ function clientThatReadsFrom(reader: string): ClientFactory {
   });
 }
 
-/** What clients do, and what must be true of the answers. */
+/** What clients do, and what must be true of the responses. */
 const counting: Workload = {
   name: 'counting',
   summary: 'add to a counter and read it',
-  operations: { add: 'adds 1', read: 'gives the sum' },
+  operations: { add: 'adds 1', read: 'returns the sum' },
   generator: () =>
     fromFunction((_index, { random }) =>
       random.next() < 0.5 ? { f: 'add', value: 1 } : { f: 'read', value: null },
@@ -57,14 +80,14 @@ const counting: Workload = {
 export default defineTarget({
   name: 'counter',
   summary: 'a counter on two nodes',
-  nodeModule: import.meta.url,
+  nodeModule: ${isCommonJs ? 'pathToFileURL(__filename).href' : 'import.meta.url'},
   nodes: 2,
   client: clientThatReadsFrom('n1'),
   workloads: [counting],
   claims: [{ property: 'linearizable', checker: 'linearizable', under: ['partition', 'kill', 'pause'] }],
   variants: {
     'stale-reads': {
-      nodeModule: import.meta.url,
+      nodeModule: ${isCommonJs ? 'pathToFileURL(__filename).href' : 'import.meta.url'},
       client: clientThatReadsFrom('n2'),
       mistake: 'Clients read the copy, which may be out of date.',
       caughtBy: 'linearizable',
@@ -72,29 +95,29 @@ export default defineTarget({
   },
 });
 `,
-  ifKept: () => "the configuration expects a target with the variant 'stale-reads' in it",
-};
+  ifKept: () => "the configuration expects this file to export a target with the variant 'stale-reads'",
+});
 
-export const CONFIGURATION: Template = {
-  path: 'splitbrain.config.ts',
+const createConfiguration = (path: string, target: string): Template => ({
+  path,
   text: `// The gate: what \`splitbrain suite\` runs. An entry takes the options of \`splitbrain test\`, in camel case.
 import { defineSuite } from 'splitbrain/suite';
 
 export default defineSuite({
-  budget: '5m', // for the runs of one machine
+  budget: '5m', // the time limit for all runs on one machine
   profiles: {
     night: { budget: '30m', seeds: 'fresh', scale: 50 }, // --profile night: 50 times the runs, with new seeds
   },
   tests: [
     // Searches for a violation, in simulated runs with different faults.
-    { target: './${TARGET.path}', runtime: 'sim', runs: 40 },
+    { target: './${target}', runtime: 'sim', runs: 40 },
     // The broken variant must be caught. That shows that the gate can go red.
-    { target: './${TARGET.path}', variant: 'stale-reads', runtime: 'sim', runs: 10, expect: 'caught' },
+    { target: './${target}', variant: 'stale-reads', runtime: 'sim', runs: 10, expect: 'caught' },
   ],
 });
 `,
   ifKept: (existing) =>
     /\bnight\b/.test(existing)
       ? undefined
-      : "nightly pipelines need this in it: profiles: { night: { budget: '30m', seeds: 'fresh', scale: 50 } }",
-};
+      : "for nightly pipelines, add this setting to the file: profiles: { night: { budget: '30m', seeds: 'fresh', scale: 50 } }",
+});

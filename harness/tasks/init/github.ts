@@ -3,24 +3,36 @@
  * them. Expressions reach the shell only through the environment, so no name of a branch can become a command.
  */
 import { posix } from 'node:path';
-import { INSTALL, type Pipeline, type ProjectLocation, SPLITBRAIN, locateProject } from './project.ts';
+import type { PackageManager } from './package-manager.ts';
+import { type Pipeline, type ProjectLocation, locateProject } from './project.ts';
 
-export function github(project: string): Pipeline {
+export function github(project: string, manager: PackageManager): Pipeline {
   const location = locateProject(project);
   return {
     files: [
-      { path: posix.join(location.top, `.github/workflows/${location.name}.yml`), text: workflow(location) },
+      {
+        path: posix.join(location.top, `.github/workflows/${location.name}.yml`),
+        text: workflow(location, manager),
+      },
     ],
     steps: [
-      [`Push. In the rules of your main branch, require the status check "${location.name}", and no shard.`],
+      [
+        `Push. In GitHub's rules for your main branch, require the status check "${location.name}", but not the "shard" jobs.`,
+      ],
     ],
   };
 }
 
-function workflow({ directory, name }: ProjectLocation): string {
+function workflow({ directory, name }: ProjectLocation, manager: PackageManager): string {
   const path = (inProject: string): string => JSON.stringify(posix.join(directory, inProject));
   const journals = 'splitbrain-${{ github.run_id }}-${{ matrix.shard }}-';
-  return `# The merge gate. Shards share the runs of splitbrain.config.ts, and the job "${name}" decides.
+  const installation = `      - uses: actions/setup-node@v5
+        with:
+          node-version: 24
+          package-manager-cache: false # the cache fails if the package manager is not installed yet
+      - run: ${[...manager.setup, manager.install].join(' && ')}
+        working-directory: ${path(manager.root)}`;
+  return `# The merge gate. The shards run the suite in parallel, and the job "${name}" combines their results.
 name: ${name}
 # No path filter: a required workflow that is skipped blocks the merge for ever.
 on:
@@ -39,7 +51,7 @@ jobs:
   shard:
     runs-on: ubuntu-latest
     timeout-minutes: 60 # more than the longest budget
-    continue-on-error: true # a shard sees only its share of the runs, and so cannot decide
+    continue-on-error: true # only the combined result of all shards decides
     strategy:
       fail-fast: false
       matrix:
@@ -53,11 +65,8 @@ jobs:
       - uses: actions/checkout@v5
         with:
           fetch-depth: 2
-      - uses: actions/setup-node@v5
-        with:
-          node-version: 24
-      - run: ${INSTALL}
-      - name: Fetch the base, to tell new failures from old ones
+${installation}
+      - name: Fetch the base commit, to find out which failures are new
         if: github.event_name == 'merge_group'
         run: git fetch --no-tags --depth 1 origin "$BASE"
       # "Re-run all jobs" drops the artifacts of earlier attempts. The cache keeps their journals.
@@ -67,7 +76,7 @@ jobs:
           key: ${journals}\${{ github.run_attempt }}
           restore-keys: ${journals}
       - name: Run this shard
-        run: ${SPLITBRAIN} suite --shard "$SHARD" --base "$BASE" \${PROFILE:+--profile "$PROFILE"}
+        run: ${manager.splitbrain} suite --shard "$SHARD" --base "$BASE" \${PROFILE:+--profile "$PROFILE"}
       - if: always()
         uses: actions/cache/save@v5
         with:
@@ -90,16 +99,13 @@ jobs:
     timeout-minutes: 15
     steps:
       - uses: actions/checkout@v5
-      - uses: actions/setup-node@v5
-        with:
-          node-version: 24
-      - run: ${INSTALL}
+${installation}
       - uses: actions/download-artifact@v7
         with:
           pattern: shard-*
           path: ${path('store/shards')}
-      - name: Decide; a missing shard is red
-        run: ${SPLITBRAIN} merge store/shards --commit "$GITHUB_SHA" --out store/merged
+      - name: Combine the results; a missing shard fails the gate
+        run: ${manager.splitbrain} merge store/shards --commit "$GITHUB_SHA" --out store/merged
       - name: Show the summary
         if: always()
         run: cat store/merged/summary.md >> "$GITHUB_STEP_SUMMARY"

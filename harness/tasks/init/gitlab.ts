@@ -3,33 +3,34 @@
  * needs only an `include`. The reasons for its parts are comments in the text, where the people who edit it see them.
  */
 import { posix } from 'node:path';
-import { INSTALL, type Pipeline, type ProjectLocation, SPLITBRAIN, locateProject } from './project.ts';
+import type { PackageManager } from './package-manager.ts';
+import { type Pipeline, type ProjectLocation, locateProject } from './project.ts';
 
-export function gitlab(project: string): Pipeline {
+export function gitlab(project: string, manager: PackageManager): Pipeline {
   const location = locateProject(project);
   const file = `.gitlab/${location.name}.yml`;
   return {
     files: [
-      { path: posix.join(location.top, file), text: jobs(location) },
+      { path: posix.join(location.top, file), text: jobs(location, manager) },
       {
         path: posix.join(location.top, '.gitlab-ci.yml'),
         text: `include:\n  - local: ${file}\n`,
         ifKept: (existing) =>
           existing.includes(file)
             ? undefined
-            : `the gate does not run until you add "- local: ${file}" to the list "include:" in it`,
+            : `the gate does not run until you add "- local: ${file}" to the "include:" list in this file`,
       },
     ],
     steps: [
-      ['Push. In the settings of merge requests, turn on "Pipelines must succeed".'],
-      ['Add a pipeline schedule for the night. Scheduled pipelines run the profile "night".'],
+      ['Push. In the merge request settings of your GitLab project, turn on "Pipelines must succeed".'],
+      ['Add a nightly pipeline schedule in GitLab. Scheduled pipelines run the longer profile "night".'],
     ],
   };
 }
 
-function jobs({ directory, name }: ProjectLocation): string {
+function jobs({ directory, name }: ProjectLocation, manager: PackageManager): string {
   const path = (inProject: string): string => JSON.stringify(posix.join(directory, inProject));
-  return `# The merge gate. Shards share the runs of splitbrain.config.ts, and the job "${name}" decides.
+  return `# The merge gate. The shards run the suite in parallel, and the job "${name}" combines their results.
 .${name}:
   stage: test
   image: node:24
@@ -41,20 +42,20 @@ function jobs({ directory, name }: ProjectLocation): string {
         SPLITBRAIN_PROFILE: night
     - if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH
   before_script:
+    - ${[...manager.setup, `(cd -- ${path(manager.root)} && ${manager.install}) || exit 255`].join('\n    - ')}
     - cd -- ${path('.')}
-    - ${INSTALL}
 
 ${name}-shard:
   extends: .${name}
   parallel: 4
   timeout: 60m # more than the longest budget
-  allow_failure: true # a shard sees only its share of the runs, and so cannot decide
+  allow_failure: true # only the combined result of all shards decides
   script:
-    # The base tells new failures from old ones. Only merge requests have one.
+    # The base commit shows which failures are new. Only merge requests have one.
     - base="\${CI_MERGE_REQUEST_TARGET_BRANCH_SHA:-\${CI_MERGE_REQUEST_DIFF_BASE_SHA:-}}"
     - if [ -n "$base" ]; then git cat-file -e "$base" || git fetch --no-tags --depth 1 origin "$base"; fi
     - >-
-      ${SPLITBRAIN} suite --shard "$CI_NODE_INDEX/$CI_NODE_TOTAL" --base "$base"
+      ${manager.splitbrain} suite --shard "$CI_NODE_INDEX/$CI_NODE_TOTAL" --base "$base"
       --out "store/shards/$CI_NODE_INDEX" \${SPLITBRAIN_PROFILE:+--profile "$SPLITBRAIN_PROFILE"}
   # A retry replaces the artifacts of a job. The cache hands it the journals of the earlier attempts, so that it cannot
   # erase a violation. That takes runners that share their cache.
@@ -72,10 +73,10 @@ ${name}-shard:
 ${name}:
   extends: .${name}
   needs: [${name}-shard]
-  when: always # a missing shard is red
+  when: always # a missing shard fails the gate
   timeout: 15m
   script:
-    - ${SPLITBRAIN} merge store/shards --commit "$CI_COMMIT_SHA" --out store/merged
+    - ${manager.splitbrain} merge store/shards --commit "$CI_COMMIT_SHA" --out store/merged
   artifacts:
     when: always
     paths:

@@ -1,25 +1,29 @@
 /** Writes the files of `splitbrain init` into the working directory, and works out the user's next steps. */
 import { appendFileSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { dirname } from 'node:path';
+import { dirname, join } from 'node:path';
 import { UsageError, messageOf } from '../../base/errors.ts';
 import { quoted } from '../../base/shell.ts';
-import { CONFIGURATION, TARGET } from './example.ts';
+import { createExample } from './example.ts';
 import { github } from './github.ts';
 import { gitlab } from './gitlab.ts';
 import { kubernetes } from './kubernetes.ts';
+import { type PackageManager, findPackageManager } from './package-manager.ts';
 import {
   type Pipeline,
-  SPLITBRAIN,
   type Step,
   type Template,
   installationSteps,
   isInRepository,
   isTracked,
-  findLockFile,
 } from './project.ts';
 
 export const PIPELINES = { github, gitlab, kubernetes };
 const GITIGNORE = '.gitignore';
+const USE_NODE_MODULES: Step = [
+  "splitbrain does not support Yarn's Plug'n'Play. Let Yarn install packages into node_modules:",
+  'yarn config set nodeLinker node-modules',
+  'yarn install',
+];
 
 interface Outcome {
   readonly verb: 'wrote' | 'kept' | 'added to';
@@ -29,7 +33,7 @@ interface Outcome {
 function write({
   path,
   text,
-  ifKept = () => 'delete it and run init again to get a new one',
+  ifKept = () => 'the file already exists; to replace it, delete it and run init again',
 }: Template): Outcome {
   if (existsSync(path)) {
     const existing = readFileSync(path, 'utf8');
@@ -50,20 +54,24 @@ function ignoreStore(project: string): Outcome {
   if (lines.length > 0) appendFileSync(GITIGNORE, `${lineEnd}${lines.join('\n')}\n`);
   const verb = lines.length === 0 ? 'kept' : existing === undefined ? 'wrote' : 'added to';
   const warning =
-    'git tracks files in store/, where runs go: name another directory with --out, and ignore that';
+    'git tracks files in store/, where splitbrain writes its results; choose a different directory with --out, and add it to .gitignore';
   return { verb, remark: isTaken ? warning : verb === 'added to' ? lines.join(' ') : undefined };
 }
 
-function commitSteps(project: string, files: readonly Template[], pipeline: Pipeline | undefined): Step[] {
+function commitSteps(manager: PackageManager, pipeline: Pipeline | undefined): Step[] {
   if (pipeline === undefined)
-    return [['Add a pipeline, with github, gitlab or kubernetes:', `${SPLITBRAIN} init --ci github`]];
-  const paths = [...files.map(({ path }) => path), GITIGNORE, 'package.json', findLockFile(project)]
-    .map(quoted)
-    .join(' ');
+    return [['Add a CI pipeline (github, gitlab or kubernetes):', `${manager.splitbrain} init --ci github`]];
+  const paths = [
+    ...pipeline.files.map(({ path }) => path),
+    ...manager.files.map((file) => join(manager.root, file)),
+  ];
+  // The whole folder is added, because the user's targets and the files that they import are not known here.
+  const outside = paths.filter((path) => path.startsWith('../'));
   return [
     [
-      'Commit. The pipeline installs with `npm ci`, which needs the lock file of npm:',
-      `git add ${paths}`,
+      'Commit the project with your targets and the lock file. Check the list of files before you commit:',
+      ['git add .', ...outside.map(quoted)].join(' '),
+      'git status',
       'git commit',
     ],
     ...pipeline.steps,
@@ -80,22 +88,22 @@ export function initProject(
     try {
       onFile(path, action());
     } catch (error) {
-      throw new UsageError(`cannot write ${path}; mend that, and run init again: ${messageOf(error)}`);
+      throw new UsageError(`cannot write ${path}: ${messageOf(error)}. Fix the cause, and run init again.`);
     }
   };
   // All checks that can fail come before the first file is written.
-  const pipeline = ci === undefined ? undefined : PIPELINES[ci](project);
-  const installation = installationSteps(project);
-  // A project that has a configuration has its own targets, and may have deleted the example.
-  const example = existsSync(CONFIGURATION.path) && !existsSync(TARGET.path) ? [] : [TARGET];
-  const files = [...example, CONFIGURATION, ...(pipeline?.files ?? [])];
+  const manager = findPackageManager(project);
+  const pipeline = ci === undefined ? undefined : PIPELINES[ci](project, manager);
+  const installation = installationSteps(project, manager);
+  const files = [...createExample(project), ...(pipeline?.files ?? [])];
   for (const file of files) update(file.path, () => write(file));
   update(GITIGNORE, () => ignoreStore(project));
-  const repository: Step[] = isInRepository(project) ? [] : [['Make a repository:', 'git init']];
+  const repository: Step[] = isInRepository(project) ? [] : [['Create a git repository:', 'git init']];
   return [
     ...repository,
+    ...(manager.isPlugAndPlay === true ? [USE_NODE_MODULES] : []),
     ...installation,
-    ['Run the gate. It writes its report to store/index.html:', `${SPLITBRAIN} suite`],
-    ...commitSteps(project, files, pipeline),
+    ['Run the test suite. It writes its report to store/index.html:', `${manager.splitbrain} suite`],
+    ...commitSteps(manager, pipeline),
   ];
 }

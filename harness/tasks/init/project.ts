@@ -1,16 +1,15 @@
 /**
  * The user's project, as `init` sees it: where it lies in its repository, and whether a pipeline could install it.
- * splitbrain comes as an archive, and npm records only the archive's path. So an installation that works on the user's
+ * splitbrain comes as an archive, and package.json has only its path. So an installation that works on the user's
  * machine often fails on every other one, and `init` prints the commands that fix it.
  */
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve, sep } from 'node:path';
-import { z } from 'zod';
-import { UsageError, messageOf } from '../../base/errors.ts';
-import { readJson } from '../../base/files/json-file.ts';
+import { UsageError } from '../../base/errors.ts';
 import { quoted } from '../../base/shell.ts';
 import { version } from '../../base/version.ts';
+import { type PackageManager, readManifest } from './package-manager.ts';
 
 /** A file that `init` writes unless it exists. */
 export interface Template {
@@ -40,15 +39,6 @@ export interface ProjectLocation {
   readonly name: string;
 }
 
-/** Without `--no-install`, npx would run whatever the registry has under this name. */
-export const SPLITBRAIN = 'npx --no-install splitbrain';
-
-/** Also installs splitbrain where NODE_ENV is `production`. */
-export const INSTALL = 'npm ci --include=dev';
-
-const Dependencies = z.object({ splitbrain: z.string().optional() }).optional();
-const Manifest = z.object({ dependencies: Dependencies, devDependencies: Dependencies });
-
 /** The nearest directory, from this one upwards, that has an entry of this name. */
 function findUp(name: string, directory: string): string | undefined {
   if (existsSync(join(directory, name))) return directory;
@@ -64,13 +54,6 @@ export function isTracked(project: string, path: string): boolean {
   return spawnSync('git', ['ls-files', '--error-unmatch', '--', path], { cwd: project }).status === 0;
 }
 
-/** The path of the lock file, which may not exist yet. A workspace uses the lock file of a parent directory. */
-export function findLockFile(project: string): string {
-  const isInstalled = readDependencySource(project) !== undefined;
-  const directory = (isInstalled ? findUp('package-lock.json', project) : undefined) ?? project;
-  return relative(project, join(directory, 'package-lock.json'));
-}
-
 /** Where the project lies in its repository. A project outside any repository counts as the top of one. */
 export function locateProject(project: string): ProjectLocation {
   const top = findUp('.git', project) ?? project;
@@ -79,8 +62,8 @@ export function locateProject(project: string): ProjectLocation {
   const [special] = /[^\p{L}\p{N} ._@/-]/u.exec(directory) ?? [];
   if (special !== undefined)
     throw new UsageError(
-      `--ci: a pipeline cannot name the directory ${quoted(directory)}, because of ${JSON.stringify(special)}; ` +
-        'rename it, or run init in another one',
+      `--ci: a CI pipeline cannot use the directory ${quoted(directory)}, because its path contains ${JSON.stringify(special)}; ` +
+        'rename the directory, or run init in a different one',
     );
   return {
     top: relative(project, top) || '.',
@@ -89,47 +72,35 @@ export function locateProject(project: string): ProjectLocation {
   };
 }
 
-/** The source of splitbrain in the project's package.json, such as `file:../splitbrain-0.1.0.tgz`. */
-function readDependencySource(project: string): string | undefined {
-  const file = join(project, 'package.json');
-  if (!existsSync(file)) return undefined;
-  try {
-    const { dependencies, devDependencies } = Manifest.parse(readJson(file));
-    return (devDependencies?.splitbrain ?? dependencies?.splitbrain)?.trim();
-  } catch (error) {
-    const why = error instanceof z.ZodError ? z.prettifyError(error) : messageOf(error);
-    throw new UsageError(`package.json cannot be read; mend it, and run init again: ${why}`);
-  }
-}
-
-/** What the user must do until `npm ci` installs splitbrain in a fresh clone. Nothing, if it does so already. */
-export function installationSteps(project: string): Step[] {
-  const source = readDependencySource(project);
+/** What the user must do so that a fresh clone can install splitbrain. Nothing, if it can already. */
+export function installationSteps(project: string, manager: PackageManager): Step[] {
+  const manifest = readManifest(project);
+  const source = (manifest?.devDependencies?.splitbrain ?? manifest?.dependencies?.splitbrain)?.trim();
   const packed = `<checkout of splitbrain>/splitbrain-${version()}.tgz`;
   if (source === undefined) {
-    const manifest = existsSync(join(project, 'package.json')) ? [] : ['npm init --yes'];
-    const sentence = 'Install splitbrain in this folder. `npm pack` in its checkout makes the archive:';
-    return [[sentence, ...manifest, ...vendorCommands(packed, basename(packed))]];
+    const create = manifest === undefined ? ['npm init --yes', 'npm pkg set type=module'] : [];
+    const sentence =
+      'Install splitbrain in this folder. To create the archive, run `npm pack` in a checkout of splitbrain:';
+    return [[sentence, ...create, ...vendorCommands(manager, packed, basename(packed))]];
   }
-  const path = /^(?:file:|git\+file:|(?=[./~]))(.*)/.exec(source)?.[1];
+  const path = /^(?:file:|link:|portal:|git\+file:|(?=[./~]))(.*)/.exec(source)?.[1];
   if (path === undefined) return [];
   const isArchive = /\.(?:tgz|tar\.gz)$/.test(path);
-  const isInside = resolve(project, path).startsWith(project + sep) && !/^[/~]/.test(path);
+  const isInside =
+    resolve(project, path).startsWith(resolve(project, manager.root) + sep) && !/^[/~]/.test(path);
   if (isArchive && isInside && existsSync(resolve(project, path)))
-    return isTracked(project, path) ? [] : [['Add the archive, which `npm ci` needs:', forceAdd(path)]];
-  const sentence = `package.json takes splitbrain from ${source}, which other machines lack. Bring the archive here:`;
+    return isTracked(project, path)
+      ? []
+      : [['Add the splitbrain archive to git, so that CI can install it:', forceAdd(path)]];
+  const sentence = `package.json installs splitbrain from ${source}, which CI will not have. Copy the archive into the project:`;
   if (isArchive && existsSync(resolve(project, path)))
-    return [[sentence, ...vendorCommands(quoted(path), basename(path))]];
-  return [[sentence, ...vendorCommands(packed, basename(packed))]];
+    return [[sentence, ...vendorCommands(manager, quoted(path), basename(path))]];
+  return [[sentence, ...vendorCommands(manager, packed, basename(packed))]];
 }
 
-function vendorCommands(from: string, name: string): string[] {
+function vendorCommands({ add }: PackageManager, from: string, name: string): string[] {
   const path = `vendor/${name}`;
-  return [
-    `mkdir -p vendor && cp ${from} vendor/`,
-    `npm install --save-dev ${quoted(`./${path}`)}`,
-    forceAdd(path),
-  ];
+  return [`mkdir -p vendor && cp ${from} vendor/`, add(`./${path}`), forceAdd(path)];
 }
 
 /** The command that adds the file even if git ignores it. Many projects ignore `*.tgz` or `vendor/`. */

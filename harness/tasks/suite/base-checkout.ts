@@ -10,7 +10,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, realpathSync, symlinkSync } from 'node:fs';
-import { join, relative, sep } from 'node:path';
+import { dirname, join, relative, sep } from 'node:path';
 import { HarnessError } from '../../base/errors.ts';
 import { LOADED_FILES } from '../../base/loading/loaded-files.ts';
 import { entriesOf } from '../../store/list.ts';
@@ -27,13 +27,19 @@ export interface BaseSettings extends Base {
 /** Maps a path to the base's checkout. Undefined if the base lacks the file, or if it lies outside the repository. */
 export type InBase = (path: string) => string | undefined;
 
-const LOCK_FILES = ['package-lock.json', 'npm-shrinkwrap.json', 'pnpm-lock.yaml', 'yarn.lock', 'bun.lock*'];
+/** The command that installs from each lock file. Yarn 1 ignores `--immutable`. */
+const LOCK_FILES = {
+  'pnpm-lock.yaml': 'pnpm install --frozen-lockfile',
+  'yarn.lock': 'yarn install --immutable',
+  'bun.lock*': 'bun install --frozen-lockfile',
+  'package-lock.json': 'npm ci',
+  'npm-shrinkwrap.json': 'npm ci',
+};
 /** patch-package changes installed packages, and leaves the lock file as it is. */
 const PATCHES = 'patches/**/*.patch';
 const MODULES = 'node_modules';
 /** The directory and the name of the innermost installed package in a path. */
 const INSTALLED = /^(?:.*\/)?node_modules\/((?:@[^/]+\/)?[^/]+)/;
-const REMEDY = "give the configuration a baseSetup, such as 'npm ci && npm run build'";
 const OUTPUT_MAX = 300;
 
 /** Rejects with a HarnessError that says why there is no usable copy. */
@@ -48,9 +54,17 @@ export async function prepareBase(base: BaseSettings, scratch: string, signal: A
   return inBase;
 }
 
+function suggestSetup(base: BaseSettings): string {
+  const isOfProject = (file: string): boolean => isInside(dirname(file), base.home);
+  const found = Object.entries(LOCK_FILES).find(([name]) => findFiles(base, name).some(isOfProject));
+  const install = found?.[1] ?? 'npm ci';
+  const example = `${install} && ${install.split(' ')[0]} run build`;
+  return `give the configuration a baseSetup command that installs and builds the base commit, such as '${example}'`;
+}
+
 function lendModules(base: BaseSettings, copy: string): void {
-  const changed = changedSince(base, [...LOCK_FILES, PATCHES]).at(0);
-  if (changed !== undefined) throw new HarnessError(`${changed} has changed; ${REMEDY}`);
+  const changed = changedSince(base, [...Object.keys(LOCK_FILES), PATCHES]).at(0);
+  if (changed !== undefined) throw new HarnessError(`${changed} has changed; ${suggestSetup(base)}`);
   const visit = (directory: string): void => {
     for (const entry of entriesOf(join(copy, directory)))
       if (entry.isDirectory() && entry.name !== MODULES) visit(join(directory, entry.name));
@@ -93,11 +107,13 @@ export async function launchOnBase(
     base,
   );
   if (own !== undefined) {
-    const remedy = base.setup === undefined ? REMEDY : 'let baseSetup install or build it';
-    throw new HarnessError(`the base loads ${own} from the working tree; use relative paths, or ${remedy}`);
+    const remedy = base.setup === undefined ? suggestSetup(base) : 'let baseSetup install or build that file';
+    throw new HarnessError(
+      `the base commit loads ${own} from the working tree, so it may run code of your change; use relative paths, or ${remedy}`,
+    );
   }
   const lacksBuild = base.setup === undefined && /Cannot find|Could not resolve/.test(launched.error);
-  return lacksBuild ? { ...launched, error: `${launched.error}; ${REMEDY}` } : launched;
+  return lacksBuild ? { ...launched, error: `${launched.error}; ${suggestSetup(base)}` } : launched;
 }
 
 /**
@@ -130,5 +146,8 @@ async function setUp(command: string, cwd: string, signal: AbortSignal): Promise
     .setEncoding('utf8')
     .on('data', (text: string) => (errors = (errors + text).slice(-OUTPUT_MAX)));
   const [code] = (await once(child, 'close')) as [number | null];
-  if (code !== 0) throw new HarnessError(`baseSetup failed with exit code ${String(code)} ${errors}`.trim());
+  if (code !== 0)
+    throw new HarnessError(
+      `the baseSetup command, which prepares the base commit, failed with exit code ${String(code)} ${errors}`.trim(),
+    );
 }

@@ -126,14 +126,11 @@ describe('splitbrain init', () => {
   it('should tell how the archive gets into the repository, until it is there', () => {
     writeFileSync(join(scratch.path, ARCHIVE), '');
     const top = repository({ 'package.json': manifest(`file:../${ARCHIVE}`), [`vendor/${ARCHIVE}`]: '' });
-    assert.match(
-      init(top, 'github'),
-      /other machines lack.*cp \.\.\/split.*install --save-dev \.\/vendor\//s,
-    );
+    assert.match(init(top, 'github'), /CI will not have.*cp \.\.\/split.*install --save-dev \.\/vendor\//s);
     writeFileSync(join(top, 'package.json'), manifest('file:../checkout'));
-    assert.match(init(top, 'github'), /other machines lack.*cp <checkout of splitbrain>/s);
+    assert.match(init(top, 'github'), /CI will not have.*cp <checkout of splitbrain>/s);
     writeFileSync(join(top, 'package.json'), manifest(`file:vendor/${ARCHIVE}`));
-    assert.match(init(top, 'github'), /needs:\s+git add --force vendor\//);
+    assert.match(init(top, 'github'), /install it:\s+git add --force vendor\//);
     git(top, 'add', 'vendor');
     assert.doesNotMatch(init(top, 'github'), /archive/);
   });
@@ -151,13 +148,14 @@ describe('splitbrain init', () => {
 
   it('should refuse what cannot work, before it writes a file', () => {
     const top = repository({
+      'package.json': '{ "workspaces": ["workspace"] }',
       'package-lock.json': '{}',
       'a$b/package.json': '{}',
       'broken/package.json': '{',
       'workspace/package.json': manifest(`file:${ARCHIVE}`),
     });
     for (const [directory, ci, message] of [
-      ['a$b', 'github', /'a\$b', because of "\$"; rename it/],
+      ['a$b', 'github', /'a\$b', because its path contains "\$"; rename/],
       ['broken', undefined, /package\.json cannot be read/],
       ['workspace', 'kubernetes', /needs \.\.\/package-lock\.json; run init in \.\./],
     ] as const) {
@@ -165,6 +163,41 @@ describe('splitbrain init', () => {
       assert.deepEqual(readdirSync(join(top, directory)), ['package.json']);
     }
     assert.match(init(join(top, 'workspace'), 'github'), /git add .* \.\.\/package-lock\.json/);
+  });
+
+  for (const [files, add, install] of [
+    [{ 'package-lock.json': '' }, 'npm install --save-dev ./', 'npm ci'],
+    [{ 'pnpm-lock.yaml': "lockfileVersion: '6.0'" }, 'pnpm add --save-dev', 'pnpm@8 && pnpm install'],
+    [
+      { 'package.json': '\uFEFF{ "packageManager": "pnpm@9.1.0" }' },
+      'pnpm add',
+      'corepack enable && pnpm install',
+    ],
+    [{ 'pnpm-workspace.yaml': 'packages: [a]' }, '--workspace-root', 'pnpm@10 && pnpm install'],
+    [{ 'yarn.lock': '', 'package-lock.json': '' }, 'yarn add --dev', 'yarn install --frozen-lockfile'],
+    [{ 'yarn.lock': '__metadata:' }, 'nodeLinker node-modules', 'yarn install --immutable'],
+  ] as const) {
+    it(`should install with "${install}" in every pipeline`, () => {
+      const top = repository({ 'package.json': '{}', ...files });
+      for (const ci of ['github', 'gitlab', 'kubernetes']) assert.ok(init(top, ci).includes(add));
+      for (const file of [
+        '.github/workflows/splitbrain.yml',
+        '.gitlab/splitbrain.yml',
+        'splitbrain.Dockerfile',
+      ])
+        for (const command of install.split(' && ')) assert.ok(read(top, file).includes(command), file);
+      assert.match(read(top, '.github/workflows/splitbrain.yml'), /package-manager-cache: false/);
+    });
+  }
+
+  it("should use a workspace's package manager only for its members", () => {
+    const top = repository({
+      'pnpm-workspace.yaml': "packages: ['./apps/*', '!apps/old']",
+      'apps/new/package.json': '{}',
+      'apps/old/package.json': '{}',
+    });
+    assert.match(init(join(top, 'apps/new'), 'github'), /pnpm add.*git add \. .*\.\.\/pnpm-lock/s);
+    assert.doesNotMatch(init(join(top, 'apps/old'), 'github'), /pnpm/);
   });
 
   it('should name a file that it cannot write', () => {

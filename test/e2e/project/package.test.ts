@@ -24,6 +24,7 @@ import { programsOf } from '../../support/e2e/page-commands.ts';
 import { PAGES } from '../../support/targets/examples.ts';
 import { argumentsOf, follow, sectionsOf } from '../../support/e2e/page-steps.ts';
 import { skip } from '../../support/skip.ts';
+import { describeExistingProjects } from './package-users.ts';
 
 /** Too old for splitbrain, but still in wide use. */
 const OLD = '20.20.2';
@@ -64,14 +65,14 @@ const GOOD = "{ runtime: 'sim', runs: 1, seed: 1, timeLimit: '4s', search: false
 const BAD = GOOD.replace('{', "{ variant: 'stale-reads',");
 const UNDER_MOCHA = `
 import { verify } from 'splitbrain/mocha';
-verify('./splitbrain.target.ts', ${GOOD});
-verify('./splitbrain.target.ts', ${BAD});
+verify('./splitbrain.target.mts', ${GOOD});
+verify('./splitbrain.target.mts', ${BAD});
 `;
 const UNDER_NODE = `
 import { test } from 'node:test';
 import { verifyTarget } from 'splitbrain/suite';
-test('good', async () => void (await verifyTarget('./splitbrain.target.ts', ${GOOD})));
-test('bad', async () => void (await verifyTarget('./splitbrain.target.ts', ${BAD})));
+test('good', async () => void (await verifyTarget('./splitbrain.target.mts', ${GOOD})));
+test('bad', async () => void (await verifyTarget('./splitbrain.target.mts', ${BAD})));
 `;
 
 /** Compiles only if the types are there, and are not `any`. */
@@ -138,7 +139,7 @@ describe('the package', function () {
     await follow(INSTALLING, project, (line) =>
       run(project, ['sh', '-c', line], { ...quick, ARCHIVE: source }),
     );
-    // Only newer versions of npm write the type.
+    // The default of npm is the harder case.
     const file = join(project, 'package.json');
     const manifest = { ...JSON.parse(readFileSync(file, 'utf8')), type: 'commonjs' };
     writeFileSync(file, JSON.stringify({ ...manifest, scripts: { which: 'node --version' } }));
@@ -156,7 +157,10 @@ describe('the package', function () {
       version = process.versions.node;
     }
     // The checkout may belong to a different user than these tests.
-    writeFileSync(join(scratch.path, 'gitconfig'), '[safe]\n  directory = *\n');
+    writeFileSync(
+      join(scratch.path, 'gitconfig'),
+      '[safe]\n  directory = *\n[user]\n  name = Test\n  email = test@example.com\n',
+    );
   });
 
   describe('from its archive', () => {
@@ -241,12 +245,18 @@ describe('the package', function () {
 
     it('should compile its examples, tests of users, and a program for the first release, and run that', async () => {
       writeFileSync(join(project, 'wrong-types.mts'), WRONG_TYPES);
-      for (const name of ['target', 'config'])
-        copyFileSync(join(project, `splitbrain.${name}.ts`), join(project, `${name}.mts`));
       copyFileSync(join(ROOT, 'test/fixtures/released-program.ts'), join(project, 'released.mts'));
       const compiler = join(ROOT, 'node_modules/typescript/bin/tsc');
       const types = ['--typeRoots', join(ROOT, 'node_modules/@types'), '--types', 'node', '--skipLibCheck'];
-      const strict = ['--strict', '--noEmit', '--module', 'nodenext', '--target', 'es2024'];
+      const strict = [
+        '--strict',
+        '--verbatimModuleSyntax',
+        '--noEmit',
+        '--module',
+        'nodenext',
+        '--target',
+        'es2024',
+      ];
       const files = readdirSync(project).filter((name) => name.endsWith('.mts'));
       await succeed(project, process.execPath, compiler, ...strict, ...types, ...files);
       await succeed(project, process.execPath, 'released.mts');
@@ -275,7 +285,7 @@ describe('the package', function () {
     });
 
     it("should have a red gate if init's example does not sync", async () => {
-      const [target, config] = ['target', 'config'].map((name) => join(project, `splitbrain.${name}.ts`));
+      const [target, config] = ['target', 'config'].map((name) => join(project, `splitbrain.${name}.mts`));
       // Shrinking would take longer than all the runs, and other tests cover it.
       const quick = readFileSync(config, 'utf8').replace('runs: 40', 'runs: 8, shrink: false');
       writeFileSync(join(project, 'quick.config.ts'), quick);
@@ -313,6 +323,8 @@ describe('the package', function () {
         assert.match(readFileSync(resolve(project, report), 'utf8'), /stale-reads/);
       });
     }
+
+    describeExistingProjects(scratch.path, PATH, run);
 
     describe('on an old Node', () => {
       const cache = join(scratch.path, 'empty-cache');

@@ -49,7 +49,7 @@ describe('address of the docker engine', () => {
     makeContext('colima', 'unix:///home/me/.colima/default/docker.sock');
     writeFileSync(join(directory, 'config.json'), '{"currentContext":"colima"}');
     assert.equal(findAddress(), 'unix:///home/me/.colima/default/docker.sock');
-    assert.match(remedyForNamed() ?? '', /^start the engine of the Docker context colima/);
+    assert.match(remedyForNamed() ?? '', /^start the daemon of the Docker context colima/);
   });
 
   it('should come from DOCKER_CONTEXT, and first of all from DOCKER_HOST', () => {
@@ -60,7 +60,7 @@ describe('address of the docker engine', () => {
     assert.equal(findAddress(), 'tcp://lab:2375');
     process.env['DOCKER_HOST'] = 'unix:///named.sock';
     assert.equal(findAddress(), 'unix:///named.sock');
-    assert.match(remedyForNamed() ?? '', /^start the engine that DOCKER_HOST names/);
+    assert.match(remedyForNamed() ?? '', /^start the Docker daemon at DOCKER_HOST/);
   });
 
   describe('with TLS', () => {

@@ -102,7 +102,7 @@ describe('docker engine', () => {
     await assert.rejects(engine.version(), (error) => {
       assert.ok(error instanceof EngineError);
       assert.deepEqual([isRefusal(error, 409), isRefusal(error, 404)], [true, false]);
-      assert.equal(error.message, 'Docker refused to tell its version: it is paused');
+      assert.equal(error.message, 'Docker refused to report its version: it is paused');
       return true;
     });
   });
@@ -116,7 +116,7 @@ describe('docker engine', () => {
       const engine = await engineThat(answer, 200);
       await assert.rejects(engine.version(), (error) => {
         assert.ok(error instanceof EngineError && error.status === undefined);
-        assert.match(error.message, /Docker engine does not answer at unix:.*asked to tell its version/);
+        assert.match(error.message, /Docker does not respond at unix:.*asked to report its version/);
         return true;
       });
     });

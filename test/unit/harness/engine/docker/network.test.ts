@@ -24,6 +24,17 @@ describe('a network on a demanded subnet', () => {
     );
   });
 
+  it('should try again if Podman says that a random subnet is in use, but not after other errors', async () => {
+    const failOnce = (...errors: Error[]) =>
+      engineThat(() => errors.length > 0 && Promise.reject(errors.pop()));
+    const used = new Error('subnet 10.213.7.0/24 is already used on the host or by another config');
+    assert.match((await createNetwork(failOnce(used), 'r', {})).cidr, /^10\.213\./);
+    await assert.rejects(
+      createNetwork(failOnce(new Error('network name r already used')), 'r', {}),
+      /name r/,
+    );
+  });
+
   it('should be refused if the engine or this machine uses the subnet', async () => {
     const full = engineThat(() => Promise.reject(new Error('Pool overlaps with other one')));
     await assert.rejects(createNetwork(full, 'r', {}, subnet), {

@@ -47,8 +47,8 @@ describe('doctor', () => {
     assert.deepEqual(render([OK, LIMITED]).split('\n'), [
       'ok       Docker engine  20.10',
       'limited  Link delay     no netem',
-      '                        cost: a cost',
-      '                        do:   a remedy',
+      '                        impact: a cost',
+      '                        fix:    a remedy',
     ]);
   });
 
@@ -61,7 +61,7 @@ describe('doctor', () => {
       assert.equal(engine?.status, 'missing');
       assert.match(engine.detail, /ENOENT/);
       assert.match(engine.cost ?? '', /--runtime process/);
-      assert.match(engine.remedy ?? '', /the engine that DOCKER_HOST names/);
+      assert.match(engine.remedy ?? '', /the Docker daemon at DOCKER_HOST/);
       assert.equal(findings[0]?.status, 'ok', 'the Node that runs this');
     } finally {
       if (before === undefined) delete process.env['DOCKER_HOST'];

@@ -47,7 +47,7 @@ describe('docker setup', () => {
     const dies = ['sh', '-c', 'echo no space for a graph driver >&2; exit 3'];
     await assert.rejects(startDaemon(engine, dies, log), {
       name: 'HarnessError',
-      message: /sh: ended at once \(exit code 3\)[^]*no space for a graph driver/,
+      message: /sh: exited immediately \(exit code 3\)[^]*no space for a graph driver/,
     });
   });
 

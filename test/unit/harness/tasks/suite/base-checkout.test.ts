@@ -14,7 +14,9 @@ const { importUserModule } = await import('${ROOT}harness/base/loading/loader.ts
 if (process.argv[2] === 'bundle') await bundleNode(app);
 else console.error('splitbrain:', await importUserModule(app).then(({ node }) => node, String));`;
 const STORE = 'node_modules/.pnpm/counter@1/node_modules';
-const fromTree = (file: string) => ({ message: new RegExp(`the base loads ${file} from the working tree`) });
+const fromTree = (file: string) => ({
+  message: new RegExp(`the base commit loads ${file} from the working tree`),
+});
 
 describe("the base's checkout", () => {
   let project: Project;

@@ -1,0 +1,80 @@
+/** Defines the entries of a suite as tests, through the global functions of the test runner. */
+import { attempt } from '../base/attempt.ts';
+import { UsageError } from '../base/errors.ts';
+import { CHECK_LIMIT_MS } from '../run/checks/check-run.ts';
+import { defaultRecoveryMs } from '../run/phases/recovery.ts';
+import { type Entry, entriesOf } from '../suite/entries.ts';
+import { timerMs } from '../base/time.ts';
+import { parseOptions } from '../plan/options.ts';
+import { Simulators } from '../tasks/suite/run.ts';
+import { type VerifyOptions, assertGreen, prepareVerification } from './verify.ts';
+import { loadInMainContext } from './sandbox.ts';
+
+/** Jest and Vitest take a timeout as the last argument. In mocha, the function sets it through `this`. */
+type Body = (this: { timeout?: (ms: number) => unknown } | undefined) => Promise<void>;
+
+/** The globals that are needed here, so that users need not install a runner's types. */
+interface Runner {
+  readonly describe: (title: string, define: () => void) => unknown;
+  readonly it: (title: string, test: Body, timeoutMs: number) => unknown;
+  readonly after: (release: Body, timeoutMs: number) => unknown;
+  readonly afterAll: Runner['after'];
+}
+
+/** Extra time to build an image, start a cluster, and report and shrink a failure. */
+const AROUND_MS = 600_000;
+
+export function defineTests(globals: object, target: string | URL, options: VerifyOptions = {}): void {
+  const main = loadInMainContext<{ defineTests: typeof defineTests }>(import.meta.url);
+  if (main !== undefined) return main.defineTests(globals, target, options);
+  const { describe, it, afterAll, after = afterAll } = globals as Partial<Runner>;
+  if (describe === undefined || it === undefined || after === undefined)
+    throw new UsageError(
+      'verify() needs the global functions describe() and it() of mocha, Jest, or Vitest with `globals: true`. ' +
+        "In any other test runner, await verifyTarget() from 'splitbrain/suite' inside a test.",
+    );
+  const verification = prepareVerification(target, options);
+  const [test] = verification.source.config.tests;
+  describe(String(test.target), () => {
+    const simulators = new Simulators(verification.jobs);
+    const over = new AbortController();
+    const signal = AbortSignal.any([over.signal, ...(options.signal === undefined ? [] : [options.signal])]);
+    const begun: Promise<unknown>[] = [];
+    after(async function () {
+      this?.timeout?.(AROUND_MS);
+      // A test that has timed out still has a cluster to remove.
+      over.abort();
+      await Promise.allSettled(begun);
+      await simulators.close();
+    }, AROUND_MS);
+    for (const entry of entriesOf(test)) {
+      // An invalid option fails its own test, when the run is planned, and not the whole file.
+      const timeoutMs = attempt(() => estimateTimeout(entry)) ?? AROUND_MS;
+      it(
+        `${entry.name} should ${entry.expect === 'caught' ? 'be caught' : 'keep its promises'}`,
+        async function () {
+          this?.timeout?.(timeoutMs);
+          const verdict = assertGreen({ ...verification, signal }, simulators, new Map([[entry.name, []]]));
+          begun.push(verdict);
+          await verdict;
+        },
+        timeoutMs,
+      );
+    }
+  });
+}
+
+/**
+ * Each step of a run has a limit of its own, and says what hung. So the test's timeout is the sum of all: a run with its
+ * stalls, the last recovery, and the checks.
+ */
+function estimateTimeout(entry: Entry): number {
+  const {
+    timeLimit,
+    operationTimeout,
+    recoveryLimit,
+    checkLimit = CHECK_LIMIT_MS,
+  } = parseOptions(entry, 'test');
+  const runMs = 3 * timeLimit + 2 * (recoveryLimit ?? defaultRecoveryMs(operationTimeout)) + checkLimit;
+  return timerMs(AROUND_MS + entry.runs * runMs);
+}

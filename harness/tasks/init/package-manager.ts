@@ -1,0 +1,127 @@
+/** Finds the package manager of a project, and the commands with which users and pipelines call it. */
+import { existsSync } from 'node:fs';
+import { dirname, join, matchesGlob, relative } from 'node:path';
+import { parse } from 'yaml';
+import { z } from 'zod';
+import { attempt, tryReadFile } from '../../base/attempt.ts';
+import { UsageError, messageOf } from '../../base/errors.ts';
+import { readJson } from '../../base/files/json-file.ts';
+import { quoted } from '../../base/shell.ts';
+
+export interface PackageManager {
+  /** The relative path from the project to the root of its workspace, or `.`. */
+  readonly root: string;
+  /** The files in the root that an installation reads. The first is the lock file, which may not exist yet. */
+  readonly files: readonly string[];
+  /** Installs the package manager itself on a machine that has only Node.js. */
+  readonly setup: readonly string[];
+  /** Installs what the lock file lists, with the development dependencies even if NODE_ENV is `production`. */
+  readonly install: string;
+  /** Runs the installed splitbrain. It never downloads a package of that name. */
+  readonly splitbrain: string;
+  readonly add: (archive: string) => string;
+  readonly isPlugAndPlay?: boolean;
+}
+
+const Dependencies = z.object({ splitbrain: z.string().optional() }).optional();
+const Patterns = z.array(z.string());
+const Workspaces = z.union([
+  Patterns,
+  z.object({ packages: Patterns.default([]) }).transform(({ packages }) => packages),
+]);
+const Manifest = z.object({
+  type: z.string().optional(),
+  packageManager: z.string().optional(),
+  workspaces: Workspaces.optional(),
+  dependencies: Dependencies,
+  devDependencies: Dependencies,
+});
+
+const PNPM_WORKSPACE = 'pnpm-workspace.yaml';
+/** npm comes last, because an accidental `npm install` leaves its lock file in any project. */
+const MARKERS = [
+  ['pnpm-lock.yaml', 'pnpm'],
+  [PNPM_WORKSPACE, 'pnpm'],
+  ['yarn.lock', 'yarn'],
+  ['.yarnrc.yml', 'yarn'],
+  ['npm-shrinkwrap.json', 'npm'],
+  ['package-lock.json', 'npm'],
+];
+const COREPACK = 'corepack enable';
+
+/** Undefined if the directory has no package.json. */
+export function readManifest(directory: string): z.infer<typeof Manifest> | undefined {
+  const file = join(directory, 'package.json');
+  try {
+    return existsSync(file) ? Manifest.parse(readJson(file)) : undefined;
+  } catch (error) {
+    const why = error instanceof z.ZodError ? z.prettifyError(error) : messageOf(error);
+    throw new UsageError(`${relative('.', file)} cannot be read; fix the file, and run init again: ${why}`);
+  }
+}
+
+export function findPackageManager(project: string): PackageManager {
+  const directory = findWorkspaceRoot(project, project) ?? project;
+  const root = relative(project, directory) || '.';
+  const has = (file: string): boolean => existsSync(join(directory, file));
+  const read = (file: string): string => tryReadFile(join(directory, file));
+  const pinned = /^(npm|pnpm|yarn)@(\d*)/.exec(readManifest(directory)?.packageManager ?? '');
+  const name = pinned?.[1] ?? MARKERS.find(([file]) => has(file))?.[1];
+  const isRoot = root === '.' && readWorkspaces(directory) !== undefined;
+  if (name === 'pnpm')
+    return {
+      root,
+      files: ['pnpm-lock.yaml', ...[PNPM_WORKSPACE].filter(has)],
+      setup: [pinned ? COREPACK : `npm install --global pnpm@${findPnpmVersion(read)}`],
+      install: 'pnpm install --frozen-lockfile --prod=false',
+      splitbrain: 'pnpm exec splitbrain',
+      add: (archive) => `pnpm add --save-dev ${isRoot ? '--workspace-root ' : ''}${quoted(archive)}`,
+    };
+  if (name !== 'yarn')
+    return {
+      root,
+      files: [has('npm-shrinkwrap.json') ? 'npm-shrinkwrap.json' : 'package-lock.json'],
+      setup: [],
+      install: 'npm ci --include=dev',
+      splitbrain: 'npx --no-install splitbrain',
+      add: (archive) => `npm install --save-dev ${quoted(archive)}`,
+    };
+  const isClassic = pinned
+    ? pinned[2] === '1'
+    : !has('.yarnrc.yml') && !read('yarn.lock').includes('__metadata:');
+  const flags = isClassic && isRoot ? '--dev --ignore-workspace-root-check' : '--dev';
+  return {
+    root,
+    files: isClassic ? ['yarn.lock'] : ['yarn.lock', '.yarnrc.yml'],
+    setup: [COREPACK],
+    install: isClassic ? 'yarn install --frozen-lockfile --production=false' : 'yarn install --immutable',
+    splitbrain: 'yarn run splitbrain',
+    add: (archive) => `yarn add ${flags} ${quoted(`splitbrain@file:${archive}`)}`,
+    isPlugAndPlay: !isClassic && !/^\s*nodeLinker:\s*["']?(node-modules|pnpm)/m.test(read('.yarnrc.yml')),
+  };
+}
+
+/** The nearest directory of the repository that lists the project as a member of its workspace. */
+function findWorkspaceRoot(project: string, directory: string): string | undefined {
+  const patterns = readWorkspaces(directory);
+  const matches = (pattern: string): boolean =>
+    matchesGlob(relative(directory, project), pattern.replaceAll(/^!?(\.\/)?|\/$/g, ''));
+  if (patterns !== undefined && directory === project) return directory;
+  if (patterns?.findLast(matches)?.startsWith('!') === false) return directory;
+  if (existsSync(join(directory, '.git')) || dirname(directory) === directory) return undefined;
+  return findWorkspaceRoot(project, dirname(directory));
+}
+
+function readWorkspaces(directory: string): string[] | undefined {
+  return (
+    attempt(() => Workspaces.parse(parse(tryReadFile(join(directory, PNPM_WORKSPACE))))) ??
+    attempt(() => readManifest(directory)?.workspaces)
+  );
+}
+
+/** The major version that installed the project, or else one that can read its lock file. */
+function findPnpmVersion(read: (file: string) => string): string {
+  const installed = /packageManager\W+pnpm@(\d+)/.exec(read('node_modules/.modules.yaml'))?.[1];
+  const format = /lockfileVersion\W+(\d+)/.exec(read('pnpm-lock.yaml'))?.[1];
+  return installed ?? (format === '5' ? '7' : format === '6' ? '8' : '10');
+}
