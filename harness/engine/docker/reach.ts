@@ -118,6 +118,7 @@ export async function findPublishedPorts(
   throw new PortsUnreachable(
     `The Docker engine at ${engine.address} works, but ports that it publishes cannot be reached from here:\n` +
       tried.map((obstacle) => `  - ${obstacle}\n`).join('') +
+      'If the container did not start, fix that error first. ' +
       `Open TCP ports ${PORT_RANGE} on the Docker host to this machine, set the Docker host's address in ` +
       'TESTCONTAINERS_HOST_OVERRIDE, or use --runtime process.',
     tried.join('; '),

@@ -79,16 +79,20 @@ async function remove(engine: DockerEngine, leftovers: readonly Leftover[]): Pro
   const failed: string[] = [];
   for (const kind of ['container', 'network', 'volume'] as const) {
     const those = leftovers.filter((it) => it.kind === kind);
-    await Promise.all(
-      those.map(async (it) => {
-        try {
-          await removeOne(engine, it);
-          removed.push(`${kind} ${it.name}`);
-        } catch (error) {
-          failed.push(`${kind} ${it.name}: ${messageOf(error)}`);
-        }
-      }),
-    );
+    const attempts = those.map((it) => removeOne(engine, it));
+    await Promise.allSettled(attempts);
+    for (const [index, it] of those.entries()) {
+      try {
+        await attempts[index].catch((error: unknown) => {
+          // Podman keeps a container while others share its network. Those are gone by now.
+          if (!messageOf(error).includes('has dependent containers')) throw error;
+          return removeOne(engine, it);
+        });
+        removed.push(`${kind} ${it.name}`);
+      } catch (error) {
+        failed.push(`${kind} ${it.name}: ${messageOf(error)}`);
+      }
+    }
   }
   return { removed, failed };
 }

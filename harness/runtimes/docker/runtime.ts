@@ -20,7 +20,8 @@ import { EngineError, findEngine } from '../../engine/docker/engine.ts';
 import { queueingWay } from './netem.ts';
 import { reapLeftovers } from '../../engine/docker/reap.ts';
 
-const PROBE_TIMEOUT_MS = 3000;
+/** On a busy machine, Podman takes seconds to report its version. A missing socket fails at once. */
+const PROBE_TIMEOUT_MS = 15_000;
 
 /**
  * Nodes emulate disk faults themselves. A real disk that is full, fails or is slow needs a prepared host, with file

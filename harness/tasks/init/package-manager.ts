@@ -47,6 +47,8 @@ const MARKERS = [
   ['npm-shrinkwrap.json', 'npm'],
   ['package-lock.json', 'npm'],
 ];
+/** Our dependencies with install scripts. None is needed, but pnpm 11 and later fail until each is allowed or denied. */
+const INSTALL_SCRIPTS = ['cpu-features', 'esbuild', 'protobufjs', 'ssh2'];
 const COREPACK = 'corepack enable';
 
 /** Undefined if the directory has no package.json. */
@@ -68,15 +70,20 @@ export function findPackageManager(project: string): PackageManager {
   const pinned = /^(npm|pnpm|yarn)@(\d*)/.exec(readManifest(directory)?.packageManager ?? '');
   const name = pinned?.[1] ?? MARKERS.find(([file]) => has(file))?.[1];
   const isRoot = root === '.' && readWorkspaces(directory) !== undefined;
-  if (name === 'pnpm')
+  if (name === 'pnpm') {
+    const major = pinned?.[2] ?? findPnpmVersion(read);
+    const undecided =
+      Number(major) < 11 ? [] : INSTALL_SCRIPTS.filter((it) => !read(PNPM_WORKSPACE).includes(it));
+    const flags = [...(isRoot ? ['--workspace-root'] : []), ...undecided.map((it) => `--allow-build=!${it}`)];
     return {
       root,
       files: ['pnpm-lock.yaml', ...[PNPM_WORKSPACE].filter(has)],
-      setup: [pinned ? COREPACK : `npm install --global pnpm@${findPnpmVersion(read)}`],
+      setup: [pinned ? COREPACK : `npm install --global pnpm@${major}`],
       install: 'pnpm install --frozen-lockfile --prod=false',
       splitbrain: 'pnpm exec splitbrain',
-      add: (archive) => `pnpm add --save-dev ${isRoot ? '--workspace-root ' : ''}${quoted(archive)}`,
+      add: (archive) => `pnpm add --save-dev ${[...flags, archive].map(quoted).join(' ')}`,
     };
+  }
   if (name !== 'yarn')
     return {
       root,

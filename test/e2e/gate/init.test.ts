@@ -175,6 +175,7 @@ describe('splitbrain init', () => {
     ],
     [{ 'pnpm-workspace.yaml': 'packages: [a]' }, '--workspace-root', 'pnpm@10 && pnpm install'],
     [{ 'yarn.lock': '', 'package-lock.json': '' }, 'yarn add --dev', 'yarn install --frozen-lockfile'],
+    [{ 'package.json': '{ "packageManager": "pnpm@12.0.0" }' }, "'--allow-build=!ssh2'", 'pnpm install'],
     [{ 'yarn.lock': '__metadata:' }, 'nodeLinker node-modules', 'yarn install --immutable'],
   ] as const) {
     it(`should install with "${install}" in every pipeline`, () => {

@@ -9,9 +9,6 @@ describe('settings of the docker runtime', () => {
 
   it('should refuse a limit in which no node can run', () => {
     for (const memoryMiB of [0, 63, 100.5, '256', null])
-      assert.throws(
-        () => memoryMiBOf({ memoryMiB }),
-        /UsageError: settings.memoryMiB: expected a whole number/,
-      );
+      assert.throws(() => memoryMiBOf({ memoryMiB }), /UsageError: settings.memoryMiB: expected an integer/);
   });
 });
