@@ -26,7 +26,10 @@ const AROUND_MS = 600_000;
 
 export function defineTests(globals: object, target: string | URL, options: VerifyOptions = {}): void {
   const main = loadInMainContext<{ defineTests: typeof defineTests }>(import.meta.url);
-  if (main !== undefined) return main.defineTests(globals, target, options);
+  if (main !== undefined) {
+    main.defineTests(globals, target, options);
+    return;
+  }
   const { describe, it, afterAll, after = afterAll } = globals as Partial<Runner>;
   if (describe === undefined || it === undefined || after === undefined)
     throw new UsageError(
@@ -65,7 +68,7 @@ export function defineTests(globals: object, target: string | URL, options: Veri
 }
 
 /**
- * Each step of a run has a limit of its own, and says what hung. So the test's timeout is the sum of all: a run with its
+ * Each step of a run has a limit of its own, and says what hung. So the timeout is the sum of all: a run with its
  * stalls, the last recovery, and the checks.
  */
 function estimateTimeout(entry: Entry): number {

@@ -1,5 +1,5 @@
 /**
- * Jest and Vitest's `vmThreads` run tests in a VM context with their own module system. splitbrain cannot work in there:
+ * Jest and Vitest's `vmThreads` run tests in a VM context with their own module system. splitbrain cannot work there:
  * it loads targets through the module hooks of Node.js, and the simulator replaces the real globals. So each function
  * that runs a target calls the same function in a copy of splitbrain that Node.js has loaded.
  */

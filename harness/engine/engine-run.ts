@@ -64,7 +64,8 @@ export class EngineRun {
     this.#present = failed.length > 0;
     if (!this.#present) return;
     throw new HarnessError(
-      `Could not remove these Docker resources of run ${this.id}. The next run or \`splitbrain doctor --fix\` will remove them:\n` +
+      `Could not remove these Docker resources of run ${this.id}. ` +
+        `The next run or \`splitbrain doctor --fix\` will remove them:\n` +
         failed.map((line) => `  - ${line}`).join('\n'),
     );
   }

@@ -130,7 +130,8 @@ export class DockerEngine {
   #silent(what: string, reason: string): EngineError {
     const verb = this.#answered ? 'stopped responding' : 'does not respond';
     return new EngineError(
-      `Docker ${verb} at ${this.address} when asked to ${what} (${reason}). Run \`splitbrain doctor\` to find the cause.`,
+      `Docker ${verb} at ${this.address} when asked to ${what} (${reason}). ` +
+        `Run \`splitbrain doctor\` to find the cause.`,
       reason,
     );
   }

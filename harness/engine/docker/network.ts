@@ -73,7 +73,8 @@ export async function createNetwork(
     if (await isMade(network)) return network;
   }
   throw new HarnessError(
-    `No free subnet for network ${name}: all ${ATTEMPTS} subnets tried in 10.213.0.0/16 overlap with existing networks. ` +
+    `No free subnet for network ${name}: ` +
+      `all ${ATTEMPTS} subnets tried in 10.213.0.0/16 overlap with existing networks. ` +
       'Remove unused Docker networks (docker network ls).',
   );
 }

@@ -36,7 +36,8 @@ export async function takeLock(path: string, options: LockOptions): Promise<() =
   for (let owner = take(path); owner !== undefined; owner = take(path)) {
     if (performance.now() > deadline) {
       throw new HarnessError(
-        `Timed out waiting for process ${owner}, which holds the lock file ${path}. Stop that process, or remove the file.`,
+        `Timed out waiting for process ${owner}, which holds the lock file ${path}. ` +
+          'Stop that process, or remove the file.',
       );
     }
     if (options.signal?.aborted === true)

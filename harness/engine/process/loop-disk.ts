@@ -95,7 +95,8 @@ export class LoopDisk {
     const found = await readFile(join(this.#live, CANARY), 'utf8').catch(messageOf);
     if (found !== this.#synced && found !== unsynced)
       throw new HarnessError(
-        `The disk in ${this.#directory} has lost a synced file, so it cannot simulate a power failure correctly. Try a different machine or kernel.`,
+        `The disk in ${this.#directory} has lost a synced file, ` +
+          'so it cannot simulate a power failure correctly. Try a different machine or kernel.',
       );
     await this.flush();
     return found !== unsynced;
@@ -111,7 +112,8 @@ export class LoopDisk {
     };
     if (!(await eventually(isCopied, { withinMs: QUIET_MS_MAX, everyMs: 20 })))
       throw new HarnessError(
-        `A process still writes to ${this.data}, although its node is down. Check for background processes of the node.`,
+        `A process still writes to ${this.data}, although its node is down. ` +
+          'Check for background processes of the node.',
       );
   }
 
@@ -160,7 +162,10 @@ export function loopDiskObstacle(): string | undefined {
     return 'only root may mount a loop device: run sudo env "PATH=$PATH" npx splitbrain …';
   const capabilities = /^CapEff:\s*(\w+)/m.exec(readFileSync('/proc/self/status', 'utf8'))?.[1] ?? '0';
   if ((BigInt(`0x${capabilities}`) & CAP_SYS_ADMIN) === 0n)
-    return 'this process is not allowed to mount file systems: run splitbrain outside a container, or in a privileged one';
+    return (
+      'this process is not allowed to mount file systems: ' +
+      'run splitbrain outside a container, or in a privileged one'
+    );
   if (!existsSync('/dev/loop-control')) return `there is no /dev/loop-control: ${MAY_MOUNT}`;
   const missing = ['mkfs.ext4', 'mount', 'mountpoint'].find((name) => !findOnPath(name, COMMAND.env.PATH));
   return missing && `there is no ${missing}: install e2fsprogs and util-linux`;

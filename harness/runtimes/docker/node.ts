@@ -297,7 +297,8 @@ export class DockerNode {
         if (!isPortConflict(error)) throw error;
         if (attempt === PORT_ATTEMPTS) {
           throw this.#error(
-            `its port ${this.#hostPort ?? 0} was taken by another process while the node was down; find that process (ss -ltnp)`,
+            `its port ${this.#hostPort ?? 0} was taken by another process while the node was down; ` +
+              'find that process (ss -ltnp)',
           );
         }
         await sleep(PORT_RETRY_MS);

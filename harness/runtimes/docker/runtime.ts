@@ -81,7 +81,10 @@ export const dockerRuntime: Runtime = {
 export function remedyFor(problem: string): string {
   if (/EACCES/.test(problem)) {
     const join = 'sudo usermod -aG docker "$USER"';
-    return `you have no permission to use the Docker socket: join the docker group (${join}, then log in again), or run as root`;
+    return (
+      `you have no permission to use the Docker socket: join the docker group (${join}, ` +
+      'then log in again), or run as root'
+    );
   }
   const named = remedyForNamed();
   if (named !== undefined) return named;

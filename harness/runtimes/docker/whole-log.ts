@@ -32,6 +32,8 @@ export async function wholeLog(
   const isWhole = (text: string): boolean => !isMarked || text.includes(`${mark}\n`);
   const text = await poll(read, isWhole, polling);
   if (!isWhole(text))
-    doubt = `Docker did not deliver the complete log in ${formatDuration(polling.withinMs)}; check whether Docker's log driver drops lines`;
+    doubt =
+      `Docker did not deliver the complete log in ${formatDuration(polling.withinMs)}; ` +
+      `check whether Docker's log driver drops lines`;
   return { text: text.replaceAll(MARKS, ''), doubt };
 }

@@ -9,8 +9,8 @@ import { readManifest } from './package-manager.ts';
 import type { Template } from './project.ts';
 
 /**
- * The files in the form that the project's `tsc` accepts. With `"module": "commonjs"`, it rejects `import.meta` in every
- * file. Otherwise a CommonJS package needs the extension `.mts` for it.
+ * The files in the form that the project's `tsc` accepts. With `"module": "commonjs"`, it rejects `import.meta` in
+ * every file. Otherwise a CommonJS package needs the extension `.mts` for it.
  */
 export function createExample(project: string): Template[] {
   const { compilerOptions = {} } = readTsconfig(join(project, 'index.ts'));
@@ -27,10 +27,12 @@ export function createExample(project: string): Template[] {
   return [...example, createConfiguration(config, target)];
 }
 
+const URL_IMPORT = "import { pathToFileURL } from 'node:url';\n";
+
 const createTarget = (path: string, isCommonJs: boolean): Template => ({
   path,
   text: `// A counter on two nodes. The first one counts, and the other keeps a copy. Replace it with your own system.
-${isCommonJs ? "import { pathToFileURL } from 'node:url';\n" : ''}import type { ClientFactory, NodeProgram, Workload } from 'splitbrain';
+${isCommonJs ? URL_IMPORT : ''}import type { ClientFactory, NodeProgram, Workload } from 'splitbrain';
 import { completionOf, defineTarget, fromFunction } from 'splitbrain';
 import { linearizable, models } from 'splitbrain/checkers';
 
@@ -119,5 +121,6 @@ export default defineSuite({
   ifKept: (existing) =>
     /\bnight\b/.test(existing)
       ? undefined
-      : "for nightly pipelines, add this setting to the file: profiles: { night: { budget: '30m', seeds: 'fresh', scale: 50 } }",
+      : 'for nightly pipelines, add this setting to the file: profiles: { night: ' +
+        "{ budget: '30m', seeds: 'fresh', scale: 50 } }",
 });

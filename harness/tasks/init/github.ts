@@ -17,7 +17,8 @@ export function github(project: string, manager: PackageManager): Pipeline {
     ],
     steps: [
       [
-        `Push. In GitHub's rules for your main branch, require the status check "${location.name}", but not the "shard" jobs.`,
+        `Push. In GitHub's rules for your main branch, require the status check "${location.name}", ` +
+          'but not the "shard" jobs.',
       ],
     ],
   };

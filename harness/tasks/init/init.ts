@@ -54,7 +54,8 @@ function ignoreStore(project: string): Outcome {
   if (lines.length > 0) appendFileSync(GITIGNORE, `${lineEnd}${lines.join('\n')}\n`);
   const verb = lines.length === 0 ? 'kept' : existing === undefined ? 'wrote' : 'added to';
   const warning =
-    'git tracks files in store/, where splitbrain writes its results; choose a different directory with --out, and add it to .gitignore';
+    'git tracks files in store/, where splitbrain writes its results; ' +
+    'choose a different directory with --out, and add it to .gitignore';
   return { verb, remark: isTaken ? warning : verb === 'added to' ? lines.join(' ') : undefined };
 }
 

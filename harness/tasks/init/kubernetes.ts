@@ -5,7 +5,7 @@
 import { join } from 'node:path';
 import { UsageError } from '../../base/errors.ts';
 import type { PackageManager } from './package-manager.ts';
-import { type Pipeline } from './project.ts';
+import type { Pipeline } from './project.ts';
 
 const DOCKERFILE = 'splitbrain.Dockerfile';
 const SCRIPT = 'splitbrain-kubernetes.sh';

@@ -47,7 +47,7 @@ const MARKERS = [
   ['npm-shrinkwrap.json', 'npm'],
   ['package-lock.json', 'npm'],
 ];
-/** Our dependencies with install scripts. None is needed, but pnpm 11 and later fail until each is allowed or denied. */
+/** Dependencies with install scripts. None is needed, but pnpm 11 and later fail until each is allowed or denied. */
 const INSTALL_SCRIPTS = ['cpu-features', 'esbuild', 'protobufjs', 'ssh2'];
 const COREPACK = 'corepack enable';
 

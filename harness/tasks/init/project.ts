@@ -62,7 +62,8 @@ export function locateProject(project: string): ProjectLocation {
   const [special] = /[^\p{L}\p{N} ._@/-]/u.exec(directory) ?? [];
   if (special !== undefined)
     throw new UsageError(
-      `--ci: a CI pipeline cannot use the directory ${quoted(directory)}, because its path contains ${JSON.stringify(special)}; ` +
+      `--ci: a CI pipeline cannot use the directory ${quoted(directory)}, ` +
+        `because its path contains ${JSON.stringify(special)}; ` +
         'rename the directory, or run init in a different one',
     );
   return {
@@ -92,7 +93,9 @@ export function installationSteps(project: string, manager: PackageManager): Ste
     return isTracked(project, path)
       ? []
       : [['Add the splitbrain archive to git, so that CI can install it:', forceAdd(path)]];
-  const sentence = `package.json installs splitbrain from ${source}, which CI will not have. Copy the archive into the project:`;
+  const sentence =
+    `package.json installs splitbrain from ${source}, ` +
+    'which CI will not have. Copy the archive into the project:';
   if (isArchive && existsSync(resolve(project, path)))
     return [[sentence, ...vendorCommands(manager, quoted(path), basename(path))]];
   return [[sentence, ...vendorCommands(manager, packed, basename(packed))]];
