@@ -6,6 +6,7 @@
 import { ASSERTIONS } from '../harness/history/assertions.ts';
 import type { Problem, Validity } from '../harness/history/checker.ts';
 import { placeLines } from '../harness/history/code-place.ts';
+import { judgedWords } from '../harness/history/examined.ts';
 import { problemSentence } from '../harness/history/problem-kind.ts';
 import type { RunRecord } from '../harness/store/reporter.ts';
 import type { RunResults } from '../harness/store/results.ts';
@@ -36,6 +37,7 @@ import {
   totalsOf,
   verdictWords,
 } from './words.ts';
+import { formatProofTable } from './proof-table.ts';
 import { withSystemKeys } from './system-keys.ts';
 
 export interface LiveState {
@@ -59,6 +61,8 @@ export interface TerminalOptions {
   readonly width: number;
   /** The run's directory. If absent, the summary does not name the report's path. */
   readonly directory?: string;
+  /** Omits the details that `--verbose` adds. */
+  readonly brief?: boolean;
 }
 
 /** A part of the summary that can be shortened. */
@@ -70,6 +74,10 @@ interface Part {
 }
 
 const SCREEN_LINES = 24;
+/** With the progress lines, a log has at most 18 lines for a pass and 25 for a failure. */
+const BRIEF_LINES = { pass: 16, other: 23 };
+const SIGNS = { true: '✓', false: '✗', unknown: '?' } as const;
+const BUG_NOT_FOUND = "This run did not trigger the variant's bug. Try more seeds with --test-count 10.";
 const CLAIMS_MAX = 4;
 const COMMAND_LINES_MAX = 7;
 /** The order in which parts are shortened when the screen is full. */
@@ -86,6 +94,7 @@ const SHORTENED_FIRST = [
   'Note',
   'Crash',
   'Code',
+  'Evidence',
   'At the time',
   'Event',
   'Cause',
@@ -112,25 +121,63 @@ export function liveLine(state: LiveState, columns: number): string {
   return cut(plain(line).replaceAll(/\s+/g, ' '), columns);
 }
 
-/** The terminal summary of a test. At most 24 lines, unless broken claims need more, and no line break at its end. */
+/** The terminal summary of a test, without a line break at its end. */
 export function terminalSummary(stored: RunRecord, options: TerminalOptions): string {
-  const record = withSystemKeys(stored);
+  const summarize = options.brief === true ? summarizeBriefly : summarizeInDetail;
+  return summarize(withSystemKeys(stored), options).join('\n');
+}
+
+/** A failure shows one violation and its proof. Other runs show the evidence for each claim. */
+function summarizeBriefly(record: RunRecord, options: TerminalOptions): string[] {
   const { plan, results } = record;
-  const { stopped, notes = [] } = results;
+  const { valid, summary } = results;
   const room = roomIn(options);
-  const text = (label: string, words: string, ...size: Part['size']): Part => ({
-    label,
-    lines: (most) => wrap(words, room, most),
-    size,
-  });
-  // After a failure, the story needs the space. The claims that do not count are then listed only on the page.
+  const text = textParts(room);
+  const failure = valid === false ? buildStory(record) : undefined;
+  const run = `${targetWords(plan)}: ${setupWords(plan)}`;
+  const head = headLines(valid, wrap(failure ? describeBrokenClaim(record) : run, room, 3), options.colour);
+  const parts: Part[] = failure
+    ? [
+        text('', `${failure.sentence} ${failure.mismatch ?? ''}`, 4, 2),
+        { label: 'Evidence', lines: (most) => formatProofTable(failure.scene, room, most), size: [6, 4] },
+        codePart(findProblemWithCode(failure), failure.problem, room),
+        text(failure.isProved ? 'Cause' : 'At the time', failure.cause.join(' '), 6, 2),
+        text('Crash', failure.group.foundBy === 'log-patterns' ? '' : crashWords(record), 3, 1),
+        text('Run', run, 2, 0),
+        text('NOT TESTED', listOpenClaims(results, 'NOT TESTED').brief, 3, 1),
+      ]
+    : [
+        // The summary of an ordinary pass would only repeat the claims.
+        text('', valid !== true ? summary : plan.variant === undefined ? '' : BUG_NOT_FOUND, 6, 2),
+        {
+          label: 'Problem',
+          lines: (most) => (valid === true ? [] : problemLines(record, '', room, most)),
+          size: [4, 2],
+        },
+        {
+          label: 'Claims',
+          lines: (most) => evidenceLines(results, room, most, options.colour),
+          size: [10, 3],
+        },
+        openClaimsPart(results, 'NOT TESTED', room),
+        openClaimsPart(results, 'NOT CLAIMED', room),
+        text('Errors', valid === true ? '' : frequentErrors(results), 2, 1),
+        text('Latency', latencyWords(results), 2, 1),
+        text('Faults', summarizeFaults(results), 3, 2),
+      ];
+  parts.push(text('Note', describeNotes(results), 2, 1));
+  const foot = [...reportLines(options), ...(valid === true ? [] : commandLines(record, options))];
+  const linesMax = valid === true ? BRIEF_LINES.pass : BRIEF_LINES.other;
+  return [...head, ...fitted(parts, linesMax - head.length - foot.length), ...foot];
+}
+
+/** At most 24 lines, unless violated claims need more. */
+function summarizeInDetail(record: RunRecord, options: TerminalOptions): string[] {
+  const { plan, results } = record;
+  const { stopped } = results;
+  const room = roomIn(options);
+  const text = textParts(room);
   const hasFailed = results.valid === false;
-  const open = (label: 'NOT TESTED' | 'NOT CLAIMED'): Part => {
-    const { whole, brief } = hasFailed ? { whole: '', brief: '' } : listOpenClaims(results, label);
-    const lines = (most: number): string[] =>
-      wrap(wrap(whole, room, Infinity).length > most ? brief : whole, room, most);
-    return { label, lines, size: [8, 2] };
-  };
   const story = buildStory(record);
   const failure = hasFailed ? story : undefined;
   // The sentence about a broken invariant has its name and its time already.
@@ -162,28 +209,63 @@ export function terminalSummary(stored: RunRecord, options: TerminalOptions): st
       lines: (most) => claimLines(results, room, most, options.colour),
       size: [CLAIMS_MAX, 2],
     },
-    open('NOT TESTED'),
-    open('NOT CLAIMED'),
+    // After a failure, the story needs the space.
+    ...(hasFailed
+      ? []
+      : [openClaimsPart(results, 'NOT TESTED', room), openClaimsPart(results, 'NOT CLAIMED', room)]),
     text('Judged', results.valid === true ? describeExamined(results) : '', 3, 1),
     text('Served', hasFailed ? '' : describeService(results), 2, 2),
     { label: 'Operations', lines: (most) => operationLines(results, room, most), size: [5, 1] },
     text('Errors', hasFailed ? '' : frequentErrors(results), 2, 1),
     text('Stopped', stopped === undefined || isStopTold ? '' : stoppedWords(stopped), 2, 1),
     text('Latency', latencyWords(results), 2, 1),
-    text('Note', `${notes.at(0) ?? ''}${notes.length > 1 ? ` (1 of ${notes.length})` : ''}`, 2, 1),
+    text('Note', describeNotes(results), 2, 1),
     text('Faults', faultWords(results), 2, 1),
   ];
-  const foot = [
-    ...labelled(
-      'Report',
-      options.directory === undefined ? [] : [`${printable(options.directory)}/report.html`],
-    ),
-    ...(options.directory !== undefined && isDebuggable(record)
-      ? debugLines(fromHere(options.directory))
-      : []),
-    ...labelled('Repeat', wrapCommand(plan.command, room)),
+  const foot = [...reportLines(options), ...commandLines(record, options)];
+  return [...head, ...fitted(parts, SCREEN_LINES - head.length - foot.length), ...foot];
+}
+
+function textParts(room: number): (label: string, words: string, ...size: Part['size']) => Part {
+  return (label, words, ...size) => ({ label, lines: (most) => wrap(words, room, most), size });
+}
+
+/** If space is short, the reasons are dropped before the names. */
+function openClaimsPart(results: RunResults, label: 'NOT TESTED' | 'NOT CLAIMED', room: number): Part {
+  const { whole, brief } = listOpenClaims(results, label);
+  const lines = (most: number): string[] =>
+    wrap(wrap(whole, room, Infinity).length > most ? brief : whole, room, most);
+  return { label, lines, size: [8, 2] };
+}
+
+function describeNotes({ notes = [] }: RunResults): string {
+  return `${notes.at(0) ?? ''}${notes.length > 1 ? ` (1 of ${notes.length})` : ''}`;
+}
+
+function reportLines({ directory }: TerminalOptions): string[] {
+  return labelled('Report', directory === undefined ? [] : [`${printable(directory)}/report.html`]);
+}
+
+function commandLines(record: RunRecord, options: TerminalOptions): string[] {
+  const { directory } = options;
+  return [
+    ...(directory !== undefined && isDebuggable(record) ? debugLines(fromHere(directory)) : []),
+    ...labelled('Repeat', wrapCommand(record.plan.command, roomIn(options))),
   ];
-  return [...head, ...fitted(parts, SCREEN_LINES - head.length - foot.length), ...foot].join('\n');
+}
+
+/** A line for each tested claim, with what its checker examined. A target without claims gets one for each check. */
+function evidenceLines(results: RunResults, room: number, linesMax: number, colour: boolean): string[] {
+  const claims =
+    results.claims.length === 0
+      ? results.checks.map(({ checker, valid }) => ({ property: checker, checker, valid }))
+      : claimsInOrder(results).filter((claim) => claimWords(claim).decides);
+  const lines = claims.map(({ property, checker, valid }) => {
+    const examined = results.checks.find((check) => check.checker === checker)?.examined;
+    const evidence = valid === 'unknown' ? ': unknown' : examined ? `: checked ${judgedWords(examined)}` : '';
+    return `${paint(SIGNS[`${valid}`], valid, colour)} ${cut(plain(property + evidence), room - 2)}`;
+  });
+  return lines.length === 0 ? ['none tested'] : capped(lines, linesMax);
 }
 
 /** The command that stops a debugger in the run at this path. */
@@ -201,6 +283,7 @@ function codePart(placed: Problem | undefined, told: Problem | undefined, room: 
 function fitted(parts: readonly Part[], linesMax: number): string[] {
   const told = parts.map(({ lines, size: [most] }) => lines(most));
   for (const place of SHORTENED_FIRST.map((name) => parts.findIndex(({ label }) => label === name))) {
+    if (place === -1) continue;
     const over = told.flat().length - linesMax;
     const { lines, size } = parts[place];
     if (over > 0) told[place] = lines(Math.max(size[1], told[place].length - over));
@@ -294,10 +377,26 @@ function faultWords(results: RunResults): string {
     const hidden = masked === 0 ? '' : `, ${masked} masked`;
     return `${family} ${injected}, ${confirmed} confirmed${hidden}`;
   });
-  // A pass does not need every default fault, so it names the planned kinds that it lacks.
+  return [...counts, ...describeMissingFaults(results)].join('; ');
+}
+
+function summarizeFaults(results: RunResults): string {
+  const { faults, counts } = results;
+  const types = [...faultsByFamily(faults).keys()].join(', ');
+  const confirmed = faults.filter((fault) => fault.confirmed).length;
+  const { ok, all } = totalsOf(counts);
+  return [
+    faults.length === 0 ? 'none injected' : `${faults.length} injected (${types}), ${confirmed} confirmed`,
+    ...describeMissingFaults(results),
+    `${formatCount(ok)} of ${plural(all, 'operation')} succeeded`,
+  ].join('; ');
+}
+
+/** A pass does not need every default fault, so it names the planned kinds that it lacks. */
+function describeMissingFaults(results: RunResults): string[] {
   const missed = results.valid === true ? Object.keys(results.shown?.obstacles ?? {}) : [];
   const absent = missed.flatMap((requirement) => /^fault (.+:[^@]+)$/.exec(requirement)?.[1] ?? []);
-  return [...counts, ...(absent.length === 0 ? [] : [`never occurred: ${absent.join(', ')}`])].join('; ');
+  return absent.length === 0 ? [] : [`never occurred: ${absent.join(', ')}`];
 }
 
 /** The first problem, even if it does not count for the verdict. */

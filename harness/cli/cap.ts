@@ -15,6 +15,7 @@ import { terminalStyle } from '../tasks/common/terminal.ts';
 import { toExitCode } from './common/exit-code.ts';
 import { addRunOptions } from './common/options.ts';
 import { print } from './common/print.ts';
+import { verboseOption } from './common/verbose.ts';
 
 const EXAMPLES = `
 Examples:
@@ -46,6 +47,7 @@ export function capCommand(): Command {
     .option('--jobs <number>', 'number of processes (default: one for each core)')
     .option('--out <directory>', 'store for the page', 'store')
     .option('--json', 'print the table as a JSON object')
+    .addOption(verboseOption())
     .addHelpText('after', EXAMPLES)
     .action(async (targets: string[], options: CapOptions) => {
       process.exitCode = await cap(targets, options);
@@ -55,8 +57,9 @@ export function capCommand(): Command {
 async function cap(references: readonly string[], options: CapOptions): Promise<number> {
   const { json } = options;
   const plan = await planCap(references, options);
-  const report = await withWatch({ json, runtime: plan.runtime, interruption: 'stopping' }, (watch) =>
-    measureTargets(plan, watch),
+  const report = await withWatch(
+    { json, brief: !options.verbose, runtime: plan.runtime, interruption: 'stopping' },
+    (watch) => measureTargets(plan, watch),
   );
   const { targets, valid } = report;
   if (targets.length === 0) return EXIT.unknown;

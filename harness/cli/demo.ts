@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { Command } from 'commander';
 import { terminalSummary } from '../../reports/index.ts';
 import { EXIT, HarnessError } from '../base/errors.ts';
+import { fromHere } from '../base/shell.ts';
 import type { WrittenRun } from '../explore/evaluate/write-run.ts';
 import type { RunOptions } from '../plan/options.ts';
 import { loadSubject } from '../plan/plan.ts';
@@ -17,8 +18,9 @@ import { type Watch, prepareRuntime, withWatch } from '../tasks/common/cluster-s
 import { summaryOptions } from '../tasks/common/terminal.ts';
 import { runOnce } from '../tasks/test/run.ts';
 import { print } from './common/print.ts';
+import { verboseOption } from './common/verbose.ts';
 
-type DemoOptions = RunOptions & { readonly out: string };
+type DemoOptions = RunOptions & { readonly out: string; readonly verbose?: boolean };
 
 const TARGET = 'raft';
 const VARIANT = 'no-dedup';
@@ -54,12 +56,13 @@ export function demoCommand(): Command {
     .description('see how it works: a correct Raft passes, a broken one is caught')
     .option('--runtime <name>', 'docker or process (default: docker if an engine answers)')
     .option('--out <directory>', 'store for the run directories', 'store')
+    .addOption(verboseOption())
     .addHelpText('after', EXAMPLES)
-    .action(async ({ runtime: named, out }: DemoOptions) => {
+    .action(async ({ runtime: named, out, verbose = false }: DemoOptions) => {
       const runtime = named === undefined ? await chooseRuntime() : findRuntime(named).name;
       const mayFallBack = named === undefined && runtime !== 'process';
-      process.exitCode = await withWatch({}, (watch) =>
-        runBoth({ ...BASE, runtime, out }, watch, mayFallBack),
+      process.exitCode = await withWatch({ brief: !verbose }, (watch) =>
+        runBoth({ ...BASE, runtime, out, verbose }, watch, mayFallBack),
       );
     });
 }
@@ -97,7 +100,7 @@ async function runBoth(asked: DemoOptions, watch: Watch, mayFallBack: boolean): 
   );
   if (broken === undefined) return EXIT.unknown;
   const caught = broken.record.results.valid === false;
-  const page = ({ directory }: WrittenRun): string => join(directory, 'report.html');
+  const page = ({ directory }: WrittenRun): string => fromHere(join(directory, 'report.html'));
   print(
     [
       '',
@@ -130,7 +133,11 @@ async function runAndPrint(options: DemoOptions, watch: Watch): Promise<WrittenR
   const test = withRequiredFaults(planTest(await loadSubject(TARGET, options), options));
   const store = prepareOutDirectory(options.out);
   await prepareRuntime(test.runtime, watch.observer);
-  const run = await runOnce(test, listSeeds(undefined, 1)[0], { store }, watch);
-  print(terminalSummary(run.record, summaryOptions(run.directory)));
+  // Stopping early is the demo's choice, so the output and the report do not mention the flag.
+  const command = (seed: string): string => test.command(seed).replace(' --fail-fast', '');
+  const run = await runOnce({ ...test, command }, listSeeds(undefined, 1)[0], { store }, watch).finally(() =>
+    watch.observer.end(),
+  );
+  print(terminalSummary(run.record, summaryOptions(run.directory, options.verbose)));
   return watch.signal.aborted ? undefined : run;
 }

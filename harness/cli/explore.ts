@@ -13,6 +13,7 @@ import { runSearch } from '../tasks/search/search.ts';
 import { toExitCode } from './common/exit-code.ts';
 import { addRunOptions } from './common/options.ts';
 import { print } from './common/print.ts';
+import { verboseOption } from './common/verbose.ts';
 
 const EXAMPLES = `
 Examples:
@@ -77,6 +78,7 @@ export function exploreCommand(): Command {
     )
     .option('--out <directory>', 'store for the run directories', 'store')
     .option('--json', 'print one JSON object instead of a summary')
+    .addOption(verboseOption())
     .addHelpText('after', EXAMPLES)
     .action(explore);
 }
@@ -84,14 +86,18 @@ export function exploreCommand(): Command {
 async function explore(target: string, options: ExploreOptions): Promise<void> {
   const { json, shard } = options;
   const prepared = await prepareExploration(target, options);
-  await withWatch({ json, runtime: prepared.runtime, interruption: 'stopping' }, async (watch) => {
-    const { report, harnessFailed } = await runSearch(prepared, watch);
-    // The failures of a shard are annotated when the shards are merged.
-    if (shard === undefined)
-      annotate(
-        report.found.map((one) => ({ ...one, title: one.kind, sentence: one.sentence ?? one.summary })),
-      );
-    print(json ? report : explorationSummary(report, terminalStyle()));
-    process.exitCode = toExitCode([report.valid], harnessFailed);
-  });
+  await withWatch(
+    { json, brief: !options.verbose, runtime: prepared.runtime, interruption: 'stopping' },
+    async (watch) => {
+      const { report, harnessFailed } = await runSearch(prepared, watch);
+      // The failures of a shard are annotated when the shards are merged.
+      if (shard === undefined)
+        annotate(
+          report.found.map((one) => ({ ...one, title: one.kind, sentence: one.sentence ?? one.summary })),
+        );
+      watch.observer.end();
+      print(json ? report : explorationSummary(report, terminalStyle()));
+      process.exitCode = toExitCode([report.valid], harnessFailed);
+    },
+  );
 }

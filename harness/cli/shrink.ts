@@ -6,6 +6,7 @@ import { shrunkJson, formatShrunk } from '../tasks/failure/messages.ts';
 import { SHRINK_BUDGET, type ShrinkStoredOptions, shrinkStored } from '../tasks/failure/shrink-stored.ts';
 import { toExitCode } from './common/exit-code.ts';
 import { print } from './common/print.ts';
+import { verboseOption } from './common/verbose.ts';
 
 const EXAMPLES = `
 Examples:
@@ -37,15 +38,16 @@ export function shrinkCommand(): Command {
     .option('--jobs <number>', 'simulator only: number of processes (default: one for each core)')
     .option('--out <directory>', 'directory for repro.json (default: beside the given run)')
     .option('--json', 'print a JSON object')
+    .addOption(verboseOption())
     .addHelpText('after', EXAMPLES)
     .action(shrink);
 }
 
 async function shrink(
   path: string,
-  { json, ...options }: ShrinkStoredOptions & { json?: boolean },
+  { json, verbose, ...options }: ShrinkStoredOptions & { json?: boolean; verbose?: boolean },
 ): Promise<void> {
-  const result = await withWatch({ json, interruption: 'stopping' }, (watch) =>
+  const result = await withWatch({ json, brief: !verbose, interruption: 'stopping' }, (watch) =>
     shrinkStored(path, options, watch),
   );
   if ('message' in result) {

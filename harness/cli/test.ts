@@ -20,12 +20,14 @@ import { findUnreached, runSeries } from '../tasks/test/run.ts';
 import { toExitCode } from './common/exit-code.ts';
 import { addRunOptions } from './common/options.ts';
 import { print } from './common/print.ts';
+import { verboseOption } from './common/verbose.ts';
 
 export interface TestOptions extends RunOptions {
   readonly testCount: string;
   readonly shrink?: string | false;
   readonly out: string;
   readonly json?: boolean;
+  readonly verbose?: boolean;
 }
 
 const EXAMPLES = `
@@ -60,6 +62,7 @@ export function testCommand(): Command {
     .addOption(new Option('--no-shrink', 'leave a failing run as it is').env('SPLITBRAIN_NO_SHRINK'))
     .option('--out <directory>', 'store for the run directories', 'store')
     .option('--json', 'print a JSON object a line for each run')
+    .addOption(verboseOption())
     .addHelpText('after', EXAMPLES)
     .action(async (target: string, options: TestOptions) => {
       await runAndPrint(adaptToSuite(planTest(await loadSubject(target, options), options)), options);
@@ -68,7 +71,7 @@ export function testCommand(): Command {
 
 /** Runs the test once for each seed, and sets the exit code. */
 export async function runAndPrint(test: PlannedTest, options: TestOptions): Promise<void> {
-  const { json = false, shrink } = options;
+  const { json = false, verbose, shrink } = options;
   const count = wholeNumber('--test-count', options.testCount, 1);
   if (options.verifyDeterminism === true) requireSimulator('--verify-determinism', test);
   const settings = {
@@ -76,9 +79,9 @@ export async function runAndPrint(test: PlannedTest, options: TestOptions): Prom
     store: prepareOutDirectory(options.out),
     shrinkMs: typeof shrink === 'string' ? duration('--shrink', shrink) : shrink,
     failFast: options.failFast === true,
-    onRun: (run: WrittenRun) => printRun(run, json),
+    onRun: (run: WrittenRun) => printRun(run, options),
   };
-  await withWatch({ json, runtime: test.runtime }, async (watch) => {
+  await withWatch({ json, brief: !verbose, runtime: test.runtime }, async (watch) => {
     const series = await runSeries(test, settings, watch);
     const { verdicts, harnessFailed, error } = series;
     if (error) process.stderr.write(`splitbrain: ${error.message}\n`);
@@ -89,10 +92,10 @@ export async function runAndPrint(test: PlannedTest, options: TestOptions): Prom
   });
 }
 
-function printRun({ directory, record }: WrittenRun, json: boolean): void {
+function printRun({ directory, record }: WrittenRun, { json, verbose }: TestOptions): void {
   const { plan, results, logs } = record;
   if (json) print({ directory, plan, results, asserted: assertedIn(logs) });
-  else print(terminalSummary(record, summaryOptions(directory)));
+  else print(terminalSummary(record, summaryOptions(directory, verbose)));
   annotate(createAnnotations(record));
 }
 

@@ -62,8 +62,8 @@ export interface LiveCounts {
 }
 
 export interface RunObserver {
-  /** One line for people about the step that begins now. */
-  phase(line: string): void;
+  /** One line for people about the step that begins now. A routine step stays on screen only with `--verbose`. */
+  phase(line: string, kind?: 'routine'): void;
   /** Clients are at work from now until the next phase. */
   live(read: () => LiveCounts): void;
 }
@@ -192,7 +192,7 @@ class Drive {
       startMembers: () => this.#ledger.settleMembers(0).catch(() => undefined),
       record: (wait) => this.#recordMarker(RECOVERY, wait),
       report: (line) => {
-        request.observer.phase(line);
+        request.observer.phase(line, 'routine');
         request.observer.live(() => this.#liveCounts());
       },
     });
@@ -299,7 +299,7 @@ class Drive {
   #stopEarly(violation: Omit<EarlyStop, 'time'>): void {
     if (this.#earlyStop !== undefined) return;
     this.#earlyStop = { ...violation, time: this.#time.now() };
-    this.#request.observer.phase(`stopping: ${violation.why}`);
+    this.#request.observer.phase(`stopping: ${violation.why}`, 'routine');
     this.#violated.abort();
   }
 
@@ -351,7 +351,7 @@ class Drive {
 
   /** Heals all active faults, and requires that the cluster is healthy afterwards. */
   async #heal(): Promise<void> {
-    this.#request.observer.phase('healing all faults');
+    this.#request.observer.phase('healing all faults', 'routine');
     for (const { f, id } of this.#nemesis.healing) await this.#performNemesisOperation(f, id, {});
     if (this.#stopped.aborted) return;
     const view = await this.#ledger.settleMembers(SETTLE_LIMIT_MS);
@@ -379,7 +379,7 @@ class Drive {
     if (this.#ledger.members().toSorted().join() !== this.#cluster.nodes.toSorted().join()) return;
     const { start, generator } = this.#progress;
     const { id } = this.#progress.fault;
-    this.#request.observer.phase(`leaving ${start.alone.join(' ')} alone to see that they get on`);
+    this.#request.observer.phase(`leaving ${start.alone.join(' ')} alone to see that they get on`, 'routine');
     await this.#performNemesisOperation(PROGRESS_START, id, start);
     await this.#interpret(timeLimit(start.limitMs, clients(generator)));
     if (!this.#clientsStopped.aborted) {
@@ -405,7 +405,7 @@ class Drive {
   async #runFinalPhase(): Promise<void> {
     const final = this.#finalPhase.begin(this.#ledger.members(), this.#time.now());
     if (final === undefined) return;
-    this.#request.observer.phase('final operations on the healed cluster');
+    this.#request.observer.phase('final operations on the healed cluster', 'routine');
     await this.#interpret(final, this.#finalPhase.timeoutMs);
   }
 

@@ -29,9 +29,9 @@ export class RunLog implements RunObserver {
     this.live = (read) => observer.live(read);
   }
 
-  phase(line: string): void {
+  phase(line: string, kind?: 'routine'): void {
     this.write(line);
-    this.#observer.phase(line);
+    this.#observer.phase(line, kind);
   }
 
   /** Writes the line to the file without showing it. */

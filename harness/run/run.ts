@@ -117,8 +117,8 @@ export async function runTest(request: TestRequest): Promise<RunRecord> {
   if (!areLogsComplete(logs) || log.problems.some(({ title }) => title === LOGS_LOST)) gaps.push('logs');
   if (gaps.length === 0) log.note({ recorded: true });
 
-  log.phase(`checking ${history.length} entries of history`);
-  for (const note of recorded.notes) log.phase(note);
+  log.phase(`checking ${history.length} entries of history`, 'routine');
+  for (const note of recorded.notes) log.phase(note, 'routine');
   const explained = downgradeExpectedErrors(logs, faults, recorded.problems);
   const found = await check(request, { history, logs: explained, faults, startedMs, watched, gaps });
   const checks = await addCodeLocations(addTimeoutAdvice(found, plan.command), request);
@@ -162,7 +162,8 @@ async function recordHistory(request: TestRequest, log: RunLog): Promise<Recorde
     );
     // The follower adds its last note when it is closed.
     await follower?.close();
-    return { ...outcome, history, notes: [...outcome.notes, ...(follower?.notes ?? [])] };
+    const notes = isFailFastGiven(request.plan) ? (follower?.notes ?? []) : [];
+    return { ...outcome, history, notes: [...outcome.notes, ...notes] };
   } catch (error) {
     await follower?.close();
     const line = `failed: ${messageOf(error)}`;
@@ -179,6 +180,11 @@ async function recordHistory(request: TestRequest, log: RunLog): Promise<Recorde
   }
 }
 
+/** The demo and searches also stop early, but notes on the limits of a flag help only those who gave it. */
+function isFailFastGiven({ command }: TestRequest['plan']): boolean {
+  return command.includes(' --fail-fast');
+}
+
 /** With --fail-fast: the checks that follow the run, and notes on those that cannot. */
 async function startOnlineChecks(
   { plan, target, targetModule, workload, runtime, observer }: TestRequest,
@@ -186,7 +192,9 @@ async function startOnlineChecks(
 ): Promise<Follower | undefined> {
   if (plan.failFast !== true || plan.known !== undefined) return undefined;
   const checkers = selectDecidingCheckers(target, workload, plan);
-  const report = (note: string): void => observer.phase(note);
+  const report = (note: string): void => {
+    if (isFailFastGiven(plan)) observer.phase(note, 'routine');
+  };
   if (runtime.simulates === true || !checkers.some(isPrefixClosed)) return followHere(checkers, report);
   const names = checkers.map(({ name }) => name);
   return followInThread({ targetModule, workload: workload.name, checkers: names }, history, report);
@@ -207,20 +215,21 @@ async function withCluster(
     seed: plan.seed,
     ...defined({ settings: plan.settings }),
     directory,
-    progress: (line) => log.phase(line),
+    // The runtime of an external system also reports warnings here, and why a node is not ready.
+    progress: (line) => log.phase(line, request.target.system === undefined ? 'routine' : undefined),
   });
   try {
-    log.phase(`starting ${plan.nodes.join(' ')} on ${plan.runtime}`);
+    log.phase(`starting ${plan.nodes.join(' ')} on ${plan.runtime}`, 'routine');
     await startUnlessAborted(cluster, request.signal);
     // For people who want to query a node themselves, with curl or a browser.
-    log.phase(`they answer at ${plan.nodes.map((node) => cluster.endpoint(node)).join(' ')}`);
+    log.phase(`they answer at ${plan.nodes.map((node) => cluster.endpoint(node)).join(' ')}`, 'routine');
     await assertHealthy(cluster);
     trace?.begin(cluster.time.now());
     const { abilities, simulates = false } = runtime;
     const hooks = { observer: log, note: log.note.bind(log), follower };
     return await drive({ ...request, ...hooks, abilities, simulated: simulates }, cluster, recorder);
   } finally {
-    log.phase('collecting logs, stopping the cluster');
+    log.phase('collecting logs, stopping the cluster', 'routine');
     await log.attempt(LOGS_LOST, () => cluster.collect({ disks: true }));
     await log.attempt('The cluster could not be stopped', () => cluster.stop());
     await log.attempt('The trace could not be written to its end', () => trace?.close());

@@ -16,6 +16,7 @@ import { failedCalls, operationsTable } from './operations-table.ts';
 import { showButton, verdictClass } from './sections.ts';
 
 const CARDS_MAX = 20;
+const EXPLANATION_MAX = 200;
 const ALSO_MAX = 20;
 
 export function problemsSection(record: RunRecord): Markup {
@@ -44,6 +45,10 @@ function card(story: Story, number: number, failures: readonly Call[], record: R
     problem.explanation,
     summary,
   ]).slice(1);
+  const table = operationsTable(scene, failures);
+  const paragraph = markup`<p>${explanation}</p>`;
+  // A long explanation lists the operations, which the table shows more clearly.
+  const isFolded = table !== undefined && explanation.length > EXPLANATION_MAX;
   return markup`
     <article class="problem ${group.decides ? verdictClass(group.valid) : 'is-aside'}"
       aria-labelledby="problem-${number}">
@@ -51,10 +56,10 @@ function card(story: Story, number: number, failures: readonly Call[], record: R
       ${isTold ? '' : markup`<p><strong>${sentence}</strong> ${cause.join(' ')}</p>`}
       ${scene.figures.slice(isTold ? 1 : 0).map((figure) => drawFigure(figure, story, record))}
       ${isTold ? '' : codeFrame(problem.place)}
-      <p>${explanation}</p>
+      ${table}
+      ${isFolded ? markup`<details><summary>Full explanation</summary>${paragraph}</details>` : paragraph}
       <p class="hint">Found by ${group.foundBy}${aside}. ${outcome}</p>
       ${storyActions(story, number)}
-      ${operationsTable(scene, failures)}
       ${isTold ? '' : alsoSeen(story, record)}
     </article>`;
 }

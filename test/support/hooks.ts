@@ -12,6 +12,8 @@ shortenOwnImports();
 delete process.env['GITHUB_ACTIONS'];
 // Shrinking takes seconds of both cores for each failure. The tests of shrinking turn it on again.
 process.env['SPLITBRAIN_NO_SHRINK'] = '1';
+// Tests wait for progress lines and assert details. The tests of the default output turn this off again.
+process.env['SPLITBRAIN_VERBOSE'] = '1';
 
 /** Running clusters, each with the line of a test file that started it. */
 const running = new Map<SimCluster, string>();

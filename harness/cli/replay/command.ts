@@ -5,6 +5,7 @@
 import { Command, Option } from 'commander';
 import { mapTargetsToSources } from '../../tasks/debug/sources.ts';
 import type { ReplayOptions } from './replay.ts';
+import { verboseOption } from '../common/verbose.ts';
 
 const EXAMPLES = `
 Examples:
@@ -58,6 +59,7 @@ export function replayCommand(): Command {
     )
     .option('--out <directory>', 'store for the run directories', 'store')
     .option('--json', 'print a JSON object a line for each run directory')
+    .addOption(verboseOption())
     .addHelpText('after', EXAMPLES)
     .action(async (path: string, options: ReplayOptions) => {
       // The action loads built-in targets, and a debugger must see those from their sources.

@@ -26,6 +26,7 @@ export interface ReplayOptions extends DebugOptions {
   readonly debug?: boolean;
   readonly out: string;
   readonly json?: boolean;
+  readonly verbose?: boolean;
 }
 
 const SIMULATOR_ONLY = ['trace', 'verifyDeterminism', 'breakAt', 'debug'] as const;
@@ -44,7 +45,7 @@ export async function replay(path: string, options: ReplayOptions, realTimes: nu
   if (options.debug === true) return debug(stored, testbed, options);
   const times = given ?? (runtime.simulates ? 1 : realTimes);
   const run = runtime.simulates ? runSimulated : runOnClusters;
-  return withWatch({ json: options.json, runtime }, (watch) =>
+  return withWatch({ json: options.json, brief: !options.verbose, runtime }, (watch) =>
     run({ stored, testbed, runtime, times, store: options.out, watch }, options),
   );
 }
@@ -71,10 +72,11 @@ async function runSimulated(request: Replay, options: ReplayOptions): Promise<nu
     options.trace === true,
   );
   const { plan, results } = record;
+  watch.observer.end();
   if (options.json) {
     print({ directory, plan, results, replay: { comparison, repeated } });
   } else {
-    print(terminalSummary(record, summaryOptions(directory)));
+    print(terminalSummary(record, summaryOptions(directory, options.verbose)));
     if (comparison) printLabelled('Replay', messages.formatComparison(comparison, stored));
     if (stored.failure && (repeated !== undefined || !watch.signal.aborted))
       printLabelled('Failure', messages.formatFailure(stored.failure, runs[0].failure));
@@ -102,7 +104,12 @@ async function runOnClusters(request: Replay, { json }: ReplayOptions): Promise<
       const verdict =
         verdictWords(results.valid).word.padEnd(9) +
         (findDecidingCheck(results, false)?.kind ?? '').padEnd(16);
-      print(json ? { directory, plan, results, replay: { number, runtime } } : label + verdict + directory);
+      watch.observer.end();
+      print(
+        json
+          ? { directory, plan, results, replay: { number, runtime } }
+          : label + verdict + fromHere(directory),
+      );
       if (!json && results.valid === 'unknown') print(' '.repeat(label.length) + results.summary);
     },
   );

@@ -35,6 +35,8 @@ export async function prepareRuntime(runtime: Runtime, observer: TerminalObserve
 interface WatchOptions {
   /** Output for machines has no progress. */
   readonly json?: boolean | undefined;
+  /** Routine steps do not get a line each. */
+  readonly brief?: boolean;
   /** Is prepared before the work begins. */
   readonly runtime?: Runtime;
   /** What the first Ctrl-C does. Default: it stops the cluster. */
@@ -43,7 +45,7 @@ interface WatchOptions {
 
 /** Does the work of a command, with progress on the terminal and a clean end after Ctrl-C. */
 export async function withWatch<T>(options: WatchOptions, work: (watch: Watch) => Promise<T>): Promise<T> {
-  const observer = terminalObserver(options.json === true);
+  const observer = terminalObserver(options.json === true, process.stderr, options.brief);
   if (options.runtime !== undefined) await prepareRuntime(options.runtime, observer);
   const consequence = options.interruption && `${options.interruption} (once more to stop at once)`;
   const say = (line: string): void => observer.phase(line);
@@ -95,7 +97,7 @@ export async function withProgress<T>(
   line = (elapsedMs: number): string => `${phase}: ${formatDuration(elapsedMs)}`,
 ): Promise<T> {
   const begun = performance.now();
-  observer.phase(phase);
+  observer.phase(phase, 'routine');
   observer.watch((columns) => line(performance.now() - begun).slice(0, columns));
   try {
     return await work();

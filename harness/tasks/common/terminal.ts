@@ -1,7 +1,7 @@
 /**
- * Shows the progress of a running command: a line for each phase and, while clients work, one live line. A terminal
- * overwrites the live line; other outputs repeat it every few seconds. Progress goes to standard error, so standard
- * output holds only results.
+ * Shows the progress of a running command. Brief progress is one line that a terminal overwrites, and a log gets only
+ * the first step. Verbose progress keeps a line for each step. Warnings always stay. Progress goes to standard error,
+ * so standard output holds only results.
  */
 import { fromHere, knownWidth } from '../../base/shell.ts';
 import { liveLine, type TerminalOptions } from '../../../reports/terminal.ts';
@@ -10,6 +10,8 @@ import type { LiveCounts, RunObserver } from '../../run/drive.ts';
 
 const TERMINAL_INTERVAL_MS = 250;
 const PLAIN_INTERVAL_MS = 5000;
+/** Some CI services cancel a job that prints nothing for ten minutes. */
+const BRIEF_INTERVAL_MS = 300_000;
 const PLAIN_COLUMNS = 160;
 const CLEAR_LINE = '\r\u001b[2K';
 
@@ -22,8 +24,8 @@ export function terminalStyle(): { readonly colour: boolean; readonly width: num
 }
 
 /** Options for the summary of the run in this directory. A relative path usually fits on one line. */
-export function summaryOptions(directory: string): TerminalOptions {
-  return { ...terminalStyle(), directory: fromHere(directory) };
+export function summaryOptions(directory: string, verbose = false): TerminalOptions {
+  return { ...terminalStyle(), directory: fromHere(directory), brief: !verbose };
 }
 
 /** Filters a file's control characters, so that they do not reach the terminal. */
@@ -48,33 +50,46 @@ export interface ProgressStream {
   write(text: string): unknown;
 }
 
-export function terminalObserver(quiet: boolean, stream: ProgressStream = process.stderr): TerminalObserver {
+export function terminalObserver(
+  quiet: boolean,
+  stream: ProgressStream = process.stderr,
+  brief = false,
+): TerminalObserver {
   if (quiet)
     return { phase: () => undefined, live: () => undefined, watch: () => undefined, end: () => undefined };
   const isTerminal = stream.isTTY === true;
   let timer: NodeJS.Timeout | undefined;
+  let isDrawn = false;
+  let hasLoggedStep = false;
+  const draw = (show: (columns: number) => string): void => {
+    // A terminal of unknown size reports 0 columns.
+    stream.write(CLEAR_LINE + printable(show((stream.columns || PLAIN_COLUMNS) - 1)));
+    isDrawn = true;
+  };
   const end = (): void => {
-    if (timer === undefined) return;
     clearInterval(timer);
     timer = undefined;
-    if (isTerminal) stream.write(CLEAR_LINE);
+    if (isDrawn) stream.write(CLEAR_LINE);
+    isDrawn = false;
   };
   const watch = (show: (columns: number) => string): void => {
-    end();
-    timer = setInterval(
-      () => {
-        const columns = stream.columns ?? PLAIN_COLUMNS;
-        stream.write(
-          isTerminal ? CLEAR_LINE + printable(show(columns - 1)) : `  ${printable(show(PLAIN_COLUMNS))}\n`,
+    clearInterval(timer);
+    timer = isTerminal
+      ? setInterval(() => draw(show), TERMINAL_INTERVAL_MS)
+      : setInterval(
+          () => stream.write(`  ${printable(show(PLAIN_COLUMNS))}\n`),
+          brief ? BRIEF_INTERVAL_MS : PLAIN_INTERVAL_MS,
         );
-      },
-      isTerminal ? TERMINAL_INTERVAL_MS : PLAIN_INTERVAL_MS,
-    );
   };
   return {
     end,
-    phase(line) {
+    phase(line, kind) {
       end();
+      if (brief && kind === 'routine') {
+        if (isTerminal) draw((columns) => printable(line).slice(0, columns));
+        if (isTerminal || hasLoggedStep) return;
+        hasLoggedStep = true;
+      }
       stream.write(`· ${printableLines(line)}\n`);
     },
     live(read) {

@@ -77,7 +77,7 @@ function trySimulator(
   { testbed, watch, options }: Context,
 ): Promise<ShrunkFailure | NotShrunk | undefined> {
   return withEvaluator(poolEvaluator(testbed.modules, { jobs }), undefined, async (evaluator) => {
-    watch.observer.phase('running it as it is');
+    watch.observer.phase('running it as it is', 'routine');
     const outcome = await evaluator.evaluate(scenario);
     const { failure, symptoms, valid, unknown } = outcome;
     const failedElsewhere = runtime !== 'sim' && recorded !== undefined && options.runtime === undefined;

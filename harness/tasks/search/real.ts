@@ -36,7 +36,10 @@ export class RealRuns implements Evaluator {
     const run = createRun(flags.out, testbed.target.name, seed);
     this.directories.set(seed, run.directory);
     const families = [...new Set(faults.map(({ plan }) => plan.family))].join(',') || 'none';
-    observer.phase(`run ${this.directories.size}, seed ${seed}: workload ${workload}, faults ${families}`);
+    observer.phase(
+      `run ${this.directories.size}, seed ${seed}: workload ${workload}, faults ${families}`,
+      'routine',
+    );
     const options = { ...seedDestination(this.#prepared, seed), run, runtime };
     const { record } = await runAndStore(scenario, testbed, options, this.#watch);
     const outcome = outcomeOfRun(record);

@@ -103,7 +103,7 @@ async function search(
     counted: context.coverage?.program.counted,
     ended,
   });
-  observer.phase(`exploring from seed ${firstSeed} on, ${jobs} at a time`);
+  observer.phase(`exploring from seed ${firstSeed} on, ${jobs} at a time`, 'routine');
   observer.watch((columns) => {
     const state = summarizeProgress(explorer.state);
     return explorationLine(state, budgetMs === undefined ? undefined : budgetMs - state.elapsedMs, columns);
@@ -117,6 +117,9 @@ async function search(
   }
   observer.end();
   for (const { failure, scenario, after } of explorer.state.found)
-    observer.phase(`found by ${failure.kind} in run ${after}, seed ${scenario.seed}: ${failure.summary}`);
+    observer.phase(
+      `found by ${failure.kind} in run ${after}, seed ${scenario.seed}: ${failure.summary}`,
+      'routine',
+    );
   return explorer.state;
 }

@@ -1,6 +1,7 @@
 /** The runs of `splitbrain test`: one for each seed, each in its own directory. */
 import { availableParallelism } from 'node:os';
 import { HarnessError, messageOf } from '../../base/errors.ts';
+import { fromHere } from '../../base/shell.ts';
 import { programOf, writtenAssertions } from '../../explore/coverage/program.ts';
 import { type Assertion, Tally, assertedIn } from '../../explore/coverage/tally.ts';
 import { poolEvaluator } from '../../explore/evaluate/pool.ts';
@@ -43,13 +44,14 @@ export async function runSeries(test: PlannedTest, settings: SeriesSettings, wat
   const series: Series = { verdicts: [], reached: new Tally(), harnessFailed: false };
   try {
     for (const [index, seed] of seeds.entries()) {
-      if (seeds.length > 1) observer.phase(`run ${index + 1} of ${seeds.length}, seed ${seed}`);
+      if (seeds.length > 1) observer.phase(`run ${index + 1} of ${seeds.length}, seed ${seed}`, 'routine');
       if (test.values.verifyDeterminism)
         await verifyDeterminism(test.createScenario(seed), test.testbed, watch);
       if (signal.aborted) break;
       // Unless it is asked for, shrinking adds its seconds to the command only once.
       const shrinkMs = settings.shrinkMs ?? (series.verdicts.includes(false) ? false : undefined);
       const run = await runOnce(test, seed, { store, shrinkMs }, watch);
+      observer.end();
       settings.onRun(run);
       const { valid, harnessProblems } = run.record.results;
       series.verdicts.push(valid);
@@ -62,10 +64,11 @@ export async function runSeries(test: PlannedTest, settings: SeriesSettings, wat
     series.harnessFailed = true;
     series.error = error;
   }
+  observer.end();
   // The verdicts stand even if the page cannot be written.
   if (seeds.length > 1 && !signal.aborted)
     await writeSuite(store).then(
-      ({ page }) => observer.phase(`the suite page: ${page}`),
+      ({ page }) => observer.phase(`the suite page: ${fromHere(page)}`),
       (error: unknown) => observer.phase(`no suite page: ${messageOf(error)}`),
     );
   return series;
