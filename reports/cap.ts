@@ -126,7 +126,7 @@ export function capSummary(
 }
 
 const LEGEND = [
-  '✓ promises kept   ✗ broken   ? undecided   ○ not tested   – none made   · cannot happen',
+  '✓ claims hold   ✗ violated   ? unknown   ○ not tested   – not claimed   · cannot happen',
   'served     share of requests that succeeded during the fault; 100% is as many as without it',
   'minority   the same for clients that a partition left with half of the nodes or fewer',
   'back       how long the slowest client was kept waiting after the fault',
@@ -210,16 +210,16 @@ export function promiseWords({ verdict, claims, notApplicable, finding }: CapCel
   const sign = SIGNS[verdict];
   switch (verdict) {
     case 'broken':
-      return `${sign} broken: ${of('broken').join(', ') || (finding ?? '')}`;
+      return `${sign} violated: ${of('broken').join(', ') || (finding ?? '')}`;
     case 'unknown':
-      return `${sign} undecided: ${of('unknown').join(', ')}`;
+      return `${sign} unknown: ${of('unknown').join(', ')}`;
     case 'not tested':
       return `${sign} not tested`;
     case 'not claimed':
-      return `${sign} none made`;
+      return `${sign} not claimed`;
     case 'kept': {
       const rest = of('not claimed').length;
-      return `${sign} ${of('kept').length} kept${rest === 0 ? '' : `, ${rest} not made`}`;
+      return `${sign} ${of('kept').length} held${rest === 0 ? '' : `, ${rest} not claimed`}`;
     }
   }
 }
@@ -242,7 +242,7 @@ export function headWords(report: CapReport): string {
   families.delete('none');
   return [
     targets.length === 1 ? targets[0].name : plural(targets.length, 'target'),
-    families.size === 1 ? '1 family of faults' : `${families.size} families of faults`,
+    families.size === 1 ? '1 fault type' : `${families.size} fault types`,
     `${plural(runsEach, 'run')} each`,
     `seed ${seed}`,
     formatDuration(elapsedMs),

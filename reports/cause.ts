@@ -57,21 +57,21 @@ export function describeSuspects(
   return [
     answering === undefined
       ? `It happened ${nodes.length === 0 ? '' : `on ${formatList(nodes.toSorted())} `}${periodWords(period)}.`
-      : `${answering} answered at ${secondsWords(culprit?.completion?.time ?? period[1])}.`,
+      : `${answering} responded at ${secondsWords(culprit?.completion?.time ?? period[1])}.`,
     ...(during.length > 0
       ? []
-      : [suspects.length > 0 ? 'No fault was in force then.' : 'No fault had begun by then.']),
+      : [suspects.length > 0 ? 'No fault was active then.' : 'No fault had begun by then.']),
     ...suspects.map((fault) => faultSentence(fault, nodes)),
-    ...(more === 0 ? [] : [`${plural(more, 'more fault')} ${more === 1 ? 'was' : 'were'} in force.`]),
+    ...(more === 0 ? [] : [`${plural(more, 'more fault')} ${more === 1 ? 'was' : 'were'} active.`]),
   ];
 }
 
 /** The faults that the small run needs. Undefined unless experiments have proved each of them. */
 export function describeNeeds({ needs, faults, certain }: Diagnosis): string[] | undefined {
   if (needs === undefined) return undefined;
-  if (needs.length === 0) return ['It fails without any fault.'];
+  if (needs.length === 0) return ['The run fails without any fault.'];
   const sentences = needs.slice(0, NEEDS_MAX).flatMap((need) => {
-    if ('words' in need) return `It needs ${need.words}.`;
+    if ('words' in need) return `The failure needs ${need.words}.`;
     const fault = faults.at(need.fault);
     return fault === undefined
       ? []
@@ -79,8 +79,10 @@ export function describeNeeds({ needs, faults, certain }: Diagnosis): string[] |
   });
   return [
     ...sentences,
-    ...(needs.length > NEEDS_MAX ? [`It needs ${plural(needs.length - NEEDS_MAX, 'more fault')}.`] : []),
-    `Without ${needs.length === 1 ? 'that' : 'any one of these'}, the check finds nothing.`,
+    ...(needs.length > NEEDS_MAX
+      ? [`The failure needs ${plural(needs.length - NEEDS_MAX, 'more fault')}.`]
+      : []),
+    `Without ${needs.length === 1 ? 'that' : 'any one of these'}, the check finds no violation.`,
   ];
 }
 
@@ -97,11 +99,11 @@ function neededSentence(
       ? ''
       : `, between ${whose} ${between[0]} and ${between[0] === between[1] ? 'the next one' : `its ${between[1]}`}`;
   if (noun !== undefined && confirmed)
-    return `It needs the ${noun} of ${formatList(nodes.toSorted())} at ${secondsWords(start)}${when}.`;
+    return `The failure needs the ${noun} of ${formatList(nodes.toSorted())} at ${secondsWords(start)}${when}.`;
   const what =
     family === PROGRESS ? 'the test of progress' : family === 'partition' ? 'a partition' : 'a fault';
   const clause = faultClause(fault, concerned).replace(/^The /, 'the ');
-  return `It needs ${what} ${spanOf(fault)}: ${clause}${when}${doubtWords(fault)}.`;
+  return `The failure needs ${what} ${spanOf(fault)}: ${clause}${when}${doubtWords(fault)}.`;
 }
 
 function doubtWords({ confirmed }: FaultRecord): string {
@@ -119,7 +121,7 @@ export function describeShrunk({ faults, finished }: NonNullable<RunRepro['shrun
   const count = plural(faults.length, 'fault');
   return finished
     ? `Shrinking showed that it needs ${count} (in the repro, ${list}).`
-    : `Shrinking left ${count} (${list}), and fewer may do.`;
+    : `Shrinking left ${count} (${list}), but the failure may need fewer.`;
 }
 
 const endOf = ({ end }: FaultRecord): number => end ?? Number.MAX_SAFE_INTEGER;

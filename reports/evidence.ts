@@ -21,7 +21,7 @@ export function describeExamined(results: RunResults): string {
     .flatMap(({ checker, examined }) => {
       if (examined === undefined || COUNTING.includes(checker)) return [];
       const { leftOut = [] } = examined;
-      const rest = leftOut.length === 0 ? '' : ` without ${leftOutWords(leftOut)}`;
+      const rest = leftOut.length === 0 ? '' : `, which skipped ${leftOutWords(leftOut)}`;
       return [`${judgedWords(examined)} by ${checker}${rest}`];
     })
     .join('; ');

@@ -138,7 +138,7 @@ const LINES_MAX = {
 } as const;
 const FAULTS_NAMED = 3;
 const UNREPEATABLE =
-  'It did not fail when it ran again, so the program depends on something besides the seed. ' +
+  'The run did not fail when it was repeated, so the program depends on something besides the seed. ' +
   'To look for it: test --runtime sim --verify-determinism.';
 
 /** The status line of a search, at most `columns` long. `leftMs` is undefined if the search has no time limit. */
@@ -171,7 +171,7 @@ export function explorationSummary(
     ...(report.valid === true ? [...claimLines(report, room), ...familyLines(report, room)] : []),
     ...(shown.length === 0 ? assertionLines(report.assertions ?? [], room) : []),
     ...(report.coverage === undefined ? [] : coverageLines(report.coverage, room, shown.length > 0)),
-    ...labelled('Not judged', unjudgedLines(report, room)),
+    ...labelled('Unknown', unjudgedLines(report, room)),
     ...shown.flatMap((failure, at) =>
       foundLines(failure, shown.length === 1, Math.ceil((spare - at) / shown.length), room),
     ),
@@ -265,13 +265,13 @@ function unknownWords(report: ExplorationReport): string {
     );
   const which =
     neverJudged.length === 0
-      ? `${runs === 1 ? 'The run was' : `${formatCount(notJudged)} of ${formatCount(runs)} runs were`} not judged.`
+      ? `${runs === 1 ? 'The run was' : `${formatCount(notJudged)} of ${formatCount(runs)} runs were`} unknown (neither pass nor fail).`
       : neverJudged
-          .map(({ part, ...some }) => `No run with ${part} was judged (${runsWords(some)}).`)
+          .map(({ part, ...some }) => `No run with ${part} passed or failed (${runsWords(some)}).`)
           .join(' ');
   const remedy =
     2 * thin >= notJudged
-      ? 'Fewer faults (--nemesis) or a longer --time-limit leave more to judge.'
+      ? 'Fewer faults (--nemesis) or a longer --time-limit let more operations succeed.'
       : 'A lower --rate or a shorter --time-limit leaves less to check.';
   return `${which} ${remedy}`;
 }
@@ -284,7 +284,7 @@ function nextLines(report: ExplorationReport, room: number): string[] {
     ...labelled('Kept', kept === undefined ? [] : [kept]),
     ...(goOn === undefined
       ? labelled('Repeat', repeat === undefined ? [] : wrapCommand(repeat, room))
-      : labelled('Go on', wrapCommand(goOn, room))),
+      : labelled('Continue', wrapCommand(goOn, room))),
   ];
 }
 
@@ -310,7 +310,7 @@ function foundLines(found: FoundFailure, isOnly: boolean, spare: number, room: n
     ),
     ...labelled(report === undefined ? 'Kept' : 'Report', [report ?? directory]),
     ...labelled('Repeat', [command]),
-    ...labelled('Go on', isOnly && further !== undefined ? [further] : []),
+    ...labelled('Continue', isOnly && further !== undefined ? [further] : []),
   ];
 }
 

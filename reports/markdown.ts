@@ -26,7 +26,7 @@ const ROWS_MAX = 8;
 /** Length limit for each escaped text, because CI servers refuse a summary of more than a megabyte. */
 const TEXT_MAX = 1000;
 const DEBUG =
-  '`npx splitbrain replay <run> --debug` stops a debugger in it, and `--trace` draws every message.';
+  '`npx splitbrain replay <run> --debug` opens the run in a debugger, and `--trace` draws every message.';
 
 export const markdown: Reporter = {
   name: 'markdown',

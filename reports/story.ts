@@ -194,8 +194,8 @@ export function reasonsToBelieve({ results }: RunRecord, story: Story | undefine
 
 function describeEvidence(results: RunResults): Reason[] {
   const sections = {
-    Judged: describeExamined(results),
-    Served: describeService(results),
+    Checked: describeExamined(results),
+    Available: describeService(results),
     Errors: frequentErrors(results),
   };
   return Object.entries(sections).flatMap(([label, words]) =>
@@ -227,7 +227,7 @@ function describeSecondOpinion({ problem, group }: Story, results: RunResults): 
     const says = {
       false: 'agrees',
       true: 'disagrees, so one of the two has a bug',
-      unknown: 'came to no verdict within its limits',
+      unknown: 'did not finish within its limits',
     };
     return {
       holds: valid === 'unknown' ? valid : !valid,
@@ -235,7 +235,8 @@ function describeSecondOpinion({ problem, group }: Story, results: RunResults): 
     };
   }
   const others = failedChecks(results).filter((name) => name !== group.foundBy);
-  if (others.length === 0) return { holds: 'unknown', words: 'No second algorithm has checked it.' };
+  if (others.length === 0)
+    return { holds: 'unknown', words: 'No second algorithm has checked this violation.' };
   return {
     holds: true,
     words: `The run also fails the ${others.length === 1 ? 'check' : 'checks'} ${formatList(others)}.`,

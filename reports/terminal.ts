@@ -86,7 +86,7 @@ const SHORTENED_FIRST = [
   'Errors',
   'Claims',
   'Faults',
-  'Judged',
+  'Checked',
   'Problem',
   'Run',
   'Stopped',
@@ -116,7 +116,7 @@ export function liveLine(state: LiveState, columns: number): string {
     plural(state.operations, 'operation'),
     `${formatCount(Math.round(state.operationsPerSecond))}/s`,
     `${formatCount(Math.round(state.errorsPerSecond))} errors/s`,
-    state.faults.length === 0 ? 'no fault in force' : `in force: ${state.faults.join('; ')}`,
+    state.faults.length === 0 ? 'no active fault' : `active faults: ${state.faults.join('; ')}`,
   ].join(' · ');
   return cut(plain(line).replaceAll(/\s+/g, ' '), columns);
 }
@@ -213,8 +213,8 @@ function summarizeInDetail(record: RunRecord, options: TerminalOptions): string[
     ...(hasFailed
       ? []
       : [openClaimsPart(results, 'NOT TESTED', room), openClaimsPart(results, 'NOT CLAIMED', room)]),
-    text('Judged', results.valid === true ? describeExamined(results) : '', 3, 1),
-    text('Served', hasFailed ? '' : describeService(results), 2, 2),
+    text('Checked', results.valid === true ? describeExamined(results) : '', 3, 1),
+    text('Available', hasFailed ? '' : describeService(results), 2, 2),
     { label: 'Operations', lines: (most) => operationLines(results, room, most), size: [5, 1] },
     text('Errors', hasFailed ? '' : frequentErrors(results), 2, 1),
     text('Stopped', stopped === undefined || isStopTold ? '' : stoppedWords(stopped), 2, 1),
@@ -357,7 +357,7 @@ function crashWords({ logs }: RunRecord): string {
   const first = crashes.sort((a, b) => a.time - b.time).at(0);
   if (first === undefined) return '';
   const others = crashes.length === 1 ? '' : ` (the first of ${crashes.length} nodes)`;
-  return `${first.node}${others} ended with ${first.message}`;
+  return `${first.node}${others} exited with ${first.message}`;
 }
 
 /** The stable latency, or why a checker has not measured it. */
@@ -404,7 +404,7 @@ function problemLines(record: RunRecord, lead: string, room: number, linesMax: n
   const group = groupProblems(record.results).at(0);
   if (group === undefined) return [];
   const { problem, also } = buildGroupStory(group, record);
-  const unpromised = record.results.valid === true && group.valid === false ? 'Breaks no promise: ' : '';
+  const unpromised = record.results.valid === true && group.valid === false ? 'Violates no claim: ' : '';
   const head = wrap(
     `${lead}${unpromised}${problem.title}, found by ${group.foundBy}.${also === undefined ? '' : ` ${also}.`}`,
     room,

@@ -26,7 +26,7 @@ export interface VerdictWords {
 export function verdictWords(valid: Validity): VerdictWords {
   switch (valid) {
     case true:
-      return { word: 'PASS', meaning: 'No claim that this run tested was broken.', exitCode: 0 };
+      return { word: 'PASS', meaning: 'No claim that this run tested was violated.', exitCode: 0 };
     case false:
       return {
         word: 'FAIL',
@@ -169,7 +169,7 @@ export function claimWords({ valid, claimed, untested, why }: ClaimResult): Clai
   if (untested === true)
     return { word: 'NOT TESTED', decides: false, note: why ?? 'no client operation succeeded' };
   if (claimed === 'yes') return { word: verdictWords(valid).word, decides: true, note: '' };
-  const seen = { true: 'it held', false: 'it did not hold', unknown: 'it was undecided' }[`${valid}`];
+  const seen = { true: 'it held', false: 'it did not hold', unknown: 'its result is unknown' }[`${valid}`];
   return { word: 'NOT CLAIMED', decides: false, note: `not claimed under these faults; ${seen}` };
 }
 

@@ -19,33 +19,33 @@ import { verboseOption } from './common/verbose.ts';
 
 const EXAMPLES = `
 Examples:
-  splitbrain cap                                      all targets under all families of faults: some minutes
-  splitbrain cap raft                                 one target, with a line for each family
+  splitbrain cap                                      all targets under all fault types; takes minutes
+  splitbrain cap raft                                 one target, with a line for each fault type
   splitbrain cap raft redlock --nemesis partition     two targets under partitions only
   splitbrain cap raft --nemesis partition:leader      the same partition in each run: the leader alone
-  splitbrain cap ./my-target.ts --seed 7 --runs 10    your own system, repeatable, with less chance in the numbers
+  splitbrain cap ./my-target.ts --seed 7 --runs 10    your own system, repeatable, with less noise in the numbers
 
-Each run has five seconds without faults, five seconds with one, and five seconds after it. A fault strikes the largest
-minority of the nodes if its family can be aimed. Clients live beside their nodes: a partition cuts them off as well.
+Each run has five seconds without faults, five seconds with one, and five seconds after it. A fault affects the largest
+minority of the nodes if its type can select nodes. A partition also cuts off the clients of these nodes.
 
   served     share of requests that succeeded during the fault; 100% is as many as in the quiet phase
   minority   the same for clients whose side of a partition has at most half of the nodes
   majority   the same for clients on the other side
   back       how long the slowest client was kept waiting after the fault (median of the runs)
 
-Exit codes: 0 every promise that was tested was kept, 1 a promise was broken, 2 a promise was not decided or not tested,
+Exit codes: 0 every tested claim held, 1 a claim was violated, 2 a claim is unknown or was not tested,
             254 bad usage or configuration, 255 the harness failed in more than half of the runs.`;
 
 export function capCommand(): Command {
   return addRunOptions(new Command('cap'))
-    .description('measure what targets keep, and whom they serve, under each family of faults')
+    .description('measure the consistency and availability of targets under each fault type')
     .argument(
       '[target...]',
-      'registered targets (see splitbrain list), or paths of your own (default: all targets)',
+      'built-in targets (see splitbrain list) or paths of target files (default: all built-in targets)',
     )
-    .option('--runs <number>', 'number of runs for each target and family', '3')
-    .option('--jobs <number>', 'number of processes (default: one for each core)')
-    .option('--out <directory>', 'store for the page', 'store')
+    .option('--runs <number>', 'number of runs for each target and fault type', '3')
+    .option('--jobs <number>', 'number of parallel worker processes (default: one per CPU core)')
+    .option('--out <directory>', 'results directory, in which the HTML report is written', 'store')
     .option('--json', 'print the table as a JSON object')
     .addOption(verboseOption())
     .addHelpText('after', EXAMPLES)
@@ -54,7 +54,10 @@ export function capCommand(): Command {
     });
 }
 
-async function cap(references: readonly string[], options: CapOptions): Promise<number> {
+async function cap(
+  references: readonly string[],
+  options: CapOptions & { verbose?: boolean },
+): Promise<number> {
   const { json } = options;
   const plan = await planCap(references, options);
   const report = await withWatch(

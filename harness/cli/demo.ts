@@ -30,7 +30,7 @@ const VARIANT = 'no-dedup';
  */
 const BROKEN_LIMIT = '40s';
 const HOW_IT_SHOWS = [
-  'Clients that get no answer send their request again. A correct Raft notices that and acts once. This one acts',
+  'Clients that get no response send their request again. A correct Raft notices that and acts once. This one acts',
   'twice, so a number that was appended once is in its list twice. A payment would have been made twice.',
   'The history is checked while it grows, and the test stops at the first violation.',
 ];
@@ -45,7 +45,7 @@ const BASE: RunOptions = {
 
 const EXAMPLES = `
 Examples:
-  splitbrain demo                      both tests, in containers if Docker answers, otherwise as processes
+  splitbrain demo                      both tests, in containers if Docker is running, otherwise as processes
   splitbrain demo --runtime process    both tests as processes
 
 Exit codes: 0 the correct Raft passed and the broken one was caught, 1 otherwise, 2 interrupted,
@@ -54,8 +54,8 @@ Exit codes: 0 the correct Raft passed and the broken one was caught, 1 otherwise
 export function demoCommand(): Command {
   return new Command('demo')
     .description('see how it works: a correct Raft passes, a broken one is caught')
-    .option('--runtime <name>', 'docker or process (default: docker if an engine answers)')
-    .option('--out <directory>', 'store for the run directories', 'store')
+    .option('--runtime <name>', 'docker or process (default: docker if Docker is running)')
+    .option('--out <directory>', 'results directory, in which each run gets its own folder', 'store')
     .addOption(verboseOption())
     .addHelpText('after', EXAMPLES)
     .action(async ({ runtime: named, out, verbose = false }: DemoOptions) => {
@@ -74,8 +74,8 @@ async function runBoth(asked: DemoOptions, watch: Watch, mayFallBack: boolean): 
       '',
       'Raft is an algorithm that lets several machines keep the same data while some of them fail. Here, five of them',
       '(nodes) keep lists of numbers. Ten clients append to the lists and read them at the same time. Meanwhile, the',
-      'leader of the nodes is cut off, killed or frozen again and again. Every request and every answer is recorded.',
-      'At the end, a checker asks of the record: could a single machine that never fails have given these answers?',
+      'leader of the nodes is cut off, killed or frozen again and again. Every request and every response is recorded.',
+      'At the end, a checker decides whether a single machine that never fails could have given these responses.',
       'If so, no client noticed the faults.',
       '',
       'Test 1 of 2: a correct Raft. It should pass.',
@@ -93,7 +93,7 @@ async function runBoth(asked: DemoOptions, watch: Watch, mayFallBack: boolean): 
   const passed = correct.record.results.valid === true;
   if (!passed) print('\nThe correct Raft should have passed. Please report this, with the run directory.');
   const mistake = (await findTestbed(TARGET)).target.variants?.[VARIANT]?.mistake;
-  print(['', `Test 2 of 2: the same with a mistake built in: ${mistake}`, ...HOW_IT_SHOWS, ''].join('\n'));
+  print(['', `Test 2 of 2: a Raft with a deliberate bug: ${mistake}`, ...HOW_IT_SHOWS, ''].join('\n'));
   const broken = await runAndPrint(
     { ...base, variant: VARIANT, timeLimit: BROKEN_LIMIT, failFast: true },
     watch,
@@ -106,7 +106,7 @@ async function runBoth(asked: DemoOptions, watch: Watch, mayFallBack: boolean): 
       '',
       `The correct Raft ${passed ? 'passed' : 'did NOT pass'}; ` +
         `the broken one was ${caught ? 'caught' : 'NOT caught this time'}.`,
-      'README.md tells how to test your own system. To see what happened and why, open these pages in a browser:',
+      'README.md explains how to test your own system. To see what happened and why, open these pages in a browser:',
       `  correct: ${page(correct)}`,
       `  broken:  ${page(broken)}`,
     ].join('\n'),

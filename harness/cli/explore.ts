@@ -25,65 +25,68 @@ Examples:
   splitbrain explore raft --variant stale-vote        a broken Raft, to see how it is caught and shrunk
   splitbrain explore ./my-target.ts --nemesis kill    your own system, with kills only
   splitbrain explore ./my-target.ts --coverage        also names the code that no run has reached
-  splitbrain explore ./etcd.ts --budget 10m           an outside system, on real clusters
+  splitbrain explore ./etcd.ts --budget 10m           an external system, on real clusters
 
-Each run draws from its seed everything that you do not set: the faults, their density and length, the workload, the
-number of nodes (the target's, or 3) and of clients, the rate, the network and the disks. A family of faults is rare if
-the target makes only some of its claims under it. If the target makes none, the family takes part only if --nemesis
+Each run picks at random everything that you do not set: the faults, their density and length, the workload, the
+number of nodes (the target's, or 3) and of clients, the rate, the network and the disks. A fault type is rare if
+the target makes only some of its claims under it. If the target makes none, the fault type is used only if --nemesis
 names it, or with --claims all.
 
 A failure gets a run directory as "test" writes it. Its repro.json is the smallest run found that fails in the same way:
-"replay" repeats it. Beside it is a test for mocha that fails until the bug is fixed. Shrinking takes a minute at most
+"replay" repeats it. Next to it is a mocha test that fails until the bug is fixed. Shrinking takes a minute at most
 for each failure, and for all of them as long as --budget (60s without it, and 10s at least).
 
-A run without a verdict is counted and named with its seed, and the search goes on. To get its report, run its seed
-alone (--seeds 583..583). A search without a verdict tells which runs had none, and which command continues it.
+A run whose verdict is unknown is listed with its seed, and the search continues. To get its report, run its seed
+alone (--seeds 583..583). If the whole search is unknown, it prints the command that continues it.
 
-An outside system, or a node program with --runtime, is searched on real clusters, one run at a time. Every run keeps
+An external system, or a node program with --runtime, is searched on real clusters, one run at a time. Every run keeps
 its directory, and shrinking gets the rest of --budget (30s at least). A pass there needs a valid run with a confirmed
 fault for each workload.
 
-Exit codes: 0 no failure, 1 a failure, 2 no failure but no verdict either: more than half of the runs had none, or all
-            runs of a workload or a family of faults, or a fault that --nemesis names never occurred, or acknowledged
+Exit codes: 0 no failure, 1 a failure, 2 unknown: more than half of the runs were unknown, or all
+            runs of a workload or a fault type, or a fault that --nemesis names never occurred, or acknowledged
             writes were not read back, or a required sometimes was never true, or the search was interrupted,
             254 bad usage or configuration, 255 the harness failed in more than half of the runs.`;
 
 export function exploreCommand(): Command {
   return addRunOptions(new Command('explore'))
-    .description('run a target many times, each time with other faults, until something breaks')
-    .argument('<target>', 'a registered target (see splitbrain list), or the path of your own')
+    .description('run a target many times, with different random faults, until a run fails')
+    .argument(
+      '<target>',
+      'the system to test: a built-in target (see splitbrain list) or the path of a target file',
+    )
     .option('--seeds <range>', 'number of runs, with seeds from 1, or the first and last seed: 100..199')
     .option(
       '--budget <duration>',
-      'real time to search (default: 60s, 5m on real clusters, no limit with --seeds)',
+      'time limit for the search (default: 60s, 5m on real clusters, no limit with --seeds)',
     )
-    .option('--keep-going', 'go on after a failure, and count failures')
+    .option('--keep-going', 'continue searching after a failure, and count failures by kind')
     .option(
       '--coverage [file]',
-      'name the code of the node program that no run reaches, and write lcov (default: lcov.info in the store)',
+      'measure code coverage of the node program and write an lcov file (default: lcov.info in the results directory)',
     )
     .option(
       '--require-sometimes [names...]',
-      'no pass unless these sometimes(…) of the node program are true in some run (default: all of them)',
+      'pass only if each of these sometimes(…) assertions is true in at least one run (default: all of them)',
     )
-    .option('--jobs <number>', 'number of processes (default: one for each core)')
+    .option('--jobs <number>', 'number of parallel worker processes (default: one per CPU core)')
     .option(
       '--shard <i/n>',
-      'this part of the seeds, for one of n machines; splitbrain merge joins the parts',
+      'run only this share of the seeds, on one of n machines; splitbrain merge combines the results',
     )
-    .option('--no-shrink', 'do not shrink failures')
+    .option('--no-shrink', 'do not reduce failing runs to minimal ones')
     .option(
       '--shrink-budget <duration>',
-      'real time to shrink each failure (default: all of them together as long as --budget)',
+      'time limit for shrinking each failure (default: all failures share a limit equal to --budget)',
     )
-    .option('--out <directory>', 'store for the run directories', 'store')
+    .option('--out <directory>', 'results directory, in which each run gets its own folder', 'store')
     .option('--json', 'print one JSON object instead of a summary')
     .addOption(verboseOption())
     .addHelpText('after', EXAMPLES)
     .action(explore);
 }
 
-async function explore(target: string, options: ExploreOptions): Promise<void> {
+async function explore(target: string, options: ExploreOptions & { verbose?: boolean }): Promise<void> {
   const { json, shard } = options;
   const prepared = await prepareExploration(target, options);
   await withWatch(

@@ -33,9 +33,9 @@ export interface TestOptions extends RunOptions {
 const EXAMPLES = `
 Examples:
   splitbrain test raft                                          defaults: containers, partitions, kills and pauses, 30 s
-  splitbrain test raft --nemesis partition:ring+leader,kill     two families; partitions of two kinds
+  splitbrain test raft --nemesis partition:ring+leader,kill     two fault types; partitions of two kinds
   splitbrain test raft --nemesis partition:n1-n2/n3-n4-n5       exactly this partition
-  splitbrain test raft --nemesis packets:loss@leader+corrupt    lossy links at the leader; damaged messages anywhere
+  splitbrain test raft --nemesis packets:loss@leader+corrupt    lossy links at the leader; corrupt messages anywhere
   splitbrain test raft --schedule faults.json                   exactly these faults; every run leaves such a file
   splitbrain test raft --variant no-dedup --test-count 5        a broken Raft, five seeds, to see it caught
   splitbrain test ./my-target.ts --runtime process --seed 7     your own system, as processes, repeatable
@@ -46,22 +46,27 @@ Examples:
 In the simulator, a node whose code never returns ends the command with exit code 1. A node that uses real time,
 randomness, files or sockets ends it with 254.
 
-Exit codes: 0 valid, 1 invalid, 2 unknown, 254 bad usage or configuration, 255 the harness failed.`;
+Exit codes: 0 pass, 1 fail, 2 unknown, 254 bad usage or configuration, 255 the harness failed.`;
 
 export function testCommand(): Command {
   return addRunOptions(new Command('test'))
     .description('run a target under faults, check its history, write a report')
-    .argument('<target>', 'a registered target (see splitbrain list), or the path of your own')
+    .argument(
+      '<target>',
+      'the system to test: a built-in target (see splitbrain list) or the path of a target file',
+    )
     .option('--test-count <number>', 'number of runs, with consecutive seeds', '1')
     .addOption(
       new Option(
         '--shrink [budget]',
-        'shrink a failing run for this much real time (default: a few seconds in the simulator, otherwise not)',
+        'time to spend reducing a failing run to a minimal one (default: a few seconds in the simulator, otherwise off)',
       ).preset('60s'),
     )
-    .addOption(new Option('--no-shrink', 'leave a failing run as it is').env('SPLITBRAIN_NO_SHRINK'))
-    .option('--out <directory>', 'store for the run directories', 'store')
-    .option('--json', 'print a JSON object a line for each run')
+    .addOption(
+      new Option('--no-shrink', 'do not reduce a failing run to a minimal one').env('SPLITBRAIN_NO_SHRINK'),
+    )
+    .option('--out <directory>', 'results directory, in which each run gets its own folder', 'store')
+    .option('--json', 'print the result of each run as one line of JSON')
     .addOption(verboseOption())
     .addHelpText('after', EXAMPLES)
     .action(async (target: string, options: TestOptions) => {
@@ -108,6 +113,6 @@ function printUnreached(assertions: readonly Assertion[]): void {
 
 function printTotal(verdicts: readonly Validity[], planned: number): void {
   const count = (validity: Validity): number => verdicts.filter((verdict) => verdict === validity).length;
-  const counts = `${count(true)} valid, ${count(false)} invalid, ${count('unknown')} unknown`;
+  const counts = `${count(true)} passed, ${count(false)} failed, ${count('unknown')} unknown`;
   print(`${verdicts.length} of ${planned} runs: ${counts}`);
 }

@@ -379,7 +379,10 @@ class Drive {
     if (this.#ledger.members().toSorted().join() !== this.#cluster.nodes.toSorted().join()) return;
     const { start, generator } = this.#progress;
     const { id } = this.#progress.fault;
-    this.#request.observer.phase(`leaving ${start.alone.join(' ')} alone to see that they get on`, 'routine');
+    this.#request.observer.phase(
+      `checking that ${start.alone.join(' ')} make progress without the other nodes`,
+      'routine',
+    );
     await this.#performNemesisOperation(PROGRESS_START, id, start);
     await this.#interpret(timeLimit(start.limitMs, clients(generator)));
     if (!this.#clientsStopped.aborted) {

@@ -76,7 +76,7 @@ export class UnfinishedRun extends HarnessError {
   readonly directory: string;
 
   constructor(cause: HarnessError, directory: string) {
-    super(`${cause.message}\n  what there is of the run: ${directory}`, { cause });
+    super(`${cause.message}\n  partial results of the run: ${directory}`, { cause });
     this.directory = directory;
   }
 }
@@ -222,7 +222,7 @@ async function withCluster(
     log.phase(`starting ${plan.nodes.join(' ')} on ${plan.runtime}`, 'routine');
     await startUnlessAborted(cluster, request.signal);
     // For people who want to query a node themselves, with curl or a browser.
-    log.phase(`they answer at ${plan.nodes.map((node) => cluster.endpoint(node)).join(' ')}`, 'routine');
+    log.phase(`the nodes listen at ${plan.nodes.map((node) => cluster.endpoint(node)).join(' ')}`, 'routine');
     await assertHealthy(cluster);
     trace?.begin(cluster.time.now());
     const { abilities, simulates = false } = runtime;

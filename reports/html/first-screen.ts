@@ -89,7 +89,7 @@ function belief(story: Story | undefined, record: RunRecord): Child {
     ({ holds, words }) => markup`<li class="${holds === 'unknown' ? 'is-aside' : verdictClass(holds)}"
       ><span aria-hidden="true">${SIGNS[`${holds}`]}</span>${words}</li>`,
   );
-  return markup`<div id="belief"><h2>Why to believe it</h2><ul>${items}</ul></div>`;
+  return markup`<div id="belief"><h2>Evidence for the verdict</h2><ul>${items}</ul></div>`;
 }
 
 function repeat(record: RunRecord): Markup {

@@ -22,8 +22,8 @@ processes, only the operations and the faults are repeated, in the simulator unl
 messages and delays were not recorded. Real runtimes ignore the simulator's settings (loss, delays, slow disks), and a
 fault at the leader looks up the leader again. A repro.json that was shrunk on real clusters is repeated there.
 
-Exit codes: 0 all runs were valid, so the violation did not show, 1 a run was invalid, 2 no run was invalid but one has
-            no verdict, 254 bad usage or configuration, 255 the harness failed.`;
+Exit codes: 0 all runs passed, so the violation was not reproduced, 1 a run failed, 2 no run failed but one is
+            unknown, 254 bad usage or configuration, 255 the harness failed.`;
 
 /** Default for `--times` on real runtimes, where each repetition is different. */
 const TIMES_REAL = 5;
@@ -32,7 +32,10 @@ export function replayCommand(): Command {
   return new Command('replay')
     .description('repeat an earlier run: byte for byte in the simulator, or in containers')
     .argument('<run>', "a run's directory, such as store/latest, or a repro.json")
-    .option('--runtime <name>', 'sim, docker or process (default: sim; an outside system runs where it ran)')
+    .option(
+      '--runtime <name>',
+      'sim, docker or process (default: sim; an external system uses its original runtime)',
+    )
     .option('--times <number>', `number of runs (default: 1 in the simulator, ${TIMES_REAL} elsewhere)`)
     .option(
       '--trace',
@@ -40,7 +43,7 @@ export function replayCommand(): Command {
     )
     .option(
       '--verify-determinism',
-      'first run it twice; if the runs differ, name the first difference and exit with 254',
+      'first simulate the run twice; if the two differ, print the first difference and exit with 254',
     )
     .addOption(
       debugOption('--debug', "wait for a debugger, and stop in the node's code; writes no run directory"),
@@ -54,11 +57,11 @@ export function replayCommand(): Command {
     .addOption(
       debugOption(
         '--debug-port <port>',
-        'debug on this port of 127.0.0.1; 0 takes a free one (default: 9229)',
+        'debug on this port of 127.0.0.1; 0 picks a free port (default: 9229)',
       ),
     )
-    .option('--out <directory>', 'store for the run directories', 'store')
-    .option('--json', 'print a JSON object a line for each run directory')
+    .option('--out <directory>', 'results directory, in which each run gets its own folder', 'store')
+    .option('--json', 'print the result of each saved run as one line of JSON')
     .addOption(verboseOption())
     .addHelpText('after', EXAMPLES)
     .action(async (path: string, options: ReplayOptions) => {

@@ -62,11 +62,11 @@ export async function debug(named: StoredRun, testbed: Testbed, options: DebugOp
   if (named.failure?.kind === RUN_AWAY) {
     if (point === undefined) return debugEndless(named, testbed, port);
     throw new UsageError(
-      '--break-at needs a run that ends, and a node of this one never gives way; use --debug',
+      '--break-at needs a run that ends, and a node in this run is stuck in an endless loop; use --debug',
     );
   }
   const stored = point === undefined ? await preferShrunkRun(named, testbed) : named;
-  say('running it without a debugger, to find the place');
+  say('replaying the run without a debugger first, to find where to stop');
   const rehearsal = await rehearse(stored.scenario, testbed);
   const { run, timeouts } = rehearsal;
   const judged = await judge({ ...run, plan: { ...run.plan, ...stored.requested } }, testbed, CHECK_MS);
@@ -87,10 +87,12 @@ export async function debug(named: StoredRun, testbed: Testbed, options: DebugOp
 /** A run that never ends cannot be rehearsed. */
 async function debugEndless({ scenario }: StoredRun, testbed: Testbed, port: number): Promise<number> {
   say(
-    'a node of this run never gives way: attach, press "Pause" to see its loop, and end the command with Ctrl-C',
+    'a node in this run is stuck in an endless loop: attach, press "Pause" to see its loop, and end the command with Ctrl-C',
   );
   await runAttached(scenario, testbed, { port, timeouts: [] });
-  printLabelled('Debugged', ['the run came to its end this time; replay it without --debug for a verdict']);
+  printLabelled('Debugged', [
+    'the run finished this time instead of hanging; replay it without --debug for a verdict',
+  ]);
   return EXIT.unknown;
 }
 
@@ -125,7 +127,7 @@ function listChoices({ path, file, repro }: StoredRun, rehearsal: Rehearsal, jud
   const problem = judged.checks.find(({ checker }) => checker === kind)?.problems.at(0);
   const certain = path === file && repro?.failure.kind === kind ? repro?.certain : undefined;
   if (kind !== undefined && certain === undefined)
-    say('no event is on record after which nearly all reruns fail; `splitbrain shrink` looks for one');
+    say('the event that triggers this failure is not known yet; `splitbrain shrink` looks for one');
   return chooseDefaultTurns(rehearsal, certain, problem);
 }
 
@@ -141,7 +143,9 @@ async function findStop(choices: readonly Choice[], rehearsal: Rehearsal, testbe
       say('Chrome ignores node_modules: turn that rule off under Settings, "Ignore list", and debug again');
     return stop;
   }
-  throw unreachedPointError('no code of the program runs from then on; name an earlier one');
+  throw unreachedPointError(
+    'the node program runs no code after that point; choose an earlier time or operation',
+  );
 }
 
 function printVerdict(stored: StoredRun, run: SimulatedRun, judged: Judgement): void {

@@ -2,6 +2,7 @@
 import { terminalSummary } from '../../../reports/index.ts';
 import { verdictWords } from '../../../reports/words.ts';
 import { EXIT, UsageError } from '../../base/errors.ts';
+import { fromHere } from '../../base/shell.ts';
 import { plural } from '../../base/words.ts';
 import { readStoredRun, assertRuntimeSupports, defaultReplayRuntime } from '../../explore/replay.ts';
 import { toFlag } from '../../plan/options.ts';
@@ -56,7 +57,7 @@ function refuseSimulatorFlags(options: ReplayOptions, isExternal: boolean): void
   const change =
     options.runtime === undefined ? 'add --runtime sim' : `leave out --runtime ${options.runtime}`;
   const remedy = isExternal
-    ? `an outside system cannot run there, so leave out ${toFlag(name)} and read the nodes' logs in the report`
+    ? `an external system cannot be simulated, so omit ${toFlag(name)} and read the nodes' logs in the report`
     : change;
   throw new UsageError(`${toFlag(name)} works only in the simulator; ${remedy}`);
 }
@@ -96,7 +97,7 @@ async function runOnClusters(request: Replay, { json }: ReplayOptions): Promise<
       `${runtime} has a real network and real disks, so it ignores these settings of the simulator: ${ignored}`,
     );
   const fails = stored.file === stored.path && stored.runtime === runtime && stored.repro?.fails;
-  if (fails) printNote(`when it was shrunk, it failed in ${fails.times} of ${plural(fails.of, 'run')}`);
+  if (fails) printNote(`during shrinking, this repro failed in ${fails.times} of ${plural(fails.of, 'run')}`);
   const { runs, error } = await replayOnClusters(
     request,
     ({ directory, record: { plan, results } }, number) => {

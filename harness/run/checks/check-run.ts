@@ -80,9 +80,13 @@ export async function checkRun(request: CheckRequest, signal?: AbortSignal): Pro
   const { promise: ended, resolve: end } = Promise.withResolvers<string>();
   const checks = new Checks(request, end);
   const { timeoutMs } = request;
-  const deadline = setTimeout(end, timerMs(timeoutMs), `no verdict within ${timeoutMs / 1000} s`);
+  const deadline = setTimeout(
+    end,
+    timerMs(timeoutMs),
+    `the checker did not finish within ${timeoutMs / 1000} s`,
+  );
   const interrupt = (): void =>
-    end('interrupted before it was done; `splitbrain check` can check what was recorded');
+    end('interrupted before the check finished; `splitbrain check` can check what was recorded');
   signal?.addEventListener('abort', interrupt);
   const why = await ended;
   clearTimeout(deadline);
@@ -222,7 +226,9 @@ function assertVerdict(verdict: unknown): asserts verdict is Verdict {
     );
   const known = valid === true || valid === false || valid === 'unknown';
   if (known && typeof summary === 'string' && Array.isArray(problems)) return;
-  throw new TypeError(`expected { valid, summary, problems } of it, got ${JSON.stringify(verdict)}`);
+  throw new TypeError(
+    `expected the checker to return { valid, summary, problems }, got ${JSON.stringify(verdict)}`,
+  );
 }
 
 /** The result of a check that was ended before it gave a verdict. */

@@ -60,17 +60,19 @@ function unmetNeed({ needs = [] }: Claim, run: Happenings): string | undefined {
   try {
     need = needs.find((each) => !each.isMet(run));
   } catch (error) {
-    return `its need threw: ${describeThrown(error)}`;
+    return `the claim's precondition threw: ${describeThrown(error)}`;
   }
   return need && (need.remedy === undefined ? need.unmet : `${need.unmet}; ${need.remedy}`);
 }
 
 function whyUnchecked(checker: string, { plan, target }: ClaimsRequest): string {
   if (checker === PROGRESS)
-    return (plan.progressLimitMs ?? 0) > 0 ? 'no majority was left alone' : 'needs --progress-limit';
+    return (plan.progressLimitMs ?? 0) > 0
+      ? 'the run had no phase with a fault-free majority'
+      : 'needs --progress-limit';
   const runsIt = ({ checkers }: Workload): boolean => checkers.some(({ name }) => name === checker);
   const others = target.workloads.filter(runsIt).map(({ name }) => name);
   return others.length === 0 || others.includes(plan.workload)
-    ? `the check "${checker}" had nothing to judge`
+    ? `the check "${checker}" had no data to check`
     : `needs --workload ${others.join(' or ')}`;
 }

@@ -92,7 +92,7 @@ export function followInThread(task: FollowTask, history: History, say: Say = ()
   const started = Promise.withResolvers<undefined>();
   const caughtUp = Promise.withResolvers<undefined>();
   const notes: string[] = [];
-  const followed = `The run was followed by ${task.checkers.map((name) => `"${name}"`).join(' and ')}`;
+  const followed = `The run was checked live by ${task.checkers.map((name) => `"${name}"`).join(' and ')}`;
   let state: 'starting' | 'following' | 'finished' = 'starting';
   let isClosing = false;
   let found: Found | undefined;

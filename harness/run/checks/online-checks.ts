@@ -111,12 +111,14 @@ export class OnlineChecks {
 
   #drop(checker: string, why: string): void {
     this.#checks.delete(checker);
-    this.notes.push(`The check "${checker}" did not follow the run to its end, for it ${why}.`);
+    this.notes.push(`The check "${checker}" stopped checking the run live, because it ${why}.`);
   }
 }
 
 /** An invalid answer must not stop a run. */
 function requireViolation(answer: unknown): asserts answer is Violation {
   if (isJsonObject(answer) && Number.isInteger(answer['index'])) return;
-  throw new TypeError(`expected { index } of it, or undefined; got ${JSON.stringify(answer)}`);
+  throw new TypeError(
+    `expected the online check to return { index } or undefined; got ${JSON.stringify(answer)}`,
+  );
 }

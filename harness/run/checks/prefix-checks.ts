@@ -38,8 +38,10 @@ export class PrefixChecks {
     if (late.length > 0) {
       const what =
         late.length === checkers.length ? 'cannot stop this run early' : 'cannot stop at every violation';
-      const judge = late.length === 1 ? 'judges' : 'judge';
-      checks.notes.push(`--fail-fast ${what}, because ${formatList(late)} ${judge} it only at its end.`);
+      const judge = late.length === 1 ? 'checks' : 'check';
+      checks.notes.push(
+        `--fail-fast ${what}, because ${formatList(late)} ${judge} the history only after the run.`,
+      );
     }
     return checks;
   }
@@ -66,7 +68,7 @@ export class PrefixChecks {
       } catch (error) {
         this.#checkers.delete(checker);
         this.notes.push(
-          `The check "${checker.name}" followed the run only to entry ${index}: ${messageOf(error)}.`,
+          `The check "${checker.name}" checked the run live only up to history entry ${index}: ${messageOf(error)}.`,
         );
       }
     }

@@ -196,8 +196,8 @@ const WORDS: Readonly<Partial<Record<string, (name: string, obstacle?: string) =
     return `no fault was ${obstacle?.startsWith('not confirmed') === true ? 'confirmed' : 'injected'}`;
   },
   operation: (name) => `no operation "${name}" succeeded`,
-  check: (name) => `the check "${name}" gives no verdict`,
-  workload: (name) => `no valid run had the workload ${name}`,
+  check: (name) => `the check "${name}" returned unknown`,
+  workload: (name) => `no passing run used the workload ${name}`,
   [COMPLETE_RUN]: () => 'no run was checked completely',
 };
 const NAMED_MAX = 3;

@@ -198,13 +198,13 @@ function explainNothingTested(
   if (hasClaim && (targetCheckers.length === 0 || ran.some(({ checker }) => decides(checker, claims))))
     return undefined;
   if (claims.some(({ why }) => why === NONE_SUCCEEDED)) return `${NONE_SUCCEEDED}, so no claim was tested`;
-  const none = hasClaim ? "no check of the system's answers counts" : 'no claim was tested';
+  const none = hasClaim ? "no check of the system's responses counts for the verdict" : 'no claim was tested';
   if (claims.some(({ claimed, untested }) => claimed === 'no' && !untested)) {
     const made = `the target makes ${hasClaim ? 'no such claim' : 'none'} under the faults ${plan.nemesis}`;
-    return `${none}, for ${made} (--claims all judges them all the same)`;
+    return `${none}, because ${made} (--claims all checks them anyway)`;
   }
   const untested = claims.find(({ why }) => why !== undefined);
-  if (untested === undefined) return `${none}, for none of them applies to this history`;
+  if (untested === undefined) return `${none}, because none of them applies to this history`;
   return `${none}; "${untested.property}": ${untested.why}`;
 }
 
@@ -215,7 +215,9 @@ function explainNoRecovery(
 ): string | undefined {
   if (decides(RECOVERY, claims)) return undefined;
   const hasFailed = checks.some(({ checker, valid }) => checker === RECOVERY && valid === false);
-  return hasFailed ? 'the system did not recover, which it does not promise under these faults' : undefined;
+  return hasFailed
+    ? 'the system did not recover, which it does not claim to do under these faults'
+    : undefined;
 }
 
 /**
@@ -226,9 +228,9 @@ function describeUnconfirmedFaults(faults: readonly FaultRecord[]): string[] {
   return faults.flatMap(({ family, kind, start, end, confirmed, masked, evidence, healed, healEvidence }) => {
     const which = `the fault ${family}:${kind} at ${formatDuration(start / NANOS_PER_MS)}`;
     if (!confirmed && masked !== true && family !== PROGRESS)
-      return [`${which} was injected, and no probe saw that it holds: ${evidence}`];
+      return [`${which} was injected, but no probe confirmed that it took effect: ${evidence}`];
     if (end !== undefined && !healed)
-      return [`${which} was healed, and no probe saw its end: ${healEvidence}`];
+      return [`${which} was healed, but no probe confirmed that its effect ended: ${healEvidence}`];
     return [];
   });
 }
@@ -248,7 +250,7 @@ function findUnconfirmedStop(
   return {
     title: 'The run was stopped at a violation that was not confirmed',
     explanation:
-      `At ${formatDuration(stopped.time / NANOS_PER_MS)} the check that followed the run said that ${stopped.why}; ` +
+      `At ${formatDuration(stopped.time / NANOS_PER_MS)} the live check reported that ${stopped.why}; ` +
       `the check of the whole history ${found}${remedy}`,
     operations: [stopped.operation],
   };
@@ -276,16 +278,16 @@ export function summarize(
         .join(' ')
         .trimEnd();
     case 'unknown':
-      return `No verdict on ${name}: ${explainUnknown(results, doubts)}`;
+      return `The verdict is unknown for ${name}: ${explainUnknown(results, doubts)}`;
   }
 }
 
 /** The summary of a pass. For a broken variant it suggests other seeds, because the bug is still there. */
 function summarizePass(name: string, isBroken: boolean, results: Omit<RunResults, 'summary'>): string {
   const properties = inBrackets(claimedProperties(results, true));
-  const sentence = `${name} kept its promises${properties} ${describeFaultCount(results)}.`;
+  const sentence = `${name} satisfied its claims${properties} ${describeFaultCount(results)}.`;
   if (!isBroken) return sentence;
-  return `The mistake did not show; other seeds may show it (--test-count 10 --fail-fast). ${sentence}`;
+  return `This run did not trigger the bug; different seeds may (--test-count 10 --fail-fast). ${sentence}`;
 }
 
 function inBrackets(properties: readonly string[]): string {
@@ -294,7 +296,7 @@ function inBrackets(properties: readonly string[]): string {
 
 function describeFaultCount({ faults }: Pick<RunResults, 'faults'>): string {
   const confirmed = faults.filter((fault) => fault.confirmed).length;
-  if (faults.length === 0) return 'with nothing broken on purpose';
+  if (faults.length === 0) return 'with no faults injected';
   return `under ${confirmed} confirmed ${confirmed === 1 ? 'fault' : 'faults'}`;
 }
 

@@ -221,7 +221,9 @@ export class Recovery {
     }
     record({ ...wait, limit: this.endNs });
     if (!this.#isOver)
-      report(`going on until ${formatDuration(this.endNs / NANOS_PER_MS)}, to make up for the stall`);
+      report(
+        `extending the run until ${formatDuration(this.endNs / NANOS_PER_MS)}, to make up for the stall`,
+      );
   }
 }
 

@@ -29,7 +29,8 @@ export async function prepareRuntime(runtime: Runtime, observer: TerminalObserve
       `the ${runtime.name} runtime cannot be used: ${availability.detail}; ${availability.remedy}${instead}`,
     );
   }
-  for (const line of await runtime.reap()) observer.phase(`cleaned up after a dead run: ${line}`);
+  for (const line of await runtime.reap())
+    observer.phase(`removed leftovers of an earlier run that was killed: ${line}`);
 }
 
 interface WatchOptions {
@@ -47,7 +48,8 @@ interface WatchOptions {
 export async function withWatch<T>(options: WatchOptions, work: (watch: Watch) => Promise<T>): Promise<T> {
   const observer = terminalObserver(options.json === true, process.stderr, options.brief);
   if (options.runtime !== undefined) await prepareRuntime(options.runtime, observer);
-  const consequence = options.interruption && `${options.interruption} (once more to stop at once)`;
+  const consequence =
+    options.interruption && `${options.interruption} (press Ctrl-C again to exit immediately)`;
   const say = (line: string): void => observer.phase(line);
   return interruptibly(say, (signal) => work({ observer, signal }), consequence).finally(() =>
     observer.end(),
@@ -65,7 +67,7 @@ const SAME_INTERRUPT_MS = 500;
 export async function interruptibly<T>(
   say: (line: string) => void,
   work: (signal: AbortSignal) => Promise<T>,
-  consequence = 'stopping the cluster (once more to stop at once; the next start cleans up)',
+  consequence = 'stopping the cluster (press Ctrl-C again to exit immediately; the next start cleans up)',
 ): Promise<T> {
   exitRefused.throwIfAborted();
   const controller = new AbortController();

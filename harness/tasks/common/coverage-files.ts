@@ -14,7 +14,7 @@ export const LCOV = 'lcov.info';
 export function prepareLcovFile(file: string): void {
   try {
     if (file === '' || statSync(file, { throwIfNoEntry: false })?.isFile() === false)
-      throw new Error('it is no file');
+      throw new Error('it is not a file');
     if (/\.[cm]?[jt]s$/.test(file)) throw new Error('it has the name of a source file');
     mkdirSync(dirname(file), { recursive: true });
     accessSync(dirname(file), constants.W_OK);

@@ -38,7 +38,9 @@ export function parseHost(
     throw new UsageError('--runtime: simulated nodes exist only inside a test; use docker or process');
   if (memory === undefined) return { runtime };
   if (runtime.name !== 'docker')
-    throw new UsageError('--memory: only containers have a limit; use --runtime docker, or leave it out');
+    throw new UsageError(
+      '--memory: only containers have a memory limit; use --runtime docker, or omit --memory',
+    );
   const [, amount, unit = 'm'] = /^(\d+(?:\.\d+)?) ?(?:([mg])(?:i?b)?)?$/.exec(memory.toLowerCase()) ?? [];
   const memoryMiB = Math.round(Number(amount) * (unit === 'g' ? 1024 : 1));
   if (memoryMiB >= MEMORY_MIB_MIN) return { runtime, settings: { memoryMiB } };

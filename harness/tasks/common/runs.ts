@@ -25,7 +25,7 @@ export function runAndStore(
 
 /** Rejects with a UsageError if two runs of the scenario differ. */
 export async function verifyDeterminism(scenario: Scenario, testbed: Testbed, watch: Watch): Promise<void> {
-  watch.observer.phase('running it twice in memory, to see whether that gives the same', 'routine');
+  watch.observer.phase('simulating the run twice to check that it is deterministic', 'routine');
   watch.observer.phase(await requireDeterminism(scenario, testbed, watch.signal));
 }
 

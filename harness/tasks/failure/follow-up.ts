@@ -45,15 +45,19 @@ export async function followUp<Stored extends Omit<StoredFailure, 'file'>>(
     // A failure that was found in memory has failed twice by now.
     const needsRerun = record !== undefined && !stored.isRerun;
     const failed = needsRerun
-      ? await attempt('not repeated', repeat(scenario, record, context))
+      ? await attempt('the failing run was not repeated', repeat(scenario, record, context))
       : [failure.kind];
     if (failed === undefined) return stored;
     reruns.push(failed);
   }
-  const shrunk = await attempt('not shrunk', shrinkInTime(stored, reruns, context));
+  const shrunk = await attempt('the failing run was not shrunk', shrinkInTime(stored, reruns, context));
   if (record === undefined || (shrunk === undefined && reruns.length === 0)) return { ...stored, shrunk };
   const updated = updateReports({ directory, record }, shrunk?.diagnosis, reruns);
-  return { ...stored, ...(await attempt('the reports were not written again', updated)), shrunk };
+  return {
+    ...stored,
+    ...(await attempt('the reports could not be updated after shrinking', updated)),
+    shrunk,
+  };
 }
 
 /** Simulates the run again, and returns the checks that fail. A run that was cut short cannot be compared. */
@@ -64,15 +68,19 @@ async function repeat(
 ): Promise<string[] | undefined> {
   if (record.results.gaps?.includes('history') === true) return undefined;
   const { signal } = watch;
-  const checks = await withProgress('it failed; repeating it in memory', watch, async () => {
-    const { history, logs, faults, startedMs, watched } = await simulate(scenario, testbed, { signal });
-    signal.throwIfAborted();
-    // Checkers are pure functions, so the same history and logs need no second check.
-    if (isDeepStrictEqual([history, logs], [record.history, record.logs])) return record.results.checks;
-    const { workload, checkLimitMs: timeoutMs = CHECK_LIMIT_MS } = record.plan;
-    const recorded = { history, logs: downgradeExpectedErrors(logs, faults), startedMs, watched };
-    return checkRun({ ...testbed.modules, workload, ...recorded, timeoutMs }, signal);
-  });
+  const checks = await withProgress(
+    'the run failed; repeating it to confirm the failure',
+    watch,
+    async () => {
+      const { history, logs, faults, startedMs, watched } = await simulate(scenario, testbed, { signal });
+      signal.throwIfAborted();
+      // Checkers are pure functions, so the same history and logs need no second check.
+      if (isDeepStrictEqual([history, logs], [record.history, record.logs])) return record.results.checks;
+      const { workload, checkLimitMs: timeoutMs = CHECK_LIMIT_MS } = record.plan;
+      const recorded = { history, logs: downgradeExpectedErrors(logs, faults), startedMs, watched };
+      return checkRun({ ...testbed.modules, workload, ...recorded, timeoutMs }, signal);
+    },
+  );
   signal.throwIfAborted();
   return failedChecks(checks);
 }
@@ -85,7 +93,7 @@ async function shrinkInTime(
   if (budgetMs === undefined || watch.signal.aborted) return undefined;
   // An experiment proves nothing if the result changes on its own.
   if (reruns.some((failed) => !failed.includes(stored.failure.kind)))
-    throw new Error('it did not fail again; try --verify-determinism');
+    throw new Error('the run did not fail when it was repeated; try --verify-determinism');
   const limit = limitMs === undefined ? undefined : AbortSignal.timeout(limitMs);
   limit?.addEventListener('abort', () => void context.evaluator?.close());
   const signal = limit ? AbortSignal.any([watch.signal, limit]) : watch.signal;
@@ -95,6 +103,6 @@ async function shrinkInTime(
     return shrunk;
   } catch (error) {
     if (!limit?.aborted) throw error;
-    throw new Error('it needs more time; use "splitbrain shrink", or --shrink 1m', { cause: error });
+    throw new Error('shrinking timed out; use "splitbrain shrink", or --shrink 1m', { cause: error });
   }
 }

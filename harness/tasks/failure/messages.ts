@@ -21,7 +21,7 @@ export function formatShrinkProgress(
   what = 'scenario',
 ): string {
   const seconds = `${Math.round(elapsedMs / 1000)} s`;
-  if (state === undefined) return `shrinking: ${seconds}, running it as it is`;
+  if (state === undefined) return `shrinking: ${seconds}, repeating the original run`;
   return `shrinking: ${seconds}, ${formatSize(state)} left; ${formatTries(state, what)}`;
 }
 
@@ -47,7 +47,9 @@ export function formatShrunk(shrunk: Diagnosed, { failure, file, tookMs, runtime
   return [
     `Shrunk in ${seconds} s to ${formatSize(shrunk)}; ${tries}.`,
     ...(runtime === undefined ? [] : [formatFailureRate(shrunk)]),
-    ...(shrunk.finished ? [] : [`Stopped before nothing simpler was left to try. To go on: ${goOn}`]),
+    ...(shrunk.finished
+      ? []
+      : [`Shrinking stopped early, so a smaller failing run may exist. To continue: ${goOn}`]),
     '',
     printableLines(`${failure.kind}: ${failure.summary}`),
     '',
@@ -55,7 +57,7 @@ export function formatShrunk(shrunk: Diagnosed, { failure, file, tookMs, runtime
     '',
     ...(shrunk.diagnosis === undefined ? [] : formatDiagnosis(shrunk.diagnosis)),
     runtime === undefined
-      ? `Written to ${path}. The test for mocha beside it fails until the bug is fixed.`
+      ? `Written to ${path}. The mocha test next to it fails until the bug is fixed.`
       : `Written to ${path}. "splitbrain keep" adds it to your suite.`,
     `To see more: npx splitbrain replay ${quoted(path)}${runtimeFlag(runtime) || ' --trace'}`,
     ...(runtime === undefined ? [`To debug it: npx splitbrain replay ${quoted(path)} --debug`] : []),
@@ -72,16 +74,18 @@ function formatDiagnosis(diagnosis: Diagnosis): string[] {
   ];
   const lines = [
     ...(describeNeeds(diagnosis) ?? []),
-    ...(moment ?? ['No event was found after which nearly all reruns fail.']),
+    ...(moment ?? ['No single event was found that triggers the failure.']),
     ...placeLines(problem.place ?? certain?.event.code.at(0)),
   ];
   return [...lines.filter((line) => line !== '').map(printable), ''];
 }
 
 function formatFailureRate({ fails }: Shrunk): string {
-  if (fails === undefined) return 'It has failed once. How often it does was not measured.';
+  if (fails === undefined) return 'The shrunk run failed once. Its failure rate was not measured.';
   const share = `${fails.times} of ${plural(fails.of, 'run')}`;
-  return fails.times > 0 ? `It fails in ${share}.` : `It has failed once, and then in ${share}.`;
+  return fails.times > 0
+    ? `The shrunk run fails in ${share}.`
+    : `The shrunk run failed once, and then in ${share}.`;
 }
 
 /** Tells that a recorded failure did not show again on real clusters. */
@@ -91,7 +95,7 @@ export function formatNotRepeated(outcomes: readonly Outcome[], { kind }: Failur
   const unknown = outcomes.find(({ valid }) => valid === 'unknown')?.unknown;
   return [
     `The violation (${kind}) showed in 0 of ${runs} on ${runtime}, so there is nothing to shrink.`,
-    ...(other === undefined ? [] : [`Another one showed: ${other.kind}: ${other.summary}`]),
+    ...(other === undefined ? [] : [`A different violation occurred: ${other.kind}: ${other.summary}`]),
     ...(unknown === undefined ? [] : [unknown]),
   ].join('\n');
 }
@@ -119,9 +123,9 @@ export function shrunkJson(shrunk: Diagnosed, { failure, file, tookMs }: ShrinkD
 
 /** Tells why there is nothing to shrink at this path and, if the verdict is unknown, how to learn more. */
 export function formatNothingToShrink({ valid, unknown }: Outcome, seed: string, path: string): string {
-  if (valid === true) return 'It does not fail in the simulator, so there is nothing to shrink.';
+  if (valid === true) return 'The run does not fail in the simulator, so there is nothing to shrink.';
   return [
-    `The run with seed ${seed} has no verdict, so there is nothing to shrink: ${unknown ?? 'no reason was given'}`,
+    `The run with seed ${seed} has the verdict unknown, so there is nothing to shrink: ${unknown ?? 'no reason was given'}`,
     `To see more: npx splitbrain replay ${quoted(fromHere(path))}`,
   ].join('\n');
 }

@@ -77,7 +77,7 @@ function trySimulator(
   { testbed, watch, options }: Context,
 ): Promise<ShrunkFailure | NotShrunk | undefined> {
   return withEvaluator(poolEvaluator(testbed.modules, { jobs }), undefined, async (evaluator) => {
-    watch.observer.phase('running it as it is', 'routine');
+    watch.observer.phase('repeating the original run', 'routine');
     const outcome = await evaluator.evaluate(scenario);
     const { failure, symptoms, valid, unknown } = outcome;
     const failedElsewhere = runtime !== 'sim' && recorded !== undefined && options.runtime === undefined;
@@ -85,7 +85,9 @@ function trySimulator(
       return { valid, unknown, message: formatNothingToShrink(outcome, scenario.seed, path) };
     if (watch.signal.aborted) return unknownBecause(formatInterrupted(path));
     if (failure === undefined) {
-      watch.observer.phase(`it does not fail in the simulator; going on where it failed, on ${runtime}`);
+      watch.observer.phase(
+        `the run does not fail in the simulator; shrinking it on its original runtime, ${runtime}`,
+      );
       return undefined;
     }
     // A run that `test` has shrunk a little goes on from there.

@@ -35,7 +35,7 @@ export class NotRepeated extends Error {
   readonly outcomes: readonly Outcome[];
 
   constructor(outcomes: readonly Outcome[]) {
-    super('it did not fail again');
+    super('the run did not fail when it was repeated');
     this.outcomes = outcomes;
   }
 }
@@ -48,7 +48,7 @@ export async function shrinkFailure(found: FoundFailure, context: ShrinkContext)
   let state: ShrinkProgress | undefined;
   const shrinking: Shrinking = { ...context, signal: watch.signal, progress: (now) => (state = now) };
   const shrunk = await withProgress(
-    `shrinking it${runtime ? ` on ${runtime}` : ''} for ${formatDuration(budgetMs)} at most`,
+    `shrinking the failing run${runtime ? ` on ${runtime}` : ''} for ${formatDuration(budgetMs)} at most`,
     watch,
     () => (runtime ? shrinkOnClusters : shrinkSimulated)(found, shrinking),
     (elapsedMs) => formatShrinkProgress(state, elapsedMs, runtime ? 'run' : 'scenario'),

@@ -72,7 +72,7 @@ export function storeSimulated(
   { testbed, evaluator, watch }: FailureContext,
   killsProcess = false,
 ): Promise<Written> {
-  return withProgress('writing its run directory', watch, async () => {
+  return withProgress('saving the failing run', watch, async () => {
     const run = destination.run ?? createRun(destination.store, testbed.target.name, scenario.seed);
     const { directory } = run;
     try {
@@ -82,7 +82,7 @@ export function storeSimulated(
       if (failure !== undefined && isFatal(failure.kind)) noteFacts(directory, { fatal: failure });
       return await writeReports(directory, await finishRun(directory));
     } catch (error) {
-      if (killsProcess) watch.observer.phase(`no report: ${messageOf(error)}`);
+      if (killsProcess) watch.observer.phase(`the report could not be written: ${messageOf(error)}`);
       else if (!(error instanceof UnfinishedRun)) throw error;
       return { directory };
     }

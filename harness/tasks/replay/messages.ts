@@ -26,17 +26,17 @@ export function formatComparison(
   if (comparison.same) {
     const entries = plural(comparison.entries, 'entry', 'entries');
     return complete
-      ? [`the same history as on record, byte for byte: ${entries}`]
-      : [`the same history as on record, as far as that goes: ${entries}`];
+      ? [`the same history as the recorded run, byte for byte: ${entries}`]
+      : [`the same history as the recorded run, up to the end of the recording: ${entries}`];
   }
   const { entry, before, now } = comparison;
   return [
-    `NOT the history on record, from entry ${entry} on:`,
+    `NOT the history of the recorded run, from entry ${entry} on:`,
     `  then: ${formatEntry(before)}`,
     `  now:  ${formatEntry(now)}`,
     'The target or splitbrain changed since',
     `(then splitbrain ${versions.splitbrain}, Node.js ${versions.node}),`,
-    'or the target is not deterministic: --verify-determinism tells.',
+    'or the target is not deterministic: check with --verify-determinism.',
   ];
 }
 
@@ -52,8 +52,8 @@ export function formatDebugged(comparison: Comparison, isReached: boolean): stri
     `NOT the same history as without a debugger, from entry ${comparison.entry} on:`,
     `  without: ${formatEntry(comparison.before)}`,
     `  with:    ${formatEntry(comparison.now)}`,
-    'So this run has no verdict. An expression in the debugger changed a node,',
-    'or the target is not deterministic: --verify-determinism tells.',
+    'The verdict is therefore unknown. An expression in the debugger changed a node,',
+    'or the target is not deterministic: check with --verify-determinism.',
     ...missed,
   ];
 }
@@ -65,10 +65,10 @@ function formatEntry(line: string | undefined): string {
 
 /** Tells whether the recorded failure showed again. `found` is the failure of the repetition, if it failed. */
 export function formatFailure(recorded: Failure, found: Failure | undefined): string[] {
-  if (found?.kind === recorded.kind) return [`as on record: ${recorded.kind} fails`];
+  if (found?.kind === recorded.kind) return [`reproduced: ${recorded.kind} fails`];
   const instead = found === undefined ? '' : `; ${found.kind} fails instead`;
   return [
-    `not as on record: ${recorded.kind} failed then, and does not now${instead}`,
+    `not reproduced: ${recorded.kind} failed in the recorded run, but not in this replay${instead}`,
     printable(recorded.summary),
   ];
 }
@@ -99,7 +99,7 @@ export function formatFailureRate(
   const unknown = runs.filter(({ valid }) => valid === 'unknown').length;
   return [
     `${what} showed in ${shown.length} of ${plural(runs.length, 'run')} on ${runtime}`,
-    ...(others === 0 ? [] : [`another one in ${others}`]),
+    ...(others === 0 ? [] : [`a different violation in ${others}`]),
     ...(unknown === 0 ? [] : [`${unknown} without a verdict`]),
   ].join('; ');
 }

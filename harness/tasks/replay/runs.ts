@@ -69,7 +69,7 @@ async function repeatInMemory(
 ): Promise<Repeated> {
   const history = first.record.history.map(formatLine).join('');
   let same = true;
-  observer.phase(`the same in memory, ${times - 1} times`, 'routine');
+  observer.phase(`repeating the simulation ${times - 1} times`, 'routine');
   while (runs.length < times) {
     const run = await simulate(stored.scenario, testbed, { signal });
     if (signal.aborted) break;
@@ -89,7 +89,7 @@ export async function replayOnClusters(
   let { scenario } = stored;
   // An external system cannot be simulated, so its workload generates the operations again from the seed.
   if (scenario.operations === undefined && testbed.target.system === undefined) {
-    observer.phase('simulating it once, to know each operation and its time', 'routine');
+    observer.phase('simulating the run once to determine each operation and its time', 'routine');
     scenario = recordedOf(await simulate(scenario, testbed, { signal }));
   }
   const command = `npx splitbrain replay ${quoted(fromHere(path))} --runtime ${runtime.name} --times ${times}`;

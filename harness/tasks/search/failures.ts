@@ -67,7 +67,7 @@ export async function storeUnknownRun(
       goOn: `npx splitbrain replay ${quoted(fromHere(directory))} --trace`,
     };
   } catch (error) {
-    watch.observer.phase(`not written: ${messageOf(error)}`);
+    watch.observer.phase(`the failing run could not be saved: ${messageOf(error)}`);
     return {};
   }
 }

@@ -94,7 +94,7 @@ function refuseSimulatorFlags({ testbed: { target }, runtime }: Subject, flags: 
       `--jobs works only in the simulator, since real clusters run one at a time; ${remedy}`,
     );
   if (flags.requireSometimes !== undefined && target.system !== undefined)
-    throw new UsageError(`--require-sometimes: an outside system has no sometimes(…); ${remedy}`);
+    throw new UsageError(`--require-sometimes: an external system has no sometimes(…) assertions; ${remedy}`);
 }
 
 async function planCoverage(
@@ -141,6 +141,6 @@ function parseSeeds(text: string | undefined): Seeds {
   const count = Number(range?.at(2)) - first + 1;
   if (count >= 1) return { first, count };
   throw new UsageError(
-    `--seeds: expected how many, such as 2000, or the first and the last, such as 100..199, got "${text}"`,
+    `--seeds: expected a number of runs, such as 2000, or a range of seeds, such as 100..199, got "${text}"`,
   );
 }

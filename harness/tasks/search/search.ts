@@ -113,7 +113,7 @@ async function search(
   } catch (error) {
     // An error that ends the search must not hide earlier failures.
     if (explorer.state.found.length === 0) throw error;
-    observer.phase(`ended early: ${messageOf(error)}`);
+    observer.phase(`the search ended early: ${messageOf(error)}`);
   }
   observer.end();
   for (const { failure, scenario, after } of explorer.state.found)

@@ -69,7 +69,8 @@ export async function runSeries(test: PlannedTest, settings: SeriesSettings, wat
   if (seeds.length > 1 && !signal.aborted)
     await writeSuite(store).then(
       ({ page }) => observer.phase(`the suite page: ${fromHere(page)}`),
-      (error: unknown) => observer.phase(`no suite page: ${messageOf(error)}`),
+      (error: unknown) =>
+        observer.phase(`the overview page of the runs could not be written: ${messageOf(error)}`),
     );
   return series;
 }

@@ -53,8 +53,11 @@ describe('splitbrain replay', function () {
     const entries = (await readHistory(join(first.directory, 'history.jsonl'))).history.length.toLocaleString(
       'en-US',
     );
-    assert.ok(stdout.includes(`the same history as on record, byte for byte: ${entries} entries`), stdout);
-    assert.match(stdout, /Failure +as on record: linearizable fails/);
+    assert.ok(
+      stdout.includes(`the same history as the recorded run, byte for byte: ${entries} entries`),
+      stdout,
+    );
+    assert.match(stdout, /Failure +reproduced: linearizable fails/);
   });
 
   it('should trace the run into its directory and its report', async () => {
@@ -77,7 +80,7 @@ describe('splitbrain replay', function () {
     assert.equal(code, 1);
     assert.match(
       stdout,
-      /NOT the history on record, from entry 5 on:\n +then: \{"index": 5,.*\n +now: +\{"index":5,/,
+      /NOT the history of the recorded run, from entry 5 on:\n +then: \{"index": 5,.*\n +now: +\{"index":5,/,
     );
   });
 
@@ -89,12 +92,15 @@ describe('splitbrain replay', function () {
     assert.equal(code, 1, stderr);
     assert.match(
       stdout,
-      /Failure +as on record: linearizable fails\nRepeated +3 of 3 runs failed, all with the same history/,
+      /Failure +reproduced: linearizable fails\nRepeated +3 of 3 runs failed, all with the same history/,
     );
     const mended = writeRepro(scratch.path, { scenario: withoutVariant(scenario), failure });
     const passes = await replay(mended);
     assert.equal(passes.code, 0, passes.stdout);
-    assert.match(passes.stdout, /Failure +not as on record: linearizable failed then, and does not now/);
+    assert.match(
+      passes.stdout,
+      /Failure +not reproduced: linearizable failed in the recorded run, but not in this replay/,
+    );
   });
 
   it('should perform the operations and faults of a run on another runtime, and count the failures', async () => {

@@ -37,7 +37,10 @@ describe('claims on the command line', function () {
   it('should be unknown, with a reason, if a run tested none of them', async () => {
     const { code, stdout } = await test("['pause']");
     assert.equal(code, 2, stdout);
-    assert.match(stdout, /no claim was tested, for the target makes none under the faults\s+kill/);
+    assert.match(
+      stdout,
+      /no claim was tested,\s+because\s+the\s+target\s+makes\s+none\s+under\s+the\s+faults\s+kill/,
+    );
     assert.match(stdout, /NOT CLAIMED "linearizable" \(not claimed under these faults; it did not hold/);
   });
 

@@ -30,7 +30,7 @@ describe('evidence on the command line', () => {
     const page = readFileSync(join(scratch.path, 'store/latest/report.html'), 'utf8');
     const firstScreen = page.slice(page.indexOf('id="belief"'), page.indexOf('id="repeat"'));
     for (const told of [text, firstScreen]) {
-      assert.match(told, /Judged:? [\d,]+ \w+ by linearizable/);
+      assert.match(told, /Checked:? [\d,]+ \w+ by linearizable/);
       assert.match(
         told,
         /\d+ successes during faults, \d+ between them, \d+ after them; stalled .* prolonged by/,

@@ -48,7 +48,8 @@ describe('a node that goes down by itself', () => {
       assert.match(stdout, words);
       assert.equal(read('nodes/n1/node.log').match(/"event":"started"/g).length, 2);
       // A busy machine may put the restart of a real node after the time limit.
-      if (runtime === 'sim') assert.match(stderr, /waiting for the system to recover[^]*going on until/);
+      if (runtime === 'sim')
+        assert.match(stderr, /waiting for the system to recover[^]*extending the run until/);
     });
   }
 

@@ -13,7 +13,7 @@ import { Attached, startDebugging } from '../../support/e2e/debugger.ts';
 const TEST =
   'test ./test/fixtures/targets/voting-target.ts --runtime sim --nemesis kill:n3,pause --rate 10 --seed 1';
 const CAUSE =
-  /Shrunk to 3 operations on 3 nodes\. It needs the kill of n3 at .*, between its vote to n\d and its vote/;
+  /Shrunk to 3 operations on 3 nodes\. The failure needs the kill of n3 at .*, between its vote to n\d and its vote/;
 
 describe('the small run of a failure', function () {
   this.timeout(120_000);
@@ -46,9 +46,12 @@ describe('the small run of a failure', function () {
 
   it('should be sought without being asked for, and cost no verdict if it is interrupted', async () => {
     const started = (child) =>
-      child.stderr.on('data', (text) => String(text).includes('shrinking it') && child.kill('SIGINT'));
+      child.stderr.on(
+        'data',
+        (text) => String(text).includes('shrinking the failing run') && child.kill('SIGINT'),
+      );
     const { stdout, stderr } = await test([], { env: { SPLITBRAIN_NO_SHRINK: undefined }, started });
-    assert.match(stderr, /shrinking it for \d\.\d s at most/);
+    assert.match(stderr, /shrinking the failing run for \d\.\d s at most/);
     assert.match(stdout, /^FAIL /);
   });
 

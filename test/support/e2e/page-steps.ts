@@ -77,7 +77,7 @@ export async function follow(steps: readonly Step[], folder: string, shell: Shel
       assert.equal(parts.length, 2, `${step.name} should have these lines once:\n${step.before}`);
       writeFileSync(join(folder, step.name), parts.join(step.after));
     } else if (step.kind === 'command') {
-      const { code, stdout, stderr } = await shell(step.line);
+      const { code, stdout, stderr } = await withDefaultOutput(() => shell(step.line));
       assert.equal(code, step.code, `${step.line}\n${stdout}${stderr}`);
       printed = stdout;
     } else {
@@ -86,6 +86,17 @@ export async function follow(steps: readonly Step[], folder: string, shell: Shel
         `the page shows\n${step.text}but the command printed\n${printed}`,
       );
     }
+  }
+}
+
+/** Pages show what a reader sees, and hooks.ts turns on the verbose output. */
+async function withDefaultOutput<T>(work: () => Promise<T>): Promise<T> {
+  const verbose = process.env['SPLITBRAIN_VERBOSE'];
+  delete process.env['SPLITBRAIN_VERBOSE'];
+  try {
+    return await work();
+  } finally {
+    if (verbose !== undefined) process.env['SPLITBRAIN_VERBOSE'] = verbose;
   }
 }
 

@@ -71,7 +71,7 @@ describe('the table of consistency and availability', () => {
     assert.equal(head, '|promises|served|minority|majority|back');
     assert.equal(none, 'no fault|✓ 1 kept|100%|·|·|0.0s');
     assert.equal(partition, 'partition|✓ 1 kept|67%|0%|100%|0.4s');
-    assert.equal(kill, 'kill|? undecided: linearizable|100%|·|·|>5s');
+    assert.equal(kill, 'kill|? unknown: linearizable|100%|·|·|>5s');
   });
 
   it('should have a column for each of several targets, whose signs differ without colour', () => {
@@ -93,7 +93,7 @@ describe('the table of consistency and availability', () => {
 
   it('should name the violation, the command that repeats it, and the page', () => {
     const text = linesOf(reportOf(RAFT, GOSSIP)).join('\n');
-    assert.match(text, /FAIL +2 targets, 2 families of faults, 3 runs each, seed 7/);
+    assert.match(text, /FAIL +2 targets, 2 fault types, 3 runs each, seed 7/);
     assert.match(
       text,
       /Broken +gossip, partition: two values at once\nRepeat +npx splitbrain replay store\/repro.json/,

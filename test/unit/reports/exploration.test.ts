@@ -106,7 +106,7 @@ describe('the summary of a search', () => {
     const further = 'npx splitbrain shrink store/raft/1/repro.json';
     const hasty = { ...BROKEN, found: [{ ...base, further, shrunk: { ...shrunk, finished: false } }] };
     assert.match(summary(hasty), /time was up/);
-    assert.ok(summary(hasty).endsWith(`\nGo on       ${further}`));
+    assert.ok(summary(hasty).endsWith(`\nContinue    ${further}`));
     assert.doesNotMatch(summary({ ...BROKEN, found: [base] }), /Shrunk/);
   });
 
@@ -141,7 +141,7 @@ describe('the summary of a search', () => {
     const { shrunk: _, ...base } = FOUND;
     assert.match(
       summary({ ...BROKEN, found: [{ ...base, unrepeatable: true }] }),
-      /It did not fail when it ran again/,
+      /The run did not fail when it was repeated/,
     );
     assert.doesNotMatch(summary(BROKEN), /did not fail/);
   });
@@ -158,11 +158,11 @@ describe('the summary of a search', () => {
   it('should name the seeds of runs that were not judged, each reason once, and how to repeat one', () => {
     const text = summary({ ...CALM, ...PASSED_OVER });
     assert.match(text, /^PASS/);
-    assert.match(text, /^Not judged {2}7 runs, seeds 4, 9, 12, 13, 20 and 2 more: no verdict within 10 s$/m);
+    assert.match(text, /^Unknown {2}7 runs, seeds 4, 9, 12, 13, 20 and 2 more: no verdict within 10 s$/m);
     assert.match(text, /^ {12}1 run, seed 30: a link stayed dead$/m);
     assert.ok(text.endsWith(`\nRepeat      ${REPEAT}`));
     assert.doesNotMatch(text, /^Unknown/m);
-    assert.doesNotMatch(summary(CALM), /Not judged|Repeat/);
+    assert.doesNotMatch(summary(CALM), /Unknown|Repeat/);
   });
 
   it('should say why a search is unknown, and what to do', () => {
@@ -171,16 +171,16 @@ describe('the summary of a search', () => {
     const thin = lines({ runs: 12, thin: 7, unknown: 1 });
     assert.match(
       thin,
-      /Unknown 8 of 12 runs were not judged\. Fewer faults \(--nemesis\) or a longer --time-limit/,
+      /Unknown 8 of 12 runs were unknown \(neither pass nor fail\)\. Fewer faults \(--nemesis\) or a longer --time-limit/,
     );
     assert.match(
       lines({ runs: 12, thin: 1, unknown: 7 }),
-      /not judged\. A lower --rate or a shorter --time-limit/,
+      /unknown \(neither pass nor fail\)\. A lower --rate or a shorter --time-limit/,
     );
-    assert.match(lines({ runs: 1, thin: 1 }), /Unknown The run was not judged\./);
+    assert.match(lines({ runs: 1, thin: 1 }), /Unknown The run was unknown \(neither pass nor fail\)\./);
     assert.match(
       lines({ neverJudged: [{ part: 'the workload kv', runs: 11, seeds: ['4', '9'] }] }),
-      /Unknown No run with the workload kv was judged \(11 runs, seeds 4, 9 and 9 more\)\./,
+      /Unknown No run with the workload kv passed or failed \(11 runs, seeds 4, 9 and 9 more\)\./,
     );
     assert.match(lines({ runs: 8, harnessFailures: 7 }), /Unknown The harness failed in most runs\./);
     const alone = lines({ runs: 1, harnessFailures: 1, kept: 'store/raft/1-4' });
@@ -192,7 +192,7 @@ describe('the summary of a search', () => {
     const text = summary({ ...CALM, ...PASSED_OVER, valid: 'unknown', interrupted: true, goOn });
     assert.match(text, /^UNKNOWN {5}raft: .*, interrupted$/m);
     assert.match(text, /^Unknown {5}The search was interrupted\.$/m);
-    assert.ok(text.endsWith(`\nGo on       ${goOn}`));
+    assert.ok(text.endsWith(`\nContinue    ${goOn}`));
     assert.doesNotMatch(text, /^Repeat/m, 'one command');
     const planned = summary({
       ...CALM,

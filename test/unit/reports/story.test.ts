@@ -60,7 +60,7 @@ describe('story of a run', () => {
 
   it('should name the node that answered and the fault in force, and no earlier or later fault', () => {
     assert.deepEqual(buildStory(run({ faults: [earlier, CUT, fault('pause', 'n5 paused', 7, 8)] })).cause, [
-      'n5 answered at 6.3 s.',
+      'n5 responded at 6.3 s.',
       'n5 was cut off from the other four from 5.8 s to 7.4 s.',
     ]);
   });
@@ -111,7 +111,7 @@ describe('story of a run', () => {
 
   it('should say if no fault was in force, or if no probe confirmed it', () => {
     assert.equal(causeOf([]), 'No fault had begun by then.');
-    assert.equal(causeOf([earlier]), 'No fault was in force then. n5 was killed and down from 1 s to 2 s.');
+    assert.equal(causeOf([earlier]), 'No fault was active then. n5 was killed and down from 1 s to 2 s.');
     assert.match(causeOf([{ ...CUT, confirmed: false }]), /but no probe confirmed that\.$/);
   });
 
@@ -121,7 +121,7 @@ describe('story of a run', () => {
       causeOf([earlier, CUT], repro(true)),
       /^Shrinking showed that it needs 1 fault \(in the repro, kill: n1 killed\)/,
     );
-    assert.match(causeOf([earlier, CUT], repro(false)), /Shrinking left 1 fault .* fewer may do/);
+    assert.match(causeOf([earlier, CUT], repro(false)), /Shrinking left 1 fault .* may need fewer/);
   });
 
   it('should group problems that differ only in values, and count the other keys', () => {
@@ -262,7 +262,7 @@ describe('story in the terminal', () => {
       'FAIL        raft broke its promise "linearizable".',
       '            Read on n5 missed write 5, which had finished 100 ms earlier.',
       '            Expected 5, got nothing.',
-      'At the time n5 answered at 6.3 s. n5 was cut off from the other four from 5.8 s',
+      'At the time n5 responded at 6.3 s. n5 was cut off from the other four from 5.8 s',
       '            to 7.4 s.',
       'Problem     Key 1 is not linearizable, found by linearizable.',
       '            The read is not allowed in the state 5.',

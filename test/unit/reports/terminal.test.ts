@@ -66,7 +66,7 @@ describe('terminal summary', () => {
     const logs = { n1: ended(3, 'error'), n2: ended(2, 'error'), n3: ended(1, 'warn') };
     assert.match(
       terminalSummary({ ...record, logs }, plain),
-      /^Crash +n2 \(the first of 2 nodes\) ended with code 2$/m,
+      /^Crash +n2 \(the first of 2 nodes\) exited with code 2$/m,
     );
     assert.doesNotMatch(terminalSummary(record, plain), /Crash/);
   });
@@ -180,7 +180,7 @@ describe('live line', () => {
   it('should tell time left, operations, rates and faults in force', () => {
     assert.equal(
       liveLine(state, 200),
-      '12.3 s left · 4,812 operations · 160/s · 1 errors/s · in force: n1 n2 | n3 cut; n4 killed',
+      '12.3 s left · 4,812 operations · 160/s · 1 errors/s · active faults: n1 n2 | n3 cut; n4 killed',
     );
   });
 
@@ -190,7 +190,7 @@ describe('live line', () => {
   });
 
   it('should say when no fault is in force, and name the phase when there is one', () => {
-    assert.match(liveLine({ ...state, faults: [] }, 200), /no fault in force$/);
+    assert.match(liveLine({ ...state, faults: [] }, 200), /no active fault$/);
     assert.match(liveLine({ ...state, phase: 'healing' }, 200), /^healing · /);
   });
 

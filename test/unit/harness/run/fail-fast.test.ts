@@ -55,6 +55,7 @@ describe('a run with --fail-fast', () => {
       intervalMs: 100,
       operationTimeoutMs: 100,
       failFast: true,
+      command: 'npx splitbrain test followed --fail-fast',
       ...changes,
     };
     const parts = parseNemesis(nemesis, { families: faults, runtime, nodes: NODES });
@@ -129,18 +130,27 @@ describe('a run with --fail-fast', () => {
 
   it('should say that no checker can stop it', async () => {
     const { results } = await run('none', { timeLimitMs: 100 });
-    const note = '--fail-fast cannot stop this run early, because "none" judges it only at its end.';
+    const note =
+      '--fail-fast cannot stop this run early, because "none" checks the history only after the run.';
     assert.deepEqual(results.notes, [note]);
     assert.equal(lines[0], note);
+  });
+
+  it('should not mention the flag to a user who did not give it', async () => {
+    const { results } = await run('none', { timeLimitMs: 100, command: 'npx splitbrain test followed' });
+    assert.doesNotMatch([...lines, ...(results.notes ?? [])].join(), /--fail-fast/);
   });
 
   it('should name the checkers that judge only at the end, and never stop for a lack of logs', async () => {
     const { results } = await run('content+none+logs+logs-later', { timeLimitMs: 1500, rate: 1000 });
     assert.equal(results.stopped, undefined);
-    assert.match(results.notes[0], /cannot stop at every violation, because "none" and "logs" judge it only/);
+    assert.match(
+      results.notes[0],
+      /cannot stop at every violation, because "none" and "logs" check the history only/,
+    );
     assert.match(
       results.notes[1],
-      /"logs-later" followed the run only to entry 63: it reads the nodes' logs/,
+      /"logs-later" checked the run live only up to history entry 63: it reads the nodes' logs/,
     );
   });
 
@@ -148,7 +158,10 @@ describe('a run with --fail-fast', () => {
     const { results } = await run('strict:invalid', { timeLimitMs: 300 }, 'kill:one');
     assert.equal(results.stopped, undefined);
     assert.equal(results.valid, 'unknown');
-    assert.match(results.summary, /no claim was tested, for the target makes none under the faults kill:one/);
+    assert.match(
+      results.summary,
+      /no claim was tested, because the target makes none under the faults kill:one/,
+    );
   });
 
   it('should report that a violation was not confirmed, and not pass', async () => {
@@ -161,7 +174,7 @@ describe('a run with --fail-fast', () => {
   });
 
   for (const [name, note] of [
-    ['throwing', /"throwing" did not follow the run to its end, for it failed at entry 20: lost my way/],
+    ['throwing', /"throwing" stopped checking the run live, because it failed at entry 20: lost my way/],
     ['busy', /followed by "busy", which had looked at 0 of \d+ entries/],
     ['leaving', /followed by "leaving" for its first 0 entries only/],
   ] as const) {

@@ -164,7 +164,7 @@ describe('runTest', () => {
     assert.equal(results.valid, 'unknown');
     assert.match(
       results.summary,
-      /the fault partition:one at .* was injected, and no probe saw that it holds: 0 of 4/,
+      /the fault partition:one at .* was injected, but no probe confirmed that it took effect: 0 of 4/,
     );
     assert.deepEqual(results.harnessProblems, [], 'which is no failure of the harness');
   });
@@ -284,7 +284,7 @@ describe('runTest', () => {
       update: () => broken,
     };
     const stopped = run({ workload: { ...workload, generator: () => broken } });
-    await assert.rejects(stopped, /^HarnessError: out of ideas\n {2}what there is of the run: /);
+    await assert.rejects(stopped, /^HarnessError: out of ideas\n {2}partial results of the run: /);
     assert.equal(cluster.stopped, true);
     assert.ok(existsSync(join(directory, 'test.json')) && lines.includes('failed: out of ideas'));
   });

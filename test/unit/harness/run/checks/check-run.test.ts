@@ -43,7 +43,7 @@ describe('checkRun', () => {
     const [, silent] = await check('fine+silent');
     assert.match(
       silent ?? '',
-      /^silent unknown: the checker failed: expected \{ valid, summary, problems \}/,
+      /^silent unknown: the checker failed: expected the checker to return \{ valid, summary, problems \}/,
     );
   });
 
@@ -67,7 +67,7 @@ describe('checkRun', () => {
     // Long enough for the thread to start on a busy machine.
     assert.deepEqual(await check('fine+busy', 10_000), [
       'fine true: fine',
-      'busy unknown: no verdict within 10 s',
+      'busy unknown: the checker did not finish within 10 s',
     ]);
   });
 
@@ -83,7 +83,7 @@ describe('checkRun', () => {
     const results = await check('fine+busy', 60_000, stop.signal);
     assert.match(
       results.at(-1) ?? '',
-      /^\w+ unknown: interrupted before it was done; `splitbrain check` can/,
+      /^\w+ unknown: interrupted before the check finished; `splitbrain check` can/,
     );
   });
 });

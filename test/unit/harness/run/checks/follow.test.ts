@@ -57,7 +57,7 @@ describe('online checks in a thread', () => {
     assert.equal(follower.found, undefined);
     assert.match(
       follower.notes.join(),
-      /^The check "throwing" did not follow the run to its end, .* lost my way\.$/,
+      /^The check "throwing" stopped checking the run live, .* lost my way\.$/,
     );
     const both = apart('throwing+strict:invalid');
     record(both.follower, both.recorder, WRONG_FROM);
@@ -72,7 +72,7 @@ describe('online checks in a thread', () => {
     await follower.close();
     assert.equal(follower.found, undefined);
     assert.deepEqual(follower.notes, [
-      `The run was followed by "busy", which had looked at 0 of ${2 * WRONG_FROM} entries when it was over.`,
+      `The run was checked live by "busy", which had looked at 0 of ${2 * WRONG_FROM} entries when it was over.`,
     ]);
   });
 
@@ -94,7 +94,7 @@ describe('online checks in a thread', () => {
     await follower.close();
     assert.match(
       follower.notes.join(),
-      /^The run was followed by "content" for its first 0 entries only: cannot load the target/,
+      /^The run was checked live by "content" for its first 0 entries only: cannot load the target/,
     );
   });
 });

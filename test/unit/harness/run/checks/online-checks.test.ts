@@ -41,7 +41,7 @@ describe('online checks', () => {
     const { found, notes } = await follow('throwing', 'strict');
     assert.deepEqual(found, violation);
     assert.deepEqual(notes, [
-      `The check "throwing" did not follow the run to its end, for it failed at entry ${WRONG_FROM}: lost my way.`,
+      `The check "throwing" stopped checking the run live, because it failed at entry ${WRONG_FROM}: lost my way.`,
     ]);
     assert.equal((await follow('throwing')).found, undefined);
   });
@@ -51,7 +51,7 @@ describe('online checks', () => {
     assert.equal(found, undefined);
     assert.match(
       notes.join(),
-      /"babbling" .* failed at entry 0: expected \{ index \} of it, or undefined; got "wrong"/,
+      /"babbling" .* failed at entry 0: expected the online check to return \{ index \} or undefined; got "wrong"/,
     );
   });
 

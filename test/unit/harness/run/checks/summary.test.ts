@@ -44,18 +44,18 @@ describe('summary of a run', () => {
     };
     assert.equal(
       summarize(plan, run),
-      `${plan.targetName} kept its promises (a thing, b thing) under 2 confirmed faults.`,
+      `${plan.targetName} satisfied its claims (a thing, b thing) under 2 confirmed faults.`,
     );
     assert.equal(
       summarize(plan, { ...run, claims: [], faults: [] }),
-      `${plan.targetName} kept its promises with nothing broken on purpose.`,
+      `${plan.targetName} satisfied its claims with no faults injected.`,
     );
   });
 
   it('should suggest a next step only for a broken variant that passes', () => {
     const run: RunResults = { ...nothing, valid: true };
     const hint =
-      /^The mistake did not show; other seeds may show it .*\. \w+ \(broken variant v\) kept its promises/;
+      /^This run did not trigger the bug; different seeds may .*\. \w+ \(broken variant v\) satisfied its claims/;
     assert.match(summarize({ ...plan, variant: 'v' }, run), hint);
     assert.doesNotMatch(summarize(plan, run), /mistake/);
     assert.doesNotMatch(summarize({ ...plan, variant: 'v' }, { ...run, valid: false }), /did not show/);
@@ -100,7 +100,7 @@ describe('summary of a run', () => {
       summarize(plan, { ...unknown, ...run }, doubts);
     assert.match(
       why({ harnessProblems: [{ title: 'No', explanation: 'engine' }], checks: [check('a', 'unknown')] }),
-      /^No verdict on \S+: No: engine$/,
+      /^The verdict is unknown for \S+: No: engine$/,
     );
     assert.match(why({ checks: [check('b', true), check('a', 'unknown')] }), /: a says unknown\.$/);
     assert.match(why({}, 'no fault was injected'), /: no fault was injected\.$/);

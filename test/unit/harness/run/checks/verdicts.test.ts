@@ -109,8 +109,8 @@ describe('verdicts', () => {
     assert.deepEqual(
       judged({ faults: [fault(true), unseen, { ...endUnseen, healEvidence: 'mute' }] }).doubts,
       [
-        'the fault kill:one at 0 ms was injected, and no probe saw that it holds: 0 of 1 nodes down',
-        'the fault kill:one at 0 ms was healed, and no probe saw its end: mute',
+        'the fault kill:one at 0 ms was injected, but no probe confirmed that it took effect: 0 of 1 nodes down',
+        'the fault kill:one at 0 ms was healed, but no probe confirmed that its effect ended: mute',
       ],
     );
   });
@@ -190,7 +190,7 @@ describe('verdicts', () => {
         [
           [true, undefined, undefined],
           ['unknown', true, 'needs --workload that or other'],
-          ['unknown', true, 'the check "picky" had nothing to judge'],
+          ['unknown', true, 'the check "picky" had no data to check'],
           ['unknown', true, 'needs --progress-limit'],
         ],
       );
@@ -207,7 +207,7 @@ describe('verdicts', () => {
           ['unknown', true, 'no node died; add kills'],
         );
       killed.isMet = () => assert.fail('slipped');
-      assert.match(after(fault(true)).claims[0].why ?? '', /^its need threw: slipped/);
+      assert.match(after(fault(true)).claims[0].why ?? '', /^the claim's precondition threw: slipped/);
     });
 
     it('should fail a violation whatever its claims need, and blame those that were put to the test', () => {
@@ -225,7 +225,10 @@ describe('verdicts', () => {
       assert.equal(on([], 'kill', { target, checks }).valid, true);
       const { valid, doubts } = on([], 'partition', { target, checks });
       assert.equal(valid, 'unknown');
-      assert.match(doubts.join(), /^no check of the system's answers counts, .* under the faults partition/);
+      assert.match(
+        doubts.join(),
+        /^no check of the system's responses counts for the verdict, .* under the faults partition/,
+      );
     });
 
     it('should judge every claim under every fault on request', () => {

@@ -56,6 +56,19 @@ describe('terminal observer', () => {
     assert.deepEqual(stream.written, ['  1 runs in 160 columns\n', '  2 runs in 160 columns\n', '· done\n']);
   });
 
+  it('should keep warnings but not routine steps when it is brief', () => {
+    const [log, terminal] = [false, true].map((isTTY) => {
+      const stream = streamOf(isTTY);
+      const observer = terminalObserver(false, stream, true);
+      observer.phase('starting', 'routine');
+      observer.phase('checking', 'routine');
+      observer.phase('disk full');
+      return stream.written.join('').split('\r\u001b[2K').filter(Boolean);
+    });
+    assert.deepEqual(log, ['· starting\n· disk full\n']);
+    assert.deepEqual(terminal, ['starting', 'checking', '· disk full\n']);
+  });
+
   it('should say nothing when it is quiet', () => {
     const stream = streamOf(false);
     const observer = terminalObserver(true, stream);

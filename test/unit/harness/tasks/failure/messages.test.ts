@@ -24,7 +24,7 @@ const ABOUT = {
 
 describe('the words of splitbrain shrink', () => {
   it('should say how far it has come', () => {
-    assert.equal(formatShrinkProgress(undefined, 900), 'shrinking: 1 s, running it as it is');
+    assert.equal(formatShrinkProgress(undefined, 900), 'shrinking: 1 s, repeating the original run');
     assert.equal(
       formatShrinkProgress(SHRUNK, 61_000),
       'shrinking: 61 s, 1 client operation, 0 faults and 5 nodes left; 1,234 scenarios tried, 56 taken',
@@ -40,19 +40,22 @@ describe('the words of splitbrain shrink', () => {
     assert.match(words, /linearizable: No order explains it\./);
     assert.match(words, /made-up: workload register/);
     assert.match(words, /npx splitbrain replay '\/runs\/a b\/repro\.json' --trace\n.* --debug$/);
-    assert.doesNotMatch(words, /To go on/);
+    assert.doesNotMatch(words, /To continue/);
   });
 
   it('should say so when there was no time left', () => {
     assert.match(
       formatShrunk({ ...SHRUNK, finished: false }, ABOUT),
-      /To go on: npx splitbrain shrink '\/runs\/a b\/repro\.json'$/m,
+      /To continue: npx splitbrain shrink '\/runs\/a b\/repro\.json'$/m,
     );
   });
 
   it('should say how often a result fails on real clusters, and offer no test for mocha', () => {
     const words = (fails) => formatShrunk({ ...SHRUNK, fails }, { ...ABOUT, runtime: 'docker' });
-    assert.match(words({ times: 3, of: 5 }), /^It fails in 3 of 5 runs\.$.*repro\.json' --runtime docker$/ms);
+    assert.match(
+      words({ times: 3, of: 5 }),
+      /^The shrunk run fails in 3 of 5 runs\.$.*repro\.json' --runtime docker$/ms,
+    );
     assert.match(words({ times: 0, of: 10 }), /failed once, and then in 0 of 10 runs/);
     assert.match(words(undefined), /not measured/);
     assert.doesNotMatch(words(undefined), /mocha/);
@@ -79,7 +82,7 @@ describe('the words of splitbrain shrink', () => {
     const unknown = { ...outcome, valid: 'unknown' as const, unknown: 'out of time' };
     assert.equal(
       formatNothingToShrink(unknown, '7', '/runs/1'),
-      'The run with seed 7 has no verdict, so there is nothing to shrink: out of time\n' +
+      'The run with seed 7 has the verdict unknown, so there is nothing to shrink: out of time\n' +
         'To see more: npx splitbrain replay /runs/1',
     );
   });

@@ -18,10 +18,10 @@ describe("replay's words", () => {
   it('should say that a history is the same, and how far', () => {
     const same = { same: true, entries: 1234 } as const;
     assert.deepEqual(formatComparison(same, earlier), [
-      'the same history as on record, byte for byte: 1,234 entries',
+      'the same history as the recorded run, byte for byte: 1,234 entries',
     ]);
     const part = formatComparison({ same: true, entries: 1 }, { ...earlier, complete: false });
-    assert.deepEqual(part, ['the same history as on record, as far as that goes: 1 entry']);
+    assert.deepEqual(part, ['the same history as the recorded run, up to the end of the recording: 1 entry']);
   });
 
   it('should show where a history leaves the one on record, and what may be why', () => {
@@ -32,16 +32,16 @@ describe("replay's words", () => {
     const text = lines.join('\n');
     assert.match(
       text,
-      /NOT the history on record, from entry 17 on:\n {2}then: x{100,}…\n {2}now: {2}nothing, it ended before/,
+      /NOT the history of the recorded run, from entry 17 on:\n {2}then: x{100,}…\n {2}now: {2}nothing, it ended before/,
     );
     assert.match(text, /splitbrain 0\.0\.9, Node\.js 22\.22\.0/);
   });
 
   it('should say whether the failure on record shows', () => {
-    assert.deepEqual(formatFailure(linearizable, linearizable), ['as on record: linearizable fails']);
+    assert.deepEqual(formatFailure(linearizable, linearizable), ['reproduced: linearizable fails']);
     assert.match(
       formatFailure(linearizable, undefined).join(),
-      /^not as on record: linearizable failed then, and does not now,/,
+      /^not reproduced: linearizable failed in the recorded run, but not in this replay,/,
     );
     assert.match(formatFailure(linearizable, election).join(), /election-safety fails instead/);
   });
@@ -66,7 +66,7 @@ describe("replay's words", () => {
     ];
     assert.equal(
       formatFailureRate(linearizable, runs, 'docker'),
-      'The violation (linearizable) showed in 2 of 5 runs on docker; another one in 1; 1 without a verdict',
+      'The violation (linearizable) showed in 2 of 5 runs on docker; a different violation in 1; 1 without a verdict',
     );
     assert.equal(
       formatFailureRate(undefined, runs.slice(0, 3), 'process'),

@@ -1,0 +1,47 @@
+/** The summary that a test prints without --verbose. */
+import assert from 'node:assert/strict';
+import { pairCalls } from '../../../harness/history/operation.ts';
+import { formatProofTable } from '../../../reports/proof-table.ts';
+import { terminalSummary } from '../../../reports/terminal.ts';
+import { sampleRecord } from '../../support/run-record.ts';
+
+function summarize(valid, changes = {}): string {
+  const record = sampleRecord({ valid, operations: 500 });
+  const options = { colour: false, width: 100, directory: 'store/x', brief: true };
+  return terminalSummary({ ...record, results: { ...record.results, ...changes } }, options);
+}
+
+describe('brief summary', () => {
+  const held = { property: 'durable', checker: 'c', valid: true, claimed: 'yes' };
+  const untested = {
+    ...held,
+    property: 'fair',
+    valid: 'unknown',
+    untested: true,
+    why: 'needs --workload locks',
+  };
+
+  it('should give each claim of a pass its evidence', () => {
+    const checks = [{ checker: 'c', valid: true, problems: [], examined: { judged: 119, what: 'writes' } }];
+    assert.match(summarize(true, { claims: [held], checks }), /^Claims +✓ durable: checked 119 writes$/m);
+  });
+
+  it('should stay short with many claims, and still name what was not tested', () => {
+    const changes = {
+      claims: [...Array.from({ length: 30 }, () => held), untested],
+      notes: ['long '.repeat(99)],
+    };
+    for (const valid of [true, false, 'unknown']) {
+      const text = summarize(valid, changes);
+      assert.ok(text.split('\n').length <= (valid === true ? 16 : 23), text);
+      assert.match(text, /^NOT TESTED +"fair"/m);
+    }
+  });
+
+  it('should keep the impossible operation in a shortened table, and count the omitted ones', () => {
+    const calls = pairCalls(sampleRecord({ valid: false, operations: 500 }).history).slice(0, 20);
+    const lines = formatProofTable({ calls, culprit: calls[0] }, 88, 4);
+    assert.match(lines[1], /^✗/);
+    assert.deepEqual(lines.slice(3), ['… and 18 more operations in the report']);
+  });
+});
