@@ -171,7 +171,7 @@ export function explorationSummary(
     ...(report.valid === true ? [...claimLines(report, room), ...familyLines(report, room)] : []),
     ...(shown.length === 0 ? assertionLines(report.assertions ?? [], room) : []),
     ...(report.coverage === undefined ? [] : coverageLines(report.coverage, room, shown.length > 0)),
-    ...labelled('Unknown', unjudgedLines(report, room)),
+    ...labelled('Not counted', unjudgedLines(report, room)),
     ...shown.flatMap((failure, at) =>
       foundLines(failure, shown.length === 1, Math.ceil((spare - at) / shown.length), room),
     ),

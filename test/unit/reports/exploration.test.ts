@@ -158,7 +158,7 @@ describe('the summary of a search', () => {
   it('should name the seeds of runs that were not judged, each reason once, and how to repeat one', () => {
     const text = summary({ ...CALM, ...PASSED_OVER });
     assert.match(text, /^PASS/);
-    assert.match(text, /^Unknown {2}7 runs, seeds 4, 9, 12, 13, 20 and 2 more: no verdict within 10 s$/m);
+    assert.match(text, /^Not counted 7 runs, seeds 4, 9, 12, 13, 20 and 2 more: no verdict within 10 s$/m);
     assert.match(text, /^ {12}1 run, seed 30: a link stayed dead$/m);
     assert.ok(text.endsWith(`\nRepeat      ${REPEAT}`));
     assert.doesNotMatch(text, /^Unknown/m);

@@ -252,14 +252,14 @@ describe('runTest', () => {
     assert.equal(record.results.valid, 'unknown');
     assert.ok(problems(record).includes('A fault operation failed'));
     assert.ok(problems(record).includes('The cluster was not whole after all faults were healed'));
-    assert.match(record.results.summary, /No verdict/);
+    assert.match(record.results.summary, /verdict is unknown/);
   });
 
   it('should not begin on an unhealthy cluster, and stop it', async () => {
     cluster.states.set('n2', 'down');
     await assert.rejects(run(), { name: 'HarnessError', message: /before the test began n2 did not answer/ });
     assert.equal(cluster.stopped, true);
-    assert.match(readFileSync(join(directory, 'results.json'), 'utf8'), /No verdict.*n2 did not answer/);
+    assert.match(readFileSync(join(directory, 'results.json'), 'utf8'), /verdict is unknown.*n2 did not answer/);
   });
 
   it('should keep the verdict if a report fails, and write the other reports', async () => {
