@@ -102,6 +102,8 @@ const SHORTENED_FIRST = [
   'NOT CLAIMED',
   'NOT TESTED',
 ];
+/** The evidence for tested claims matters more than the reasons why others were not tested. */
+const BRIEF_SHORTENED_FIRST = ['NOT CLAIMED', 'NOT TESTED', ...SHORTENED_FIRST];
 /** Where lines may break: at spaces, but not between a number and its unit of time. */
 const BETWEEN_WORDS = /(?!(?<=\d) [mµ]?s\b)\s+/;
 const LABEL_WIDTH = 12;
@@ -144,7 +146,7 @@ function summarizeBriefly(record: RunRecord, options: TerminalOptions): string[]
         text(failure.isProved ? 'Cause' : 'At the time', failure.cause.join(' '), 6, 2),
         text('Crash', failure.group.foundBy === 'log-patterns' ? '' : crashWords(record), 3, 1),
         text('Run', run, 2, 0),
-        text('NOT TESTED', listOpenClaims(results, 'NOT TESTED').brief, 3, 1),
+        text('NOT TESTED', listOpenClaims(results, 'NOT TESTED').brief, 3, 3),
       ]
     : [
         // The summary of an ordinary pass would only repeat the claims.
@@ -157,7 +159,7 @@ function summarizeBriefly(record: RunRecord, options: TerminalOptions): string[]
         {
           label: 'Claims',
           lines: (most) => evidenceLines(results, room, most, options.colour),
-          size: [10, 3],
+          size: [12, 2],
         },
         openClaimsPart(results, 'NOT TESTED', room),
         openClaimsPart(results, 'NOT CLAIMED', room),
@@ -168,7 +170,7 @@ function summarizeBriefly(record: RunRecord, options: TerminalOptions): string[]
   parts.push(text('Note', describeNotes(results), 2, 1));
   const foot = [...reportLines(options), ...(valid === true ? [] : commandLines(record, options))];
   const linesMax = valid === true ? BRIEF_LINES.pass : BRIEF_LINES.other;
-  return [...head, ...fitted(parts, linesMax - head.length - foot.length), ...foot];
+  return [...head, ...fitted(parts, linesMax - head.length - foot.length, BRIEF_SHORTENED_FIRST), ...foot];
 }
 
 /** At most 24 lines, unless violated claims need more. */
@@ -235,7 +237,7 @@ function openClaimsPart(results: RunResults, label: 'NOT TESTED' | 'NOT CLAIMED'
   const { whole, brief } = listOpenClaims(results, label);
   const lines = (most: number): string[] =>
     wrap(wrap(whole, room, Infinity).length > most ? brief : whole, room, most);
-  return { label, lines, size: [8, 2] };
+  return { label, lines, size: [8, wrap(brief, room, 4).length] };
 }
 
 function describeNotes({ notes = [] }: RunResults): string {
@@ -260,12 +262,20 @@ function evidenceLines(results: RunResults, room: number, linesMax: number, colo
     results.claims.length === 0
       ? results.checks.map(({ checker, valid }) => ({ property: checker, checker, valid }))
       : claimsInOrder(results).filter((claim) => claimWords(claim).decides);
-  const lines = claims.map(({ property, checker, valid }) => {
+  if (claims.length === 0) return ['none tested'];
+  const rows = claims.map(({ property, checker, valid }) => {
     const examined = results.checks.find((check) => check.checker === checker)?.examined;
     const evidence = valid === 'unknown' ? ': unknown' : examined ? `: checked ${judgedWords(examined)}` : '';
-    return `${paint(SIGNS[`${valid}`], valid, colour)} ${cut(plain(property + evidence), room - 2)}`;
+    const sign = paint(SIGNS[`${valid}`], valid, colour);
+    return wrap(property + evidence, room - 2, 2).map((line, place) => `${place === 0 ? sign : ' '} ${line}`);
   });
-  return lines.length === 0 ? ['none tested'] : capped(lines, linesMax);
+  if (rows.flat().length <= linesMax) return rows.flat();
+  // If space is short, the evidence is dropped before the names.
+  return wrap(
+    claims.map(({ property, valid }) => `${SIGNS[`${valid}`]} ${property}`).join('; '),
+    room,
+    linesMax,
+  );
 }
 
 /** The command that stops a debugger in the run at this path. */
@@ -280,9 +290,9 @@ function codePart(placed: Problem | undefined, told: Problem | undefined, room: 
   return { label: 'Code', lines, size: [6, lead.length + 2] };
 }
 
-function fitted(parts: readonly Part[], linesMax: number): string[] {
+function fitted(parts: readonly Part[], linesMax: number, order = SHORTENED_FIRST): string[] {
   const told = parts.map(({ lines, size: [most] }) => lines(most));
-  for (const place of SHORTENED_FIRST.map((name) => parts.findIndex(({ label }) => label === name))) {
+  for (const place of order.map((name) => parts.findIndex(({ label }) => label === name))) {
     if (place === -1) continue;
     const over = told.flat().length - linesMax;
     const { lines, size } = parts[place];

@@ -134,7 +134,7 @@ async function runAndPrint(options: DemoOptions, watch: Watch): Promise<WrittenR
   const store = prepareOutDirectory(options.out);
   await prepareRuntime(test.runtime, watch.observer);
   // Stopping early is the demo's choice, so the output and the report do not mention the flag.
-  const command = (seed: string): string => test.command(seed).replace(' --fail-fast', '');
+  const command = (seed?: string): string => test.command(seed).replace(' --fail-fast', '');
   const run = await runOnce({ ...test, command }, listSeeds(undefined, 1)[0], { store }, watch).finally(() =>
     watch.observer.end(),
   );

@@ -87,7 +87,7 @@ export async function debug(named: StoredRun, testbed: Testbed, options: DebugOp
 /** A run that never ends cannot be rehearsed. */
 async function debugEndless({ scenario }: StoredRun, testbed: Testbed, port: number): Promise<number> {
   say(
-    'a node in this run is stuck in an endless loop: attach, press "Pause" to see its loop, and end the command with Ctrl-C',
+    'a node is stuck in an endless loop: attach, press "Pause" to see its loop, and end the command with Ctrl-C',
   );
   await runAttached(scenario, testbed, { port, timeouts: [] });
   printLabelled('Debugged', [

@@ -82,7 +82,7 @@ function asJson(result: CheckResult): CheckResult {
     return JSON.parse(JSON.stringify(result)) as CheckResult;
   } catch (error) {
     const { checker, valid, tookMs } = result;
-    const summary = `${result.summary} (The checker's evidence is omitted, because it is not valid JSON: ${messageOf(error)})`;
+    const summary = `${result.summary} (Evidence omitted, because it is not valid JSON: ${messageOf(error)})`;
     const problems = result.problems.map(({ title, explanation }) => ({ title, explanation }));
     return { checker, valid, summary, problems, tookMs };
   }

@@ -125,7 +125,7 @@ export function shrunkJson(shrunk: Diagnosed, { failure, file, tookMs }: ShrinkD
 export function formatNothingToShrink({ valid, unknown }: Outcome, seed: string, path: string): string {
   if (valid === true) return 'The run does not fail in the simulator, so there is nothing to shrink.';
   return [
-    `The run with seed ${seed} has the verdict unknown, so there is nothing to shrink: ${unknown ?? 'no reason was given'}`,
+    `The run with seed ${seed} has the verdict unknown, so there is nothing to shrink: ${unknown ?? 'no reason given'}`,
     `To see more: npx splitbrain replay ${quoted(fromHere(path))}`,
   ].join('\n');
 }

@@ -85,7 +85,7 @@ describe('splitbrain explore', function () {
     const { code, stdout, stderr } = await splitbrain([...args, ...out]);
     assert.equal(code, 255, stdout + stderr);
     assert.match(stdout, /^UNKNOWN\s+raft: 1 run/);
-    assert.match(stdout, /Unknown\s+1 run, seed 7: before the test began/);
+    assert.match(stdout, /Not counted\s+1 run, seed 7: before the test began/);
     assert.match(stdout, /Repeat\s+npx splitbrain explore raft .*--seeds 7\.\.7/s);
     const [, kept = ''] = /Kept\s+(\S+)/.exec(stdout) ?? [];
     assert.ok(existsSync(join(kept, 'nodes', 'n1', 'node.log')), stdout);

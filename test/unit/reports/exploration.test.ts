@@ -162,7 +162,7 @@ describe('the summary of a search', () => {
     assert.match(text, /^ {12}1 run, seed 30: a link stayed dead$/m);
     assert.ok(text.endsWith(`\nRepeat      ${REPEAT}`));
     assert.doesNotMatch(text, /^Unknown/m);
-    assert.doesNotMatch(summary(CALM), /Unknown|Repeat/);
+    assert.doesNotMatch(summary(CALM), /Not counted|Repeat/);
   });
 
   it('should say why a search is unknown, and what to do', () => {

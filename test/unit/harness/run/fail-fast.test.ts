@@ -170,13 +170,16 @@ describe('a run with --fail-fast', () => {
     assert.ok(results.stopped !== undefined);
     const [problem] = results.harnessProblems;
     assert.equal(problem?.title, 'The run was stopped at a violation that was not confirmed');
-    assert.match(problem.explanation, /said that key 7 fails .* the whole history says: strict says true\./);
+    assert.match(
+      problem.explanation,
+      /reported that key 7 fails .* the whole history says: strict says true\./,
+    );
   });
 
   for (const [name, note] of [
     ['throwing', /"throwing" stopped checking the run live, because it failed at entry 20: lost my way/],
-    ['busy', /followed by "busy", which had looked at 0 of \d+ entries/],
-    ['leaving', /followed by "leaving" for its first 0 entries only/],
+    ['busy', /checked live by "busy", which had looked at 0 of \d+ entries/],
+    ['leaving', /checked live by "leaving" for its first 0 entries only/],
   ] as const) {
     it(`should be neither stopped nor failed by a check that is ${name}, but have a note of it`, async () => {
       const { results, history } = await run(name, { timeLimitMs: 700 });
