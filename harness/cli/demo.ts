@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { Command } from 'commander';
 import { terminalSummary } from '../../reports/index.ts';
 import { EXIT, HarnessError } from '../base/errors.ts';
+import { fromHere } from '../base/shell.ts';
 import type { WrittenRun } from '../explore/evaluate/write-run.ts';
 import type { RunOptions } from '../plan/options.ts';
 import { loadSubject } from '../plan/plan.ts';
@@ -17,8 +18,9 @@ import { type Watch, prepareRuntime, withWatch } from '../tasks/common/cluster-s
 import { summaryOptions } from '../tasks/common/terminal.ts';
 import { runOnce } from '../tasks/test/run.ts';
 import { print } from './common/print.ts';
+import { verboseOption } from './common/verbose.ts';
 
-type DemoOptions = RunOptions & { readonly out: string };
+type DemoOptions = RunOptions & { readonly out: string; readonly verbose?: boolean };
 
 const TARGET = 'raft';
 const VARIANT = 'no-dedup';
@@ -28,7 +30,7 @@ const VARIANT = 'no-dedup';
  */
 const BROKEN_LIMIT = '40s';
 const HOW_IT_SHOWS = [
-  'Clients that get no answer send their request again. A correct Raft notices that and acts once. This one acts',
+  'Clients that get no response send their request again. A correct Raft notices that and acts once. This one acts',
   'twice, so a number that was appended once is in its list twice. A payment would have been made twice.',
   'The history is checked while it grows, and the test stops at the first violation.',
 ];
@@ -43,7 +45,7 @@ const BASE: RunOptions = {
 
 const EXAMPLES = `
 Examples:
-  splitbrain demo                      both tests, in containers if Docker answers, otherwise as processes
+  splitbrain demo                      both tests, in containers if Docker is running, otherwise as processes
   splitbrain demo --runtime process    both tests as processes
 
 Exit codes: 0 the correct Raft passed and the broken one was caught, 1 otherwise, 2 interrupted,
@@ -52,14 +54,15 @@ Exit codes: 0 the correct Raft passed and the broken one was caught, 1 otherwise
 export function demoCommand(): Command {
   return new Command('demo')
     .description('see how it works: a correct Raft passes, a broken one is caught')
-    .option('--runtime <name>', 'docker or process (default: docker if an engine answers)')
-    .option('--out <directory>', 'store for the run directories', 'store')
+    .option('--runtime <name>', 'docker or process (default: docker if Docker is running)')
+    .option('--out <directory>', 'results directory, in which each run gets its own folder', 'store')
+    .addOption(verboseOption())
     .addHelpText('after', EXAMPLES)
-    .action(async ({ runtime: named, out }: DemoOptions) => {
+    .action(async ({ runtime: named, out, verbose = false }: DemoOptions) => {
       const runtime = named === undefined ? await chooseRuntime() : findRuntime(named).name;
       const mayFallBack = named === undefined && runtime !== 'process';
-      process.exitCode = await withWatch({}, (watch) =>
-        runBoth({ ...BASE, runtime, out }, watch, mayFallBack),
+      process.exitCode = await withWatch({ brief: !verbose }, (watch) =>
+        runBoth({ ...BASE, runtime, out, verbose }, watch, mayFallBack),
       );
     });
 }
@@ -71,8 +74,8 @@ async function runBoth(asked: DemoOptions, watch: Watch, mayFallBack: boolean): 
       '',
       'Raft is an algorithm that lets several machines keep the same data while some of them fail. Here, five of them',
       '(nodes) keep lists of numbers. Ten clients append to the lists and read them at the same time. Meanwhile, the',
-      'leader of the nodes is cut off, killed or frozen again and again. Every request and every answer is recorded.',
-      'At the end, a checker asks of the record: could a single machine that never fails have given these answers?',
+      'leader of the nodes is cut off, killed or frozen again and again. Every request and every response is recorded.',
+      'At the end, a checker decides whether a single machine that never fails could have given these responses.',
       'If so, no client noticed the faults.',
       '',
       'Test 1 of 2: a correct Raft. It should pass.',
@@ -90,20 +93,20 @@ async function runBoth(asked: DemoOptions, watch: Watch, mayFallBack: boolean): 
   const passed = correct.record.results.valid === true;
   if (!passed) print('\nThe correct Raft should have passed. Please report this, with the run directory.');
   const mistake = (await findTestbed(TARGET)).target.variants?.[VARIANT]?.mistake;
-  print(['', `Test 2 of 2: the same with a mistake built in: ${mistake}`, ...HOW_IT_SHOWS, ''].join('\n'));
+  print(['', `Test 2 of 2: a Raft with a deliberate bug: ${mistake}`, ...HOW_IT_SHOWS, ''].join('\n'));
   const broken = await runAndPrint(
     { ...base, variant: VARIANT, timeLimit: BROKEN_LIMIT, failFast: true },
     watch,
   );
   if (broken === undefined) return EXIT.unknown;
   const caught = broken.record.results.valid === false;
-  const page = ({ directory }: WrittenRun): string => join(directory, 'report.html');
+  const page = ({ directory }: WrittenRun): string => fromHere(join(directory, 'report.html'));
   print(
     [
       '',
       `The correct Raft ${passed ? 'passed' : 'did NOT pass'}; ` +
         `the broken one was ${caught ? 'caught' : 'NOT caught this time'}.`,
-      'README.md tells how to test your own system. To see what happened and why, open these pages in a browser:',
+      'README.md explains how to test your own system. To see what happened and why, open these pages in a browser:',
       `  correct: ${page(correct)}`,
       `  broken:  ${page(broken)}`,
     ].join('\n'),
@@ -130,7 +133,11 @@ async function runAndPrint(options: DemoOptions, watch: Watch): Promise<WrittenR
   const test = withRequiredFaults(planTest(await loadSubject(TARGET, options), options));
   const store = prepareOutDirectory(options.out);
   await prepareRuntime(test.runtime, watch.observer);
-  const run = await runOnce(test, listSeeds(undefined, 1)[0], { store }, watch);
-  print(terminalSummary(run.record, summaryOptions(run.directory)));
+  // Stopping early is the demo's choice, so the output and the report do not mention the flag.
+  const command = (seed?: string): string => test.command(seed).replace(' --fail-fast', '');
+  const run = await runOnce({ ...test, command }, listSeeds(undefined, 1)[0], { store }, watch).finally(() =>
+    watch.observer.end(),
+  );
+  print(terminalSummary(run.record, summaryOptions(run.directory, options.verbose)));
   return watch.signal.aborted ? undefined : run;
 }

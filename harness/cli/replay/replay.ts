@@ -2,6 +2,7 @@
 import { terminalSummary } from '../../../reports/index.ts';
 import { verdictWords } from '../../../reports/words.ts';
 import { EXIT, UsageError } from '../../base/errors.ts';
+import { fromHere } from '../../base/shell.ts';
 import { plural } from '../../base/words.ts';
 import { readStoredRun, assertRuntimeSupports, defaultReplayRuntime } from '../../explore/replay.ts';
 import { toFlag } from '../../plan/options.ts';
@@ -26,6 +27,7 @@ export interface ReplayOptions extends DebugOptions {
   readonly debug?: boolean;
   readonly out: string;
   readonly json?: boolean;
+  readonly verbose?: boolean;
 }
 
 const SIMULATOR_ONLY = ['trace', 'verifyDeterminism', 'breakAt', 'debug'] as const;
@@ -44,7 +46,7 @@ export async function replay(path: string, options: ReplayOptions, realTimes: nu
   if (options.debug === true) return debug(stored, testbed, options);
   const times = given ?? (runtime.simulates ? 1 : realTimes);
   const run = runtime.simulates ? runSimulated : runOnClusters;
-  return withWatch({ json: options.json, runtime }, (watch) =>
+  return withWatch({ json: options.json, brief: !options.verbose, runtime }, (watch) =>
     run({ stored, testbed, runtime, times, store: options.out, watch }, options),
   );
 }
@@ -55,7 +57,7 @@ function refuseSimulatorFlags(options: ReplayOptions, isExternal: boolean): void
   const change =
     options.runtime === undefined ? 'add --runtime sim' : `leave out --runtime ${options.runtime}`;
   const remedy = isExternal
-    ? `an outside system cannot run there, so leave out ${toFlag(name)} and read the nodes' logs in the report`
+    ? `an external system cannot be simulated, so omit ${toFlag(name)} and read the nodes' logs in the report`
     : change;
   throw new UsageError(`${toFlag(name)} works only in the simulator; ${remedy}`);
 }
@@ -71,10 +73,11 @@ async function runSimulated(request: Replay, options: ReplayOptions): Promise<nu
     options.trace === true,
   );
   const { plan, results } = record;
+  watch.observer.end();
   if (options.json) {
     print({ directory, plan, results, replay: { comparison, repeated } });
   } else {
-    print(terminalSummary(record, summaryOptions(directory)));
+    print(terminalSummary(record, summaryOptions(directory, options.verbose)));
     if (comparison) printLabelled('Replay', messages.formatComparison(comparison, stored));
     if (stored.failure && (repeated !== undefined || !watch.signal.aborted))
       printLabelled('Failure', messages.formatFailure(stored.failure, runs[0].failure));
@@ -94,7 +97,7 @@ async function runOnClusters(request: Replay, { json }: ReplayOptions): Promise<
       `${runtime} has a real network and real disks, so it ignores these settings of the simulator: ${ignored}`,
     );
   const fails = stored.file === stored.path && stored.runtime === runtime && stored.repro?.fails;
-  if (fails) printNote(`when it was shrunk, it failed in ${fails.times} of ${plural(fails.of, 'run')}`);
+  if (fails) printNote(`during shrinking, this repro failed in ${fails.times} of ${plural(fails.of, 'run')}`);
   const { runs, error } = await replayOnClusters(
     request,
     ({ directory, record: { plan, results } }, number) => {
@@ -102,7 +105,12 @@ async function runOnClusters(request: Replay, { json }: ReplayOptions): Promise<
       const verdict =
         verdictWords(results.valid).word.padEnd(9) +
         (findDecidingCheck(results, false)?.kind ?? '').padEnd(16);
-      print(json ? { directory, plan, results, replay: { number, runtime } } : label + verdict + directory);
+      watch.observer.end();
+      print(
+        json
+          ? { directory, plan, results, replay: { number, runtime } }
+          : label + verdict + fromHere(directory),
+      );
       if (!json && results.valid === 'unknown') print(' '.repeat(label.length) + results.summary);
     },
   );

@@ -29,12 +29,15 @@ export async function prepareRuntime(runtime: Runtime, observer: TerminalObserve
       `the ${runtime.name} runtime cannot be used: ${availability.detail}; ${availability.remedy}${instead}`,
     );
   }
-  for (const line of await runtime.reap()) observer.phase(`cleaned up after a dead run: ${line}`);
+  for (const line of await runtime.reap())
+    observer.phase(`removed leftovers of an earlier run that was killed: ${line}`);
 }
 
 interface WatchOptions {
   /** Output for machines has no progress. */
   readonly json?: boolean | undefined;
+  /** Routine steps do not get a line each. */
+  readonly brief?: boolean;
   /** Is prepared before the work begins. */
   readonly runtime?: Runtime;
   /** What the first Ctrl-C does. Default: it stops the cluster. */
@@ -43,9 +46,10 @@ interface WatchOptions {
 
 /** Does the work of a command, with progress on the terminal and a clean end after Ctrl-C. */
 export async function withWatch<T>(options: WatchOptions, work: (watch: Watch) => Promise<T>): Promise<T> {
-  const observer = terminalObserver(options.json === true);
+  const observer = terminalObserver(options.json === true, process.stderr, options.brief);
   if (options.runtime !== undefined) await prepareRuntime(options.runtime, observer);
-  const consequence = options.interruption && `${options.interruption} (once more to stop at once)`;
+  const consequence =
+    options.interruption && `${options.interruption} (press Ctrl-C again to exit immediately)`;
   const say = (line: string): void => observer.phase(line);
   return interruptibly(say, (signal) => work({ observer, signal }), consequence).finally(() =>
     observer.end(),
@@ -63,7 +67,7 @@ const SAME_INTERRUPT_MS = 500;
 export async function interruptibly<T>(
   say: (line: string) => void,
   work: (signal: AbortSignal) => Promise<T>,
-  consequence = 'stopping the cluster (once more to stop at once; the next start cleans up)',
+  consequence = 'stopping the cluster (press Ctrl-C again to exit immediately; the next start cleans up)',
 ): Promise<T> {
   exitRefused.throwIfAborted();
   const controller = new AbortController();
@@ -95,7 +99,7 @@ export async function withProgress<T>(
   line = (elapsedMs: number): string => `${phase}: ${formatDuration(elapsedMs)}`,
 ): Promise<T> {
   const begun = performance.now();
-  observer.phase(phase);
+  observer.phase(phase, 'routine');
   observer.watch((columns) => line(performance.now() - begun).slice(0, columns));
   try {
     return await work();

@@ -103,7 +103,7 @@ async function search(
     counted: context.coverage?.program.counted,
     ended,
   });
-  observer.phase(`exploring from seed ${firstSeed} on, ${jobs} at a time`);
+  observer.phase(`exploring from seed ${firstSeed} on, ${jobs} at a time`, 'routine');
   observer.watch((columns) => {
     const state = summarizeProgress(explorer.state);
     return explorationLine(state, budgetMs === undefined ? undefined : budgetMs - state.elapsedMs, columns);
@@ -113,10 +113,13 @@ async function search(
   } catch (error) {
     // An error that ends the search must not hide earlier failures.
     if (explorer.state.found.length === 0) throw error;
-    observer.phase(`ended early: ${messageOf(error)}`);
+    observer.phase(`the search ended early: ${messageOf(error)}`);
   }
   observer.end();
   for (const { failure, scenario, after } of explorer.state.found)
-    observer.phase(`found by ${failure.kind} in run ${after}, seed ${scenario.seed}: ${failure.summary}`);
+    observer.phase(
+      `found by ${failure.kind} in run ${after}, seed ${scenario.seed}: ${failure.summary}`,
+      'routine',
+    );
   return explorer.state;
 }

@@ -164,7 +164,7 @@ describe('runTest', () => {
     assert.equal(results.valid, 'unknown');
     assert.match(
       results.summary,
-      /the fault partition:one at .* was injected, and no probe saw that it holds: 0 of 4/,
+      /the fault partition:one at .* was injected, but no probe confirmed that it took effect: 0 of 4/,
     );
     assert.deepEqual(results.harnessProblems, [], 'which is no failure of the harness');
   });
@@ -252,14 +252,14 @@ describe('runTest', () => {
     assert.equal(record.results.valid, 'unknown');
     assert.ok(problems(record).includes('A fault operation failed'));
     assert.ok(problems(record).includes('The cluster was not whole after all faults were healed'));
-    assert.match(record.results.summary, /No verdict/);
+    assert.match(record.results.summary, /verdict is unknown/);
   });
 
   it('should not begin on an unhealthy cluster, and stop it', async () => {
     cluster.states.set('n2', 'down');
     await assert.rejects(run(), { name: 'HarnessError', message: /before the test began n2 did not answer/ });
     assert.equal(cluster.stopped, true);
-    assert.match(readFileSync(join(directory, 'results.json'), 'utf8'), /No verdict.*n2 did not answer/);
+    assert.match(readFileSync(join(directory, 'results.json'), 'utf8'), /verdict is unknown.*n2 did not answer/);
   });
 
   it('should keep the verdict if a report fails, and write the other reports', async () => {
@@ -284,7 +284,7 @@ describe('runTest', () => {
       update: () => broken,
     };
     const stopped = run({ workload: { ...workload, generator: () => broken } });
-    await assert.rejects(stopped, /^HarnessError: out of ideas\n {2}what there is of the run: /);
+    await assert.rejects(stopped, /^HarnessError: out of ideas\n {2}partial results of the run: /);
     assert.equal(cluster.stopped, true);
     assert.ok(existsSync(join(directory, 'test.json')) && lines.includes('failed: out of ideas'));
   });
