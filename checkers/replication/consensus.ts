@@ -26,7 +26,7 @@ import { earlierWords } from '../common/blame.ts';
 import { examinedBy, type Vocabulary } from '../common/vocabulary.ts';
 import { NANOS_PER_MS } from '../../harness/base/time.ts';
 
-const WORDS: Vocabulary = { what: 'consensus decisions', needed: [['propose'], ['read']] };
+const WORDS: Vocabulary = { what: 'decided instances', needed: [['propose'], ['read']] };
 const EVENT = 'chosen';
 /** Number of values of one instance that are drawn. */
 const VALUES_SHOWN = 3;

@@ -37,7 +37,7 @@ const sortedIds = (records: readonly (Job | Schedule)[]): string[] => records.ma
 export const jobLists = queueChecker({
   name: 'job-lists',
   promise: 'Lists and counts must agree with the records of the jobs.',
-  subjects: 'job listings and counts',
+  subjects: 'queue inspections',
   count: ({ inspected }) => inspected.length,
   appliesTo: ({ inspected }) => inspected.length > 0,
   *flaws(evidence) {

@@ -149,7 +149,7 @@ describe('linearizable', () => {
     assert.match(problem.explanation, /^Process 2's read → 1 \(index 7–8\) is not allowed in the state 2\./);
     assert.match(
       problem.explanation,
-      /The history up to index 8 is enough to show the violation, and no shorter prefix is\. The longest valid order found covers /,
+      /up to index 8 is enough to show the violation, and no shorter prefix is\. The longest valid order found covers /,
     );
     assert.match(problem.explanation, /in the state 2\..* ends with process 1's read → 2 \(index 6–9\)\./);
     assert.deepEqual(problem.operations, [0, 1, 2, 3, 4, 5, 7, 8]);
