@@ -9,6 +9,7 @@
 /** Any JSON value. Properties of objects can be absent, but are never `undefined` in transit. */
 export type Json = null | boolean | number | string | readonly Json[] | { readonly [name: string]: Json };
 
+/** A read-only JSON object. */
 export type JsonObject = Readonly<Record<string, Json>>;
 
 /** Whether the value is a JSON object: not null, and not an array. */

@@ -6,7 +6,7 @@
  * Generator: sfc32 (Chris Doty-Humphrey, PractRand). Seeding: 32-bit FNV-1a over the seed's text.
  */
 
-/** A stream of random draws. Not suitable for secrets. */
+/** A seeded random number generator. Not suitable for cryptography. */
 export interface Random {
   /** A number in [0, 1), with 32 random bits. */
   next(): number;
@@ -18,10 +18,14 @@ export interface Random {
   chance(probability: number): boolean;
   /** One of the items. Throws a RangeError if there are none. */
   pick<T>(items: readonly T[]): T;
+  /** Returns a copy of the items in random order. */
   shuffle<T>(items: readonly T[]): T[];
-  /** A draw from the exponential distribution with this mean. */
+  /** A random number from the exponential distribution with this mean. */
   exponential(mean: number): number;
-  /** An independent stream. It depends only on the seed of this stream and the label, and not on earlier draws. */
+  /**
+   * Creates an independent generator. Its values depend only on this generator's seed and the label, not on earlier
+   * calls.
+   */
   fork(label: string | number): Random;
 }
 

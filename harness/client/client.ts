@@ -10,8 +10,11 @@ import type { Random } from '../base/random.ts';
 
 /** An operation for a client to perform. */
 export interface Invocation {
+  /** The name of the operation, such as `read` or `write`. */
   readonly f: string;
+  /** The argument of the operation, or null if it has none. */
   readonly value: Json;
+  /** The key to operate on, if the workload uses several independent objects. */
   readonly key?: Json;
 }
 
@@ -23,34 +26,37 @@ export type Completion =
   /** The outcome is unknown: the operation may have taken effect, or may still do so. */
   | { readonly type: 'info'; readonly error: Json; readonly node?: NodeId };
 
-/** What a client receives when a process opens it. */
+/** The argument of a `ClientFactory`. A process is one logical client in the history. */
 export interface ClientContext {
+  /** The process number under which this client's operations appear in the history. */
   readonly process: number;
   /** A unique name for this client in this run. A process that moves to another node opens a new client. */
   readonly session: string;
   /** The node that this process prefers. Processes are spread over all nodes. */
   readonly node: NodeId;
   /**
-   * The current members of the cluster. Some targets change their members while clients work. So read this property
-   * anew for each request; a copy of the list does not change.
+   * The current members of the cluster. Members can change during a test, so read this property for each request
+   * instead of keeping a copy.
    */
   readonly nodes: readonly NodeId[];
   /**
-   * The members to choose from when any node will do. Normally these are all members. A client can be located beside a
+   * The members to choose from when any node will do. Normally these are all members. A client can be located next to a
    * node, as in a data centre; a partition then leaves only the members on that node's side. Like `nodes`, read this
-   * property anew for each request. The harness always sets it.
+   * property for each request. The harness always sets it.
    */
   readonly near?: readonly NodeId[];
+  /** A seeded random number generator. Use it instead of `Math.random`. */
   readonly random: Random;
   /** Milliseconds on the harness's monotonic clock. */
   now(): number;
+  /** Waits for `ms` milliseconds, which are simulated in the simulator. */
   sleep(ms: number): Promise<void>;
   /**
    * Sends `POST /<path>` to the client port of a node, and waits at most `timeoutMs`. Never rejects: the reply says
-   * whether the node answered or refused, or whether the request was lost.
+   * whether the node responded or rejected the request, or whether the request was lost.
    */
   call(node: NodeId, path: string, body: JsonObject, timeoutMs: number): Promise<Reply>;
-  /** Present if the target has a system with a protocol of its own. harness/outside/client.ts uses it. */
+  /** Internal: access to the nodes of an external system. Absent for node programs. */
   readonly outside?: {
     readonly system: SystemAccess;
     /** Ends this client after its present operation. The next client prefers another node. */
@@ -79,8 +85,8 @@ export interface Client {
 export type ClientFactory = (context: ClientContext) => Client;
 
 /**
- * Converts the reply to an operation's only request into its outcome: an answer is `ok`, a refusal `fail`, and a lost
- * request `info`.
+ * Converts the reply to an operation's only request into its outcome: `ok` for a response, `fail` for a rejected
+ * request, and `info` for a lost one.
  */
 export function completionOf(reply: Reply, node: NodeId): Completion {
   switch (reply.kind) {
@@ -95,7 +101,7 @@ export function completionOf(reply: Reply, node: NodeId): Completion {
 
 /**
  * The default client, for targets that do not need their own. It sends `{ key?, value }` to `POST /<f>` on the
- * preferred node, and the answer is the operation's value.
+ * preferred node, and the response is the operation's value.
  */
 export const plainClient: ClientFactory = (context) => ({
   async invoke({ f, value, key }, timeoutMs) {

@@ -65,6 +65,6 @@ export class TargetBugDetector {
     suspicion.times++;
     if (suspicion.times < LEAST_TIMES || time.now() - suspicion.since < LEAST_MS * NANOS_PER_MS) return;
     this.#isFound = true;
-    found(new UsageError(`every operation '${f}' fails because of a mistake in the target: ${words()}`));
+    found(new UsageError(`every operation '${f}' fails because of a bug in the target: ${words()}`));
   }
 }

@@ -118,7 +118,7 @@ function isTelling(result: unknown, given: Json | undefined): boolean {
 
 function mistakeOf({ words }: Suspicion): UsageError {
   return new UsageError(
-    `the client's ${words()}. If the system itself answers so, it is broken even without faults`,
+    `the client's ${words()}. If the system really returns this value, it is broken even without faults`,
   );
 }
 
@@ -133,12 +133,13 @@ function wordsOn(f: string, result: unknown, wanted: Shape, code: unknown): stri
 
 function remedyFor(result: unknown, wanted: Shape): string {
   if (wanted.fits(false)) return 'return true or false, as in `return count === 1`';
-  if (result === undefined) return 'return what the system has answered, also for an empty key';
-  if (result === null) return 'return a value also for an empty key';
+  if (result === undefined)
+    return "return the value from the system's response, even for a key that has no value";
+  if (result === null) return 'return a value even for a key that was never written';
   if (result instanceof Uint8Array) return 'decode the bytes, as in JSON.parse(String(…))';
   if (typeof result === 'object' && wanted.fits(0))
     return 'return the value itself, as in rows[0]?.value ?? null';
-  if (typeof result === 'string' && !wanted.fits(0)) return 'parse the text, as in JSON.parse(…)';
+  if (typeof result === 'string' && !wanted.fits(0)) return 'parse the string, as in JSON.parse(…)';
   if (typeof result !== 'object') return 'convert it, as in Number(…)';
-  return 'pick the values out of the answer, and convert texts as in Number(…)';
+  return 'extract the values from the response, and convert strings as in Number(…)';
 }

@@ -4,10 +4,11 @@
  */
 import { type Json, isJsonObject } from '../base/json.ts';
 
-/** The type of an operation's value or result. `is` makes shapes. */
+/** Describes the type of an operation's argument or result. Create shapes with `is`. */
 export interface Shape<T = unknown> {
-  /** The type as TypeScript writes it. */
+  /** The type in TypeScript syntax, for error messages. */
   readonly words: string;
+  /** Returns whether the value has this type. */
   fits(value: unknown): value is T;
 }
 
@@ -40,7 +41,7 @@ const hasFields = (value: unknown): value is Readonly<Record<string, unknown>> =
   isJsonObject(value) && !(Symbol.iterator in value);
 
 /**
- * The shapes of values and results.
+ * Builds the types of operations' arguments and results for `defineWorkload`.
  *
  * @example is.either(is.list(is.number), is.null)
  */

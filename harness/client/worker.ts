@@ -227,7 +227,7 @@ function describeClientError(error: unknown, called: unknown): string {
   const message = `the client threw: ${describeThrown(error, called)}`;
   return isProgrammingError(error)
     ? message
-    : `${message}; it should answer { type: 'fail', error } or { type: 'info', error }`;
+    : `${message}; instead of throwing, return { type: 'fail', error } or { type: 'info', error }`;
 }
 
 /** Users write factories, so the result may have any type. */

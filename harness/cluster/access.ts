@@ -10,8 +10,8 @@ export type Addresses<Port extends string = string> = Readonly<Record<Port, stri
 
 export interface NodeAddresses<Port extends string = string> {
   /**
-   * Where to dial the node. Partitions between nodes do not affect these addresses. Under the fault `clients`, a client
-   * gets the addresses of proxies on 127.0.0.1.
+   * The addresses that clients connect to, by port name. Partitions between nodes do not affect these addresses. Under
+   * the `clients` fault, a client gets the addresses of proxies on 127.0.0.1.
    */
   readonly reach: Addresses<Port>;
   /** Where other nodes reach this node. Redirects contain these addresses. */
@@ -36,14 +36,19 @@ export interface HttpResponse {
  * `put` send and return JSON, and throw an `HttpError` unless the status is 2xx.
  */
 export interface Http<Port extends string = string> {
+  /** Sends a GET request and returns the JSON response. Throws an `HttpError` unless the status is 2xx. */
   readonly get: <Answer = JsonObject>(port: Port, path: string) => Promise<Answer>;
+  /** Sends a POST request with a JSON body. Returns and throws like `get`. */
   readonly post: <Answer = JsonObject>(port: Port, path: string, body?: Json) => Promise<Answer>;
+  /** Sends a PUT request with a JSON body. Returns and throws like `get`. */
   readonly put: <Answer = JsonObject>(port: Port, path: string, body?: Json) => Promise<Answer>;
-  /** Any request. Resolves with any status. */
+  /** Sends any HTTP request and returns the response, whatever its status. */
   readonly request: (port: Port, path: string, request?: HttpRequest) => Promise<HttpResponse>;
 }
 
+/** A node's name and addresses, with helpers for HTTP requests to it. */
 export interface NodeAccess<Port extends string = string> extends NodeAddresses<Port>, Http<Port> {
+  /** The node's name. */
   readonly id: NodeId;
 }
 
@@ -55,7 +60,7 @@ export interface Access<Port extends string = string> extends NodeAccess<Port> {
   readonly timeoutMs: number;
 }
 
-/** The node answered with an error. It may still have carried out the request. */
+/** The node responded with an HTTP error status. It may still have carried out the request. */
 export class HttpError extends Error {
   override readonly name = 'HttpError';
   readonly status: number;
@@ -68,7 +73,7 @@ export class HttpError extends Error {
   }
 }
 
-/** No byte of the operation has left the client. The operation fails, and the client moves to another node. */
+/** Throw this error if no part of the operation was sent. The operation fails, and the client moves to another node. */
 export class NeverSent extends Error {
   override readonly name = 'NeverSent';
 }

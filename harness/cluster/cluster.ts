@@ -211,12 +211,13 @@ export interface Inspection {
 }
 
 /**
- * The core of the contract. Call `start` first. `stop` is always safe, also twice and after a failed start.
- *
- * Cuts, link shapes, disk faults and other lasting faults stay active when a node restarts.
+ * Controls the nodes under test. Call `start` first. `stop` is always safe, also twice and after a failed start. Cuts,
+ * link shapes, disk faults and other lasting faults stay active when a node restarts.
  */
 export interface Cluster extends Partial<Parts> {
+  /** The name of the runtime, such as `sim`, `process` or `docker`. */
   readonly runtime: string;
+  /** The names of the nodes. */
   readonly nodes: readonly NodeId[];
   /** Nodes that are down until `restart` starts them for the first time, on an empty disk. */
   readonly spares: readonly NodeId[];
@@ -224,20 +225,20 @@ export interface Cluster extends Partial<Parts> {
   readonly versions?: readonly string[];
   /** Real time, or the simulator's. */
   readonly time: ClusterTime;
-  /** Present if clients reach the nodes by the system's own protocol (harness/outside). */
+  /** Access to an external system through its own protocol. Absent for node programs. */
   readonly system?: SystemAccess;
-  /** Whether the network holds messages back for seconds, or loses many, even while no fault is active. */
+  /** Whether the network delays messages for seconds, or loses many, even while no fault is active. */
   readonly hasBadNetwork?: boolean;
-  /** Observations that the reports of the run should show, a sentence each. */
+  /** Notes for the run's reports, one sentence each. */
   readonly notes?: readonly string[];
   /** Starts all nodes. Resolves when each responds on its client port. */
   start(): Promise<void>;
   /**
-   * Waits until all nodes serve clients, which may be later than their health check passes. If a node does not, returns
-   * a message about it.
+   * Waits until all nodes accept client requests, which may be later than their health check passes. If a node does
+   * not, returns a message about it.
    */
   awaitReady?(signal: AbortSignal): Promise<string | undefined>;
-  /** Address of the node's client port, for people: `http://127.0.0.1:41001`. */
+  /** Address of the node's client port, for display: `http://127.0.0.1:41001`. */
   endpoint(node: NodeId): string;
   /** `POST /<path>` on the node's client port. Never rejects. */
   call(node: NodeId, path: string, body: JsonObject, timeoutMs: number): Promise<Reply>;
@@ -246,8 +247,9 @@ export interface Cluster extends Partial<Parts> {
    * failed. With `everyMs` it also does so at that interval, and only then includes the statuses.
    */
   inspect?(look: (seen: Inspection) => void, everyMs?: number): void;
+  /** Returns whether the node is running, paused or down. */
   state(node: NodeId): Promise<NodeState>;
-  /** Ends the node at once, as SIGKILL does, even if it is paused. Its unsynced writes are lost. */
+  /** Kills the node immediately, as SIGKILL does, even if it is paused. Its unsynced writes are lost. */
   kill(node: NodeId): Promise<void>;
   /**
    * Starts a node that is down, on its old disk. Resolves when it responds. With a `version` of the plan, the node runs
@@ -256,6 +258,7 @@ export interface Cluster extends Partial<Parts> {
   restart(node: NodeId, version?: string): Promise<void>;
   /** Freezes the node, as SIGSTOP does. */
   pause(node: NodeId): Promise<void>;
+  /** Resumes a paused node, as SIGCONT does. */
   resume(node: NodeId): Promise<void>;
   /** Writes the nodes' logs to `nodes/<id>/node.log`, and with `disks` their files to `nodes/<id>/data/`. */
   collect(options: { readonly disks: boolean }): Promise<void>;

@@ -145,7 +145,7 @@ function usedParts(files: OpenFiles): Contents {
 
 function fileOf(files: OpenFiles, { file }: { readonly file: string }): OpenFile {
   const open = files.get(file);
-  assert(open !== undefined, `damage to ${file}, which is not open`);
+  assert(open !== undefined, `cannot corrupt ${file}, because the file is not open`);
   return open;
 }
 

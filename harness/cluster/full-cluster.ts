@@ -39,7 +39,7 @@ type Method<Place> = Place extends readonly [infer Part extends keyof Parts, inf
 
 type Released = { readonly [Name in keyof typeof RELEASED]: Method<(typeof RELEASED)[Name]> };
 
-/** A cluster with every part, and with the names of version 0.1. */
+/** Controls the nodes under test and injects faults. Methods that the runtime does not support reject. */
 export type FullCluster = Cluster & AllParts & Released;
 
 type Call = (...parameters: unknown[]) => unknown;
@@ -59,7 +59,11 @@ export function withEveryPart(cluster: Cluster): FullCluster {
 
 function completed(cluster: Cluster, part: keyof Parts): object {
   const refuse = (method: string) => (): Promise<never> =>
-    Promise.reject(new UsageError(`The ${cluster.runtime} runtime cannot ${method} ${part}.`));
+    Promise.reject(
+      new UsageError(
+        `The ${cluster.runtime} runtime does not support ${part}.${method}(). Choose a different --runtime.`,
+      ),
+    );
   return new Proxy(
     {},
     {

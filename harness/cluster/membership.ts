@@ -9,15 +9,19 @@ import type { FullCluster } from './full-cluster.ts';
 
 /** The members of the cluster as a node knows them. */
 export interface MembershipView {
+  /** The names of the members. */
   readonly members: readonly NodeId[];
-  /** Whether the change to these members is still undecided, and may fail. */
+  /** Whether the change to these members is not yet committed, and may fail. */
   readonly pending: boolean;
   /** Number of the change that led to these members. Later changes have higher numbers. */
   readonly epoch: number;
 }
 
+/** A request to add a node to the cluster or to remove one. */
 export interface MembershipChange {
+  /** Whether the node joins or leaves. */
   readonly change: 'add' | 'remove';
+  /** The node to add or remove. */
   readonly node: NodeId;
   /** With `add`: a member that the target may remove in the same step. If it does not, a `remove` follows. */
   readonly inPlaceOf?: NodeId;
@@ -26,14 +30,14 @@ export interface MembershipChange {
 /** Reads and changes the members of a target. */
 export interface Membership {
   /**
-   * Members that never leave, because they decide on membership changes in place of an elected leader. Default: none.
+   * Members that never leave, because they decide on membership changes instead of an elected leader. Default: none.
    */
   readonly permanent?: readonly NodeId[];
-  /** Undefined if the node does not report a view. */
+  /** Asks a node for the current members. Returns undefined if the node does not report them. */
   view(cluster: FullCluster, node: NodeId): Promise<MembershipView | undefined>;
   /**
-   * Requests a change from this node. An answer means that the node has accepted the request; only views tell whether
-   * the change succeeds. A refusal may name the node to ask instead, as `details.leader`.
+   * Requests a change from the node `at`. A response means that the node has accepted the request; only views show
+   * whether the change succeeds. A rejection may name the node to ask instead, as `details.leader`.
    */
   request(cluster: FullCluster, at: NodeId, change: MembershipChange): Promise<Reply>;
 }

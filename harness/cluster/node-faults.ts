@@ -36,12 +36,12 @@ const WATCH_MS = 10;
 
 /** Abilities of every runtime whose nodes run the node program of splitbrain. */
 export const NODE_ABILITIES: Abilities = new Map([
-  ['power', emulated('the node tears what it has not synced and ends itself by SIGKILL')],
-  ['crash-point', native('the node ends itself by SIGKILL at the point')],
-  ['disk-full', emulated('the node fails what its program writes with ENOSPC')],
-  ['disk-failing', emulated('the node fails what its program asks of the disk with EIO')],
-  ['disk-slow', emulated('the node holds up what its program asks of the disk')],
-  ['slow-node', emulated('the event loop of the node stands still for each turn')],
+  ['power', emulated('the node writes only part of its unsynced data, then kills itself with SIGKILL')],
+  ['crash-point', native('the node kills itself with SIGKILL at the crash point')],
+  ['disk-full', emulated("the program's disk writes fail with ENOSPC")],
+  ['disk-failing', emulated("the program's disk operations fail with EIO")],
+  ['disk-slow', emulated("the program's disk operations are delayed")],
+  ['slow-node', emulated("the node's event loop is blocked for a while in each iteration")],
 ]);
 
 export interface InjectableCluster extends Pick<Cluster, 'call' | 'state' | 'kill'> {
@@ -123,13 +123,16 @@ export class NodeFaultInjector {
     exhaust: async (node: NodeId, limitMiB: number): Promise<void> => {
       const state = await this.#cluster.state(node);
       if (state !== 'running')
-        throw new HarnessError(`${node} is ${state}: only a node that runs uses up its memory`);
+        throw new HarnessError(
+          `cannot make ${node} run out of memory: the node is ${state}, and must be running`,
+        );
       const reply = await this.#cluster.call(node, '_/eat', { limitMiB }, ANSWER_MS_MAX);
       if (reply.kind === 'refused')
-        throw new HarnessError(`${node} does not use up its memory: ${reply.error}`);
+        throw new HarnessError(`cannot make ${node} run out of memory: ${reply.error}`);
       if (await this.#isDownWithin(node, MEMORY_MS_MAX)) return;
       throw new HarnessError(
-        `${node} has not used up its memory within ${MEMORY_MS_MAX} ms, up to ${limitMiB} MiB`,
+        `the out-of-memory fault failed: ${node} did not reach its limit of ${limitMiB} MiB within ` +
+          `${MEMORY_MS_MAX} ms`,
       );
     },
   };
@@ -153,7 +156,7 @@ export class NodeFaultInjector {
       return reply.kind === 'answer' ? undefined : reply.error;
     };
     const error = await poll(send, (seen) => seen === undefined, { withinMs: TOLD_MS_MAX, everyMs: POLL_MS });
-    if (error !== undefined) throw new HarnessError(`${node} did not take its trouble: ${error}`);
+    if (error !== undefined) throw new HarnessError(`cannot change the fault settings of ${node}: ${error}`);
   }
 
   async #change(

@@ -39,7 +39,7 @@ export function requireNode<T>(byNode: ReadonlyMap<NodeId, T>, node: NodeId): T 
   const found = byNode.get(node);
   if (found !== undefined) return found;
   throw new HarnessError(
-    `No node ${node} in this cluster; there are ${[...byNode.keys()].join(', ') || 'none'}`,
+    `No node ${node} in this cluster; the nodes are ${[...byNode.keys()].join(', ') || 'none'}`,
   );
 }
 

@@ -82,8 +82,8 @@ function occupy(port: number): Promise<Server | undefined> {
 
 function noFreePort(lowest: number, bound: number): HarnessError {
   return new HarnessError(
-    `No free port on ${LOOPBACK}: ${ATTEMPTS_MAX} ports tried between ${lowest} and ${bound}. ` +
-      'See what listens there (ss -ltn).',
+    `No free port on ${LOOPBACK}: ${ATTEMPTS_MAX} ports tried between ${lowest} and ${bound}. Run ss -ltn to ` +
+      'see which ports are in use.',
   );
 }
 

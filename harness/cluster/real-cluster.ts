@@ -72,6 +72,6 @@ export abstract class RealCluster<Member extends RealNode> extends NodeGroup<Mem
     const module = this.plan.versions?.[version];
     if (module !== undefined) return module;
     const known = this.versions.join(', ') || 'none';
-    throw new UsageError(`No version ${version} of the program in this cluster; there are ${known}`);
+    throw new UsageError(`No version ${version} of the program in this cluster; the versions are ${known}`);
   }
 }

@@ -41,7 +41,7 @@ function headOf({ target, variant, workload, nodes, concurrency, seed }: Scenari
 }
 
 function generated({ rate, timeLimitMs }: Scenario): string {
-  const pace = rate === undefined ? 'as fast as they go' : `${rate} a second`;
+  const pace = rate === undefined ? 'with no rate limit' : `${rate} per second`;
   return `the workload's operations, ${pace}, until ${timeOf(timeLimitMs)}`;
 }
 

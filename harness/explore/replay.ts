@@ -62,7 +62,7 @@ export interface StoredRun {
 export async function readStoredRun(path: string): Promise<StoredRun> {
   if (!existsSync(path)) {
     throw new UsageError(
-      `there is nothing at ${path}; name the directory of a run, such as store/latest, or a repro.json`,
+      `${path} does not exist; pass a run directory, such as store/latest, or a repro.json`,
     );
   }
   const real = realpathSync(path);
@@ -106,8 +106,8 @@ function pickRequestedFaults({ nemesis, intervalMs, scheduleFile, requires }: Te
 
 function explainOtherRuntime(runtime: string): string {
   return (
-    `it was recorded on ${runtime}: its operations and faults are done again, ` +
-    'but its messages and delays are not on record'
+    `the run was recorded on ${runtime}: its operations and faults are repeated, but its messages and delays ` +
+    'were not recorded and may differ'
   );
 }
 
@@ -146,7 +146,7 @@ export function assertTargetMatches({ file, scenario }: StoredRun, testbed: Test
   const strange = scenario.faults.find(({ plan }) => !families.includes(plan.family));
   if (strange !== undefined) {
     throw new UsageError(
-      `${file}: faults: there is no fault family "${strange.plan.family}"; there are ${families.join(', ')}`,
+      `${file}: faults: unknown fault type "${strange.plan.family}"; expected one of ${families.join(', ')}`,
     );
   }
 }
@@ -166,10 +166,10 @@ export function assertRuntimeSupports(
     const needs = family === undefined ? [] : requiredAbilities(family, plan.kind);
     const lacking = needs.filter((ability) => !runtime.abilities.has(ability));
     if (lacking.length === 0) continue;
-    const where = testbed.target.system === undefined ? 'in the simulator' : 'where it ran';
+    const where = testbed.target.system === undefined ? 'in the simulator' : 'on its original runtime';
     throw new UsageError(
-      `${file}: faults: the ${runtime.name} runtime cannot do ${plan.family}:${plan.kind} here ` +
-        `(it lacks: ${lacking.join(', ')}); leave out --runtime to repeat the run ${where}`,
+      `${file}: faults: the ${runtime.name} runtime cannot inject ${plan.family}:${plan.kind} here (it lacks: ` +
+        `${lacking.join(', ')}); omit --runtime to repeat the run ${where}`,
     );
   }
 }

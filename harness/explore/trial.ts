@@ -117,5 +117,5 @@ function sideOf(node: NodeId, record: FaultRecord | undefined): { readonly side?
 function whySkipped(history: History, family: string, record: FaultRecord | undefined): string | undefined {
   if (record !== undefined) return record.masked === true ? record.evidence : undefined;
   const told = history.findLast(({ process, f }) => process === 'nemesis' && f === `start-${family}`)?.value;
-  return typeof told === 'string' ? told.replace(/^skipped: /, '') : 'it never began';
+  return typeof told === 'string' ? told.replace(/^skipped: /, '') : 'the fault was never injected';
 }

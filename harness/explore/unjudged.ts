@@ -103,7 +103,7 @@ function lowestOf(seeds: readonly string[]): string[] {
 }
 
 function partsOf({ workload, faults }: Attempt): Set<string> {
-  const families = faults.map(({ plan }) => `faults of the family ${plan.family}`);
+  const families = faults.map(({ plan }) => `faults of type ${plan.family}`);
   return new Set([`the workload ${workload}`, ...families]);
 }
 

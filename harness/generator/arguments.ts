@@ -7,7 +7,7 @@ import { UsageError } from '../base/errors.ts';
 /** Throws a UsageError unless `value` is an integer of at least `least`. */
 export function requireCount(what: string, value: number, least: number): void {
   if (!Number.isSafeInteger(value) || value < least) {
-    throw new UsageError(`${what} must be a whole number of at least ${least}, not ${value}.`);
+    throw new UsageError(`${what} must be an integer of at least ${least}, not ${value}.`);
   }
 }
 

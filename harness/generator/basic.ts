@@ -15,16 +15,19 @@ import { Wrapper, fromSteps, OnNextOperation, intercept } from './wrapper.ts';
 /** After this many rejections in a row, a filter is assumed to reject everything. */
 const REJECTIONS_MAX = 10_000;
 
-/** The generator without operations. */
+/** A generator that produces no operations. */
 export const nothing: Generator = fromSteps(() => undefined);
 
 /**
- * A value, or a function that draws one. The function must be pure except for draws from `random`: it can be called
- * more often than its operation is taken.
+ * A value, or a function that picks one at random. The function must have no side effects other than using `random`,
+ * because it can be called several times for one operation.
  */
 export type ValueSource = Json | ((random: Random, context: GeneratorContext) => Json);
 
-/** What a function answers: the next operation, `pending` for "not now", or undefined for "no more". */
+/**
+ * The return value of a `fromFunction` callback: the next operation, `pending` for "not now", or undefined for "no
+ * more".
+ */
 export type FunctionAnswer = Invocation | 'pending' | undefined;
 
 /** A step that invokes the operation now on one of the idle threads. `pending` if none is idle. */
@@ -41,7 +44,8 @@ function invokeNow(
 }
 
 /**
- * One operation, now, on any idle thread. The value is fixed, or drawn when the operation is invoked. Default: null.
+ * Generates one operation immediately, on any idle thread. The value is a constant (default: null), or a function that
+ * picks it at random.
  *
  * @example op('cas', (random) => [random.int(5), random.int(5)])
  */
@@ -54,9 +58,9 @@ export function op(f: string, value: ValueSource = null): Generator {
 }
 
 /**
- * Operations from a function, until the function returns undefined. Its first argument counts the operations taken so
- * far. The function must be pure except for draws from `context.random`: it can be called more often than its
- * operations are taken.
+ * Generates operations by calling a function until it returns undefined. Its first argument is the number of operations
+ * so far. It must have no side effects other than using `context.random`, because it can be called several times for
+ * one operation.
  *
  * @example fromFunction((index) => ({ f: 'add', value: index }))
  */
@@ -74,13 +78,13 @@ export function fromFunction(
 }
 
 /**
- * At most this many operations.
+ * Stops a generator after the given number of operations.
  *
  * @throws UsageError if the limit is not an integer of at least 0.
  * @example limit(3, repeat(op('read')))
  */
 export function limit(operations: number, generator: Generator): Generator {
-  requireCount('The limit of operations', operations, 0);
+  requireCount('The operation count of limit()', operations, 0);
   if (operations === 0) return nothing;
   return new OnNextOperation(generator, ({ operation, next }) => ({
     operation,
@@ -89,7 +93,7 @@ export function limit(operations: number, generator: Generator): Generator {
 }
 
 /**
- * The first operation only.
+ * Stops a generator after its first operation.
  *
  * @example once(mix(op('read'), op('write', 1)))
  */
@@ -122,8 +126,8 @@ class Repeat extends Wrapper {
 }
 
 /**
- * The first operation of a generator again and again, drawn anew each time. Endless, unless `times` is given. `cycle`
- * repeats all operations of a generator.
+ * Repeats the first operation of a generator, with new random values each time. Never ends unless `times` is given. Use
+ * `cycle` to repeat all operations of a generator.
  *
  * @example repeat(op('write', (random) => random.int(5)))
  */
@@ -147,7 +151,7 @@ export function map(change: (operation: PlannedOperation) => Invocation, generat
 }
 
 /**
- * Only the operations that a pure function accepts. The others are skipped.
+ * Keeps only the operations that a pure function accepts. The others are skipped.
  *
  * @throws UsageError, when asked for an operation, if the function rejects 10,000 in a row.
  * @example filter((operation) => operation.f === 'read', mix(repeat(op('read')), repeat(op('write', 1))))
@@ -161,8 +165,8 @@ export function filter(accepts: (operation: PlannedOperation) => boolean, genera
       rest = step.next;
     }
     throw new UsageError(
-      `A generator's filter rejected ${REJECTIONS_MAX} operations in a row: ` +
-        'let it accept some, or limit what it filters.',
+      `A generator's filter rejected ${REJECTIONS_MAX} operations in a row: make the predicate accept some ` +
+        'operations, or wrap the inner generator in limit().',
     );
   });
 }

@@ -43,9 +43,8 @@ function pickWeighted(weights: readonly number[], random: Random): number {
 }
 
 /**
- * Draws one of the generators for each operation, all with the same probability. Generators without more operations
- * drop out. If the drawn generator cannot continue yet, the mix waits for it: so what clients do depends on the seed,
- * and not on timing.
+ * Picks one of the generators at random for each operation, with equal probability. Exhausted generators are removed.
+ * If the picked generator is not ready, the mix waits for it, so the operations depend on the seed and not on timing.
  *
  * @example mix(repeat(op('read')), repeat(op('write', 1)))
  */
@@ -114,7 +113,8 @@ class Any implements Generator {
 }
 
 /**
- * The next operation of whichever generator is ready first. If several are ready at the same time, draws one of them.
+ * Takes the next operation of whichever generator is ready first. If several are ready at the same time, picks one at
+ * random.
  *
  * @example any(delay(1_000, repeat(op('compact'))), stagger(100, repeat(op('read'))))
  */

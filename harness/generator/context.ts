@@ -15,8 +15,8 @@ import type { GeneratorContext, Thread } from './generator.ts';
 
 /**
  * The state of a test's threads: the process that each runs, and which threads are idle. Also counts the operations
- * taken, because the draws depend on that number. Every program that runs a generator keeps one. The threads are the
- * clients 0 to n-1 and the nemesis. At first, client thread n runs process n.
+ * taken, because random values depend on that number. Every program that runs a generator keeps one. The threads are
+ * the clients 0 to n-1 and the nemesis. At first, client thread n runs process n.
  */
 export class Workers {
   readonly threads: readonly Thread[];
@@ -58,7 +58,10 @@ export class Workers {
   occupy(thread: Thread): void {
     const place = this.#free.indexOf(thread);
     if (place === -1)
-      throw new HarnessError(`Thread ${thread} got an operation while it was busy with another.`);
+      throw new HarnessError(
+        `The generator assigned an operation to thread ${thread}, which is still busy. Choose a thread from ` +
+          'context.free.',
+      );
     this.#free = this.#free.toSpliced(place, 1);
     this.#taken++;
   }

@@ -7,7 +7,7 @@ import { fromSteps } from './wrapper.ts';
 import type { Generator, GeneratorContext } from './generator.ts';
 
 /**
- * Builds a generator from the context in which it is first asked. `build` must be pure.
+ * Creates a generator lazily, when its first operation is requested. `build` must be pure.
  *
  * @example defer(({ threads }) => limit(threads.length, repeat(op('read'))))
  */

@@ -12,7 +12,7 @@ import type { Random } from '../base/random.ts';
 /** A worker thread of the test. Client threads are numbered from 0. Each thread runs one process at a time. */
 export type Thread = number | 'nemesis';
 
-/** What a generator can see when it is asked. */
+/** The state of the test that a generator receives. */
 export interface GeneratorContext {
   /** Nanoseconds since the start of the test. */
   readonly time: number;
@@ -22,7 +22,7 @@ export interface GeneratorContext {
   readonly free: readonly Thread[];
   /** The process that the thread runs now. */
   processOf(thread: Thread): ProcessId;
-  /** The source of all random draws. The same position in the test gives the same draws; see the file's header. */
+  /** Seeded random numbers. They depend only on the seed and the number of operations generated so far. */
   readonly random: Random;
   /** The seed of `random`: the test's seed and the path to this generator. */
   readonly seed: string;
@@ -30,17 +30,23 @@ export interface GeneratorContext {
 
 /** An operation to invoke. */
 export interface PlannedOperation {
+  /** The name of the operation, such as `read` or `write`. */
   readonly f: string;
+  /** The argument of the operation, or null if it has none. */
   readonly value: Json;
+  /** The key to operate on, if the workload uses several independent objects. */
   readonly key?: Json;
   /** When to invoke it, in nanoseconds since the start of the test. A time in the past means now. */
   readonly time: number;
+  /** The idle thread that performs the operation. */
   readonly thread: Thread;
 }
 
 /** An operation, and the generator that remains after it is taken. */
 export interface OperationStep {
+  /** The operation to invoke. */
   readonly operation: PlannedOperation;
+  /** The generator of the remaining operations. */
   readonly next: Generator;
 }
 
@@ -49,6 +55,7 @@ export interface OperationStep {
  * event.
  */
 export interface WaitStep {
+  /** The end of the wait, in nanoseconds since the start of the test. */
   readonly until: number;
 }
 
@@ -57,17 +64,19 @@ export interface WaitStep {
  * when they were first asked, and to move on to their next part. `settle` (step.ts) takes these steps.
  */
 export interface ChangeStep {
+  /** The generator that replaces the current one. */
   readonly change: Generator;
 }
 
 /**
- * The answer to "which operation comes next?": an operation, a wait, a change, `pending` for "ask again after the
+ * The return value of `Generator.next`: an operation, a wait, a change, `pending` for "ask again after the
  * next event", or undefined for "no more operations".
  */
 export type Step = undefined | 'pending' | OperationStep | WaitStep | ChangeStep;
 
-/** A generator of operations. Both methods must be pure, except for draws from `context.random`. */
+/** A generator of operations. Both methods must be pure, except for using `context.random`. */
 export interface Generator {
+  /** Returns the next step, without modifying this generator. */
   next(context: GeneratorContext): Step;
   /** The generator after an event: the invocation or completion of an operation, on any thread. */
   update(context: GeneratorContext, event: Operation, thread: Thread): Generator;

@@ -108,7 +108,7 @@ export function onGroups(
 }
 
 /**
- * A copy of the generator for each thread. Each copy sees only its own thread.
+ * Runs a copy of the generator on each thread. Each copy sees only its own thread.
  *
  * @example eachThread(sequence(op('open'), op('close')))
  */
@@ -134,8 +134,8 @@ export function reserve(
   return defer(({ threads }) => {
     if (threads.length < needed) {
       throw new UsageError(
-        `The workload reserves ${needed} threads and there are ${threads.length}: ` +
-          `raise --concurrency to at least ${needed}.`,
+        `The workload reserves ${needed} threads but the test has only ${threads.length}: raise --concurrency ` +
+          `to at least ${needed}.`,
       );
     }
     let start = 0;

@@ -40,7 +40,7 @@ class OnKey extends Wrapper {
 }
 
 /**
- * The generator's operations on this key. Their draws do not depend on other keys.
+ * Sets the key of the generator's operations. Their random values do not depend on other keys.
  *
  * @example onKey('x', repeat(op('read')))
  */
@@ -65,7 +65,7 @@ export function concurrentKeys(
   keys: KeySource,
   generatorFor: (key: Json) => Generator,
 ): Generator {
-  requireCount('The number of threads for a key', threadsPerKey, 1);
+  requireCount('The number of threads per key', threadsPerKey, 1);
   const keyAt = typeof keys === 'function' ? keys : (index: number): Json | undefined => keys[index];
   const refillFrom =
     (index: number): Refill =>

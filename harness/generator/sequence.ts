@@ -34,8 +34,8 @@ class Sequence extends Wrapper {
 }
 
 /**
- * All operations of the first generator, then all of the second, and so on. Operations of one generator may still be
- * running when the next one begins; `phases` waits for them.
+ * Generates all operations of the first generator, then all of the second, and so on. Operations of one generator may
+ * still be running when the next one begins; `phases` waits for them.
  *
  * @example sequence(op('write', 1), op('read'))
  */
@@ -103,7 +103,7 @@ class Cycle extends Wrapper {
 }
 
 /**
- * All operations of a generator again and again, drawn anew each time. Ends after a round without operations.
+ * Repeats all operations of a generator, with new random values each time. Ends after a round without operations.
  *
  * @example cycle(sequence(op('start'), sleep(5_000), op('stop'), sleep(5_000)))
  */
@@ -133,7 +133,7 @@ class FlipFlop implements Generator {
 }
 
 /**
- * One operation of each generator in turn. Ends when the generator whose turn it is has no more operations.
+ * Takes one operation from each generator in turn. Ends when the generator whose turn it is has no more operations.
  *
  * @example flipFlop(repeat(op('write', 1)), repeat(op('read')))
  */

@@ -14,24 +14,27 @@ import { isOperation, settle, timeOf, type Settled } from './step.ts';
 
 /** The outcome of a simulated operation. */
 export interface Outcome {
+  /** `ok` for success, `fail` for failure, or `info` for an unknown outcome. */
   readonly type: Exclude<OperationType, 'invoke'>;
+  /** The result of the operation. */
   readonly value: Json;
   /** Duration in nanoseconds. */
   readonly tookNs: number;
 }
 
 /**
- * A simulated system: returns the outcome of each invocation. It has its own stream of draws, separate from the
+ * A simulated system: returns the outcome of each invocation. It has its own random numbers, separate from the
  * generator's.
  */
 export type Outcomes = (invocation: Operation, random: Random) => Outcome;
 
+/** Options of `simulate`. */
 export interface SimulationOptions {
   /** Number of client threads. Default: 2. */
   readonly clients?: number;
-  /** Seed of the generator's draws. Default: `0`. */
+  /** Seed of the generator's random numbers. Default: `0`. */
   readonly seed?: string;
-  /** Seed of the simulated system's draws. Default: the generator's seed. */
+  /** Seed of the simulated system's random numbers. Default: the generator's seed. */
   readonly outcomeSeed?: string;
   /** The simulation ends after this many invocations. Default: 1,000. */
   readonly operationsMax?: number;
@@ -87,7 +90,8 @@ class Simulation {
         return this.history;
       } else if (step === 'pending') {
         throw new HarnessError(
-          'The generator waits for something to happen while no operation is under way.',
+          'The generator would wait forever: it is pending while no operation is running. Make it return an ' +
+            'operation, or end.',
         );
       } else {
         // No operation completes before `due`, so the generator need not be asked again.

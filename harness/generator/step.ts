@@ -53,15 +53,16 @@ export function updateAll(
   return updated ?? generators;
 }
 
-/** A generator after all its changes, with its next step. */
+/** The result of `settle`: a generator and its next step. */
 export interface Settled {
+  /** The generator after all `ChangeStep`s were applied. */
   readonly generator: Generator;
+  /** The generator's next step. */
   readonly step: Exclude<Step, ChangeStep>;
 }
 
 /**
- * Asks a generator for its next step and takes all changes on the way. Programs that run generators ask through this
- * function.
+ * Returns a generator's next step, applying any `ChangeStep`s first. Use it instead of calling `next` directly.
  *
  * @throws HarnessError if the generator changes for ever.
  */
@@ -73,7 +74,7 @@ export function settle(generator: Generator, context: GeneratorContext): Settled
     current = step.change;
   }
   throw new HarnessError(
-    `The generator changed ${CHANGES_MAX} times in a row at ${context.time} ns without giving an operation: ` +
-      'one of its parts starts afresh again and again.',
+    `The generator changed ${CHANGES_MAX} times in a row at ${context.time} ns without producing an operation. ` +
+      'Look for a nested generator that restarts endlessly.',
   );
 }

@@ -36,7 +36,7 @@ class Stream extends Wrapper {
 }
 
 /**
- * The same generator with its own random draws. They depend only on the test's seed, the label, and the number of
+ * Gives a generator its own random numbers. They depend only on the test's seed, the label, and the number of
  * operations taken from this generator.
  *
  * @example stream('writes', repeat(op('write', (random) => random.int(5))))
@@ -46,7 +46,7 @@ export function stream(label: string | number, generator: Generator): Generator 
 }
 
 /**
- * The same generator with draws from a fixed seed, independent of the test's seed.
+ * Gives a generator random numbers from a fixed seed, independent of the test's seed.
  *
  * @example seeded('always the same', repeat(op('write', (random) => random.int(5))))
  */

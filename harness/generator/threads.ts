@@ -111,6 +111,6 @@ class ProcessLimit extends Wrapper {
  * @example processLimit(20, repeat(op('read')))
  */
 export function processLimit(processes: number, generator: Generator): Generator {
-  requireCount('The limit of processes', processes, 0);
+  requireCount('The process count of processLimit()', processes, 0);
   return new ProcessLimit(generator, processes, new Set());
 }

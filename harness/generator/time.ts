@@ -47,8 +47,8 @@ class Stagger extends Wrapper {
 }
 
 /**
- * Spreads operations over time. The gap between two operations is drawn between 0 and twice the mean, over all
- * threads together. The first operation comes at once. The schedule depends only on the seed: an operation that is
+ * Spreads operations over time. The gap between two operations is picked at random between 0 and twice the mean, over
+ * all threads together. The first operation comes at once. The schedule depends only on the seed: an operation that is
  * late because no thread was idle does not delay the next ones, and the clients catch up.
  *
  * @throws UsageError if the mean is not above zero.
@@ -60,13 +60,13 @@ export function stagger(meanMs: number, generator: Generator): Generator {
 }
 
 /**
- * The average number of operations per second, over all threads together. Spreads operations like `stagger`.
+ * Sets the average number of operations per second, over all threads together. Spreads operations like `stagger`.
  *
  * @throws UsageError if the rate is not above zero.
  * @example rate(50, repeat(op('read')))
  */
 export function rate(perSecond: number, generator: Generator): Generator {
-  requireAmount('The rate, in operations a second,', perSecond, 'above zero');
+  requireAmount('The rate, in operations per second,', perSecond, 'above zero');
   return stagger(1000 / perSecond, generator);
 }
 
@@ -117,8 +117,8 @@ export function withDeadline(
 }
 
 /**
- * Stops the generator after this time, counted from when it is first asked. Operations that are running then may
- * complete.
+ * Stops the generator after this time, counted from the first request for an operation. Operations that are running
+ * then may complete.
  *
  * @example timeLimit(30_000, repeat(op('read')))
  */

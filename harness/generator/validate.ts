@@ -46,8 +46,8 @@ function problemOf(step: Step, context: GeneratorContext): string | undefined {
   if (step === undefined || step === 'pending') return undefined;
   if (!isStep(step))
     return (
-      `The generator answered ${JSON.stringify(step)}, which is no step: ` +
-      'op() and fromFunction() make generators of single operations.'
+      `The generator returned ${JSON.stringify(step)}, which is not a valid step. To generate single ` +
+      'operations, use op() or fromFunction().'
     );
   if (isChange(step)) return undefined;
   if (!isOperation(step))
@@ -56,8 +56,8 @@ function problemOf(step: Step, context: GeneratorContext): string | undefined {
       : `The generator waits until ${step.until}, which is not a time in nanoseconds.`;
   const problem = isGenerator(step.next)
     ? operationProblem(step.operation, context)
-    : 'and no generator of the operations after it: give `next`';
-  return problem && `The generator gave the operation ${JSON.stringify(step.operation)}, ${problem}.`;
+    : 'without a generator for the following operations: set `next`';
+  return problem && `The generator returned the operation ${JSON.stringify(step.operation)}, ${problem}.`;
 }
 
 function isStep(step: unknown): boolean {
@@ -70,13 +70,13 @@ function operationProblem(
   { f, value, time, thread }: PlannedOperation,
   context: GeneratorContext,
 ): string | undefined {
-  if (typeof f !== 'string' || f === '') return 'whose f is not a name';
+  if (typeof f !== 'string' || f === '') return 'whose f is not a function name such as "read"';
   if ((value as unknown) === undefined) return 'which has no value: use null instead';
   if (!Number.isFinite(time)) return 'whose time is not a number of nanoseconds';
   if (context.free.includes(thread)) return undefined;
   return context.threads.includes(thread)
     ? 'whose thread is busy: choose one of context.free'
-    : `whose thread is none of ${context.threads.join(', ')}`;
+    : `whose thread is not one of ${context.threads.join(', ')}`;
 }
 
 export function isGenerator(value: unknown): value is Generator {
@@ -85,10 +85,10 @@ export function isGenerator(value: unknown): value is Generator {
 }
 
 /**
- * The same generator, with a check of each answer.
+ * Wraps a generator and checks that each step it returns is valid.
  *
  * @param explain converts an error of the generator, or of the check, into the error to throw; keeps it by default
- * @throws UsageError, when asked for an operation, that names the operation and its mistake.
+ * @throws UsageError, when asked for an operation, that names the operation and what is wrong with it.
  * @example validate(repeat(op('read')))
  */
 export function validate(generator: Generator, explain: Explain = (error) => error): Generator {

@@ -14,8 +14,8 @@ import type { History, Operation } from './operation.ts';
 export type Validity = true | false | 'unknown';
 
 /**
- * A violation or another finding, explained so that a person can act on it. A title and an explanation are enough. Each
- * further field makes the first screen of a report sharper.
+ * A violation or another finding, explained so that a person can act on it. Only `title` and `explanation` are
+ * required; the other fields add detail to the report.
  */
 export interface Problem {
   /** A few words, such as "Stale read of key 7". */
@@ -24,80 +24,96 @@ export interface Problem {
   readonly explanation: string;
   /** The operations to look at, by their index in the history. */
   readonly operations?: readonly number[];
-  /** Start and end, in nanoseconds since the start of the test. */
+  /** The start and end of the problem, in nanoseconds since the start of the test. */
   readonly window?: readonly [number, number];
   /** One plain sentence: "Read on n5 missed write 5, which had finished 6 ms earlier." Default: the title. */
   readonly sentence?: string;
-  /** Equal for equal problems, which reports group: `stale read`. Default: the title without numbers and values. */
+  /**
+   * The category by which reports group problems, such as `stale read`. Default: the title without numbers and values.
+   */
   readonly kind?: string;
-  /** A message or a place without values, if unrelated bugs can have this kind. Known failures must match it too. */
+  /**
+   * Distinguishes unrelated bugs of the same kind: an error message or code location, without variable values. Known
+   * failures must match it too.
+   */
   readonly origin?: string;
-  /** Set by a run: the node that returned the wrong value had served the right one, and crashed in between. */
+  /** Set by splitbrain if the node returned the right value, crashed, and then returned the wrong one. */
   readonly afterCrash?: true;
   /** How many more problems of this kind the checker found and did not list. Reports add these numbers up. */
   readonly unlisted?: number;
-  /** The object that is concerned. Default: the key that all of `operations` have. */
+  /** The affected key. Default: the key that all of `operations` have. */
   readonly key?: Json;
-  /** The impossible step: the index of its invocation or completion. */
+  /** The history index of the operation that violates the property: its invocation or its completion. */
   readonly culprit?: number;
-  /** What the impossible step should have given, and what it gave, in a few words each. */
+  /** The expected and the actual result of the `culprit` operation, in a few words each. */
   readonly mismatch?: { readonly expected: string; readonly got: string };
-  /** The nodes that acted wrongly. Reports name the faults that struck them. Default: the node of the culprit. */
+  /** The nodes that misbehaved. Reports list the faults injected into them. Default: the node of `culprit`. */
   readonly nodes?: readonly string[];
-  /** Pictures of the evidence, the most telling one first. Default: up to five of `operations` on lanes. */
+  /** Diagrams of the evidence, most important first. Default: a timeline of up to five of `operations`. */
   readonly figures?: readonly Figure[];
+  /** For a linearizability violation: the data for the report's diagram of the attempted order. */
   readonly linearization?: Linearization;
   /** The verdict of another algorithm on the same operations. */
   readonly secondOpinion?: { readonly algorithm: string; readonly valid: Validity };
-  /** The stack of an error, or just `/path/file.ts:12`. A run replaces it by the `place` in the target's own code. */
+  /**
+   * An error's stack trace, or a location such as `/path/file.ts:12`. splitbrain converts it to a `place` in the
+   * target's code.
+   */
   readonly stack?: string;
-  /** The line of code at which the problem showed. Reports print it with the lines around it. */
+  /** The line of code at which the problem was detected. Reports print it with the lines around it. */
   readonly place?: CodePlace;
 }
 
-/** Operations of one function that a checker did not judge. */
+/** Operations with one name that a checker skipped. */
 export interface LeftOut {
+  /** The name of the skipped operations. */
   readonly f: string;
+  /** The number of skipped operations. */
   readonly count: number;
-  /** Whether these operations could change the checker's answer. If so, there is no verdict. */
+  /** Whether these operations could change the verdict. If so, the verdict is `unknown`. */
   readonly matters: boolean;
 }
 
-/** What a checker examined. examined.ts has the rule that turns too little into `unknown`. */
+/** How much a checker examined. A pass with too little evidence becomes `unknown`. */
 export interface Examined {
-  /** How many things the checker compared with its rule. Count only those that could have shown a violation. */
+  /** The number of items checked. Count only those that could have shown a violation. */
   readonly judged: number;
-  /** What these things are, in the plural: `reads`, `log entries`. Default: `operations`. */
+  /** A plural noun for the checked items: `reads`, `log entries`. Default: `operations`. */
   readonly what?: string;
+  /** The operations that the checker skipped. */
   readonly leftOut?: readonly LeftOut[];
-  /** What the user can do if nothing was judged, or if left-out operations matter. One or two sentences. */
+  /** What the user can do if nothing was checked, or if skipped operations matter. One or two sentences. */
   readonly remedy?: string;
   /**
-   * Says which acknowledged writes no final read has tested, with the remedy. A run with final operations then cannot
-   * pass, and neither can its search or suite entry.
+   * A message that says which acknowledged writes were never read back, and how to fix that. A run with final
+   * operations then cannot pass, and neither can its search or suite entry.
    */
   readonly unread?: string;
 }
 
 /** The result of a check. */
 export interface Verdict {
+  /** `true` for a pass, `false` for a violation, or `'unknown'` if the checker could not decide. */
   readonly valid: Validity;
   /** One sentence: what was checked, and the result. */
   readonly summary: string;
+  /** The violations and other findings to show in the report. */
   readonly problems: readonly Problem[];
-  /** The evidence for a pass. Every stock checker gives it. Without it, a verdict is taken as it is. */
+  /** The evidence for a pass. Every built-in checker sets it. If omitted, the verdict is accepted unchanged. */
   readonly examined?: Examined;
-  /** Evidence for machines. Each checker defines its own shape. */
+  /** Machine-readable details. Each checker defines its own shape. */
   readonly details?: JsonObject;
 }
 
-/** An entry of a node's log: an event with its fields (`NodeLog` in harness/node/program.ts writes it). */
+/** An entry in a node's log, as written through `NodeContext.log`. */
 export interface LogEntry {
   /** Milliseconds since the epoch by the node's own wall clock, which may be wrong. */
   readonly time: number;
+  /** The severity of the entry. */
   readonly level: 'debug' | 'info' | 'warn' | 'error';
   /** A fixed name for what happened, such as `became-leader`. */
   readonly event: string;
+  /** The fields that were logged with the event. */
   readonly [field: string]: Json;
 }
 
@@ -105,11 +121,14 @@ export interface LogEntry {
 export interface CheckContext {
   /** Each node's log in order, by node. Empty when a history file is checked on its own. */
   readonly logs: Readonly<Record<string, readonly LogEntry[]>>;
-  /** Milliseconds since the epoch at time 0 of the history, if known. It places log entries among operations. */
+  /**
+   * Milliseconds since the epoch at time 0 of the history, if known. Use it to compare the times of log entries and
+   * operations.
+   */
   readonly startedMs?: number | undefined;
   /** The names of the target's `invariants` that the harness tested during the run. */
   readonly watched?: readonly string[] | undefined;
-  /** Time limit in milliseconds. A checker should stop by itself before then and answer `unknown`. */
+  /** Time limit in milliseconds. A checker should stop by itself before then and return `unknown`. */
   readonly timeoutMs: number;
 }
 
@@ -117,7 +136,7 @@ export interface CheckContext {
 export interface Violation {
   /** Index of the last entry of the shortest prefix that violates the property. */
   readonly index: number;
-  /** The object that is concerned, if the history has several. */
+  /** The affected key, if the history has several. */
   readonly key?: Json;
 }
 
@@ -130,7 +149,7 @@ export interface OnlineCheck {
 }
 
 /**
- * A check with a name. `check` is the only part that every checker needs.
+ * A named check of a history. Only `name` and `check` are required.
  *
  * @example
  *   const noFailures: Checker = {
@@ -145,14 +164,15 @@ export interface Checker {
   /** The name in results, in claims and on the command line: `linearizable`, `election-safety`, … */
   readonly name: string;
   /**
-   * Whether this history has anything to check. If not, the run leaves the checker out and reports its claims as
-   * untested. Without this method, the checker always applies.
+   * Whether this history has anything to check. If not, the run skips the checker and reports its claims as not tested.
+   * Without this method, the checker always applies.
    */
   applies?(history: History, logs?: CheckContext['logs'], watched?: CheckContext['watched']): boolean;
+  /** Checks the history and returns the verdict. */
   check(history: History, context: CheckContext): Verdict | Promise<Verdict>;
   /**
-   * True if a violation in the beginning of a run remains one, whatever follows. The checker can then fail a run that
-   * was killed before its final operations, or whose logs are incomplete. `online` implies it.
+   * True if a violation in a prefix of the history is always a violation of the whole history. The checker can then
+   * fail a run that was killed before its final operations, or whose logs are incomplete. `online` implies it.
    */
   readonly prefixClosed?: boolean;
   /**

@@ -6,13 +6,15 @@ import { printable } from '../base/words.ts';
 
 /** A line of a target's code. Lines and columns count from 1. */
 export interface CodePlace {
-  /** Relative to the directory in which the command ran. Absolute if the file lies elsewhere. */
+  /** The file's path, relative to the command's working directory, or absolute if the file is outside it. */
   readonly file: string;
+  /** The line number, starting at 1. */
   readonly line: number;
+  /** The column number, starting at 1. */
   readonly column?: number;
-  /** The name of the function around the line. */
+  /** The name of the enclosing function. */
   readonly function?: string;
-  /** The line with a few of its neighbours. Absent if the file could not be read as the run saw it. */
+  /** The line and a few surrounding lines. Absent if the version of the file that ran could not be read. */
   readonly source?: { readonly firstLine: number; readonly lines: readonly string[] };
 }
 

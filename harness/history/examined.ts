@@ -10,7 +10,8 @@ import type { Examined, LeftOut, Verdict } from './checker.ts';
 const NAMED_MAX = 8;
 const USUAL_REMEDY = {
   none: 'Make sure that the operations which this checker reads succeed: run longer, or with fewer faults.',
-  leftOut: 'Give these operations names that the checker knows, or choose a checker that knows them.',
+  leftOut:
+    'Rename these operations to names that the checker supports, or choose a checker that supports them.',
 };
 
 /** Turns a verdict with too little evidence into `unknown`. A second call changes nothing. */
@@ -19,11 +20,11 @@ export function requireEvidence(verdict: Verdict): Verdict {
   if (examined === undefined || valid === 'unknown') return verdict;
   const missed = examined.leftOut?.filter(({ matters }) => matters) ?? [];
   if (missed.length > 0) {
-    const why = `Operations that could change the answer were left out: ${leftOutWords(missed)}.`;
+    const why = `The checker skipped operations that could change the verdict: ${leftOutWords(missed)}.`;
     return withheld(verdict, 'Operations were left out', why, examined.remedy ?? USUAL_REMEDY.leftOut);
   }
   if (!valid || examined.judged > 0) return verdict;
-  const why = `There were no ${examined.what ?? 'operations'} to judge.`;
+  const why = `There were no ${examined.what ?? 'operations'} to check.`;
   return withheld(verdict, 'Nothing was judged', why, examined.remedy ?? USUAL_REMEDY.none);
 }
 

@@ -8,25 +8,28 @@ import { callWords, nodeOf } from './words.ts';
 /** A point in time: nanoseconds since the start of the test, or the `time` of a log entry on its node's own clock. */
 export type Moment = number | { readonly logged: number };
 
-/** A bar on a lane, or an event if it has no `to`. */
+/** A bar on a timeline, or a single event if it has no `to`. */
 export interface Mark {
+  /** The start of the bar, or the time of the event. */
   readonly from: Moment;
-  /** `open`: it has no known end. */
+  /** The end of the bar, or `open` if the end is unknown. */
   readonly to?: Moment | 'open';
   /** A few words: `write 5`, `holds, token 7`, `prepared`. */
   readonly label: string;
   /**
-   * `wrong`: the impossible step, or a side of the contradiction. `unsure`: its outcome is unknown. `refused`: it had
-   * no effect. `state`: no action, but what was in force. Default: an action that took effect.
+   * The style of the mark. `wrong`: part of the violation. `unsure`: the outcome is unknown. `refused`: it had no
+   * effect. `state`: a state instead of an action. Default: an action that took effect.
    */
   readonly look?: 'wrong' | 'unsure' | 'refused' | 'state';
 }
 
-/** What one client, node or object did. */
+/** One row of a timeline, which shows what a client, node or object did. */
 export interface Lane {
+  /** The label of the row. */
   readonly name: string;
   /** The node that the lane stands for. Reports mark its crashes and other faults. */
   readonly node?: string;
+  /** The bars and events in the row. */
   readonly marks: readonly Mark[];
 }
 
@@ -63,6 +66,7 @@ export interface TableFigure {
   readonly rows: readonly (readonly Cell[])[];
 }
 
+/** A diagram that explains a problem in the report: a timeline, a cycle or a table. */
 export type Figure = LanesFigure | RingFigure | TableFigure;
 
 /** An order that the model allows, up to the impossible step. Operations are indices of invocations. */

@@ -25,6 +25,7 @@ export interface Operation {
   readonly index: number;
   /** Nanoseconds since the start of the test, on one monotonic clock. */
   readonly time: number;
+  /** The number of the client process that performed the operation, or `nemesis` for a fault. */
   readonly process: ProcessId;
   /**
    * `invoke`: the operation begins. `ok`: it took effect. `fail`: it certainly did not and will not take effect.
@@ -32,7 +33,7 @@ export interface Operation {
    * `info`.
    */
   readonly type: OperationType;
-  /** The function: `read`, `write`, `cas`, `start-partition`, … */
+  /** The name of the operation: `read`, `write`, `cas`, `start-partition`, … */
   readonly f: string;
   /** The argument of an `invoke`, the result of an `ok`. For `cas`, the pair `[expected, next]`. */
   readonly value: Json;
@@ -76,7 +77,9 @@ export function precedes(completion: Operation, invoke: Operation): boolean {
 
 /** An invocation with its completion. A missing completion means the same as `info`. */
 export interface Call {
+  /** The entry that started the operation. */
   readonly invoke: Operation;
+  /** The `ok`, `fail` or `info` entry, or undefined if the operation never completed. */
   readonly completion: Operation | undefined;
 }
 

@@ -90,7 +90,10 @@ export class Processes {
     }
     if (open.f !== operation.f) {
       const where = `${this.#unit} ${state.openPlace}`;
-      return this.#violation(operation, `but invoked ${open.f} at ${where}: expected a completion of that`);
+      return this.#violation(
+        operation,
+        `but invoked ${open.f} at ${where}: expected a completion of that operation`,
+      );
     }
     return undefined;
   }

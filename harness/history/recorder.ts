@@ -97,7 +97,7 @@ export function openRecorder(path: string): Recorder {
   }
   if (fstatSync(file).size > 0) {
     closeSync(file);
-    throw new HarnessError(`cannot record to ${path}: it already holds a history; name a new file`);
+    throw new HarnessError(`cannot record to ${path}: it already contains a history; choose a new file`);
   }
   return recordTo(path, { write: (bytes) => writeSync(file, bytes), close: () => closeSync(file) });
 }
@@ -119,7 +119,7 @@ const ADVICE: Readonly<Record<string, string | undefined>> = {
   ENOSPC: 'the disk is full; free some space, or record to another disk',
   EDQUOT: 'the disk quota is used up; free some space, or record to another disk',
   ENOENT: 'its directory does not exist; create it first',
-  EACCES: 'permission denied; record to a place that this user may write',
+  EACCES: 'permission denied; record to a writable directory',
   EISDIR: 'it is a directory; name a file',
 };
 

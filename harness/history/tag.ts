@@ -4,7 +4,7 @@
  * refuse that.
  */
 
-/** A name that only the compiler sees, with a type as its content. */
+/** Attaches a name and a type to another type for compile-time checks. It does not exist at run time. */
 export type Tag<Name extends string, Content = never> = { readonly [Each in Name as `is ${Each}`]?: Content };
 
 /** The names in the tags of a type, or `string` if it has none. */
@@ -16,5 +16,5 @@ export type TagsOf<T> = T extends unknown
 
 type Unprefixed<Key> = Key extends `is ${infer Name}` ? Name : never;
 
-/** For the type of a checker: `Checker & Named<'fencing'>`. A copy with another name loses the tag. */
+/** Records a checker's name in its type, as in `Checker & Named<'fencing'>`. A copy with another name loses the tag. */
 export type Named<Name extends string> = { readonly name: string & Tag<Name> };

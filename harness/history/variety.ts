@@ -25,7 +25,10 @@ export function varietyOf({ habits, options = {}, rarePaths = 0, settings }: Var
   return [
     ...about('habit', habits === undefined ? [] : habitWords(habits)),
     ...about('options', values.length === 0 ? [] : [values.join(', ')]),
-    ...about('rare paths', rarePaths === 0 ? [] : [`${percent(rarePaths)} of the rare paths are open`]),
+    ...about(
+      'rare paths',
+      rarePaths === 0 ? [] : [`${percent(rarePaths)} of the code paths marked with rarely() are enabled`],
+    ),
     ...about('late messages', late.filter(isJsonObject).map(lateWords)),
   ];
 }
@@ -33,11 +36,12 @@ export function varietyOf({ habits, options = {}, rarePaths = 0, settings }: Var
 function habitWords({ contention, keyLife, mixMs, bursts, crowd, impatience }: Habits): string[] {
   const slowMs = crowd?.slowMs ?? 0;
   return [
-    contention !== undefined && `ask for ${contention} times the usual number of clients on a key`,
-    keyLife !== undefined && `ask for ${keyLife} times the usual number of operations on a key`,
-    mixMs !== undefined && `neglect some functions, and choose them anew every ${formatDuration(mixMs)}`,
+    contention !== undefined && `use ${contention} times the usual number of clients per key`,
+    keyLife !== undefined && `use ${keyLife} times the usual number of operations per key`,
+    mixMs !== undefined &&
+      `use some operation types less often, and pick those types again every ${formatDuration(mixMs)}`,
     bursts &&
-      `work for ${formatDuration(bursts.workMs)} and rest for ${formatDuration(bursts.restMs)}, in turn`,
+      `repeatedly work for ${formatDuration(bursts.workMs)}, then pause for ${formatDuration(bursts.restMs)}`,
     crowd &&
       `mostly prefer ${crowd.node}${slowMs > 0 ? `, over a link that adds up to ${slowMs} ms each way` : ''}`,
     impatience &&

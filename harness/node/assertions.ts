@@ -30,8 +30,8 @@ const DETAILS_MAX = 2000;
 let ofRunningNode: () => NodeAssertions | undefined = () => undefined;
 
 /**
- * States an invariant of a node: a false condition fails the run, and the report names the moment and this line. The
- * node goes on, so no `catch` can hide the failure. Anywhere but in a node under test, it throws.
+ * Asserts an invariant in a node program. A false condition fails the run, and the report shows the time and this line.
+ * In a node under test it does not throw, so no `catch` can hide the failure. Anywhere else, a false condition throws.
  *
  * @example always(applied <= committed, 'only committed entries are applied')
  */
@@ -43,8 +43,8 @@ export function always(condition: boolean, name: string, details?: JsonObject): 
 }
 
 /**
- * Names a state that tests should reach: a search lists it if its condition was true in no run. Write the name as a
- * plain string, so that a search can also list a call that never ran.
+ * Declares a state that tests should reach: a search lists it if its condition was true in no run. Write the name as a
+ * string literal, so that a search can also list a call that never ran.
  *
  * @example sometimes(offset > 0, 'a snapshot arrives in pieces')
  */
@@ -53,9 +53,9 @@ export function sometimes(condition: boolean, name: string): void {
 }
 
 /**
- * Whether to take a rare but legal path, such as an early compaction. Some runs of a search open this point by their
- * seed, and it is then often true. Anywhere else it is false. Nodes get different answers, so keep it out of
- * replicated state machines.
+ * Returns whether to take a rare but valid code path, such as an early compaction. Some runs of `splitbrain explore`
+ * enable the path, depending on their seed, and it then often returns true. Otherwise it returns false. Nodes get
+ * different results, so do not use it in replicated state machines.
  *
  * @example if (log.length > LIMIT || rarely('compact early')) compact();
  */

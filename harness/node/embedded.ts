@@ -21,12 +21,13 @@ import { hasFunctions, isProgram, startProgram } from './start.ts';
 
 /** Where and how `startNode` runs a node. */
 export interface NodeSettings {
+  /** The name of this node. It must be a key of `nodes`. */
   readonly id: NodeId;
   /** Where each node of the cluster, this one included, listens for the others: `{ n1: '10.0.0.1:7000', … }`. */
   readonly nodes: Readonly<Record<NodeId, string>>;
   /** The port for clients, on the same host. Neither port has authentication or encryption. */
   readonly clientPort: number;
-  /** Holds the node's durable files. It is locked while the node runs, so give each node its own. */
+  /** The directory for the node's durable files. It is locked while the node runs, so give each node its own. */
   readonly directory: string;
   /** The nodes that are not members at first. */
   readonly spares?: readonly NodeId[];
@@ -40,16 +41,21 @@ export interface NodeSettings {
 export interface EmbeddedNode {
   /** The address for clients, such as `http://127.0.0.1:41001`. */
   readonly address: string;
-  /** Ends the node as a crash would. It can start again on the same directory. */
+  /** Stops the node as a crash would. It can start again on the same directory. */
   stop(): Promise<void>;
 }
 
-/** Starts a node inside this process. An error that the program does not catch is an uncaught exception of yours. */
+/**
+ * Starts a node inside this process. An error that the program does not catch is an uncaught exception in your process.
+ */
 export async function startNode(program: NodeProgram, settings: NodeSettings): Promise<EmbeddedNode> {
   const { id, nodes, clientPort, directory, spares = [], options = {} } = settings;
   if (!isProgram(program)) throw new UsageError('expected a node program, such as raftNode(machine) returns');
   if (hasFunctions(program))
-    throw new UsageError('a program with functions needs a process of its own: start it with splitbrain up');
+    throw new UsageError(
+      'startNode() does not support a node program that has `functions`: start it in its own process with ' +
+        'splitbrain up',
+    );
   if (!Object.hasOwn(nodes, id)) throw new UsageError(`nodes: expected an address for ${id} itself`);
   // With 0, the system would choose a port, and the node's address would not name it.
   if (!(clientPort > 0)) throw new UsageError(`clientPort: expected 1 to 65535, got ${clientPort}`);

@@ -121,7 +121,7 @@ const parseAmbush = object<NonNullable<FaultState['ambush']>>({
   later: number(0),
   except: optional(textList()),
   torn: (value) => value === true,
-  seed: matching('a text', (value) => typeof value === 'string'),
+  seed: matching('a string', (value) => typeof value === 'string'),
 });
 
 const parseState = object<FaultState>(

@@ -42,7 +42,9 @@ export interface NodeNetwork {
 
 /** A part of a file, in bytes. */
 export interface ByteRange {
+  /** The position of the first byte, starting at 0. */
   readonly offset: number;
+  /** The number of bytes. */
   readonly length: number;
 }
 
@@ -74,33 +76,39 @@ export interface NodeDisk {
 
 /** The node's structured log, with one JSON entry per line. `event` is a fixed name such as `became-leader`. */
 export interface NodeLog {
+  /** Logs an event at level `debug`. */
   debug(event: string, fields?: JsonObject): void;
+  /** Logs an event at level `info`. */
   info(event: string, fields?: JsonObject): void;
+  /** Logs an event at level `warn`. */
   warn(event: string, fields?: JsonObject): void;
+  /** Logs an event at level `error`. */
   error(event: string, fields?: JsonObject): void;
 }
 
 /**
- * Handles a client request. It receives the body of `POST /<name>` and returns the body of the answer. Throw a
+ * Handles a client request. It receives the body of `POST /<name>` and returns the body of the response. Throw a
  * `Refusal` if the request certainly had no effect and will have none. After any other error, the outcome is unknown.
  */
 export type RequestHandler = (body: JsonObject) => Json | Promise<Json>;
 
 /** The client port. It speaks HTTP and JSON, so `curl -d '{"key":"x"}' http://127.0.0.1:PORT/read` works. */
 export interface NodeClients {
-  /** Sets the handlers by name. Earlier requests are refused. */
+  /** Sets the handlers by name. Earlier requests are rejected. */
   serve(handlers: Readonly<Record<string, RequestHandler>>): void;
 }
 
 /** The input or the result of a function that runs outside the event loop. It is passed as a copy. */
 export interface FunctionData {
+  /** The JSON data. */
   readonly value: Json;
+  /** Binary data that accompanies `value`. */
   readonly blocks?: readonly Uint8Array[];
 }
 
 /** What a function can use while it runs. */
 export interface FunctionScope {
-  /** Counts a unit of work, such as a record. If the function fails, the count tells how far it got. */
+  /** Counts a unit of work, such as a record. If the function fails, the count shows how far it got. */
   readonly step: () => void;
   /** A cache that the node's functions share between calls. It can be empty at any call. */
   readonly memory: Map<string, unknown>;
@@ -112,6 +120,7 @@ export interface FunctionScope {
  */
 export type NodeFunction = (input: FunctionData, scope: FunctionScope) => FunctionData;
 
+/** The result of `NodeContext.functions.run`: the function's return value, or the reason why it failed. */
 export type FunctionOutcome =
   | ({ readonly kind: 'returned' } & FunctionData)
   | {
@@ -125,7 +134,7 @@ export type FunctionOutcome =
 /** Runs the program's `functions`, one at a time. The node keeps serving meanwhile, even if a function hangs. */
 export interface NodeFunctions {
   /**
-   * Never rejects. The deadline counts processor time, so that a paused node or a busy machine does not make a
+   * Never rejects. The deadline counts CPU time, so that a paused node or a busy machine does not make a
    * function miss it. A call without a deadline (`Infinity`) is cheaper, because no thread has to watch it.
    */
   run(name: string, input: FunctionData, deadlineMs: number): Promise<FunctionOutcome>;
@@ -133,6 +142,7 @@ export interface NodeFunctions {
 
 /** Everything that a node program can use. */
 export interface NodeContext {
+  /** The name of this node. */
   readonly id: NodeId;
   /** All other nodes of the cluster. */
   readonly peers: readonly NodeId[];
@@ -141,14 +151,21 @@ export interface NodeContext {
    * change have spares.
    */
   readonly spares: readonly NodeId[];
+  /** The wall clock and the monotonic clock. Use them instead of `Date.now` and `performance.now`. */
   readonly clock: NodeClock;
+  /** Schedules callbacks. Use it instead of `setTimeout`. */
   readonly timers: NodeTimers;
+  /** A seeded random number generator. Use it instead of `Math.random`. */
   readonly random: Random;
+  /** Sends messages to other nodes and receives theirs. */
   readonly network: NodeNetwork;
+  /** The node's files. Synced data survives a crash. */
   readonly disk: NodeDisk;
+  /** The node's structured log, which checkers and reports read. */
   readonly log: NodeLog;
+  /** Registers the handlers for client requests. */
   readonly clients: NodeClients;
-  /** Present if the program has `functions`. */
+  /** Runs the program's `functions` outside the event loop. Absent if the program has none. */
   readonly functions?: NodeFunctions;
   /** Settings from the target, the same on every node. */
   readonly options: JsonObject;
@@ -161,14 +178,17 @@ export interface NodeContext {
 
 /** What a running node reports about itself, through `GET /_/status`. The nemesis uses it to find leaders. */
 export interface NodeStatus {
-  /** The nemesis can aim faults at `leader` and `primary`. */
+  /** The node's current role. The nemesis can aim faults at `leader` and `primary`. */
   readonly role?: string;
   /** Term, ballot or epoch of that role. If several nodes claim to be the leader, the highest epoch counts. */
   readonly epoch?: number;
+  /** Any other state, for example for the target's `invariants`. */
   readonly [field: string]: Json | undefined;
 }
 
+/** The object that a node program's `start` returns. */
 export interface RunningNode {
+  /** Returns the node's current role and state. */
   status(): NodeStatus;
 }
 
@@ -191,7 +211,7 @@ export interface RunningNode {
  *   };
  */
 export interface NodeProgram {
-  /** Recovers from the disk and starts to serve. The node is up when the result resolves. */
+  /** Recovers from the disk and starts handling requests. The node is up when the result resolves. */
   start(context: NodeContext): RunningNode | Promise<RunningNode>;
   /** Code that takes long or may never end, by name. `NodeContext.functions` runs it. */
   readonly functions?: Readonly<Record<string, NodeFunction>>;

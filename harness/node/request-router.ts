@@ -92,7 +92,7 @@ class NoAnswer extends TypeError {
   constructor(path: string, answer: unknown, handler: RequestHandler) {
     const what = `the handler '${path}' gave ${describeValue(answer)}`;
     super(`${what}, which is no JSON`);
-    this.mistake = `${what}${atFunction(handler)}, which is no JSON: return null where there is nothing to say`;
+    this.mistake = `${what}${atFunction(handler)}, which is not a JSON value: return null for an empty response`;
   }
 }
 
@@ -166,8 +166,8 @@ export class RequestRouter implements NodeClients {
     const served = this.#handlers === undefined ? 'nothing' : `only ${this.names.join(', ')}`;
     const place = atFunction(known ?? Reflect.get(program, 'status'));
     return (
-      `the nodes have no handler '${name}' and serve ${served}${place}: ` +
-      `give clients.serve({ … }) a handler of this name, or have the client ask for another`
+      `the nodes have no handler '${name}' and serve ${served}${place}: add the handler to clients.serve({ … ` +
+      '}), or change the name that the client calls'
     );
   }
 

@@ -18,7 +18,10 @@ export function matching<T>(expected: string, isValid: (value: unknown) => boole
   };
 }
 
-export const nonEmptyText = matching<string>('a text', (value) => typeof value === 'string' && value !== '');
+export const nonEmptyText = matching<string>(
+  'a string',
+  (value) => typeof value === 'string' && value !== '',
+);
 export const anyObject = matching<JsonObject>('an object', isJsonObject);
 
 export function number(min = -Infinity, max = Infinity): Parser<number> {
@@ -33,7 +36,7 @@ export function number(min = -Infinity, max = Infinity): Parser<number> {
 export function textList<T extends string>(choices?: readonly T[]): Parser<T[]> {
   const isValid = (item: T): boolean => choices?.includes(item) ?? typeof item === 'string';
   return matching(
-    `a list of ${choices?.join(', ') ?? 'texts'}`,
+    `a list of ${choices?.join(', ') ?? 'strings'}`,
     (value) => Array.isArray(value) && value.every(isValid),
   );
 }

@@ -8,7 +8,7 @@ import { atFunction, describeValue } from '../base/mistake.ts';
 import type { NodeContext, NodeProgram, RunningNode } from './program.ts';
 
 const FORM = "a node program is a module with 'export const node: NodeProgram = { start(context) { … } }'";
-const REMEDY = "return { status: () => ({ role: 'leader' }) } from it once the node can serve";
+const REMEDY = "return { status: () => ({ role: 'leader' }) } from start() once the node is ready";
 
 /** The program that a module exports. Throws a UsageError if there is none. */
 export function programIn(exports: Readonly<Record<string, unknown>>, module: string): NodeProgram {
@@ -36,7 +36,7 @@ export function hasFunctions(program: unknown): boolean {
 
 /** The message about a program that takes too long to start. */
 export function unstartedWords(program: NodeProgram): string {
-  return `start() has not come to its end${atStart(program)}: ${REMEDY}, and leave what goes on for ever to timers`;
+  return `start() has not returned${atStart(program)}: ${REMEDY}, and use timers for work that never ends`;
 }
 
 function atStart(program: NodeProgram): string {

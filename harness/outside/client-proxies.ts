@@ -24,11 +24,12 @@ import type { ClientWatch } from './sockets.ts';
 /** Other protocols keep state in a connection: a copy on a new one could miss its login, database or transaction. */
 const HTTP_REQUEST = /^[A-Z]+ \S+ HTTP\/1\.[01]\r\n/;
 
-const DIAL_REACH = 'let the driver dial only `reach`; `nodes` has it beside each `advertised` address';
+const DIAL_REACH =
+  'make the driver connect only to `reach` addresses; `nodes` lists one for each `advertised` address';
 
 /** Adds the ability that every runtime of an `OutsideCluster` has. */
 export function withClientProxies(runtime: Runtime): Runtime {
-  const way = emulated('a proxy in front of each address that clients dial');
+  const way = emulated('a proxy in front of each address that clients connect to');
   return { ...runtime, abilities: new Map([...runtime.abilities, ['client-proxy', way]]) };
 }
 
@@ -159,10 +160,12 @@ export class ClientProxies implements ClientTroubles {
         ...(own.published ?? []),
       ].find((address) => this.#watch.dialled.has(address.replace(/[[\]]/g, '')));
       if (direct !== undefined && nodes.includes(node))
-        return `a client dialled ${node} at ${direct}, past the proxy: ${DIAL_REACH}`;
+        return `a client connected to ${node} at ${direct}, bypassing the proxy that injects faults: ${DIAL_REACH}`;
     }
-    if (this.#watch.hasSucceeded && !this.#wasAsked) return `no request has passed a proxy: ${DIAL_REACH}`;
-    if (unfit > 0 && requests === 0) return 'only plain HTTP/1 can be sent twice: use clients:drop+cut';
+    if (this.#watch.hasSucceeded && !this.#wasAsked)
+      return `no request went through the proxies that inject faults: ${DIAL_REACH}`;
+    if (unfit > 0 && requests === 0)
+      return 'only unencrypted HTTP/1 requests can be duplicated: use clients:drop+cut';
     return undefined;
   }
 }

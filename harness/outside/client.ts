@@ -21,7 +21,7 @@ import { type Access, type ClientSockets, NeverSent } from '../cluster/access.ts
 /** Timeout of `disconnect`, after which the client's sockets are destroyed. */
 const CLOSE_MS = 1000;
 
-/** What `connect` gets: the client's node, and the client's own name, time and randomness. */
+/** The argument of `connect`: access to the client's node, and the client's name, clock and random number generator. */
 export type Session<Port extends string = string> = Access<Port> &
   Pick<ClientContext, 'process' | 'session' | 'random'> & {
     /** Identifies the run. Use it as the key of a WeakMap with state that its clients share. */
@@ -30,7 +30,7 @@ export type Session<Port extends string = string> = Access<Port> &
     readonly sleep: (ms: number) => Promise<void>;
   };
 
-/** What the function of an operation gets. */
+/** The argument of a client function: the operation's key and value, the connection, and access to the node. */
 export type Call<Value = Json, Connection = unknown, Port extends string = string> = Session<Port> & {
   /** The operation's key as a text. On a running cluster, it begins with the id of the run. */
   readonly key: string;
@@ -40,25 +40,32 @@ export type Call<Value = Json, Connection = unknown, Port extends string = strin
 };
 
 /**
- * The function of an operation. It is declared as a method, so that it may name the type of its value:
+ * A client function that performs one operation. It is declared as a method, so that it may name the type of its value:
  * `({ value }: Call<number>) => …`.
  */
 export type Perform<Value, Connection, Port extends string> = {
   perform(call: Call<Value, Connection, Port>): unknown;
 }['perform'];
 
-/** Functions by the name of the operation. Each returns the operation's value, or nothing to keep the given one. */
+/**
+ * A client as one function per operation name. Each returns the operation's result, or nothing to keep its argument as
+ * the result.
+ */
 export interface Operations<Connection = unknown, Port extends string = string> {
-  /** Never exists. It tells the compiler that an object with a spread of these may have any function. */
+  /**
+   * Internal: never set this field. It tells the compiler that an object with a spread of these may have any function.
+   */
   readonly 'is open'?: never;
-  /** Returns whether the comparison succeeded. */
+  /** Performs a compare-and-set, and returns whether the comparison succeeded. */
   readonly cas?: Perform<readonly [expected: Json, next: Json], Connection, Port>;
+  /** Performs the operation with this name. */
   readonly [f: string]: Perform<Json, Connection, Port> | undefined;
 }
 
 export interface Driver<Connection = unknown, Port extends string = string> {
   /** Opens a driver's connection before a client's first operation. It must not change the system's data. */
   connect?(this: void, session: Session<Port>): Connection | Promise<Connection>;
+  /** Closes a connection that `connect` opened. */
   disconnect?(this: void, connection: Connection): unknown;
 }
 
@@ -93,7 +100,7 @@ class OperationsClient implements Client {
 
   constructor(operations: Operations, driver: Driver, context: ClientContext, results?: ResultValidator) {
     if (context.outside === undefined)
-      throw new TypeError('`client: { … }` needs a system made by service, compose or running');
+      throw new TypeError('`client: { … }` needs a system created by service(), compose() or running()');
     this.#operations = operations;
     this.#driver = driver;
     this.#context = context;

@@ -28,18 +28,19 @@ export async function tryClock(
   await clocks?.skew(node, {});
   if (!(Math.abs(aheadMs - OFFSET_MS) < OFFSET_MS / 2))
     throw new UsageError(
-      `the fault clock does not reach the program of ${node}: its clock was set ${OFFSET_MS} ms ahead, ` +
-        `and system.clock was ${aheadMs} ms ahead; leave this fault out`,
+      `the clock fault has no effect on the program of ${node}: its clock was set ${OFFSET_MS} ms ahead, but ` +
+        `system.clock was ${aheadMs} ms ahead; remove clock from --nemesis`,
     );
   if (readings.every((ms) => ms % 1000 === 0))
     throw new UsageError(
-      'system.clock must tell milliseconds: whole seconds cannot confirm a small error of a clock',
+      'system.clock must return the time with millisecond precision: whole seconds cannot confirm a small clock skew',
     );
 }
 
 export function notUnderFaketime(flaw: string): UsageError {
   return new UsageError(
-    `${flaw}\nFor the fault clock, the program runs under libfaketime, with which some programs hang or do not start ` +
-      '(jemalloc, as in Redis; musl, as in Alpine). If it starts without this fault, leave the fault out.',
+    `${flaw}\nFor the clock fault, the program runs under libfaketime, with which some programs hang or do not ` +
+      'start (jemalloc, as in Redis; musl, as in Alpine). If it starts without this fault, remove clock from ' +
+      '--nemesis.',
   );
 }

@@ -68,7 +68,7 @@ export class OutsideCluster implements Cluster {
   readonly #noteUnawaited = (error: unknown): void => {
     this.#notes.set(
       'await',
-      `A promise was rejected, and the target may lack an await: ${describeThrown(error)}`,
+      `Unhandled promise rejection; the target may be missing an await: ${describeThrown(error)}`,
     );
   };
 
@@ -241,7 +241,10 @@ export class OutsideCluster implements Cluster {
 
   async #status(node: NodeId, timeoutMs: number): Promise<JsonObject> {
     if (this.#protocol.leads === undefined) {
-      this.#notes.set('leads', 'Faults at the leader were skipped, because the system has no `leads`.');
+      this.#notes.set(
+        'leads',
+        'Faults aimed at the leader were skipped, because the system has no `leads` function to identify the leader.',
+      );
       return {};
     }
     const leads = await this.#ask(this.#protocol.leads, node, timeoutMs);
@@ -301,7 +304,7 @@ export class OutsideCluster implements Cluster {
 
   async #endedWords(node: NodeId): Promise<string> {
     const ending = await this.#deployment.ending(node);
-    return `the program of ${node} has ended (${ending}). ${this.#log(node).lastWords()}`;
+    return `the program of ${node} exited (${ending}). ${this.#log(node).lastWords()}`;
   }
 
   #log(node: NodeId): OutputLog {

@@ -12,11 +12,14 @@ export interface Launch {
   readonly files: Readonly<Record<string, string | Uint8Array>>;
 }
 
-const WORD = z.union([z.string(), z.number()], 'expected a text or a number').transform(String);
-const CONTENT = z.union([z.string(), z.instanceof(Uint8Array)], 'expected a text or bytes');
+const WORD = z.union([z.string(), z.number()], 'expected a string or a number').transform(String);
+const CONTENT = z.union([z.string(), z.instanceof(Uint8Array)], 'expected a string or bytes');
 const FILES = z
   .record(z.string(), CONTENT)
-  .refine((files) => !Object.keys(files).some((path) => path.split('/').includes('..')), 'a path has ".."');
+  .refine(
+    (files) => !Object.keys(files).some((path) => path.split('/').includes('..')),
+    'a path must not contain ".."',
+  );
 
 export function portNames({ ports }: Pick<Service, 'ports'>): readonly string[] {
   return Array.isArray(ports) ? (ports as readonly string[]) : Object.keys(ports);

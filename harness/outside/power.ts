@@ -14,7 +14,9 @@ import type { Site } from './deployment.ts';
 
 /** The image is sparse, so only the part in use takes space. */
 const DISK_MIB = 4096;
-const WAY = emulated('the data lies on a loop device, and goes back to what has reached that device');
+const WAY = emulated(
+  'the data is stored on a loop device, and writes that have not reached the device are discarded',
+);
 
 type Disks = DiskFaults & Pick<Parts['disks'], 'break'>;
 
@@ -58,13 +60,15 @@ export class Power {
   /** Makes the node's disk, and returns the path of its empty data directory. Removing the marks removes the disk. */
   mount(node: NodeId, marks: RunMarks, sizeMiB = DISK_MIB): string {
     if (sizeMiB < LOOP_MIB_MIN)
-      throw new UsageError(`system.diskMiB: the fault power needs at least ${LOOP_MIB_MIN}, not ${sizeMiB}`);
+      throw new UsageError(`system.diskMiB: the power fault needs at least ${LOOP_MIB_MIN}, not ${sizeMiB}`);
     try {
       const disk = new LoopDisk(marks.privateDirectory(node, 'disk'), sizeMiB);
       this.#supplies.set(node, { disk, serially: oneAtATime() });
       return disk.data;
     } catch (error) {
-      throw new UsageError(`the fault power is impossible, because ${whyUnmade(error)}`, { cause: error });
+      throw new UsageError(`the power fault cannot be injected, because ${whyUnmade(error)}`, {
+        cause: error,
+      });
     }
   }
 
@@ -77,7 +81,7 @@ export class Power {
     const supply = this.#supplies.get(node);
     if (supply === undefined)
       throw new UsageError(
-        "The nodes are not prepared for power: add it to the abilities of the test's plan.",
+        "The nodes were started without support for the power fault: add it to `abilities` in the test's plan.",
       );
     await supply.serially(async () => {
       const { disk, trouble = {} } = supply;

@@ -38,12 +38,14 @@ export function runningRuntime(system: Running): Runtime {
   const given = all.filter((family) => system.faults?.[family] !== undefined);
   return {
     name: 'running',
-    summary: 'a cluster that is running already',
+    summary: 'a cluster that is already running',
     abilities: new Map(given.map((family) => [ABILITIES[family], native(`the target's faults.${family}`)])),
-    lacks: Object.fromEntries(all.map((family) => [ABILITIES[family], `give running() a faults.${family}`])),
+    lacks: Object.fromEntries(
+      all.map((family) => [ABILITIES[family], `define faults.${family} in running()`]),
+    ),
     nodes: Object.keys(system.nodes),
     nemesis: given.join(',') || 'none',
-    probe: () => Promise.resolve({ available: true, detail: 'it needs nothing of this machine' }),
+    probe: () => Promise.resolve({ available: true, detail: 'no local requirements' }),
     create: (plan) => new OutsideCluster(plan, system, (site) => new RunningNodes(system, site)),
     reap: () => Promise.resolve([]),
   };

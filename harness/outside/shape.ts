@@ -14,7 +14,8 @@ export function only<Fields extends z.ZodRawShape>(fields: Fields): z.ZodObject<
   return z.strictObject(fields, {
     error: (issue) =>
       issue.code === 'unrecognized_keys'
-        ? `there is no option "${issue.keys[0]}"${didYouMean(issue.keys[0], names)}; there are ${names.join(', ')}`
+        ? `there is no option "${issue.keys[0]}"${didYouMean(issue.keys[0], names)}; the options are ` +
+          `${names.join(', ')}`
         : undefined,
   });
 }
@@ -60,7 +61,7 @@ const SERVICE = only({
   ports: z
     .union(
       [LIST, PORT_NUMBERS],
-      "expected names, as ['client', 'peer'], or numbers by name, as { client: 6379 }",
+      "expected port names, such as ['client', 'peer'], or numbers by name, such as { client: 6379 }",
     )
     .refine(hasEntries, 'expected at least the port for clients'),
   // These may be functions of the node, so launch.ts checks them.
@@ -92,7 +93,7 @@ const COMPOSE = only({
 const MEANS = { do: FUNCTION, undo: FUNCTION };
 const ADDRESSES = z
   .record(z.string(), z.string().refine(isAddress, 'expected host:port, without a scheme or a password'))
-  .refine(hasEntries, "expected an address, as { client: 'host:2379' }");
+  .refine(hasEntries, "expected an address, such as { client: 'host:2379' }");
 
 const RUNNING = only({
   kind: z.literal('running'),
@@ -101,7 +102,7 @@ const RUNNING = only({
     .refine(hasEntries, 'expected at least one node')
     .refine(
       (nodes) => Object.keys(nodes).every((name) => /^\w[\w.-]*$/.test(name)),
-      'expected names of letters, digits, ".", "_" and "-", for they name directories',
+      'expected names of letters, digits, ".", "_" and "-", because they are used as directory names',
     ),
   faults: only({ kill: only(MEANS), pause: only(MEANS), partition: only({ ...MEANS, carries: FUNCTION }) })
     .partial()
@@ -110,26 +111,30 @@ const RUNNING = only({
   ...PROTOCOL,
 }).refine(({ ready, faults }) => ready !== undefined || (faults?.kill ?? faults?.pause) === undefined, {
   path: ['ready'],
-  error: 'expected a function, because it is the probe that confirms kills and pauses',
+  error: 'expected a function, which splitbrain calls to confirm that a node was killed or paused',
 });
 
-const SELECTOR = "expected the labels of the pods, as 'app=etcd'";
-const CONTEXT = 'expected a context of kubectl, because the current one is never used';
+const SELECTOR = "expected the labels of the pods, such as 'app=etcd'";
+const CONTEXT = 'expected the name of a kubectl context, because splitbrain never uses the current context';
 const NAMESPACE_WORDS = "expected the name of the pods' namespace";
 
 const KUBERNETES = only({
   kind: z.literal('kubernetes'),
   context: z.string(CONTEXT).regex(/\S/, CONTEXT),
   namespace: z.string(NAMESPACE_WORDS).regex(NAMESPACE, NAMESPACE_WORDS),
-  selector: z.string(SELECTOR).regex(/\w/, `${SELECTOR}; an empty selector would strike every pod`),
+  selector: z
+    .string(SELECTOR)
+    .regex(/\w/, `${SELECTOR}; an empty selector would inject faults into every pod`),
   ports: z
-    .record(z.string(), AMOUNT.max(65_535), 'expected numbers by name, as { client: 2379 }')
+    .record(z.string(), AMOUNT.max(65_535), 'expected port numbers by name, such as { client: 2379 }')
     .refine(hasEntries, 'expected at least the port for clients'),
   partitionImage: TEXT.optional(),
   ...PROTOCOL,
 }).refine(({ ready }) => ready !== undefined, {
   path: ['ready'],
-  error: 'expected a function, because a forwarded port is open even if the program is not',
+  error:
+    'expected a function that checks readiness, because a forwarded port accepts connections even if the program ' +
+    'is not ready',
 });
 
 const MAELSTROM = only({

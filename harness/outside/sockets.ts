@@ -43,8 +43,8 @@ export class ClientWatch {
   get notes(): string[] {
     if (this.repeated.size === 0) return [];
     return [
-      `The client's driver repeated requests after lost answers (${[...this.repeated].join(', ')}). ` +
-        "Unless the system recognizes them, they take effect twice: turn the driver's retries off.",
+      `The client's driver retried requests after lost responses (${[...this.repeated].join(', ')}). Unless the ` +
+        "system deduplicates them, they take effect twice: turn the driver's retries off.",
     ];
   }
 

@@ -12,17 +12,20 @@ type Texts = Readonly<Record<string, string>>;
 /** How the harness talks to the nodes. Each function gets one node, and may be asynchronous. */
 export interface Protocol<Port extends string = string> {
   /**
-   * The node serves clients, unless this throws or returns false. Required of all nodes before the test, and after all
-   * faults are healed. Default: the node listens on its first port.
+   * Readiness check: throw or return false if the node is not ready for clients. All nodes must pass it before the
+   * test, and after all faults are healed. Default: the node listens on its first port.
    */
   ready?(this: void, node: Access<Port>): unknown;
   /** Time for all nodes to become ready. Default: 60 s. */
   readonly readyTimeoutMs?: number;
   /** Runs once when all nodes are ready, for example to create tables. It gets the first node that clients use. */
   setup?(this: void, node: Access<Port>): unknown;
-  /** Whether the node is the leader. A number means yes, and is its term: the highest one counts. */
+  /** Returns whether the node is the leader. A leader may return its term instead of true; the highest term wins. */
   leads?(this: void, node: Access<Port>): boolean | number | Promise<boolean | number>;
-  /** The time as the program reports it, in milliseconds since the epoch. Clock faults need it as their probe. */
+  /**
+   * The time as the program reports it, in milliseconds since the epoch. Clock faults need it to confirm that they took
+   * effect.
+   */
   clock?(this: void, node: Access<Port>): number | Promise<number>;
   /** Settings of the HTTP helpers. */
   readonly http?: {
@@ -39,18 +42,19 @@ export interface Protocol<Port extends string = string> {
   };
 }
 
-/** An image by its name, or one that splitbrain builds once: from Debian's packages, or from a Dockerfile. */
+/** The name of a Docker image, or an image that splitbrain builds once from Debian packages or a Dockerfile. */
 export type Image =
   | string
   | { readonly debian: readonly string[] }
   | { readonly build: string; readonly dockerfile?: string; readonly args?: Texts; readonly target?: string };
 
-/** A node's surroundings as its program sees them. They stay the same when the node restarts. */
+/** The directories and addresses to configure a node's program with. They stay the same when the node restarts. */
 export interface Placement<Port extends string = string> {
+  /** The node's name, such as `n1`. */
   readonly id: NodeId;
-  /** Place among the nodes, from 0. */
+  /** The node's position in `nodes`, starting at 0. */
   readonly index: number;
-  /** A directory that is empty at first and survives kills. Disk faults strike it. */
+  /** A directory that is empty at first and survives kills. Disk faults affect it. */
   readonly data: string;
   /** The directory with the service's `files`. */
   readonly config: string;
@@ -65,19 +69,21 @@ export interface Placement<Port extends string = string> {
 /** The same value for all nodes, or a function of the node. */
 type PerNode<T, Port extends string> = T | { of(node: Placement<Port>): T }['of'];
 
+/** Options of `service`: how to start each node from an image or a binary. */
 export interface Service<Port extends string = string> extends Protocol<Port> {
-  /** For `--runtime docker`. */
+  /** The Docker image, for `--runtime docker`. */
   readonly image?: Image;
   /** The program, for `--runtime process`. In a container, it replaces the entry point of the image. */
   readonly command?: string;
   /** Names of the TCP ports, with the port for clients first. Numbers fix the ports inside containers. */
   readonly ports: readonly Port[] | Readonly<Record<Port, number>>;
-  /** Default: those of the image. */
+  /** The program's command-line arguments. Default: those of the image. */
   readonly args?: PerNode<readonly (string | number)[], NoInfer<Port>>;
+  /** The program's environment variables. */
   readonly env?: PerNode<Readonly<Record<string, string | number>>, NoInfer<Port>>;
   /**
-   * Contents by path, written once before the first start. Relative paths start at `config`; for processes, absolute
-   * ones must lie in `config` or `data`. The program may change its files. They are not stored with a run.
+   * File contents by path, written once before the first start. Relative paths start at `config`; for processes,
+   * absolute ones must be inside `config` or `data`. The program may change its files. They are not stored with a run.
    */
   readonly files?: PerNode<Readonly<Record<string, string | Uint8Array>>, NoInfer<Port>>;
   /** Containers: the path of the data directory. Default: `/data`. */
@@ -86,7 +92,7 @@ export interface Service<Port extends string = string> extends Protocol<Port> {
   readonly volumes?: Texts;
   /** Containers: the user that runs the program. Default: that of the image. */
   readonly user?: string;
-  /** Containers: the limit of memory. Default: none. */
+  /** Containers: the memory limit in MiB. Default: none. */
   readonly memoryMiB?: number;
   /** The size of the data directory in tests that fill it (containers) or cut its power. */
   readonly diskMiB?: number;
@@ -98,15 +104,19 @@ export interface Service<Port extends string = string> extends Protocol<Port> {
   readonly addresses?: 'shared' | 'per-peer';
 }
 
+/** Options of `compose`. */
 export interface Compose extends Protocol {
-  /** The services that are nodes, and that faults strike. Default: all that keep running. */
+  /** The services that are nodes, and that faults are injected into. Default: all that keep running. */
   readonly strike?: readonly string[];
   /** The services that clients talk to. Default: those with the first of `ports`, or else with any port. */
   readonly clients?: readonly string[];
-  /** Names for ports inside the containers. Ports of the file also go by their number, as `'8080'`. */
+  /**
+   * Names for ports inside the containers. Ports in the compose file are also available by number, such as `'8080'`.
+   */
   readonly ports?: Readonly<Record<string, number>>;
   /** Values for `${…}` in the file. They take precedence over the environment and `.env`. */
   readonly env?: Texts;
+  /** The Compose profiles to enable. */
   readonly profiles?: readonly string[];
 }
 
@@ -116,10 +126,11 @@ export interface Means<Subject> {
   undo(this: void, subject: Subject): unknown;
 }
 
+/** Options of `running`: how to reach a cluster that is already running. */
 export interface Running<Port extends string = string> extends Omit<Protocol<Port>, 'clock'> {
   /** The addresses of each node, by its name. */
   readonly nodes: Readonly<Record<NodeId, Addresses<Port>>>;
-  /** The only faults that this cluster suffers. `ready` confirms kills and pauses. */
+  /** Functions that inject and undo faults. No other faults are injected. `ready` confirms kills and pauses. */
   readonly faults?: {
     readonly kill?: Means<Access<Port>>;
     readonly pause?: Means<Access<Port>>;
@@ -130,22 +141,27 @@ export interface Running<Port extends string = string> extends Omit<Protocol<Por
   logs?(this: void, node: Access<Port>): string | Promise<string>;
 }
 
+/** Options of `kubernetes`: which pods to test, and how to reach them. */
 export interface Kubernetes<Port extends string = string> extends Omit<Protocol<Port>, 'clock'> {
   /** A context of `kubectl`. The current context is never used. */
   readonly context: string;
+  /** The namespace of the pods. */
   readonly namespace: string;
   /** The labels of the pods that are nodes, as for `kubectl --selector`: `app=etcd`. No other pod is touched. */
   readonly selector: string;
   /** The TCP ports of the pods by name, with the port for clients first. */
   readonly ports: Readonly<Record<Port, number>>;
-  /** The node serves clients, unless this throws or returns false. */
+  /** Readiness check: throw or return false if the node is not ready for clients. */
   ready(this: void, node: Access<Port>): unknown;
   /** The image of the ephemeral container that cuts links, with `sh`, `iptables` and `nc`. Partitions need it. */
   readonly partitionImage?: string;
 }
 
+/** Options of `maelstrom`. */
 export interface Maelstrom {
+  /** The program's command-line arguments. */
   readonly args?: readonly string[];
+  /** The program's environment variables. */
   readonly env?: Texts;
   /** Names of the nodes. They replace `nodes` of the target, which numbers them from n0. */
   readonly nodes?: readonly NodeId[];
@@ -155,10 +171,11 @@ export interface Maelstrom {
   readonly latencyDistribution?: 'constant' | 'uniform' | 'exponential';
   /** Delay of messages between nodes, and to and from services. Default: 0. */
   readonly latencyMs?: number;
-  /** Time for a node to answer `init`. Default: 10 s. */
+  /** Time for a node to respond to `init`. Default: 10 s. */
   readonly readyTimeoutMs?: number;
 }
 
+/** An external system, as returned by `service`, `compose`, `running`, `kubernetes` or `maelstrom`. */
 export type System<Port extends string = string> =
   | ({ readonly kind: 'service' } & Service<Port>)
   | ({ readonly kind: 'compose'; readonly file: string } & Compose)
@@ -166,27 +183,30 @@ export type System<Port extends string = string> =
   | ({ readonly kind: 'kubernetes' } & Kubernetes<Port>)
   | ({ readonly kind: 'maelstrom'; readonly command: string } & Maelstrom);
 
-/** Nodes are containers from any image, or local processes from any binary. */
+/** Defines a system whose nodes are containers from any image, or local processes from any binary. */
 export function service<Port extends string>(options: Service<Port>): System<Port> {
   return { ...options, kind: 'service' };
 }
 
-/** Nodes are the services of a compose file. The `docker compose` plugin is not needed. */
+/** Defines a system whose nodes are the services of a compose file. The `docker compose` plugin is not needed. */
 export function compose(file: string, options: Compose = {}): System {
   return { ...options, kind: 'compose', file };
 }
 
-/** A cluster that is running already. splitbrain neither starts nor removes it. */
+/** Defines a system from a cluster that is already running. splitbrain neither starts nor removes it. */
 export function running<Port extends string>(options: Running<Port>): System<Port> {
   return { ...options, kind: 'running' };
 }
 
-/** Nodes are the pods of a StatefulSet or Deployment that is running already. splitbrain acts through `kubectl`. */
+/**
+ * Defines a system whose nodes are the pods of a StatefulSet or Deployment that is already running. splitbrain acts
+ * through `kubectl`.
+ */
 export function kubernetes<Port extends string>(options: Kubernetes<Port>): System<Port> {
   return { ...options, kind: 'kubernetes' };
 }
 
-/** Nodes are local processes that speak Maelstrom's protocol on standard input and output. */
+/** Defines a system whose nodes are local processes that speak Maelstrom's protocol on standard input and output. */
 export function maelstrom(command: string, options: Maelstrom = {}): System {
   return { ...options, kind: 'maelstrom', command };
 }

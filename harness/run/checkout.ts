@@ -50,7 +50,6 @@ export function locateTarget({ target, cwd }: TestPlan, directory: string): stri
   const found = [target, ...elsewhere, join(beside, basename(target))].find((path) => existsSync(path));
   if (found !== undefined) return found;
   throw new UsageError(
-    `there is no file ${resolve(cwd ?? '', target)}, which is the target of this run; ` +
-      `put it back, or copy it into ${beside}`,
+    `the run's target file ${resolve(cwd ?? '', target)} does not exist; restore it, or copy it into ${beside}`,
   );
 }

@@ -98,7 +98,7 @@ async function findUnresponsiveNodes(cluster: Cluster, nodes: readonly NodeId[])
 }
 
 function describeUnresponsive(unresponsive: readonly NodeId[]): string {
-  return `${unresponsive.join(', ')} did not answer within ${ANSWER_MS} ms`;
+  return `${unresponsive.join(', ')} did not respond within ${ANSWER_MS} ms`;
 }
 
 async function findLinkProblem(
@@ -110,7 +110,7 @@ async function findLinkProblem(
   if (cluster.system !== undefined && cluster.links === undefined) return undefined;
   const silent = await silentLinks(cluster, allLinks(nodes), CARRY_MS, roundMs);
   if (silent.length === 0) return undefined;
-  return `no message came through on ${silent.map(linkName).join(', ')} within ${CARRY_MS} ms`;
+  return `no message was delivered on ${silent.map(linkName).join(', ')} within ${CARRY_MS} ms`;
 }
 
 /**

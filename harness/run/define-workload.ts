@@ -12,7 +12,7 @@ import type { Workload } from './target.ts';
 
 export { type Signatures, is } from '../client/signature.ts';
 
-/** A workload with tags for its operations, and for the names of its checkers. */
+/** A workload whose type records its operations and the names of its checkers. */
 export type TypedWorkload<Name extends string, Declared, Checkers extends string> = Workload & {
   readonly generator: Workload['generator'] & Tag<Name, Declared>;
   readonly checkers: Workload['checkers'] & Tag<Checkers>;
@@ -28,7 +28,7 @@ interface Declaration<Name, Declared, Checkers> extends Omit<Workload, 'name' | 
 const declarations = new WeakMap<object, { readonly generator: unknown; readonly signatures: Signatures }>();
 
 /**
- * Makes a workload whose operations have types.
+ * Defines a workload with typed operations.
  *
  * @example
  *   defineWorkload({

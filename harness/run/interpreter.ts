@@ -118,7 +118,10 @@ class Interpreter {
       } else if (this.#inFlight.size > 0) {
         await this.#wait(Infinity);
       } else if (step === 'pending') {
-        throw new HarnessError('the generator waits for something to happen, and nothing is under way');
+        throw new HarnessError(
+          "the workload's generator would wait forever: it is pending while no operation is running. Make it " +
+            'return an operation, or end',
+        );
       } else return;
     }
   }

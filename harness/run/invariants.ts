@@ -132,7 +132,7 @@ class Watcher {
     try {
       const answer: unknown = invariant(statuses);
       if (typeof answer === 'boolean') return answer;
-      why = `expected true or false of it, got ${describeValue(answer)}`;
+      why = `expected the invariant to return true or false, got ${describeValue(answer)}`;
     } catch (error) {
       why = `it threw ${describeThrown(error, invariant)}; a node that is down has no status`;
     }

@@ -47,8 +47,8 @@ export function createGenerator(
   }
   if (isGenerator(made)) return validate(made, explain);
   throw new UsageError(
-    `${who} gave ${describeValue(made)}${atFunction(code)}, and no generator: return one, such as ` +
-      `repeat(op('read')), or fromFunction(…) around a function that gives operations`,
+    `${who} returned ${describeValue(made)}${atFunction(code)} instead of a generator: return one, such as ` +
+      "repeat(op('read')), or fromFunction(…) around a function that returns operations",
   );
 }
 

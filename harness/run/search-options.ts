@@ -6,7 +6,7 @@ import { z } from 'zod';
 import { isJsonObject, type Json, type JsonObject } from '../base/json.ts';
 import type { Random } from '../base/random.ts';
 
-/** The values of an option under which the target's claims hold: a range of whole numbers, or a list. */
+/** The values of an option under which the target's claims hold: a range of integers, or a list. */
 export type OptionRange =
   | { readonly least: number; readonly most: number }
   | { readonly oneOf: readonly Json[] };
@@ -24,10 +24,10 @@ const rangeShape = z.union(
   [
     z
       .strictObject({ least: z.int().min(0), most: z.int() })
-      .refine(({ least, most }) => least <= most, 'expected that least is not above most'),
+      .refine(({ least, most }) => least <= most, '"least" must not be greater than "most"'),
     z.strictObject({ oneOf: z.array(z.json()).min(1) }),
   ],
-  'expected { least, most } with whole numbers from 0, or { oneOf: [...] }',
+  'expected { least, most } with non-negative integers, or { oneOf: [...] }',
 );
 
 export const optionRangesShape = z.record(z.string(), rangeShape);

@@ -17,29 +17,33 @@ import type { Complete, DeclaredBy, Fits, Replacing, Takes } from './client-type
 import type { Among, Faults, StandardCheckerName } from './names.ts';
 import type { OptionRanges } from './search-options.ts';
 
-/** Passed to a workload when its generators are made. */
+/** The argument of a workload's generator functions. */
 export interface WorkloadOptions {
-  /** Client threads. */
+  /** The number of concurrent clients. */
   readonly concurrency: number;
-  /** The planned time of the clients' work. Stalls can prolong it. */
+  /** The planned duration of the workload. The run can take longer if clients stall. */
   readonly timeLimitMs?: number | undefined;
   /**
-   * A search asks for this multiple of the usual number of clients on one key, lock or account. Keep it within what
-   * the checkers can decide. Absent: as usual.
+   * A multiplier, set by a search, for the number of clients per key, lock or account. Limit the result to what the
+   * checkers can handle. Default: 1.
    */
   readonly contention?: number | undefined;
-  /** A search asks for this multiple of the usual number of operations on one key. Absent: as usual. */
+  /** A multiplier, set by a search, for the number of operations per key. Default: 1. */
   readonly keyLife?: number | undefined;
 }
 
 /** The operations that clients perform, and the checks that the history must pass. */
 export interface Workload {
+  /** The name that `--workload` selects. */
   readonly name: string;
   /** One sentence for `splitbrain list`. */
   readonly summary: string;
-  /** The functions of the operations, each with what it takes and returns. The target's client must support them. */
+  /**
+   * The names of the operations, each with a description of what it takes and returns. The target's client must support
+   * them.
+   */
   readonly operations: Readonly<Record<string, string>>;
-  /** The default of `--rate`: operations of all clients in a second. Without it, there is no limit. */
+  /** The default of `--rate`: operations per second across all clients. Without it, there is no limit. */
   readonly rate?: number;
   /** The clients' operations. The harness adds the rate, the time limit and the nemesis. */
   generator(options: WorkloadOptions): Generator;
@@ -54,49 +58,55 @@ export interface Workload {
   readonly finalLimitMs?: number;
   /**
    * Operations that prove progress. Each is retried on any client until it succeeds; when all have succeeded, the
-   * majority that was left alone has made progress (phases/progress.ts). Begin with a change, which reads may
-   * follow. Leave out operations that may rightly fail for long. Use `delay` to limit retries on a cluster that is
-   * stuck.
+   * healthy majority has made progress. Begin with a write, which reads may follow. Omit operations that a correct
+   * system may reject for a long time. Use `delay` to limit retries on a cluster that is stuck.
    */
   progressGenerator?(options: WorkloadOptions): Generator;
   /**
-   * Functions besides `cas` and `dequeue` that a healthy system may refuse for a long time, such as a `create` of a
-   * name that is taken. If any other function stops succeeding, the nemesis waits for it, and a run in which it hardly
-   * succeeds is no pass.
+   * Operations besides `cas` and `dequeue` that a healthy system may reject for a long time, such as a `create` of a
+   * name that is taken. If any other operation stops succeeding, the nemesis waits for it, and a run in which it rarely
+   * succeeds does not pass.
    */
   readonly mayFail?: readonly string[];
   /** Ranges that replace those of `Target.searchOptions`, where this workload needs other limits. */
   readonly searchOptions?: OptionRanges;
+  /** The checkers that run on this workload's history. */
   readonly checkers: readonly Checker[];
-  /** For a workload that comes with a protocol, as Maelstrom's do: the client of targets that have none. */
+  /**
+   * The default client for targets that define none. Set it if the workload has its own protocol, as Maelstrom's do.
+   */
   readonly client?: ClientFactory;
 }
 
 /** What happened in a run. */
 export interface Happenings {
+  /** All operations of the run. */
   readonly history: History;
+  /** Each node's log entries, by node name. */
   readonly logs: CheckContext['logs'];
   /** The faults that a probe confirmed. */
   readonly faults: readonly FaultRecord[];
+  /** The results of the checkers. */
   readonly checks: readonly CheckResult[];
 }
 
-/** An event without which a run tells us nothing about a claim. */
+/** An event that must occur in a run for a claim to count as tested. */
 export interface Need {
   /** Completes "not tested, because …": `no data moved`. */
   readonly unmet: string;
-  /** How to bring the event about: `add --nemesis membership`. */
+  /** How to make the event occur, such as `add --nemesis membership`. */
   readonly remedy?: string;
+  /** Returns whether the event occurred in the run. */
   isMet(run: Happenings): boolean;
 }
 
-/** A promise that the target makes and the gate tests. */
+/** A property that the target guarantees, and the faults under which it must hold. */
 export interface Claim<CheckerName = string, Family = string> {
-  /** In the field's terms: 'linearizable', 'one leader a term'. */
+  /** The name of the property in reports, such as `linearizable`. */
   readonly property: string;
-  /** Name of the checker that judges the claim. A workload tests only the claims whose checkers it runs. */
+  /** Name of the checker that checks the claim. A workload tests only the claims whose checkers it runs. */
   readonly checker: CheckerName;
-  /** Fault families under which the claim holds: a list, all, or all except some. */
+  /** Fault types under which the claim holds: a list, all, or all except some. */
   readonly under: readonly Family[] | 'any' | { readonly except: readonly Family[] };
   /** What must have happened in a run. Otherwise the claim is NOT TESTED, though its checker found nothing. */
   readonly needs?: readonly Need[];
@@ -105,85 +115,96 @@ export interface Claim<CheckerName = string, Family = string> {
 /** A condition on the statuses of all nodes at one moment, by node. A node that is down has none. */
 export type Invariant = (statuses: Readonly<Record<NodeId, NodeStatus>>) => boolean;
 
-/** A version of the target with a deliberate mistake. */
+/** A version of the target with a deliberate bug. */
 export interface Variant {
   /** URL of the module that exports `node` (a NodeProgram); the target's own when only the client is wrong. */
   readonly nodeModule: string;
-  /** For an outside system; default: the target's own. */
+  /** The external system to run. Default: the target's. */
   readonly system?: System;
   /** Opens a client for each process; default: the target's own. */
   readonly client?: ClientFactory;
-  /** The mistake in one sentence. */
+  /** The bug in one sentence. */
   readonly mistake: string;
-  /** Name of the checker that should find the mistake. */
+  /** Name of the checker that should find the bug. */
   readonly caughtBy: string;
 }
 
-/** The default export of a target's module. */
+/** A system under test, with its client, workloads and claims. It is the default export of the target's module. */
 export interface Target {
+  /** The target's name in reports and in the results directory. */
   readonly name: string;
   /** One sentence for `splitbrain list`. */
   readonly summary: string;
   /** URL of the module that exports `node` (a NodeProgram); `import.meta.url` when it is this file. */
   readonly nodeModule: string;
-  /** A system that was not written for splitbrain. `nodeModule` is then empty. */
+  /** An external system, which was not written for splitbrain. `nodeModule` is then empty. */
   readonly system?: System;
   /** Default number of nodes. */
   readonly nodes: number;
-  /** Fewest nodes that make sense; default: 1. */
+  /** The minimum number of nodes. Default: 1. */
   readonly nodesMin?: number;
   /**
-   * For a claim of progress: how many of that number of nodes may be missing, whichever they are. Default: the largest
+   * For a claim of progress: given the cluster size, returns how many nodes may be unavailable. Default: the largest
    * minority.
    */
   readonly mayMiss?: (nodes: number) => number;
   /**
-   * True: the claims depend on messages that arrive in time. Searches in the simulator then lose and delay messages
-   * only by faults, and not by the choice of a bad network.
+   * Set to true if the claims require messages to arrive on time. Simulated searches then drop and delay messages only
+   * during faults.
    */
   readonly needsTimelyMessages?: boolean;
-  /** True: no election chooses a leader. A search then spends no whole runs on sequences of faults against leaders. */
+  /**
+   * Set to true if the system does not elect a leader. Searches then skip the runs that consist of fault sequences
+   * aimed at leaders.
+   */
   readonly hasNoElections?: boolean;
   /**
-   * The default of `--nemesis`: faults under which the target makes its main promise, and which put it to the test.
+   * The default of `--nemesis`: faults under which the target's main claim holds, and which exercise that claim.
    * Default: partitions, kills and pauses.
    */
   readonly nemesis?: string;
   /** Passed to every node as `NodeContext.options`. */
   readonly options?: JsonObject;
   /**
-   * Replace some `options` in `splitbrain up`, because values that provoke bugs in a short test rarely suit people.
-   * `up --option` can set what either of the two names.
+   * Overrides of `options` for `splitbrain up`, because values that provoke bugs in a short test rarely suit
+   * interactive use. `up --option` can set any option that appears in either.
    */
   readonly upOptions?: JsonObject;
   /**
-   * The options that a search draws, each with the values under which the claims hold. Any combination of them must
-   * work. A name with dots is a path: `{ 'raft.maxBatch': { least: 1, most: 16 }, leases: { oneOf: [true] } }`.
+   * The options that a search picks at random, each with the values under which the claims hold. Any combination of
+   * them must work. A name with dots is a path: `{ 'raft.maxBatch': { least: 1, most: 16 }, leases: { oneOf: [true] }
+   * }`.
    */
   readonly searchOptions?: OptionRanges;
   /** Conditions that must hold at every moment, by name. A run fails as soon as one is seen to be false. */
   readonly invariants?: Readonly<Record<string, Invariant>>;
-  /** Fields of a status, at any depth, that only `invariants` read. The history leaves them out of a progress phase. */
+  /**
+   * Fields of a status, at any depth, that only `invariants` read. They are omitted from the statuses that the progress
+   * check records in the history.
+   */
   readonly unrecorded?: readonly string[];
   /** Opens a client for each process; default: `plainClient`. */
   readonly client?: ClientFactory;
-  /** The first workload is the default. */
+  /** The workloads that the target supports. The first is the default. */
   readonly workloads: readonly Workload[];
+  /** The properties that the target guarantees. */
   readonly claims: readonly Claim[];
   /** Checkers that run with every workload. */
   readonly checkers?: readonly Checker[];
-  /** Broken versions by name. */
+  /** Deliberately broken versions of the target, by name. */
   readonly variants?: Readonly<Record<string, Variant>>;
   /**
-   * How nodes are added and removed while the cluster runs, for targets that can do so. The fault family `membership`
-   * then has nodes join, leave and replace one another. `NodeContext.spares` names the nodes that are no members at
+   * How nodes are added and removed while the cluster runs, for targets that can do so. The fault type `membership`
+   * then has nodes join, leave and replace one another. `NodeContext.spares` names the nodes that are not members at
    * first.
    */
   readonly membership?: Membership;
 }
 
 interface OutsideParts<Connection, Port extends string> extends Driver<Connection, Port> {
+  /** How to start or reach the nodes, for example the result of `service` or `compose`. */
   readonly system: System<Port>;
+  /** How clients perform operations: one function per operation name, or a `ClientFactory`. */
   readonly client?: Operations<Connection, Port> | ClientFactory;
 }
 
@@ -192,10 +213,11 @@ export interface OutsideTarget<Connection = unknown, Port extends string = strin
   extends
     OutsideParts<Connection, Port>,
     Pick<Target, 'name' | 'nodesMin' | 'mayMiss' | 'nemesis' | 'workloads' | 'checkers'> {
+  /** A one-sentence description of the target. */
   readonly summary?: string;
-  /** Default: 3. A compose file and a running cluster name their nodes themselves. */
+  /** The number of nodes. Default: 3. A compose file and a running cluster name their nodes themselves. */
   readonly nodes?: number;
-  /** Default: none, so that every checker decides under every fault. */
+  /** The properties that the target guarantees. Default: none, so every checker must pass under every fault. */
   readonly claims?: readonly Claim[];
   /** Other settings or clients by name. A variant's operations replace those of the same name. */
   readonly variants?: Readonly<
@@ -277,8 +299,8 @@ type Parts<Declared, Client, Own, Connection, Port extends string, Module, Check
 };
 
 /**
- * Checks the type of a target, with the operations and checkers of its workloads. Use it for the default export of the
- * target's module.
+ * Defines a target, and type-checks it against the operations and checkers of its workloads. Use it for the default
+ * export of the target's module.
  */
 export function defineTarget<
   Connection,
@@ -317,7 +339,7 @@ export function defineTarget<
     name,
     withClient(variant, outside),
   ]);
-  const defaults = { summary: 'an outside system', nodes: 3, claims: [] };
+  const defaults = { summary: 'an external system', nodes: 3, claims: [] };
   return { ...defaults, ...withClient(outside, outside), variants: Object.fromEntries(variants) };
 }
 

@@ -54,7 +54,7 @@ export function createRunDirectory(store: string, target: string, started: Date,
       }
     }
   } catch (error) {
-    throw noRoom('make the run directory', base, error);
+    throw noRoom('create the run directory', base, error);
   }
 }
 

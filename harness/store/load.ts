@@ -56,8 +56,8 @@ export async function loadRun(directory: string): Promise<LoadedRun> {
 export function loadOutline(directory: string): RunOutline {
   if (!isRunDirectory(directory)) {
     throw new UsageError(
-      `${directory}: not the directory of a run, because it has no ${RUN_FILES.plan}; ` +
-        'name one such as store/latest or store/<target>/<time>-<seed>',
+      `${directory}: not a run directory, because it has no ${RUN_FILES.plan}; pass one such as store/latest or ` +
+        'store/<target>/<time>-<seed>',
     );
   }
   const plan = readPlan(directory);

@@ -88,7 +88,7 @@ export function sanitizeProblem(value: unknown): Problem {
   );
   const { title = 'A problem without a title', explanation = '' } = kept;
   const remarks = [...issues.values()].map(
-    ({ path, message }) => `(A malformed field of this problem is left out: ${path.join('.')}: ${message}.)`,
+    ({ path, message }) => `(A malformed field of this problem was omitted: ${path.join('.')}: ${message}.)`,
   );
   return { ...kept, title, explanation: [explanation, ...remarks].join(' ') };
 }

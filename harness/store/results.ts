@@ -22,21 +22,25 @@ export interface RunFields {
   readonly target: string;
   /** Name of a broken variant. */
   readonly variant?: string;
+  /** Name of the workload. */
   readonly workload: string;
-  /** Determines everything that the other fields leave open. */
+  /** The seed of all random choices in the run. */
   readonly seed: string;
+  /** The names of the nodes. */
   readonly nodes: readonly string[];
   /** Nodes that are down at first and may join later. */
   readonly spares?: readonly string[];
+  /** The number of concurrent clients. */
   readonly concurrency: number;
-  /** Operations per second over all clients; absent: as fast as the clients go. */
+  /** Operations per second across all clients. Default: no limit. */
   readonly rate?: number;
+  /** How long the workload runs. */
   readonly timeLimitMs: number;
   /** Client timeout for one operation. */
   readonly operationTimeoutMs: number;
   /** Client timeout for a final operation, if it is not the default. */
   readonly finalTimeoutMs?: number;
-  /** Time that the system gets to serve again once all faults are healed; 0 or absent: the nemesis does not wait. */
+  /** Time that the system gets to recover once all faults are healed; 0 or absent: the nemesis does not wait. */
   readonly recoveryLimitMs?: number;
   /**
    * After this long without a success, the nemesis heals and waits, and the run is prolonged. Absent: the faults keep
@@ -133,10 +137,11 @@ export function decides(
   return candidates.find(({ length }) => length > 0)?.some(({ claimed }) => claimed === 'yes') ?? true;
 }
 
-/** The check that failed a run. `Symptoms` tells its problems apart. */
+/** The check that failed a run. */
 export interface Failure {
   /** Name of the checker that found the failure, or `run-away` for a node that never yields. */
   readonly kind: string;
+  /** A short description of the failure. */
   readonly summary: string;
 }
 
@@ -328,7 +333,7 @@ export function describeViolations(results: Omit<RunResults, 'summary'>): string
   const named = (noun: string, names: readonly string[]): string =>
     `${noun}${names.length === 1 ? '' : 's'} ${names.map((name) => `"${name}"`).join(' and ')}`;
   const properties = claimedProperties(results, false);
-  if (properties.length > 0) return `broke its ${named('promise', properties)}`;
+  if (properties.length > 0) return `violated its ${named('claim', properties)}`;
   const failed = results.checks
     .filter(({ checker, valid }) => valid === false && decides(checker, results.claims))
     .map(({ checker }) => checker);

@@ -57,7 +57,7 @@ async function writeReport(directory: string, record: RunRecord, reporter: Repor
     // A partial report must not replace a whole one.
     if (existsSync(join(directory, reporter.file))) throw error;
     for (const [lacks, partOf] of PARTS) {
-      const note = `${reporter.file} leaves out ${lacks}, because the whole report failed: ${messageOf(error)}.`;
+      const note = `${reporter.file} omits ${lacks}, because writing the full report failed: ${messageOf(error)}.`;
       const isWritten = await write(withNotes(partOf(record), [note])).then(
         () => true,
         () => false,

@@ -56,7 +56,7 @@ function readShaped<T>(path: string, shape: z.ZodType & { readonly shape: FieldS
   const value = readJson(path);
   const issue = shape.safeParse(value).error?.issues[0];
   if (issue === undefined) return value as T;
-  const field = issue.path.length === 0 ? 'the whole' : issue.path.join('.');
+  const field = issue.path.length === 0 ? 'top level' : issue.path.join('.');
   throw new UsageError(
     `${path}: ${field}: ${issue.message}; the file was not written by this version of splitbrain`,
   );

@@ -11,7 +11,7 @@ import { readFacts } from './shapes.ts';
 
 type MutableRecord = { -readonly [Field in keyof FaultRecord]: FaultRecord[Field] };
 
-const UNTOLD = 'known only from the history: the run left no results';
+const UNTOLD = 'reconstructed from the history, because the run saved no results';
 
 /** Results that say what is missing, with the faults and counts that were recorded. */
 export function unfinishedResults(directory: string, plan: TestPlan, history: History): RunResults {
@@ -19,8 +19,8 @@ export function unfinishedResults(directory: string, plan: TestPlan, history: Hi
   return {
     valid: 'unknown',
     summary:
-      `No verdict on ${plan.targetName}: the run ended before its history was checked. ` +
-      `To check what was recorded, run: splitbrain check ${directory}`,
+      `The verdict for ${plan.targetName} is unknown: the run ended before its history was checked. To check ` +
+      `what was recorded, run: splitbrain check ${directory}`,
     claims: [],
     checks: [],
     faults: faults === undefined ? faultsOf(history) : Object.values(faults),
@@ -69,7 +69,7 @@ function begun(family: string, kind: string, start: number): MutableRecord {
   return {
     family,
     kind,
-    description: 'the run ended while it was injected',
+    description: 'the run ended while this fault was being injected',
     nodes: [],
     start,
     confirmed: false,

@@ -44,7 +44,10 @@ export class Utf8Converter {
   #begin(bytes: Buffer): Buffer {
     this.#begun = undefined;
     const encoding = encodingOf(bytes);
-    if (encoding === 'utf-32') throw new UsageError(`${this.#name}: the text is in UTF-32: save it as UTF-8`);
+    if (encoding === 'utf-32')
+      throw new UsageError(
+        `${this.#name}: the file is encoded as UTF-32, which is not supported: save it as UTF-8`,
+      );
     if (encoding !== 'utf-8') this.#utf16 = new TextDecoder(encoding, { fatal: true });
     return this.#convert(bytes.subarray(startsWith(bytes, MARK) ? MARK.length : 0));
   }
@@ -54,7 +57,7 @@ export class Utf8Converter {
     try {
       return Buffer.from(this.#utf16.decode(bytes, { stream: true }));
     } catch (error) {
-      const message = `${this.#name}: the text begins in UTF-16, but not all of it is UTF-16: save it as UTF-8`;
+      const message = `${this.#name}: the file mixes UTF-16 with a different encoding: save it as UTF-8`;
       throw new UsageError(message, { cause: error });
     }
   }
@@ -106,7 +109,7 @@ function isBeginningOfUtf8(bytes: Buffer): boolean {
 
 function faultOf(line: Buffer): string {
   if (line.includes(0)) {
-    return 'expected text, got NUL bytes: the file is binary, damaged, or in two encodings (UTF-8 and UTF-16)';
+    return 'expected text, got NUL bytes: the file is binary, corrupt, or in two encodings (UTF-8 and UTF-16)';
   }
   const text = line.toString();
   const at = text.indexOf('\ufffd');

@@ -19,7 +19,7 @@ export function writeRunFile(directory: string, name: string, text: string): voi
 /** The error for a file or directory that cannot be made, with the remedy. */
 export function noRoom(action: string, path: string, cause: unknown): HarnessError {
   return new HarnessError(
-    `cannot ${action} ${path}: ${messageOf(cause)}. Make room there, or choose another place with --out`,
+    `cannot ${action} ${path}: ${messageOf(cause)}. Free some disk space, or choose a different directory with --out`,
     { cause },
   );
 }

@@ -89,7 +89,7 @@ export function startThread<Request, Response>(
   worker.on('error', (error) =>
     ended(!isUnwatched && isOutOfMemory(error) ? OUT_OF_MEMORY : messageOf(error)),
   );
-  worker.on('exit', (code) => ended(`its thread exited with code ${code}`));
+  worker.on('exit', (code) => ended(`the worker thread exited with code ${code}`));
   return {
     post: (message, moved) => worker.postMessage(message, moved),
     async end() {
@@ -166,7 +166,7 @@ export function startThreadApart<Request extends object, Response>(
   host.on('error', (error) => (why ??= error.message));
   host.on('close', (code, signal) => {
     if (signal === 'SIGKILL' || isOutOfMemory(crashOutput)) why ??= OUT_OF_MEMORY;
-    if (!hasEnded) onEnded(why ?? `its process ended with ${signal ?? `code ${String(code)}`}`);
+    if (!hasEnded) onEnded(why ?? `the worker process exited with ${signal ?? `code ${String(code)}`}`);
   });
   // The event `close` reports a process that takes no messages.
   const post = (message: Request | HostStart): void => void host.send(message, () => undefined);

@@ -26,11 +26,11 @@ const SHOWN_BEFORE = 19;
 const SHOWN_AFTER = 3;
 
 const CAUSES = [
-  'Nodes take time and randomness from the simulator, so look for what outlives a run: a variable at the top of a',
-  'module of the client or the workload, a global variable, or a package, which the first run left otherwise than it',
-  'found it. Keep such state in what start(), client() or generator() makes. Other causes: the order of a Map',
-  'or Set that is kept so, something that the environment tells (memory, processor, process), a promise that',
-  'something real resolves.',
+  'Nodes get time and randomness from the simulator, so look for state that outlives a run: a module-level variable',
+  'in the client or the workload, a global variable, or state inside a package that the first run changed.',
+  'Create such state inside start(), client() or generator(). Other possible causes are the order of a shared Map',
+  'or Set, a value read from the environment (memory, CPU, process), and a promise that is resolved by',
+  'real I/O or a real timer.',
 ];
 
 interface Side {
@@ -69,7 +69,7 @@ export async function requireDeterminism(
   if (!found.repeatable)
     throw new UsageError(`two runs of the same scenario, seed ${scenario.seed}, differ.\n${found.report}`);
   const { events, operations, checksum } = found;
-  return `repeatable: ${events} events and ${operations} entries of history, twice the same (checksum ${checksum})`;
+  return `repeatable: two runs had the same ${events} events and ${operations} history entries (checksum ${checksum})`;
 }
 
 async function sideOf(scenario: Scenario, testbed: Testbed, signal: AbortSignal | undefined): Promise<Side> {
@@ -88,15 +88,15 @@ function differenceOf(first: Side, second: Side): string[] | undefined {
   const entry = firstOtherEntry(first.history, second.history);
   if (entry !== undefined)
     return [
-      `All ${first.journal.length} events are the same; the histories part at entry ${entry}:`,
+      `All ${first.journal.length} events are the same; the histories diverge at entry ${entry}:`,
       `  first run:  ${lineOf(first.history, entry)}`,
       `  second run: ${lineOf(second.history, entry)}`,
     ];
   // Only the final checksum shows a difference in the random draws after the last event.
   if (first.checksum !== second.checksum)
     return [
-      'All events and histories are the same, but not what was drawn after the last event ' +
-        `(${first.checksum}, ${second.checksum}).`,
+      'Both runs have the same events and history, but used different random numbers after the last event ' +
+        `(checksums ${first.checksum}, ${second.checksum}).`,
     ];
   return undefined;
 }
@@ -110,7 +110,7 @@ function eventDifference(place: number, first: Journal, second: Journal): string
   const after = (journal: Journal): string[] =>
     Array.from({ length: SHOWN_AFTER }, (_, index) => `  ${journal.describe(place + index) ?? '(the end)'}`);
   return [
-    `They part at event ${place + 1}. In both runs, until then:`,
+    `The two runs diverge at event ${place + 1}. The preceding events in both runs:`,
     ...(shared.length === 0 ? ['  (nothing)'] : shared),
     'then in the first run:',
     ...after(first),
@@ -124,9 +124,9 @@ function eventDifference(place: number, first: Journal, second: Journal): string
 function hintsOn(place: number, first: Journal, second: Journal): string[] {
   if (first.describe(place) !== second.describe(place)) return [];
   return first.carriesOther(place, second)
-    ? ['The event is the same, but what comes with it - the message, the request, the answer - is not.']
+    ? ['Both runs have the same event here, but its data (the message, request or response) differs.']
     : [
-        'The event is the same, but something has been drawn otherwise, or more or less often, in the one before it.',
+        'Both runs have the same event here, but the previous event used the random number generator differently.',
       ];
 }
 

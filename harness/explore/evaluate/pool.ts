@@ -165,7 +165,7 @@ class SimulatorProcess extends PoolWorker<WorkerRequest, Outcome | Death> {
     child.on('error', (error) => {
       // The 'close' event reports a process that takes no messages. One that never began is a failure of the harness.
       if (child.pid !== undefined) return;
-      this.pending?.reject(new HarnessError(`cannot start a process: ${error.message}`));
+      this.pending?.reject(new HarnessError(`cannot start a worker process: ${error.message}`));
       void this.stop();
     });
     const send = (request: WorkerRequest): void => {
@@ -193,7 +193,7 @@ class SimulatorProcess extends PoolWorker<WorkerRequest, Outcome | Death> {
         return;
       }
       child.kill('SIGKILL');
-      const summary = `no answer within ${formatDuration(ms)} of real time`;
+      const summary = `the simulation did not respond within ${formatDuration(ms)} of real time`;
       this.abandon({ diedOf: { kind: RUN_AWAY, summary } });
     };
     clearTimeout(this.timer);

@@ -67,7 +67,10 @@ export async function runRegression(
     const run = { scenario, outcome };
     if (failure !== undefined) return { why: `${failure.kind}: ${failure.summary}`, run };
     if (harnessFailed)
-      return { why: `The run was not made as planned, so it shows nothing. ${unknown}`, run };
+      return {
+        why: `The regression test could not run as recorded, so it does not show whether the bug is fixed. ${unknown}`,
+        run,
+      };
     checklist.add(outcome.shown);
   }
   const { missing } = checklist;

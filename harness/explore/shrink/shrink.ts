@@ -222,7 +222,9 @@ class Search {
     const outcome = await this.#evaluator.evaluate(scenario, extrasFor(scenario));
     const { failure } = this.#first;
     if (!failsAlike(outcome, this.#first))
-      throw new Error(`the scenario does not fail as it is said to: ${failure.kind}: ${failure.summary}`);
+      throw new Error(
+        `cannot shrink: repeating the run did not reproduce its failure: ${failure.kind}: ${failure.summary}`,
+      );
     this.#first = { ...outcome, failure };
     this.#outcomes.set(digestOf(scenario), Promise.resolve(outcome));
     this.#best = { scenario, outcome };

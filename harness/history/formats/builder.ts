@@ -137,8 +137,8 @@ export class HistoryBuilder {
     if (this.doubts.unordered.length > 0) return [...this.#notes, COARSE];
     if (overlapLine === undefined) return [...this.#notes];
     const overlap =
-      'some operations overlap by their times but come one after another in the file ' +
-      `(first on line ${overlapLine}): the file's order was used; --order time sorts them by time`;
+      'some operations have overlapping timestamps but are sequential in the file (first on line ' +
+      `${overlapLine}): the file's order was used; --order time sorts them by time`;
     return [...this.#notes, overlap];
   }
 
@@ -198,7 +198,7 @@ export class HistoryBuilder {
 
   /** Notes that the last line is incomplete. */
   noteTorn(line: number): void {
-    this.note(`line ${line} is torn, as when a recorder is killed, and was left out`);
+    this.note(`line ${line} is incomplete (the program that wrote it may have been killed) and was skipped`);
   }
 
   /** Adds the entry at this line. Throws a UsageError if the entry is malformed or breaks a rule. */
@@ -219,7 +219,12 @@ export class HistoryBuilder {
     }
     if (this.#order === 'time' && (entry['time'] ?? null) === null) {
       if (entry['process'] === 'nemesis') return;
-      throw this.source.malformedField(line, 'time', 'a time, by which --order time sorts', entry['time']);
+      throw this.source.malformedField(
+        line,
+        'time',
+        'a timestamp, which --order time requires',
+        entry['time'],
+      );
     }
     if (this.#order === undefined) this.#read(entry, line);
     else this.#unsorted.push({ entry, line });
@@ -255,7 +260,7 @@ export class HistoryBuilder {
     this.#translation.end();
     const { unused } = this.#translation;
     if (unused.length > 0)
-      this.note(`fields without a known meaning: ${unused.join(', ')}; --field gives them one`);
+      this.note(`unrecognized fields were ignored: ${unused.join(', ')}; use --field to say what they mean`);
     if (this.#order !== undefined) {
       const entries =
         this.#order === 'time' ? sortByTime(this.#unsorted) : sortByIndex(this.#unsorted, this.note);
@@ -277,7 +282,7 @@ export class HistoryBuilder {
     }
     if (this.#count > 0) return;
     const torn = [...this.#notes].map((note) => ` (${note})`).join('');
-    throw new UsageError(`${this.source.name}: holds no operations${torn}; expected at least one`);
+    throw new UsageError(`${this.source.name}: contains no operations${torn}; expected at least one`);
   }
 
   #addCall(entry: JsonObject, line: number): void {
@@ -285,7 +290,8 @@ export class HistoryBuilder {
     if (this.#independent === true) {
       throw this.source.malformed(
         line,
-        '--key tuple is for events; for whole calls, add --field key=value.0,value=value.1',
+        '--key tuple needs separate entries for invocations and completions; for one entry per call, add ' +
+          '--field key=value.0,value=value.1',
       );
     }
     this.#calls ??= new CallRecords({
@@ -321,10 +327,12 @@ export class HistoryBuilder {
 
   #addInvocation(completion: Draft, line: number): void {
     if (completion.type === 'invoke') {
-      const remedy = 'leave out the completions without an invocation at the beginning';
+      const remedy = 'remove the completions at the start of the file that have no invocation';
       throw this.source.malformed(line, `expected completions only, as in the entries before; or ${remedy}`);
     }
-    this.note('no transaction has an invocation: only the order within each process was used');
+    this.note(
+      'the history records no start (invoke entry) for any transaction, so only the order within each process was used',
+    );
     this.#take({ ...completion, type: 'invoke', value: withoutAnswers(completion.value) }, line);
     completion.index += 1;
   }
@@ -346,7 +354,10 @@ export class HistoryBuilder {
       const error = this.source.malformed(line, `${message}${this.#remedyFor(kind)}`);
       throw this.#isIndexed && this.#order === undefined ? new OutOfOrder(error) : error;
     }
-    this.note('some processes go on after an info: their operations with an info still count as open');
+    this.note(
+      'some processes continue after an operation with an unknown outcome (info): such operations may still take ' +
+        'effect at any later time',
+    );
   }
 
   #remedyFor(kind: Violation['kind']): string {
@@ -356,9 +367,7 @@ export class HistoryBuilder {
       return '; if the file is not in order, --order time sorts it';
     }
     const isCut = kind === 'orphaned' && this.#firstIndex !== 0;
-    return isCut
-      ? '; if the file is cut out of a longer one, leave out completions of earlier invocations'
-      : '';
+    return isCut ? '; if the file is an excerpt, remove the completions whose invocations are missing' : '';
   }
 
   /** Checks that the entry's index follows the one before it. */
@@ -376,7 +385,7 @@ export class HistoryBuilder {
     if (index !== latest + 1 || this.#strayIndex !== undefined) this.#stray(index, latest, line);
     if (index === this.#firstIndex && position > 0 && type === 'invoke') {
       this.note(
-        `index ${index} comes again on line ${line}; if the file holds several histories, check each alone`,
+        `index ${index} is repeated on line ${line}; if the file contains several histories, check each separately`,
       );
     } else if (index !== position)
       this.note('indices do not count from 0: entries were numbered by position');
@@ -389,7 +398,7 @@ export class HistoryBuilder {
     const isDamaged = this.#dialect === 'alike' && this.#firstIndex === 0;
     const isSorted = this.#order !== undefined;
     if (isDamaged || (index < latest && index !== this.#firstIndex && !isSorted)) {
-      const remedy = 'if entries were left out on purpose, add --format jepsen-json';
+      const remedy = 'if entries were omitted on purpose, add --format jepsen-json';
       const expected = `${this.#count}, the next in order (${remedy})`;
       const error = this.source.malformedField(line, 'index', expected, index);
       throw isSorted ? error : new OutOfOrder(error);
@@ -404,11 +413,11 @@ export class HistoryBuilder {
     if (odd !== undefined) {
       const remedy = 'if values are not [key, value], add --key field';
       throw new UsageError(
-        `${this.source.name}: operation ${odd.index} has another key than its invocation; ${remedy}`,
+        `${this.source.name}: operation ${odd.index} has a different key than its invocation; ${remedy}`,
       );
     }
     this.note(
-      'values were read as [key, value], because reads name a key; --key field takes them as they are',
+      'values were read as [key, value] pairs, because reads include a key; use --key field to read values unchanged',
     );
   }
 }

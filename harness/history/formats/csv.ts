@@ -243,7 +243,8 @@ class CsvParser implements HistoryParser {
     this.#cells.fill(undefined, whole)[this.#names.indexOf(paths.end[0])] = undefined;
     this.#row();
     this.#builder.note(
-      `line ${this.#rowLine} is torn, as when a recorder is killed: its call counts as never returned`,
+      `line ${this.#rowLine} is incomplete (the program that wrote it may have been killed): its call counts as ` +
+        'never returned',
     );
   }
 

@@ -118,7 +118,9 @@ export class FramedParser implements HistoryParser {
 
   take(block: TextBlock): void {
     if (block.zeros > 0) {
-      this.#builder.note(`${block.zeros} NUL bytes at the end, as after a power cut, were left out`);
+      this.#builder.note(
+        `${block.zeros} NUL bytes at the end of the file (typical after a power failure) were skipped`,
+      );
     }
     this.#parser.take(this.#isFramed ? this.#unframed(block) : block);
   }

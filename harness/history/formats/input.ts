@@ -149,7 +149,7 @@ export function isGzip(bytes: Uint8Array): boolean {
 
 const EXPLANATIONS: Readonly<Record<string, string | undefined>> = {
   ENOENT: 'there is no such file',
-  EISDIR: 'it is a directory; name the history in it, such as history.jsonl',
+  EISDIR: 'it is a directory; pass the history file inside it, such as history.jsonl',
   EACCES: 'permission denied',
 };
 
@@ -158,7 +158,7 @@ function unreadable(name: string, error: unknown): unknown {
   const code = error instanceof Error && 'code' in error ? String(error.code) : '';
   if (code === '') return error;
   const message = code.startsWith('Z_')
-    ? `${name}: damaged gzip data: ${messageOf(error)}`
+    ? `${name}: corrupt gzip data: ${messageOf(error)}`
     : `cannot read ${name}: ${EXPLANATIONS[code] ?? messageOf(error)}`;
   return new UsageError(message, { cause: error });
 }

@@ -121,13 +121,13 @@ class JepsenTextParser implements HistoryParser {
     }
     if (this.#isTestOver) {
       this.#builder.note(
-        'operations follow after the end of a test: if the file holds several, check each alone',
+        'the log has more operations after the end of a test: if it contains several tests, check each separately',
       );
     }
     const fields = this.#fields(columns, line);
     if (torn && fields['type'] === 'ok' && MAY_GO_ON.test(columns)) {
       this.#builder.note(
-        `line ${this.#line} has no line end: if it was cut off, its value may be incomplete`,
+        `line ${this.#line} does not end with a newline: if it was cut off, its value may be incomplete`,
       );
     }
     this.#builder.add(fields, this.#line);
@@ -141,7 +141,7 @@ class JepsenTextParser implements HistoryParser {
       throw this.#source.malformed(this.#line, `${expected}, got ${shown(line)}`);
     }
     if (SECOND.test(rest)) {
-      throw this.#source.malformed(this.#line, `expected one operation a line, got ${shown(line)}`);
+      throw this.#source.malformed(this.#line, `expected one operation per line, got ${shown(line)}`);
     }
     const name = process.replaceAll(/^[:"]|"$/g, '');
     const fields: Record<string, Json> = {
@@ -166,7 +166,7 @@ class JepsenTextParser implements HistoryParser {
     const behind = rest.slice(reader.position);
     if (behind === '') return { value };
     if (NEXT_COLUMN.test(behind)) return { value, error: onlyForm(behind) ?? behind.trim() };
-    throw this.#source.malformed(this.#line, `expected a value and perhaps an error, got ${shown(rest)}`);
+    throw this.#source.malformed(this.#line, `expected a value and an optional error, got ${shown(rest)}`);
   }
 }
 

@@ -63,7 +63,7 @@ class Beginnings {
       if (earlier !== undefined) {
         return source.malformed(
           pairs[at + 1],
-          `transaction ${txn} began on line ${earlier}: expected its lines one after another, in one session`,
+          `transaction ${txn} began on line ${earlier}: its lines must be consecutive and belong to one session`,
         );
       }
       if (repeated.has(pairs[at])) begun.set(txn, pairs[at + 1]);
@@ -106,7 +106,7 @@ class StepParser implements HistoryParser {
     const numbers = new ProcessNumbers(() => true);
     this.#processOf = (session) => {
       const process = numbers.of(session);
-      if (process !== session) builder.note('sessions with very large numbers were numbered anew');
+      if (process !== session) builder.note('sessions with very large numbers were renumbered');
       return process;
     };
   }

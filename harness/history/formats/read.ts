@@ -167,8 +167,9 @@ export function beginParsing(text: string, source: SourceName, options: ReadOpti
   const format = formatOf(frame.inner, options);
   if (format === undefined) {
     const prefix = unknownPrefix(head, recognises);
-    const expected = `expected one of ${FORMAT_NAMES.join(', ')}, or name the format`;
-    const reason = prefix === undefined ? expected : `remove "${prefix}" and the like before each operation`;
+    const expected = `expected one of ${FORMAT_NAMES.join(', ')}, or set the format with --format`;
+    const reason =
+      prefix === undefined ? expected : `remove prefixes such as "${prefix}" before each operation`;
     throw source.malformed(1, `not recognised as a history; ${reason}`);
   }
   // Other programs may write the same form as our recorder. Only a user who names the format knows that the file is

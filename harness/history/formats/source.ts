@@ -20,7 +20,7 @@ const GOT_LENGTH_MAX = 60;
 const BLOCK_BYTES = 1 << 17;
 /** The longest line or entry. A read of a set of ten million numbers fits. Twice as much could overflow an array. */
 export const LENGTH_MAX = { bytes: 128 << 20, words: '128 MB' } as const;
-export const LINE_TOO_LONG = `the line is longer than ${LENGTH_MAX.words}: write one operation a line`;
+export const LINE_TOO_LONG = `the line is longer than ${LENGTH_MAX.words}: write one operation per line`;
 /** The beginning of JSON or EDN, which may have a whole history on one line. */
 const BRACKETED = /^\s*(#[\w.]+\s*)?([[(]\s*(#[\w.]+\s*)?)?\{\s*[":]/;
 const BRACKETED_BYTES = 200;
@@ -194,7 +194,10 @@ export class BlockCutter {
     this.#isFirst = false;
     const zeros = last ? zerosBehind(held) : 0;
     if (zeros > 0 && zeros === held.length && isWhole) {
-      throw this.#source.malformed(1, 'expected text, got NUL bytes only, as a power cut leaves them');
+      throw this.#source.malformed(
+        1,
+        "expected text, got NUL bytes only: the file's content was lost, possibly in a power failure",
+      );
     }
     const lines = withNewlines(held.subarray(0, held.length - zeros), isWhole, held);
     const fault = encodingFault(lines, last);

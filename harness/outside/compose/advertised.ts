@@ -83,7 +83,8 @@ function hostPortsOf(
       (outer === KAFKA_PORT && !own.some((text) => ANNOUNCES.test(text)));
     return ports.map((port) => {
       const isAdvertised = given?.some((item) => item.integer() === port.outer) ?? isLikely(port);
-      if (!isAdvertised) service.fields.need('ports').ignore('host ports that nothing advertises');
+      if (!isAdvertised)
+        service.fields.need('ports').ignore('published host ports that no service advertises');
       const isPlain =
         given !== undefined ||
         announcesHost ||

@@ -99,14 +99,14 @@ const ESCAPES: Readonly<Partial<Record<string, string>>> = { n: '\n', t: '\t' };
 
 /** Splits a text as Compose does. Unlike a shell, it also drops each backslash inside double quotes. */
 function wordsOf(field: Field | undefined): string[] | undefined {
-  if (field?.form !== 'a text') return field?.items().map((item) => item.text());
+  if (field?.form !== 'a string') return field?.items().map((item) => item.text());
   const text = field.text();
   const stray = text.replaceAll(WORD, '').trim().at(0);
   if (stray !== undefined)
     field.refuse(
       /['"\\]/.test(stray)
-        ? `a ${stray} is left open; close it, or write the words as a list`
-        : `no shell reads this text, so "${stray}" has no effect; quote it, or write sh -c '…'`,
+        ? `a ${stray} is not closed; close it, or write the command as a list`
+        : `this command is not run by a shell, so "${stray}" has no effect; quote it, or write sh -c '…'`,
     );
   const unquoted = (piece: string): string => {
     if (/^[$`]/.test(piece)) return piece;
@@ -152,7 +152,8 @@ export function restartOf({ fields, deploy }: Service): ContainerSpec['restart']
     always: 'always',
     'unless-stopped': 'always',
   } as const;
-  if (fields.text('restart')?.includes(':') === true) fields.need('restart').ignore('the count of restart');
+  if (fields.text('restart')?.includes(':') === true)
+    fields.need('restart').ignore('the retry count of restart');
   return fields.get('restart')?.choice(policies, fields.text('restart')?.replace(/:\d+$/, '') ?? 'no');
 }
 
@@ -169,7 +170,7 @@ function healthcheckOf(check: Section): Healthcheck {
 function testOf(check: Section): string[] | undefined {
   if (check.get('disable')?.flag() === true) return ['NONE'];
   const test = check.get('test');
-  if (test?.form === 'a text') return ['CMD-SHELL', test.text()];
+  if (test?.form === 'a string') return ['CMD-SHELL', test.text()];
   test
     ?.items()
     .at(0)

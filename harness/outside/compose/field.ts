@@ -30,7 +30,7 @@ interface Source extends Context {
   readonly merged: Map<unknown, ReadonlyMap<string, Pair>>;
 }
 
-const NO_BREAK = 'a no-break space stands where YAML needs a plain one; replace it';
+const NO_BREAK = 'found a non-breaking space; replace it with a regular space';
 
 /** @param refuseFile throws an error located at the field that names the file */
 export function readFields(file: string, directory: string, context: Context, refuseFile: Refuse): Field {
@@ -42,7 +42,9 @@ export function readFields(file: string, directory: string, context: Context, re
     if (text.slice(...pos).includes('\u00a0')) refuse(pos[0], NO_BREAK);
     refuse(
       pos[0],
-      code === 'MULTIPLE_DOCS' ? 'a second document begins; join the two' : `invalid YAML: ${message}`,
+      code === 'MULTIPLE_DOCS'
+        ? 'the file contains a second YAML document; merge the two'
+        : `invalid YAML: ${message}`,
     );
   }
   const anchors = new Map<string, Node>();
@@ -51,7 +53,7 @@ export function readFields(file: string, directory: string, context: Context, re
     Node(_, node, parents) {
       const fail = (problem: string): never => refuse(offsetOf(node), problem);
       if (/^!(?!reset$|override$)/.test(node.tag ?? ''))
-        fail('the only tags are !reset and !override; quote a text that begins with "!"');
+        fail('the only supported YAML tags are !reset and !override; quote a string that begins with "!"');
       if (isScalar(node) && node.type === 'PLAIN' && /(^-?|:)\u00a0/.test(node.source ?? '')) fail(NO_BREAK);
       if (node.anchor !== undefined) anchors.set(node.anchor, node);
       if (!isAlias(node)) return;
@@ -59,7 +61,7 @@ export function readFields(file: string, directory: string, context: Context, re
       const anchor =
         anchors.get(name) ??
         fail(`there is no anchor &${name} above${didYouMean(name, [...anchors.keys()])}`);
-      if (parents.includes(anchor)) fail(`*${name} stands inside its own anchor; move it out`);
+      if (parents.includes(anchor)) fail(`the alias *${name} is used inside its own anchor; move it out`);
       aliased.set(node, anchor);
     },
   });
@@ -98,10 +100,10 @@ export class Field {
     return `${file}:${lines.linePos(this.#offset).line}${this.#path && `: ${this.#path}`}`;
   }
 
-  get form(): 'nothing' | 'a text' | 'a list' | 'a map' {
+  get form(): 'nothing' | 'a string' | 'a list' | 'a map' {
     if (isMap(this.#node)) return 'a map';
     if (isSeq(this.#node)) return 'a list';
-    return isScalar(this.#node) && this.#node.value !== null ? 'a text' : 'nothing';
+    return isScalar(this.#node) && this.#node.value !== null ? 'a string' : 'nothing';
   }
 
   get tag(): string | undefined {
@@ -128,7 +130,7 @@ export class Field {
   text(): string {
     if (!isScalar(this.#node) || this.form === 'nothing')
       this.refuse(
-        `expected a text, got ${this.form}${this.form === 'a map' ? '; quote a text that has ": "' : ''}`,
+        `expected a string, got ${this.form}${this.form === 'a map' ? '; quote a string that has ": "' : ''}`,
       );
     return interpolate(this.#node.source ?? '', this.#source.variables, this.refuse);
   }
@@ -136,7 +138,7 @@ export class Field {
   /** The value of a variable. The message does not quote it, because it may be a password. */
   value(): string | undefined {
     if (RESPELT.test(this.#plain))
-      this.warn('stays as written, but Compose would change its spelling; quote it');
+      this.warn('this value is used as written, but Docker Compose would reformat it; quote it');
     return this.form === 'nothing' ? undefined : this.text();
   }
 
@@ -158,7 +160,7 @@ export class Field {
   }
 
   integer(): number {
-    return Number(this.match(/^(-?\d{1,15})$/, 'a whole number')[0]);
+    return Number(this.match(/^(-?\d{1,15})$/, 'an integer')[0]);
   }
 
   /** The mode of a file. As in Compose, a plain number without a leading 0 is decimal. */
@@ -168,7 +170,7 @@ export class Field {
   }
 
   milliseconds(): number {
-    this.match(/^(0|(?:\d+(?:\.\d+)?(?:[nuµm]?s|m|h))+)$/, 'a time such as 500ms or 1m30s');
+    this.match(/^(0|(?:\d+(?:\.\d+)?(?:[nuµm]?s|m|h))+)$/, 'a duration such as 500ms or 1m30s');
     const units: Record<string, number> = {
       ns: 1e-6,
       us: 1e-3,
@@ -223,9 +225,10 @@ export class Field {
     const bases: Field[] = [];
     for (const pair of written) {
       const key = this.#source.aliased.get(pair.key) ?? pair.key;
-      const name = (isScalar(key) ? key.source : undefined) ?? this.refuse('expected a text before each ":"');
+      const name =
+        (isScalar(key) ? key.source : undefined) ?? this.refuse('expected a string before each ":"');
       const child = this.#child(name, pair);
-      if (own.has(name)) child.refuse('is given twice; remove one');
+      if (own.has(name)) child.refuse('is defined twice; remove one');
       if (name === '<<') bases.push(...(child.form === 'a list' ? child.items() : [child]));
       else own.set(name, pair);
     }

@@ -16,11 +16,11 @@ import { type Variables, readVariables } from './variables.ts';
 const FILE: Keys = {
   read: 'name services volumes networks secrets configs',
   ignored: 'version models',
-  refused: { include: 'use extends, or join the files with `docker compose config`' },
+  refused: { include: 'use extends, or merge the files with `docker compose config`' },
 };
 
 export const ONE_NETWORK =
-  'remove it: faults need all services on the network of the run, where they find each other by name';
+  'remove it: to inject faults, splitbrain puts all services on one network, where they find each other by name';
 
 const SERVICE: Keys = {
   read: `image build command entrypoint environment env_file ports expose volumes tmpfs secrets configs depends_on
@@ -31,13 +31,13 @@ const SERVICE: Keys = {
     stop_signal stop_grace_period pre_stop mem_reservation mem_swappiness memswap_limit cpu_shares oom_score_adj`,
   refused: {
     'mac_address domainname dns dns_opt dns_search external_links': ONE_NETWORK,
-    privileged: 'name the capabilities in cap_add',
+    privileged: 'list the required capabilities in cap_add',
     volumes_from: 'mount a named volume in both services',
     post_start: 'use system.setup, or a service that runs once',
     'cpu_count cpu_percent cpu_period cpu_quota cpu_rt_period cpu_rt_runtime cpuset': 'use cpus',
     [`pid ipc uts userns_mode cgroup cgroup_parent devices device_cgroup_rules gpus runtime isolation blkio_config
       storage_opt oom_kill_disable credential_spec use_api_socket provider models`]:
-      'remove it, or give the service a profile to leave it out',
+      'remove it, or give the service a profile to exclude it from the test',
   },
 };
 
@@ -121,7 +121,11 @@ export class Project {
       .map((name) => this.#service(name, []))
       .filter(({ ids }) => ids.length > 0);
     if (this.services.length === 0)
-      this.#top.need('services').refuse('no service would start; see system.profiles');
+      this.#top
+        .need('services')
+        .refuse(
+          'the compose file has no active service; add a service, or enable a profile in system.profiles',
+        );
   }
 
   /** Complete once all fields have been read. */
@@ -130,7 +134,7 @@ export class Project {
     const names = [...ignored].sort().join(', ');
     return [
       ...warnings,
-      ...(names === '' ? [] : [`a test ignores these settings of the compose file: ${names}`]),
+      ...(names === '' ? [] : [`splitbrain ignores these settings of the compose file: ${names}`]),
     ];
   }
 
@@ -227,7 +231,7 @@ export class Project {
 
 /** A name in a list stands for the default settings, so it replaces earlier ones. */
 function dependencyOf(layers: readonly Field[]): Section {
-  const listed = layers.findLastIndex(({ form }) => form === 'a text');
+  const listed = layers.findLastIndex(({ form }) => form === 'a string');
   return new Section(layers.slice(Math.max(listed, 0)), DEPENDENCY);
 }
 
@@ -240,5 +244,5 @@ function idsOf(name: string, replicas: Field | undefined): NodeId[] {
 
 export function notAmong(kind: string, name: string, known: readonly string[]): string {
   const all = known.join(', ') || 'none';
-  return `"${name}" is not among the ${kind} of the file${didYouMean(name, known)}; there are ${all}`;
+  return `"${name}" is not among the ${kind} of the file${didYouMean(name, known)}; the file defines ${all}`;
 }

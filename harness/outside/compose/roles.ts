@@ -35,7 +35,9 @@ export function rolesOf(services: readonly Service[], options: Compose): Roles {
         ),
       );
     if (!lasting.includes(service))
-      refuse(`${name} runs only once, and another service waits for its end; leave it out`);
+      refuse(
+        `${name} is a one-time job that another service waits for, so it cannot be a node; remove it from this list`,
+      );
     return service.name === name ? service.ids : [name];
   };
   const given = (option: 'strike' | 'clients'): NodeId[] | undefined =>

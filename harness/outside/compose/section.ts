@@ -30,9 +30,7 @@ export class Section {
     const known = [read, ignored, ...Object.keys(refused)].flatMap(namesIn);
     for (const [name, field] of layers.flatMap((layer) => (this.#isShort(layer) ? [] : layer.entries())))
       if (!known.includes(name) && !name.startsWith('x-'))
-        field.refuse(
-          `there is no such field${didYouMean(name, known) || '; begin a field of your own with x-'}`,
-        );
+        field.refuse(`unknown field${didYouMean(name, known) || '; custom fields must begin with x-'}`);
     for (const [names, remedy] of Object.entries(refused))
       for (const field of namesIn(names).flatMap((name) => this.get(name) ?? []))
         if (!isOff(field)) field.refuse(`is not supported; ${remedy}`);
@@ -96,8 +94,8 @@ export class Section {
         const kept = earlier.filter(([key]) => field.entry(key)?.tag !== '!reset');
         return [...kept, ...entries.map(([key, value]): (typeof earlier)[number] => [key, value.value()])];
       }
-      if (field.form === 'a text')
-        field.refuse('expected lines of "- NAME=value" or of "NAME: value", got a text');
+      if (field.form === 'a string')
+        field.refuse('expected lines of "- NAME=value" or of "NAME: value", got a string');
       const listed = field.items().map((item): (typeof earlier)[number] => {
         const text = item.text();
         const at = text.search(separator);
@@ -108,12 +106,12 @@ export class Section {
   }
 
   #isShort(layer: Field): boolean {
-    return this.#short !== undefined && layer.form === 'a text';
+    return this.#short !== undefined && layer.form === 'a string';
   }
 }
 
 /** Whether the field turns its feature off, as `privileged: false` does. */
 function isOff(field: Field): boolean {
-  if (field.form === 'a text') return /^(false|no|)$/i.test(field.text());
+  if (field.form === 'a string') return /^(false|no|)$/i.test(field.text());
   return (field.form === 'a map' ? field.entries() : field.items()).length === 0;
 }

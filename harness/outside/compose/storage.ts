@@ -23,7 +23,7 @@ const VOLUME: Keys = {
   ignored: 'name labels',
   refused: {
     'external driver_opts':
-      'a test never touches existing volumes, so remove it, or mount a directory, which is copied',
+      'splitbrain never uses existing volumes, so remove this field, or mount a directory (the test uses a copy)',
   },
 };
 const GRANT: Keys = { short: 'source', read: 'source target uid gid mode' };
@@ -31,7 +31,7 @@ const CONTENT: Keys = {
   read: 'file environment content',
   ignored: 'name labels',
   refused: {
-    'external driver driver_opts template_driver': 'give the content by the field file or environment',
+    'external driver driver_opts template_driver': 'provide the content with `file` or `environment`',
   },
 };
 const MODE = /^(r[ow]|[zZ]|cached|delegated|consistent|r?(shared|slave|private))$/;
@@ -95,7 +95,7 @@ export class Volumes {
       Object.keys(files).at(0);
     const readOnly = fields.get('read_only');
     if (copied !== undefined && readOnly?.flag() === true)
-      readOnly.refuse(`the engine cannot copy ${copied} into a read-only container; remove this field`);
+      readOnly.refuse(`Docker cannot copy ${copied} into a read-only container; remove this field`);
     return { mounts, files, permissions, tmpfs: Object.fromEntries(tmpfs) };
   }
 
@@ -108,10 +108,13 @@ export class Volumes {
     }
     const path = item.localPath(source);
     const outer = [...this.#copied.keys()].find((other) => path.startsWith(`${other}/`));
-    if (outer !== undefined) item.warn(`does not share changes with the mount of ${outer}, which is a copy`);
+    if (outer !== undefined)
+      item.warn(
+        `this mount does not share changes with the mount of ${outer}, because the test uses a copy of that path`,
+      );
     const isEmpty = !existsSync(path) && needsSource !== true;
     if (isEmpty && readOnly && !this.#copied.has(path))
-      item.warn(`there is no ${path}, so the mount is an empty directory`);
+      item.warn(`${path} does not exist, so the mount is an empty directory`);
     if (isEmpty || this.#copied.has(path)) return { type: 'copy', name: nameFor(path), source: path, target };
     return { type: 'bind', source: requirePlain(path, item), target };
   }
@@ -135,7 +138,7 @@ export class Volumes {
           { text, ...defined({ mode: mode?.mode(), uid: uid?.integer(), gid: gid?.integer() }) },
         ];
       if ((mode ?? uid ?? gid) !== undefined)
-        item.warn('as in Compose, a file keeps its own mode, uid and gid');
+        item.warn('mode, uid and gid are ignored: as in Docker Compose, the mounted file keeps its own');
       const file = definition.need('file');
       return [target, { type: 'bind', source: requirePlain(file.localPath(), file), target }];
     });
@@ -207,7 +210,7 @@ function requirePlain(path: string, field: Field): string {
   const stats = statSync(path);
   if (!stats.isFile() && !stats.isDirectory())
     field.refuse(
-      `${path} is a socket or a device; remove the mount, or give the service a profile to leave it out`,
+      `${path} is a socket or a device; remove the mount, or give the service a profile to exclude it from the test`,
     );
   return path;
 }

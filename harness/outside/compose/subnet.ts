@@ -71,6 +71,7 @@ function poolOf(address: Field, network: Section | undefined): Section {
     return contains(subnet.text(), address.text());
   };
   return (
-    pools.findLast(fits) ?? address.refuse('lies in no subnet of its network; add one under ipam.config')
+    pools.findLast(fits) ??
+    address.refuse('the address is not in any subnet of its network; add one under ipam.config')
   );
 }

@@ -23,7 +23,7 @@ const HOOK: Keys = {
   read: 'command image user working_dir environment',
   refused: { 'privileged per_replica': 'remove it' },
 };
-const IF_JOB = '; if it is a job, leave it out of system.strike';
+const IF_JOB = '; if it is a one-time job, omit it from system.strike';
 
 /** Throws a UsageError that names the file, the line and the field, or else the option. */
 export function translate(file: string, options: Compose): Translation {

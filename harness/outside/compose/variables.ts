@@ -78,7 +78,7 @@ export function readVariables(file: string, outer: Variables, refuseFile: Refuse
   for (let line = 1; entry.lastIndex < text.length;) {
     const refuse = refuseAt(`${file}:${line}`);
     const found =
-      entry.exec(text) ?? refuse('expected NAME=value; a value that begins with a quote ends with one');
+      entry.exec(text) ?? refuse('expected NAME=value; a value that begins with a quote must end with one');
     line += found[0].split('\n').length - 1;
     const groups: Partial<Record<string, string>> = found.groups ?? {};
     const { name, double, single, plain } = groups;

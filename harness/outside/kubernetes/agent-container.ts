@@ -49,7 +49,9 @@ export async function addAgentContainer(
 ): Promise<string> {
   // The runtime has refused such pods, but a replacement may come from a new template.
   if (pod.spec.hostNetwork === true)
-    throw new UsageError(`system: the pod ${pod.metadata.name} has hostNetwork`);
+    throw new UsageError(
+      `system: cannot partition the pod ${pod.metadata.name}, because it has hostNetwork; use --nemesis kill`,
+    );
   const name = `${PREFIX}${(pod.spec.ephemeralContainers?.length ?? 0) + 1}`;
   const { ok, reason } = await pods.addContainer(pod, {
     name,
@@ -61,7 +63,7 @@ export async function addAgentContainer(
   });
   if (!ok)
     throw new UsageError(
-      `system: partitions need an ephemeral container with NET_ADMIN, and the cluster refuses it: ${reason}. ` +
+      `system: partitions need an ephemeral container with NET_ADMIN, and the cluster rejects it: ${reason}. ` +
         `${reason.includes('PodSecurity') ? 'Give the namespace the Pod Security level privileged' : 'Allow it'}, ` +
         'or use --nemesis kill',
     );

@@ -25,8 +25,8 @@ const PROGRESS_MS = 5000;
 /** kubectl closes a connection within this time if the pod refuses it. */
 const REFUSAL_MS = 300;
 const KILL_NOTE =
-  'A kill deleted the pod. Its program got SIGTERM shortly before SIGKILL, and Kubernetes replaced the pod at once: ' +
-  'only clients stayed away until the fault ended.';
+  'The kill fault deleted the pod. Its program got SIGTERM shortly before SIGKILL, and Kubernetes replaced the ' +
+  'pod immediately, but clients did not use the new pod until the fault ended.';
 
 export interface Selection {
   readonly system: Kubernetes;
@@ -84,7 +84,7 @@ export class PodDeployment extends RunningNodes {
 
   get notes(): string[] {
     const strangers = [...this.#unclaimed().values()].flat().map(({ metadata }) => metadata.name);
-    const spared = `These pods appeared during the test, and no fault struck them: ${strangers.join(', ')}.`;
+    const spared = `These pods appeared during the test, and no fault was injected into them: ${strangers.join(', ')}.`;
     return [...this.#notes, ...(strangers.length > 0 ? [spared] : [])];
   }
 
@@ -137,7 +137,7 @@ export class PodDeployment extends RunningNodes {
 
   hint(id: NodeId): Promise<string | undefined> {
     const { whyNotRunning, forward } = this.#nodes[id];
-    const refused = forward.failure && `kubectl port-forward ended (${forward.failure})`;
+    const refused = forward.failure && `kubectl port-forward exited (${forward.failure})`;
     return Promise.resolve(whyNotRunning ?? refused);
   }
 

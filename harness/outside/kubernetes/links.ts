@@ -58,7 +58,7 @@ export class PodLinks {
   /** Gives every pod its rules, and tries the probe on every link. */
   async start(): Promise<void> {
     if (this.#image === undefined) return;
-    this.#say('starting the containers that cut links');
+    this.#say('starting the containers that inject network partitions');
     await this.#enter([...this.#nodes.values()]);
     this.#isFollowing = true;
     await this.#apply();
@@ -109,8 +109,9 @@ export class PodLinks {
     const mute = [link.from, link.to].find((id) => this.#agentAt(id) === undefined);
     if (mute !== undefined) throw new HarnessError(`there is no connection to the pod of ${mute}`);
     throw new UsageError(
-      `system: no packet from ${link.from} arrived at ${link.to}, so no partition can be confirmed. ` +
-        'If a NetworkPolicy keeps the pods apart, add a port that it admits to `ports`, or use --nemesis kill',
+      `system: no packet from ${link.from} arrived at ${link.to}, so no partition can be confirmed. If a ` +
+        'NetworkPolicy blocks traffic between the pods, add a port that it allows to `ports`, or use --nemesis ' +
+        'kill',
     );
   }
 
@@ -124,7 +125,7 @@ export class PodLinks {
       await open?.close().catch((error: unknown) => {
         if (this.#livePodOf(id)?.metadata.uid !== uid) return;
         throw new HarnessError(
-          `${messageOf(error)}. The pod removes its rules within ${SILENCE_MS / 1000} s`,
+          `${messageOf(error)}. The pod removes splitbrain's firewall rules within ${SILENCE_MS / 1000} s`,
         );
       });
     };
@@ -217,8 +218,9 @@ export class PodLinks {
     const isBusy = async (): Promise<boolean> => {
       const found = await agent.clean();
       if (found.removed && !this.#isFollowing)
-        this.#say(`cleaned up after a dead run: removed its rules in ${name}`);
-      if (found.isBusy && !hasTold) this.#say(`waiting for another run to leave the pod ${name}`);
+        this.#say(`cleaned up after an interrupted run: removed its firewall rules in ${name}`);
+      if (found.isBusy && !hasTold)
+        this.#say(`waiting for another splitbrain run to finish testing the pod ${name}`);
       hasTold = true;
       return found.isBusy;
     };
@@ -255,7 +257,8 @@ export class PodLinks {
     const agent = this.#agentAt(to);
     if (agent === undefined && isLiving() && [...rules.values()].includes('DROP'))
       this.#around.note(
-        'A partition let packets through to a new or reconnected pod, until that pod had got its rules.',
+        'A partition was briefly incomplete: a new or reconnected pod received packets until its firewall rules ' +
+          'were installed.',
       );
     await agent?.treat(rules).catch((error: unknown) => {
       if (isLiving()) throw error;

@@ -91,7 +91,8 @@ export class PodNode {
       this.#doomed = this.#uid;
       this.log.event('warn', 'pod-lost');
       this.#around.note(
-        `${this.id} lost its pod, and not by a fault: it was evicted, someone else deleted it, or its labels changed.`,
+        `The pod of ${this.id} disappeared, and splitbrain did not delete it: it was evicted, someone else ` +
+          'deleted it, or its labels changed.',
       );
       return;
     }
@@ -134,7 +135,9 @@ export class PodNode {
       throw new HarnessError(`the pod ${name} could not be deleted: ${reason}`);
     }
     if (!(await pods.until(() => this.pod?.metadata.uid !== uid, ENDING_MS, stopped)))
-      throw new HarnessError(`the pod ${name} was deleted, and its containers were not seen to end`);
+      throw new HarnessError(
+        `the pod ${name} was deleted, but splitbrain could not confirm that its containers exited`,
+      );
   }
 
   async #awaitPod(): Promise<void> {

@@ -91,11 +91,11 @@ export function ipsOf(pod: Pod | undefined): string[] {
 /** Undefined if all containers of the pod run. */
 export function whyNotRunning(pod: Pod): string | undefined {
   const { name } = pod.metadata;
-  if (!isLive(pod)) return `the pod ${name} is ending`;
+  if (!isLive(pod)) return `the pod ${name} is terminating`;
   const { containerStatuses = [], conditions = [], phase = 'Pending' } = pod.status;
   const idle = containerStatuses.find(({ state }) => state.running === undefined);
   if (idle !== undefined)
-    return `the container ${idle.name} of the pod ${name} does not run (${stateWords(idle.state)})`;
+    return `the container ${idle.name} of the pod ${name} is not running (${stateWords(idle.state)})`;
   if (containerStatuses.length > 0 && ipsOf(pod).length > 0) return undefined;
   const why = conditions.find(({ status, message }) => status === 'False' && message !== undefined)?.message;
   return `the pod ${name} is ${phase}${why === undefined ? '' : ` (${printable(why)})`}`;

@@ -32,7 +32,7 @@ const FAMILIES: Readonly<Record<string, Family>> = {
     obstacle(pods, { partitionImage }) {
       const name = pods.find(({ spec }) => spec.hostNetwork === true)?.metadata.name;
       if (name !== undefined)
-        return `the pod ${name} has hostNetwork, so its rules would strike the whole machine`;
+        return `the pod ${name} has hostNetwork, so its firewall rules would affect the whole machine`;
       return partitionImage === undefined
         ? 'give kubernetes() a partitionImage with sh, iptables and nc'
         : undefined;
@@ -44,7 +44,7 @@ const FAMILIES: Readonly<Record<string, Family>> = {
     rights: ['delete pods'],
     obstacle(pods) {
       const name = pods.find((pod) => !comesBack(pod))?.metadata.name;
-      return name && `no StatefulSet or Deployment would bring the pod ${name} back`;
+      return name && `no StatefulSet or Deployment would recreate the pod ${name}`;
     },
   },
 };
@@ -70,17 +70,17 @@ export async function kubernetesRuntime(system: Kubernetes): Promise<Runtime> {
   const able = families.filter(({ lack }) => lack === undefined);
   return {
     name: 'running',
-    summary: 'pods that are running already',
+    summary: 'pods that are already running',
     abilities: new Map(able.map(({ ability, way }) => [ability, way])),
     lacks: {
-      pause: 'no container can stop the first process of another',
+      pause: 'a container cannot pause the main process (PID 1) of another container',
       ...Object.fromEntries(
         families.flatMap(({ ability, lack }) => (lack === undefined ? [] : [[ability, lack]])),
       ),
     },
     nodes: [...lines.keys()],
     nemesis: able.map(({ name }) => name).join(',') || 'none',
-    probe: () => Promise.resolve({ available: true, detail: `kubectl reaches ${system.context}` }),
+    probe: () => Promise.resolve({ available: true, detail: `kubectl can connect to ${system.context}` }),
     create(plan) {
       const selection = selectionFor(system, lines, able, plan);
       return new OutsideCluster(plan, system, (site) => new PodDeployment(selection, plan, site));
@@ -107,7 +107,7 @@ function selectionFor(
     const rights = [...RIGHTS, ...asked.flatMap((family) => family.rights)];
     await pods.kubectl.requireRights(
       rights,
-      asked.length === 0 ? '' : '. Fewer faults (--nemesis) need fewer',
+      asked.length === 0 ? '' : '. Selecting fewer fault types with --nemesis requires fewer permissions',
     );
     await pods.list();
     // An earlier run of the same command may lie between now and the first look at the pods.

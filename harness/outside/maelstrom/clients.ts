@@ -93,6 +93,6 @@ function replyOf(body: JsonObject): Reply {
   const name = Object.entries(DEFINITE_ERRORS).find(([, definite]) => definite === code)?.[0];
   const error = `${name ?? `error ${JSON.stringify(code)}`}${typeof text === 'string' ? `: ${excerpt(text)}` : ''}`;
   if (name === undefined) return { kind: 'lost', error };
-  const mistake = `the nodes answer "${error}"; handle this type of message, or choose another workload`;
+  const mistake = `the nodes respond with "${error}"; handle this type of message, or choose another workload`;
   return { kind: 'refused', error, details: body, ...(name === 'not-supported' && { mistake }) };
 }

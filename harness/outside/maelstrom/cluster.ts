@@ -84,7 +84,7 @@ export class MaelstromCluster extends NodeGroup<MaelstromNode> implements Cluste
     const { operations, messages } = this.#counts;
     if (operations === 0) return [];
     const dropped = [this.#network, ...this.members.values()].reduce((sum, queue) => sum + queue.dropped, 0);
-    const lost = dropped === 0 ? '' : ` ${dropped} messages were lost to full queues.`;
+    const lost = dropped === 0 ? '' : ` ${dropped} messages were dropped because queues were full.`;
     const caveat = this.#hasPolls ? " (not comparable with Maelstrom's)" : '';
     return [
       `${(messages / operations).toFixed(2)} messages per operation${caveat}: ${formatCount(messages)} ` +

@@ -61,7 +61,7 @@ export class MaelstromNode extends LocalNode {
   /** The likely remedy if the node does not answer. */
   get advice(): string {
     return this.#unfinished === ''
-      ? 'answer it, and flush standard output after each message'
+      ? 'respond to the message, and flush standard output after each message'
       : `end each message with a newline; got ${excerpt(this.#unfinished)}`;
   }
 

@@ -19,10 +19,10 @@ const ABILITIES = new Map<Ability, Way>([
   ['kill', native('SIGKILL; init and topology are sent again')],
   ['pause', native('SIGSTOP and SIGCONT')],
   ['cut', emulated('the harness drops all messages of the link')],
-  ['delay', emulated('the harness holds messages back')],
+  ['delay', emulated('the harness delays messages')],
   ['loss', emulated('the harness drops some messages')],
   ['duplicate', emulated('the harness delivers some messages twice')],
-  ['reorder', emulated('the harness holds some messages back')],
+  ['reorder', emulated('the harness delays some messages so that they arrive out of order')],
 ]);
 
 const OF_CONNECTIONS: readonly Ability[] = ['reset', 'half-open', 'slow-close', 'names', 'corrupt', 'rate'];
@@ -56,8 +56,9 @@ export function maelstromRuntime(system: Maelstrom & { readonly command: string 
 export function requireNodeNames(where: string, names: readonly string[]): void {
   for (const [place, name] of names.entries()) {
     const refuse = (flaw: string): UsageError => new UsageError(`${where}: ${JSON.stringify(name)} ${flaw}`);
-    if (!/^\w[\w.-]*$/.test(name)) throw refuse('is no name; use letters, digits, ".", "_" and "-"');
-    if (names.indexOf(name) < place) throw refuse('is named twice');
+    if (!/^\w[\w.-]*$/.test(name))
+      throw refuse('is not a valid node name; use letters, digits, ".", "_" and "-"');
+    if (names.indexOf(name) < place) throw refuse('is listed twice');
     if (/^c\d+$/.test(name) || Object.hasOwn(SERVICES, name))
       throw refuse('is the name of a client or a service; choose another');
   }

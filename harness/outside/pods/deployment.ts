@@ -41,8 +41,8 @@ export const SHAPES: readonly Ability[] = ['delay', 'rate', 'loss', 'duplicate',
 const AGENT_PORT = 64_777;
 const LAUNCH_MS = 60_000;
 export const ENGINE_ELSEWHERE =
-  'the Docker engine does not see the disks that splitbrain mounts: ' +
-  "run splitbrain on the engine's machine and outside a container, or use --runtime process";
+  'Docker cannot see the disks that splitbrain mounts: run splitbrain directly on the Docker host, outside a ' +
+  'container, or use --runtime process';
 
 export interface PodsOptions extends EngineOptions {
   readonly readyTimeoutMs?: number | undefined;
@@ -137,7 +137,7 @@ export class Pods implements Deployment {
     });
     this.#endTurn = await awaitTurn(this.#exclusive, { progress, signal: stopped });
     const infra = await this.#run.prepare(stopped);
-    progress(`a pod for each node on network ${infra.network.cidr}`);
+    progress(`containers for each node on network ${infra.network.cidr}`);
     if (this.#plan.abilities?.has('power') === true) await this.#startOnLoopDisks(infra);
     else await this.#resources.start(infra.image);
     await this.#makePods(infra, images);
@@ -232,7 +232,7 @@ export class Pods implements Deployment {
     for (const spec of this.#specs.filter(({ id }) => this.#plan.nodes.includes(id))) {
       const volume = dataVolumeOf(spec, runId);
       if (volume === undefined)
-        throw new UsageError(`the fault power needs a volume for the data of ${spec.id}`);
+        throw new UsageError(`the power fault needs a volume for the data of ${spec.id}`);
       const path = this.power.mount(spec.id, this.#marks, disks.sizeMiB(spec.id) ?? spec.diskMiB);
       await createVolumeAt(engine, volume, path);
     }
@@ -242,7 +242,9 @@ export class Pods implements Deployment {
     } catch (error) {
       // The path exists only inside our mount, so an engine in a virtual machine or another namespace misses it.
       if (!/failed to mount local volume/.test(messageOf(error))) throw error;
-      throw new UsageError(`the fault power is impossible, because ${ENGINE_ELSEWHERE}`, { cause: error });
+      throw new UsageError(`the power fault cannot be injected, because ${ENGINE_ELSEWHERE}`, {
+        cause: error,
+      });
     }
   }
 

@@ -107,8 +107,8 @@ export class Holder {
         }
         if (!messageOf(error).includes(TUN_PATH)) throw error;
         throw new UsageError(
-          `the faults slow-link and packets need ${TUN_PATH} on the machine of the Docker engine; ` +
-            'run `modprobe tun` there, or leave these faults out',
+          `the faults slow-link and packets need ${TUN_PATH} on the Docker host; run \`modprobe tun\` there, or ` +
+            'remove these faults from --nemesis',
           { cause: error },
         );
       }
@@ -142,7 +142,8 @@ export class Holder {
   }
 
   get agent(): Agent<PodAgent> {
-    if (this.#agent === undefined) throw new HarnessError(`${this.#plan.pod.id} is no node of this cluster.`);
+    if (this.#agent === undefined)
+      throw new HarnessError(`${this.#plan.pod.id} is not a node of this cluster.`);
     return this.#agent;
   }
 

@@ -34,7 +34,7 @@ export async function awaitTurn(
     for (const thing of [...new Set(things)].sort()) {
       const name = `splitbrain-${process.geteuid?.() ?? ''}-${thing.replaceAll(/\W/g, '-')}.lock`;
       const onWait = (owner: string): void =>
-        progress(`waiting for process ${owner}, whose test has ${thing}`);
+        progress(`waiting for process ${owner}, whose test is using ${thing}`);
       held.push(await takeLock(join(tmpdir(), name), { timeoutMs: TURN_MS_MAX, onWait, signal }));
     }
     signal.throwIfAborted();
@@ -47,9 +47,9 @@ export async function awaitTurn(
 
 export function portIsTaken({ place, outer, pod }: HostPort): UsageError {
   return new UsageError(
-    `${place}: ${pod} seems to advertise port ${outer} of the host, so the test needs that port, but it is taken. ` +
-      'Stop your own stack (docker compose stop). If no driver dials that port, ' +
-      'write x-splitbrain-advertised: [] in the service.',
+    `${place}: ${pod} seems to advertise port ${outer} of the host, so the test needs that port, but it is in ` +
+      'use. Stop your own stack (docker compose stop). If no driver connects to that port, write ' +
+      'x-splitbrain-advertised: [] in the service.',
   );
 }
 
@@ -81,9 +81,9 @@ export function closeToDrivers(ports: readonly HostPort[]): () => void {
       const port = ports.find(({ outer }) => outer === number);
       if (port === undefined || !(ip.startsWith('127.') || own.includes(ip))) return;
       const words =
-        `${port.place}: a driver dialled port ${number} of this machine, which belongs to another program. If ` +
-        `${port.pod} advertises that port, stop your own stack, and write ` +
-        `x-splitbrain-advertised: [${number}] in the service.`;
+        `${port.place}: a driver connected to port ${number} of this machine, which belongs to another program. ` +
+        `If ${port.pod} advertises that port, stop your own stack, and write x-splitbrain-advertised: ` +
+        `[${number}] in the service.`;
       // Node.js still uses the socket's handle after this event.
       process.nextTick(() => socket.destroy(new Error(words)));
     });

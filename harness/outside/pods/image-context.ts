@@ -24,7 +24,9 @@ export async function readContext(directory: string, dockerfile: string): Promis
   if (!existsSync(path) || !statSync(path).isFile())
     throw new UsageError(`image.build: there is no file ${path}; expected the directory of a Dockerfile`);
   if (inside.startsWith('../'))
-    throw new UsageError(`image.dockerfile: ${path} lies outside of ${directory}; move it there`);
+    throw new UsageError(
+      `image.dockerfile: ${path} is outside the build context ${directory}; move it into that directory`,
+    );
   const entries = await entriesOf(directory, inside).catch((error: unknown) => {
     throw new UsageError(`image.build: cannot read ${directory}: ${messageOf(error)}`, { cause: error });
   });

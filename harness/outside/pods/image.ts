@@ -61,7 +61,7 @@ export function ensureUserImage(engine: DockerEngine, image: Image, watch: Build
 
 async function requireImage(engine: DockerEngine, name: string): Promise<string> {
   const invalid = new UsageError(
-    `image: ${JSON.stringify(name)} is no name of an image, such as my-etcd:3.4`,
+    `image: ${JSON.stringify(name)} is not a valid image name, such as my-etcd:3.4`,
   );
   // The name becomes a part of a URL.
   if (!/^\w[\w.:@-]*(\/\w[\w.:@-]*)*$/.test(name)) throw invalid;
@@ -70,8 +70,8 @@ async function requireImage(engine: DockerEngine, name: string): Promise<string>
   });
   if (exists) return name;
   throw new UsageError(
-    `image: the engine at ${engine.address} has no image ${name}, and splitbrain pulls none; ` +
-      `run \`docker pull ${name}\`, or build it`,
+    `image: Docker at ${engine.address} has no image ${name}, and splitbrain does not pull images; run \`docker ` +
+      `pull ${name}\`, or build it`,
   );
 }
 
@@ -83,7 +83,7 @@ async function fromPackages(
   const invalid = names.find((name) => !PACKAGE_NAME.test(name));
   if (invalid !== undefined)
     throw new UsageError(
-      `image.debian: ${JSON.stringify(invalid)} is no name of a package, such as etcd-server`,
+      `image.debian: ${JSON.stringify(invalid)} is not a valid package name, such as etcd-server`,
     );
   const base = await ensureImage(engine, watch);
   if (names.length === 0) return base;
@@ -102,7 +102,7 @@ async function fromPackages(
     const unknown = [...error.output.matchAll(UNKNOWN_PACKAGE)].map((match) => match.at(1) ?? match[2]);
     if (unknown.length === 0)
       throw new HarnessError(
-        `Cannot build ${what}, for which containers must reach Debian's mirror:${endOf(error)}`,
+        `Cannot build ${what}. Check that containers can reach Debian's package mirror:${endOf(error)}`,
       );
     throw new UsageError(
       `image.debian: Debian has no package ${unknown.join(' or ')}; look the name up with \`apt-cache search\``,
@@ -130,7 +130,7 @@ async function fromDockerfile(
       build(engine, what, context.pack(), { ...options, version: BUILDKIT }, watch).catch(
         (error: unknown) => {
           if (!lacksBuildKit(error)) throw error;
-          watch.progress(`the engine has no BuildKit (${error.reason}); using its classic builder`);
+          watch.progress(`Docker has no BuildKit (${error.reason}); using its classic builder`);
           return build(engine, what, context.pack(), options, watch);
         },
       ),

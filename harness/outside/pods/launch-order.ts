@@ -67,7 +67,7 @@ export async function settle(pods: readonly Pod[], options: LaunchOptions): Prom
     const states = await Promise.all(jobs.map(({ program }) => program.state()));
     for (const { plan, program } of pods) {
       if (program.crash?.comesBack !== false) continue;
-      const what = `${plan.spec.id} has ended (${program.crash.ending}) before the test began`;
+      const what = `${plan.spec.id} exited (${program.crash.ending}) before the test began`;
       throw new HarnessError(`${what}. ${plan.log.lastWords()}`);
     }
     const now = performance.now();
@@ -75,7 +75,7 @@ export async function settle(pods: readonly Pod[], options: LaunchOptions): Prom
     const shaky = idsOf(pods.filter(({ program }) => now - (program.crash?.atMs ?? -Infinity) < STEADY_MS));
     const awaited = [...new Set([...running, ...shaky])];
     if (awaited.length === 0 || now > deadline) return running.map(stillRuns);
-    if (isFirst) progress(`waiting for ${awaited.join(' ')} to end as a job, or to stop restarting`);
+    if (isFirst) progress(`waiting for ${awaited.join(' ')} to finish (one-time jobs) or to stop restarting`);
     await sleep(POLL_MS, stopped);
     stopped.throwIfAborted();
   }
@@ -83,8 +83,8 @@ export async function settle(pods: readonly Pod[], options: LaunchOptions): Prom
 
 function stillRuns(job: NodeId): string {
   return (
-    `${job} looks like a job, so no fault struck it, but it still ran when the test began. ` +
-    'If it is a server, name it in system.strike.'
+    `${job} looks like a one-time job, so no fault was injected into it, but it was still running when the test ` +
+    'began. If it is a server, list it in system.strike.'
   );
 }
 
@@ -110,7 +110,7 @@ async function awaitStage(pod: Pod, stage: keyof typeof OBSTACLES, options: Laun
 }
 
 async function whyIncomplete(pod: Pod): Promise<string | undefined> {
-  if ((await pod.program.state()) !== 'down') return 'it still runs';
+  if ((await pod.program.state()) !== 'down') return 'it is still running';
   if ((await pod.program.container.inspect()).ExitCode !== 0) throw await endOf(pod);
   return undefined;
 }
@@ -129,6 +129,6 @@ async function whyUnhealthy(pod: Pod): Promise<string | undefined> {
 async function endOf({ plan: { spec, log }, program }: Pod): Promise<HarnessError> {
   const ending = await program.ending();
   return new HarnessError(
-    `${spec.id} has ended (${ending}) while another service waited for it. ${log.lastWords()}`,
+    `${spec.id} exited (${ending}) while another service waited for it. ${log.lastWords()}`,
   );
 }

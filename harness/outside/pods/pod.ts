@@ -146,7 +146,7 @@ export async function healthcheckOf({ plan: { infra, image, inside } }: Pod): Pr
 function failureOf(exitCode: number, output: string): string | undefined {
   if (exitCode === 0) return undefined;
   const words = output.trim().slice(-200);
-  return `its health check ended with exit code ${exitCode}${words === '' ? '' : ` (${words})`}`;
+  return `its health check exited with code ${exitCode}${words === '' ? '' : ` (${words})`}`;
 }
 
 function optionsOf(plan: PodPlan): Docker.ContainerCreateOptions {
@@ -179,10 +179,13 @@ function optionsOf(plan: PodPlan): Docker.ContainerCreateOptions {
 
 /** The engine's messages for mistakes in the description of a container, and their remedies. */
 const REMEDIES: readonly (readonly [RegExp, string])[] = [
-  [/exec: ".*?": .*?(?=: unknown|$)/, 'name a `command` that the image has, and that its user may execute'],
-  [/no command specified/i, 'the image has no command of its own, so give a `command`'],
-  [/unable to find (user|group) [^:]*/, 'give a `user` that the image has, or a number'],
-  [/bind source path does not exist.*/, '`volumes` must name paths on the machine of the Docker engine'],
+  [
+    /exec: ".*?": .*?(?=: unknown|$)/,
+    "set `command` to a program that exists in the image and that the image's user can execute",
+  ],
+  [/no command specified/i, 'the image has no default command, so set `command`'],
+  [/unable to find (user|group) [^:]*/, 'set `user` to a user that exists in the image, or to a numeric ID'],
+  [/bind source path does not exist.*/, '`volumes` must name paths on the Docker host'],
   [/cannot overwrite .*|(rootfs|volume) is marked read-only/, 'choose another path for the file'],
 ];
 

@@ -16,7 +16,9 @@ const ABILITIES: Abilities = new Map([
   ['pause', native('docker pause (the cgroup freezer)')],
   ['cut', native('iptables in the pod of the receiver')],
   ['reset', native('ss --kill in the pod, or a TCP reset by its iptables')],
-  ...SHAPES.map((shape) => [shape, emulated('IP packets pass an agent in the pod of the sender')] as const),
+  ...SHAPES.map(
+    (shape) => [shape, emulated("IP packets pass through an agent next to the sender's container")] as const,
+  ),
 ]);
 
 export function podsRuntime(spec: PodsSpec, protocol: Protocol, options: EngineOptions = {}): Runtime {
@@ -26,11 +28,11 @@ export function podsRuntime(spec: PodsSpec, protocol: Protocol, options: EngineO
   const { abilities, lacks } = resourceAbilities({ hasData, hasClock: protocol.clock !== undefined });
   const runtime: Runtime = {
     ...dockerRuntime,
-    summary: 'one pod a node: your image, unchanged, beside a container that holds its network',
+    summary: 'two containers per node: your unchanged image, and a helper that controls its network',
     abilities: new Map([...ABILITIES, ...abilities]),
     lacks: {
       ...lacks,
-      corrupt: 'the kernel drops a damaged packet before the program sees it; use packets:loss',
+      corrupt: 'the kernel drops a corrupt packet before the program sees it; use packets:loss',
     },
     create: (plan) => new OutsideCluster(plan, protocol, (site) => new Pods(spec, plan, site, settings)),
     // The containers go first, because they use the disks.

@@ -25,7 +25,7 @@ export function serviceInPods(service: Service, base: string, options?: EngineOp
 
 function podOf(service: Service, base: string, id: NodeId, index: number): PodSpec {
   const { image, diskMiB, volumes = {} } = service;
-  assert(image !== undefined, 'only a service with an image runs in pods');
+  assert(image !== undefined, 'the service needs an `image` to run in Docker');
   const data = posix.resolve('/', service.data ?? DATA);
   const ports = portsOf(service);
   return {

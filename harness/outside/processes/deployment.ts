@@ -59,7 +59,7 @@ export class ProcessDeployment extends NodeGroup<ServiceNode> implements Deploym
   }
 
   async start(): Promise<void> {
-    this.#plan.progress(`${this.#program.command} for each node, a proxy before every port`);
+    this.#plan.progress(`${this.#program.command} for each node, a proxy in front of every port`);
     for (const id of this.#plan.nodes) {
       const data =
         this.#plan.abilities?.has('power') === true

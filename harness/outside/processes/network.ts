@@ -36,15 +36,18 @@ export class ProxyNetwork {
   /** Warnings about faults that cannot have reached the system. */
   get notes(): string[] {
     const remedy =
-      'Name every port in `ports`, and advertise and dial `reach`, never `listen`; or use --runtime docker.';
+      'List every port in `ports`, and make nodes advertise and connect to `reach` addresses, never `listen`; ' +
+      'or use --runtime docker.';
     const bypass = [...this.#bypasses.values()].at(0);
     if (bypass !== undefined)
       return [
-        `${bypass.from} dialled port ${bypass.port} of ${bypass.to} directly, where no fault reaches it. ${remedy}`,
+        `${bypass.from} connected to port ${bypass.port} of ${bypass.to} directly, bypassing the proxy that ` +
+          `injects network faults. ${remedy}`,
       ];
     if (!this.#wasStruck || this.#wasDialled) return [];
     return [
-      `No node dialled a \`reach\` address by TCP, so the faults of links struck no traffic. ${remedy}`,
+      "No node connected to a `reach` address (splitbrain's proxy) over TCP, so network faults affected no " +
+        `traffic. ${remedy}`,
     ];
   }
 

@@ -73,7 +73,7 @@ export class ServiceNode extends LocalNode {
     await this.#awaitPorts();
     requireDown(this.id, this.state(), 'restarts');
     if (this.#site.stopped.aborted)
-      throw new HarnessError(`${this.id} does not start: its cluster was stopped`);
+      throw new HarnessError(`${this.id} cannot start: its cluster was stopped`);
     const log = this.#site.log(this.id);
     const incarnation = new NodeProcess({
       ...this.#program,
@@ -137,7 +137,7 @@ export class ServiceNode extends LocalNode {
       if (await eventually(isOver, { withinMs: deadline - performance.now(), everyMs: POLL_MS })) continue;
       throw new HarnessError(
         `${this.id} cannot listen: another program has held its port ${port} (${name}) for ${PORT_MS_MAX} ms. ` +
-          `Find it with 'lsof -i :${port}', end it, and run again.`,
+          `Find it with 'lsof -i :${port}', stop it, and run again.`,
       );
     }
   }

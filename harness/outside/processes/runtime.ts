@@ -24,9 +24,9 @@ import { ProcessDeployment } from './deployment.ts';
 const ABILITIES = new Map<Ability, Way>([
   ['kill', native('SIGKILL to every process of the node')],
   ['pause', native('SIGSTOP and SIGCONT to every process of the node')],
-  ['cut', emulated('the proxies move no byte of the link')],
+  ['cut', emulated('the proxies stop forwarding data on the link')],
   ['reset', native('RST from the proxies')],
-  ['delay', emulated('the proxies hold bytes back')],
+  ['delay', emulated('the proxies delay data')],
   ['rate', emulated('a token bucket in the proxies')],
   ...DISK_ABILITIES,
 ]);
@@ -43,7 +43,10 @@ const OF_CONTAINERS: readonly Ability[] = [
 
 /** Throws a UsageError if the service cannot run as local processes. */
 export function serviceAsProcesses(system: Service, base: string): Runtime {
-  if (system.command === undefined) throw new UsageError('system.command: local processes need a program');
+  if (system.command === undefined)
+    throw new UsageError(
+      'system.command: required to run the nodes as local processes; set it to the program to start',
+    );
   const useDocker = `${system.image === undefined ? 'give the service an `image` and ' : ''}use --runtime docker`;
   if (Object.keys(system.volumes ?? {}).length > 0) {
     throw new UsageError(
@@ -53,11 +56,11 @@ export function serviceAsProcesses(system: Service, base: string): Runtime {
   const program = { command: resolveCommand(system.command, base), cwd: base };
   return withPower({
     ...processRuntime,
-    summary: 'local processes for each node, a proxy before every port; needs neither root nor Docker',
+    summary: 'local processes for each node, a proxy in front of every port; needs neither root nor Docker',
     abilities: ABILITIES,
     lacks: {
       ...Object.fromEntries(OF_CONTAINERS.map((ability) => [ability, useDocker])),
-      corrupt: 'TCP hides damaged packets from a program',
+      corrupt: 'TCP hides corrupt packets from a program',
     },
     probe: () => availability(program.command),
     create: (plan) =>
@@ -72,7 +75,7 @@ async function availability(command: string): Promise<Availability> {
     return { available: true, detail: `processes of ${command}` };
   return {
     available: false,
-    detail: 'only lsof can tell here which node holds a connection',
+    detail: 'lsof is required on this system to find out which node owns a connection',
     remedy: 'install lsof',
   };
 }

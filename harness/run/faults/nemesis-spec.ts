@@ -34,7 +34,7 @@ export function findFamily(
   if (family !== undefined) return family;
   const names = families.map((known) => known.name);
   throw new UsageError(
-    `${where}: there is no fault "${name}"${didYouMean(name, names)}; there are ${names.join(', ')}, and none`,
+    `${where}: there is no fault "${name}"${didYouMean(name, names)}; expected one of ${names.join(', ')}, or none`,
   );
 }
 
@@ -56,15 +56,16 @@ export function requireKind(
   }
   if (aim === undefined) return;
   if (family.aimed === undefined)
-    throw new UsageError(`${where}: ${family.name} chooses its nodes itself; leave "@${aim}" out`);
+    throw new UsageError(`${where}: ${family.name} chooses its nodes itself; remove "@${aim}"`);
   const problem = family.aimed.problem(aim, nodes);
   if (problem !== undefined)
-    throw new UsageError(`${where}: ${problem}; after "@" comes one of ${family.aimed.form}`);
+    throw new UsageError(`${where}: ${problem}; "@" must be followed by one of ${family.aimed.form}`);
 }
 
 function kindsWords({ kinds, explicit, aimed }: FaultFamily): string {
-  const form = explicit === undefined ? '' : `, or written out as ${explicit.form}`;
-  const at = aimed === undefined ? '' : `; each may be aimed, as in ${Object.keys(kinds)[0] ?? 'x'}@leader`;
+  const form = explicit === undefined ? '' : `, or explicitly ${explicit.form}`;
+  const at =
+    aimed === undefined ? '' : `; add @ to choose the nodes, as in ${Object.keys(kinds)[0] ?? 'x'}@leader`;
   return `kinds are ${Object.keys(kinds).join(', ')}${form}${at}`;
 }
 
@@ -88,10 +89,10 @@ function obstacleOf(
 ): string | undefined {
   if (asks === 'membership' && membership === undefined)
     return system === undefined
-      ? 'does not say how its members are changed (`membership` in its defineTarget)'
-      : 'is an outside system, whose members cannot be changed';
+      ? 'does not define how to add and remove nodes (`membership` in its defineTarget)'
+      : 'is an external system, whose members cannot be changed';
   if (asks === 'calls' && system !== undefined && system.kind !== 'maelstrom')
-    return 'has clients with connections of their own, which the harness cannot cut';
+    return 'has clients that open their own connections, which splitbrain cannot cut';
   return undefined;
 }
 
@@ -114,9 +115,9 @@ export function requireAble(
   const place = target?.system === undefined ? 'here' : `to ${target.name}`;
   const others = ableFamilies(families, runtime, target).map((other) => other.name);
   throw new UsageError(
-    `${where}: the ${runtime.name} runtime cannot do it ${place} ` +
-      `(it lacks: ${[lacking.join(', '), ...hints].join('; ')}); ` +
-      `it can do ${[...can, ...others.filter((other) => other !== family.name)].join(', ') || 'no fault at all'}`,
+    `${where}: the ${runtime.name} runtime cannot inject this fault ${place} (it lacks: ` +
+      `${[lacking.join(', '), ...hints].join('; ')}); it supports ` +
+      `${[...can, ...others.filter((other) => other !== family.name)].join(', ') || 'no fault at all'}`,
   );
 }
 
@@ -132,12 +133,12 @@ export function familiesIn(text: string): string[] {
 export function parseNemesis(text: string, environment: FaultEnvironment): NemesisPart[] {
   if (text === 'none') return [];
   if (text.trim() === '')
-    throw new UsageError('--nemesis: expected fault families, such as partition,kill, or none');
+    throw new UsageError('--nemesis: expected fault types, such as partition,kill, or none');
   const parts = text.split(',').map((words) => partOf(words, environment));
   const names = parts.map((part) => part.family.name);
   const twice = names.find((name, index) => names.indexOf(name) !== index);
   if (twice !== undefined) {
-    throw new UsageError(`--nemesis: ${twice} is named twice; join its kinds with "+", as in ${twice}:a+b`);
+    throw new UsageError(`--nemesis: ${twice} is listed twice; join its kinds with "+", as in ${twice}:a+b`);
   }
   return parts;
 }

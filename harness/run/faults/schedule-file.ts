@@ -40,17 +40,20 @@ const fault = z
     lastsMs: ms.exactOptional(),
   } satisfies FieldShapes<GivenFault>)
   .refine(({ start, trigger }) => start !== undefined || trigger !== undefined, {
-    error: 'says neither when it begins (start) nor what it waits for (trigger)',
+    error: 'a fault needs either a start time (start) or a condition to wait for (trigger)',
   })
   .refine(({ end, lastsMs }) => end === undefined || lastsMs === undefined, {
     path: ['end'],
-    error: 'cannot be given beside lastsMs; leave one of them out',
+    error: 'cannot be combined with lastsMs; remove one of them',
   })
   .refine(({ end, trigger }) => end === undefined || trigger === undefined, {
     path: ['end'],
     error: 'a fault with a trigger has no fixed times; use lastsMs instead',
   })
-  .refine(({ start = 0, end = Infinity }) => end > start, { path: ['end'], error: 'is not after start' });
+  .refine(({ start = 0, end = Infinity }) => end > start, {
+    path: ['end'],
+    error: 'must be later than start',
+  });
 
 const shape = z.array(
   fault,
@@ -86,7 +89,7 @@ function requireFault(where: string, given: GivenFault, environment: ScheduleEnv
   requireAble(where, family, given.kind, environment);
   if ((given.start ?? 0) >= environment.timeLimitMs)
     throw new UsageError(
-      `${where}.start: is not before the end of the test, which is after ${environment.timeLimitMs} ms (--time-limit)`,
+      `${where}.start: must be before the end of the test at ${environment.timeLimitMs} ms (--time-limit)`,
     );
   if (given.trigger !== undefined && 'point' in given.trigger) {
     const { node = 'leader' } = given.trigger;
@@ -109,7 +112,7 @@ function requireParameters(
 ): void {
   if (parameters === undefined) return;
   const drawn = family.plan(kind, nodes, createRandom('form'), aim).parameters;
-  const form = `the family draws such as ${JSON.stringify(drawn)}`;
+  const form = `example parameters for this fault type: ${JSON.stringify(drawn)}`;
   if (kindOf(parameters) !== kindOf(drawn))
     throw new UsageError(`${where}: expected ${kindOf(drawn)}, got ${kindOf(parameters)}; ${form}`);
   for (const [name, value] of isJsonObject(parameters) ? Object.entries(parameters) : []) {

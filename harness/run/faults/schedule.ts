@@ -122,7 +122,7 @@ export function assertFaultCountWithinLimit(parts: readonly NemesisPart[], times
     LIMITS.faults,
     '--time-limit',
     count,
-    `about ${formatCount(count)}; make shorter runs, or a longer interval`,
+    `about ${formatCount(count)}; use a shorter run, or a longer interval between faults`,
   );
 }
 

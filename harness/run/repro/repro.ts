@@ -65,7 +65,7 @@ const shape = z.looseObject({
   runtime: z.string().optional(),
   fails: z
     .object({ times: z.int().min(0), of: z.int().min(1) })
-    .refine(({ times, of }) => times <= of, 'expected that times is not above of')
+    .refine(({ times, of }) => times <= of, '"times" must not be greater than "of"')
     .optional(),
   certain: z
     .object({
@@ -115,14 +115,14 @@ export function readRepro(file: string): Repro {
   if (data === undefined) {
     const [issue] = error.issues;
     throw new UsageError(
-      `${file}: ${issue.path.join('.')}: ${issue.message}; ` +
-        `expected a ${REPRO_FILE} as splitbrain explore and splitbrain shrink write it`,
+      `${file}: ${issue.path.join('.')}: ${issue.message}; expected a ${REPRO_FILE} written by splitbrain ` +
+        'explore or splitbrain shrink',
     );
   }
   if (data.splitbrainRepro !== VERSION) {
     throw new UsageError(
-      `${file}: splitbrainRepro: this splitbrain reads version ${VERSION}, and the file is of version ` +
-        `${data.splitbrainRepro}, written by splitbrain ${data.versions.splitbrain}; use that one`,
+      `${file}: splitbrainRepro: this splitbrain reads format version ${VERSION}, but the file has version ` +
+        `${data.splitbrainRepro}; use splitbrain ${data.versions.splitbrain}, which wrote it`,
     );
   }
   const { target, ...scenario } = parseScenario(data.scenario, `${file}: scenario`);
@@ -171,7 +171,7 @@ function testText({ scenario, failure, versions }: Repro, name: string): string 
   const variant = scenario.variant === undefined ? '' : `, variant ${scenario.variant}`;
   const target = isPath(scenario.target) ? basename(scenario.target) : scenario.target;
   return `/**
- * Fails until it is mended: ${commented(failure.summary)}
+ * Fails until this bug is fixed: ${commented(failure.summary)}
  * Found by splitbrain ${versions.splitbrain}.
  * Run it with \`npx mocha ${name}\`; \`${REPEAT}\` shows more.
  */
@@ -180,7 +180,7 @@ import { assertMended } from 'splitbrain/explore';
 describe(${quoted(`${target}${variant}`)}, function () {
   this.timeout(60_000);
 
-  it(${quoted(`should not be found wrong by the checker "${failure.kind}" in the run of ${REPRO_FILE}`)}, async () => {
+  it(${quoted(`should pass the checker "${failure.kind}" in the run of ${REPRO_FILE}`)}, async () => {
     await assertMended(new URL(${quoted(`./${REPRO_FILE}`)}, import.meta.url));
   });
 });

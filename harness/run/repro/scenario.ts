@@ -17,15 +17,17 @@ import { operationsOf, type ScheduledOperation } from '../operations.ts';
 import { triggerShape } from '../faults/triggers.ts';
 import { NANOS_PER_MS } from '../../base/time.ts';
 
+/** A complete description of a run, from which the simulator can repeat it. */
 export interface Scenario extends RunFields {
-  /** Network, disks and clocks while no fault is in force. */
+  /** The behaviour of the simulated network, disks and clocks while no fault is active. */
   readonly settings: SimSettings;
+  /** The faults to inject, with their times or triggers. */
   readonly faults: readonly ScheduledFault[];
-  /** The clients' operations one by one, in place of `rate`; absent: the workload generates them. */
+  /** An explicit list of client operations, used instead of `rate`. If omitted, the workload generates them. */
   readonly operations?: readonly ScheduledOperation[];
   /** Whether the workload's final operations follow. */
   readonly final: boolean;
-  /** Time in which a healthy majority that is left alone after the faults must make progress; 0: not tested. */
+  /** The time within which a healthy majority must make progress after the faults. 0 disables this check. */
   readonly progressLimitMs: number;
 }
 
@@ -46,7 +48,7 @@ const shape = z.strictObject({
   nodes: runFieldShapes.nodes
     .min(1)
     .max(...atMost(LIMITS.nodes))
-    .refine((nodes) => new Set(nodes).size === nodes.length, 'each node once'),
+    .refine((nodes) => new Set(nodes).size === nodes.length, 'each node must be listed only once'),
   spares: z
     .array(z.string())
     .max(...atMost(LIMITS.nodes))
@@ -140,7 +142,7 @@ export function toScenario(plan: StoredPlan, file: string, history?: History): S
   const { schedule, final = true, progressLimitMs = 0, operations } = plan;
   if (schedule === undefined)
     throw new UsageError(
-      `${file}: schedule: is missing, so its faults cannot be repeated; run the test again`,
+      `${file}: schedule: is missing, so the run's faults cannot be repeated; run the test again`,
     );
   const fields = Object.entries<unknown>({
     ...plan,

@@ -90,7 +90,9 @@ export class ProcessNode extends LocalNode {
     this.#peers = peers;
     mkdirSync(this.disk.path, { recursive: true });
     if (readdirSync(this.disk.path).length > 0) {
-      throw new HarnessError(`${this.id} would not begin empty: there are files in ${this.disk.path}`);
+      throw new HarnessError(
+        `${this.id} must start with an empty data directory, but there are files in ${this.disk.path}; remove them`,
+      );
     }
     for (const file of [this.#faultFile, `${this.#faultFile}.fired`]) rmSync(file, { force: true });
     await this.#choosePorts();
@@ -140,7 +142,7 @@ export class ProcessNode extends LocalNode {
     const { code, output } = await runCommand('sh', ['-e', '-c', script], options);
     // A program may end itself when it can open nothing.
     if (code !== 0 && !this.isDown)
-      throw new HarnessError(`Could not change the limit of files of process ${pid}: ${output.trim()}`);
+      throw new HarnessError(`Could not change the open-file limit of process ${pid}: ${output.trim()}`);
   }
 
   /** Writes the node's fault state (harness/node/fault-state.ts). */
@@ -182,7 +184,7 @@ export class ProcessNode extends LocalNode {
 
   /** Starts a new incarnation and waits until the node answers. */
   async #run(): Promise<'up' | 'port taken'> {
-    if (this.#stopped) throw new HarnessError(`${this.id} does not start: its cluster was stopped`);
+    if (this.#stopped) throw new HarnessError(`${this.id} cannot start: its cluster was stopped`);
     const node = withFile(this.#logFile, 'a', (log) => this.#spawn(log));
     this.process = node;
     this.#starts++;
@@ -191,7 +193,7 @@ export class ProcessNode extends LocalNode {
       if (node.state() === 'down') {
         await node.ended;
         if (node.exitCode === EXIT_PORT_TAKEN) return 'port taken';
-        throw this.#notStarted(`it ended by ${node.end}`);
+        throw this.#notStarted(`it exited with ${node.end}`);
       }
       if (await this.#answersAs(node)) {
         await this.#settleIn();
@@ -200,7 +202,7 @@ export class ProcessNode extends LocalNode {
       await sleep(POLL_MS);
     }
     await node.kill();
-    throw this.#notStarted(`it did not answer on ${this.endpoint} within ${START_MS_MAX} ms`);
+    throw this.#notStarted(`it did not respond on ${this.endpoint} within ${START_MS_MAX} ms`);
   }
 
   /**
@@ -263,7 +265,7 @@ export class ProcessNode extends LocalNode {
     const client = this.port('client');
     return new HarnessError(
       `${this.id} cannot listen: another program held port ${client} (clients) or ${peer} (peers) of ` +
-        `${LOOPBACK} ${howLong}. Find it with 'ss -ltnp', end it, and run again.`,
+        `${LOOPBACK} ${howLong}. Find it with 'ss -ltnp', stop it, and run again.`,
     );
   }
 }

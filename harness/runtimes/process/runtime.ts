@@ -6,7 +6,7 @@ import { reapMarked } from '../../engine/process/marks.ts';
 /** Runs every node as a process of its own, with a proxy on every link between two of them. */
 export const processRuntime: Runtime = {
   name: 'process',
-  summary: 'one local process a node, a proxy on every link; needs neither root nor Docker',
+  summary: 'one local process per node, a proxy on every link; needs neither root nor Docker',
   abilities: PROCESS_ABILITIES,
   probe: () => Promise.resolve(availability()),
   create: (plan) => new ProcessCluster(plan),

@@ -71,7 +71,7 @@ const ABILITIES: readonly Ability[] = [
 export const SIM_ABILITIES: Abilities = new Map([
   ...ABILITIES.map((ability) => [ability, BY_ITSELF] as const),
   // Computing takes no virtual time.
-  ['cpu', emulated('each turn takes as much longer as some computing would')],
+  ['cpu', emulated('each event takes extra simulated time, as on a slow CPU')],
 ]);
 
 export class SimCluster implements Cluster {
@@ -319,7 +319,7 @@ export class SimCluster implements Cluster {
     const instantiate = this.#programs.get(node);
     if (instantiate === undefined || this.#stopped)
       throw new HarnessError(
-        `${node} does not start: its cluster ${this.#stopped ? 'was stopped' : 'was not started'}`,
+        `${node} cannot start: its cluster ${this.#stopped ? 'was stopped' : 'was not started'}`,
       );
     // A needless await would change the order of events, and with it the run of every seed.
     let program = instantiate();
@@ -334,13 +334,13 @@ export class SimCluster implements Cluster {
     const { versions = {} } = this.#plan;
     if (Object.hasOwn(versions, version)) return loadProgram(versions[version]);
     const known = Object.keys(versions).join(', ') || 'none';
-    throw new HarnessError(`There is no version '${version}' of the program; there are: ${known}`);
+    throw new HarnessError(`There is no version '${version}' of the program; the versions are: ${known}`);
   }
 
   #diskOfDead(node: NodeId): SimDisk {
     const { state, disk } = this.#member(node);
     if (state === 'down') return disk;
-    throw new HarnessError(`${node} is ${state}: only the disk of a node that is down is exchanged`);
+    throw new HarnessError(`cannot replace the disk of ${node}: the node is ${state}, and must be down`);
   }
 
   /** Throws a UsageError if the program did something that makes runs unrepeatable (guard.ts). */

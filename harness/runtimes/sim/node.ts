@@ -154,7 +154,7 @@ export class SimNode implements Receiver, Culprit {
     const { world, settings } = this.#plan;
     if (this.#incarnation !== undefined)
       return Promise.reject(
-        new HarnessError(`${this.id} is ${this.state}: only a node that is down restarts`),
+        new HarnessError(`cannot restart ${this.id}: the node is ${this.state}, and must be down`),
       );
     const incarnation = this.#begin();
     return world.wait(({ resolve, reject }: Settle<undefined>) => {
@@ -227,7 +227,9 @@ export class SimNode implements Receiver, Culprit {
     const { world } = this.#plan;
     if (this.state !== 'running')
       return Promise.reject(
-        new HarnessError(`${this.id} is ${this.state}: only a node that runs uses up its memory`),
+        new HarnessError(
+          `cannot make ${this.id} run out of memory: the node is ${this.state}, and must be running`,
+        ),
       );
     const incarnation = this.#incarnation;
     return world.wait(({ resolve }: Settle<void>) => {

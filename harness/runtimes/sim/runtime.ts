@@ -7,7 +7,7 @@ export const simRuntime: Runtime = {
   summary: 'simulated in one thread under virtual time; the same seed gives the same run',
   abilities: SIM_ABILITIES,
   simulates: true,
-  probe: () => Promise.resolve({ available: true, detail: 'it needs nothing' }),
+  probe: () => Promise.resolve({ available: true, detail: 'no requirements' }),
   create: (plan) => new SimCluster(plan),
   reap: () => Promise.resolve([]),
 };

@@ -326,7 +326,9 @@ export class World {
     const event = this.#queue.pop();
     // Every wait has a deadline event, so an empty queue is a bug.
     if (event === undefined)
-      throw new Error('the simulated world is waited for, and nothing will ever happen in it');
+      throw new Error(
+        'the simulation is deadlocked: the test is still waiting, but no more events are scheduled',
+      );
     this.#now = event.time;
     this.#events++;
     this.#checksum.fold(event.time);

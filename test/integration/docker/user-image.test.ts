@@ -55,7 +55,7 @@ describe('the image of an outside system', () => {
   it('should be taken by name only if the engine has it', async () => {
     assert.equal(await ensure(base), base);
     await refuses('splitbrain-absent:1', /docker pull splitbrain-absent:1/);
-    await refuses('my etcd', /no name of an image/);
+    await refuses('my etcd', /not a valid image name/);
   });
 
   it('should be built once from packages, though two runs ask at the same time', async () => {
@@ -68,7 +68,7 @@ describe('the image of an outside system', () => {
 
   it('should name a wrong package, and leave no container', async () => {
     for (const name of ['a; true', '--yes', 'bash-'])
-      await refuses({ debian: [name] }, /no name of a package/);
+      await refuses({ debian: [name] }, /not a valid package name/);
     await refuses({ debian: ['hello', 'hell.x'] }, /Debian has no package hell\.x;/);
     const containers = await engine.ask('list', (docker) => docker.listContainers({ all: true }));
     assert.ok(!containers.some(({ Command }) => Command.includes('hell.x')));

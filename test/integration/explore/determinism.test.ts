@@ -36,7 +36,7 @@ describe('verifying determinism', function () {
   it('should find Raft repeatable under partitions, kills and pauses', async () => {
     const raft = await testbedOf('raft');
     const line = await requireDeterminism(scenarioOf(raft, { seed: 1, timeLimitMs: 5000, rate: 100 }), raft);
-    assert.match(line, /^repeatable: \d+ events and \d+ entries of history, twice the same/);
+    assert.match(line, /^repeatable: two runs had the same \d+ events and \d+ history entries/);
   });
 
   it('should not judge interrupted runs', async () => {
@@ -50,7 +50,7 @@ describe('verifying determinism', function () {
   it('should name the first event that differs if answers differ, with the twenty events before it', async () => {
     const report = await reportOn({ variant: 'counter' });
     const [head, , ...rest] = report.split('\n');
-    assert.match(head ?? '', /^They part at event \d+\. In both runs, until then:$/);
+    assert.match(head ?? '', /^The two runs diverge at event \d+\. The preceding events in both runs:$/);
     const shown = rest.slice(0, rest.indexOf('then in the first run:'));
     assert.equal(shown.length, 18);
     for (const line of shown) assert.match(line, /^ {2}\d+\.\d{9} s {2}\w+ (harness|n\d)/);
@@ -58,8 +58,8 @@ describe('verifying determinism', function () {
       report,
       /then in the first run:\n {2}(.* s {2}reply n\d answer)\n[^]*and in the second:\n {2}\1\n/,
     );
-    assert.match(report, /The event is the same, but what comes with it .* is not\./);
-    assert.match(report, /a variable at the top of a\nmodule/);
+    assert.match(report, /Both runs have the same event here, but its data .* differs\./);
+    assert.match(report, /a module-level variable\nin the client/);
   });
 
   it('should name the first event that differs if a node iterates over state of an earlier run', async () => {
@@ -74,7 +74,7 @@ describe('verifying determinism', function () {
     const report = await reportOn({ workload: 'peek' });
     assert.match(
       report,
-      /^All \d+ events are the same; the histories part at entry \d+:\n {2}first run: {2}\{.*"peek".*\n/,
+      /^All \d+ events are the same; the histories diverge at entry \d+:\n {2}first run: {2}\{.*"peek".*\n/,
     );
   });
 
@@ -92,7 +92,10 @@ describe('verifying determinism', function () {
   it('should make the difference the error of a command', async () => {
     await assert.rejects(requireDeterminism(scenario({ variant: 'counter' }), testbed), (error) => {
       assert.ok(error instanceof UsageError);
-      assert.match(error.message, /^two runs of the same scenario, seed 1, differ\.\nThey part at event/);
+      assert.match(
+        error.message,
+        /^two runs of the same scenario, seed 1, differ\.\nThe two runs diverge at event/,
+      );
       return true;
     });
   });

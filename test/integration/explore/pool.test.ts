@@ -126,7 +126,7 @@ describe('a pool of evaluating processes', function () {
     start({ stallMs: 5000 });
     const { failure } = await pool.evaluate(scenario('waiting'));
     assert.equal(failure?.kind, RUN_AWAY);
-    assert.match(failure.summary, /no answer within/);
+    assert.match(failure.summary, /did not respond within/);
     assert.equal((await pool.evaluate(scenario('fine'))).valid, true);
   });
 
@@ -143,7 +143,7 @@ describe('a pool of evaluating processes', function () {
     const calm = { seed: 1, target: RUMOURS, workload: 'spin', nemesis: 'none', timeLimitMs: 500, rate: 10 };
     const { failure } = await pool.evaluate({ ...scenarioOf(rumours, calm), variant: 'run-away' });
     assert.equal(failure?.kind, RUN_AWAY);
-    assert.match(failure.summary, /^n\d does not give way.*run-away-node\.ts/);
+    assert.match(failure.summary, /^n\d is blocking the event loop.*run-away-node\.ts/);
   });
 
   it('should name the place of a mistake in the target, and continue', async () => {

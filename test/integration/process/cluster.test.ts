@@ -240,7 +240,10 @@ describe('process cluster', () => {
     mkdirSync(data, { recursive: true });
     writeFileSync(join(data, 'log'), 'of another run');
     const full = processRuntime.create(plan);
-    await assert.rejects(full.start(), { name: 'HarnessError', message: /n1 would not begin empty/ });
+    await assert.rejects(full.start(), {
+      name: 'HarnessError',
+      message: /n1 must start with an empty data directory/,
+    });
     rmSync(join(data, 'log'));
     await full.start();
     await full.stop();
@@ -255,7 +258,7 @@ describe('process cluster', () => {
 
   it('should end a start that hangs when it is stopped', async () => {
     const hanging = processRuntime.create(planOf({ hang: 'n2' }, ['n1', 'n2']));
-    const started = assert.rejects(hanging.start(), /did not start: it ended by signal SIGKILL/);
+    const started = assert.rejects(hanging.start(), /did not start: it exited with signal SIGKILL/);
     while ((await hanging.state('n2')) === 'down') await sleep(5);
     await hanging.stop();
     await started;

@@ -55,7 +55,7 @@ describe('a driver that retries by itself', () => {
   it('should be noted with its default settings', async () => {
     const { type, stored, notes } = await incrementOnce('default', {});
     assert.deepEqual([type, stored], ['ok', '2']);
-    assert.match(notes[0], /driver repeated requests after lost answers \(add\)/);
+    assert.match(notes[0], /driver retried requests after lost responses \(add\)/);
   });
 
   it('should leave the outcome unknown, and no note, with its retries off', async () => {

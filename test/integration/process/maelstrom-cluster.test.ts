@@ -120,7 +120,7 @@ describe("a cluster of Maelstrom's nodes", () => {
     await cluster.pause('n1');
     assert.equal(await probeHealth(cluster, 'n1', ANSWER_MS), false);
     for (let sent = 0; sent < 12; sent++) await send('n1', `{"text":"${'x'.repeat(2 ** 20)}"}`);
-    assert.match(cluster.notes?.[0] ?? '', /4 messages were lost to full queues/);
+    assert.match(cluster.notes?.[0] ?? '', /4 messages were dropped because queues were full/);
     await cluster.resume('n1');
     // A request is lost as well, until the queue has room.
     while ((await cluster.call('n1', 'print', { text: '' }, 200)).kind !== 'answer');

@@ -139,7 +139,7 @@ describe('power loss of local processes', () => {
       serviceInPods({ image: 'db', ports: ['a'] }, '.', { engine: new DockerEngine(address) });
     const seen = ({ abilities, lacks }) => abilities.has('power') || lacks.power;
     assert.equal(seen(inPods('unix:///nowhere.sock')), true);
-    assert.match(seen(inPods('tcp://engine.invalid:2375')), /run splitbrain on the engine's machine/);
+    assert.match(seen(inPods('tcp://engine.invalid:2375')), /run splitbrain directly on the Docker host/);
     const user = mock.method(process, 'geteuid', () => 1000);
     try {
       assert.match(seen(serviceAsProcesses(IDLE, '.')), /only root .* sudo/);

@@ -34,7 +34,7 @@ describe('a cluster inside a program', () => {
     await assert.rejects(startCluster('raft', { nodes: 0 }), /nodes: expected a number from 1/);
     await assert.rejects(startCluster({ commands: {} }), /expected a node program, such as raftNode/);
     assert.throws(() => connectSagas(null), /expected the nodes' addresses/);
-    await assert.rejects(startCluster('scheduler'), /needs a process of its own/);
+    await assert.rejects(startCluster('scheduler'), /start it in its own process/);
   });
 
   it('should turn an error in the log into a warning', async () => {

@@ -83,7 +83,7 @@ describe('the proxies of local processes', () => {
 
   it('should connect a node past the cut of another', async () => {
     await network.cut(CB);
-    assert.match(network.notes.join(), /No node dialled/);
+    assert.match(network.notes.join(), /No node connected/);
     const [a, b] = await pair();
     a.write('!');
     await until(() => b.bytesRead === 1);

@@ -42,7 +42,7 @@ export class Wrapper {
       const isEmpty = before.some(
         ([name, value]) => name === 'history' && Array.isArray(value) && value.length === 0,
       );
-      if (isEmpty) throw reader.fail('the field "history" holds no operations; expected at least one');
+      if (isEmpty) throw reader.fail('the field "history" contains no operations; expected at least one');
       return undefined;
     }
     throw reader.fail(
@@ -69,8 +69,8 @@ export class Wrapper {
     const isNamed = typeof name === 'string' && LIST_NAME.test(name);
     if (!maps.some((map) => isNamed || hasType(map) || fieldNames(map) === this.#fieldNames)) return;
     throw reader.fail(
-      `the fields "${this.name}" and ${JSON.stringify(name)} could both hold operations: ` +
-        'keep one list, or join them',
+      `the fields "${this.name}" and ${JSON.stringify(name)} could both contain operations: keep one list, or ` +
+        'merge them',
     );
   }
 }

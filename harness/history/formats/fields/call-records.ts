@@ -90,7 +90,7 @@ export class CallRecords {
   /** Throws a UsageError if the record has no valid client or times. */
   add(call: CallRecord, line: number): void {
     if (call.process === 'nemesis') {
-      this.#context.note('calls of the nemesis were left out');
+      this.#context.note('calls of the nemesis (the fault injector) were skipped');
       return;
     }
     const start = this.#times.read(call.start ?? null);
@@ -159,7 +159,10 @@ export class CallRecords {
   #settleTimes(first: number, last: number): void {
     const { layout, source, note } = this.#context;
     if (layout.paths.end === undefined) {
-      throw source.malformed(this.#line.at(0), 'no call has an end; --field end=<name> says where it is');
+      throw source.malformed(
+        this.#line.at(0),
+        'no call has an end time; use --field end=<name> to select the field that contains it',
+      );
     }
     const [start, end] = [layout.nameOf('start'), layout.nameOf('end')];
     const unit = unitNamed(start) ?? unitNamed(end);
@@ -180,9 +183,9 @@ export class CallRecords {
       if (latest === NONE || this.#type.at(latest) !== 'ok' || this.#end[latest] <= this.#start[call])
         continue;
       const name = this.numbers.nameOf(process);
-      const overlap = `client ${name} starts a call during its call of line ${this.#line.at(latest)}`;
+      const overlap = `client ${name} starts a call before its call on line ${this.#line.at(latest)} has returned`;
       if (needsClients) {
-        const remedy = '--field process=<name> says which field tells the clients apart';
+        const remedy = 'use --field process=<name> to select the field that identifies the client';
         throw source.malformed(this.#line.at(call), `${overlap}, so its calls have no order; ${remedy}`);
       }
       note(`${overlap}: only the times were used to order calls`);

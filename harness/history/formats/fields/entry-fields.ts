@@ -93,7 +93,12 @@ export class EntryFields {
     if (this.#timeless) return latest === undefined ? 0 : latest.index + 1;
     if (this.#own) {
       if (Number.isSafeInteger(time)) return time as number;
-      throw this.#malformed(line, 'time', 'whole nanoseconds since the start of the test', time);
+      throw this.#malformed(
+        line,
+        'time',
+        'an integer number of nanoseconds since the start of the test',
+        time,
+      );
     }
     if (time !== undefined && time !== null) {
       const read = this.#times.read(time);
@@ -107,7 +112,7 @@ export class EntryFields {
     this.#timeless = true;
     // Missing times are expected in a format that has none.
     if (!this.#context.timeless) {
-      this.#context.note('not every entry has a time: positions were used instead');
+      this.#context.note('not every entry has a time: positions in the file were used instead');
     }
     return 0;
   }
@@ -116,7 +121,7 @@ export class EntryFields {
     if (process === 'nemesis') return process;
     if (this.#own) {
       if (Number.isSafeInteger(process) && (process as number) >= 0) return process as number;
-      throw this.#malformed(line, 'process', 'a whole number from 0, or nemesis', process);
+      throw this.#malformed(line, 'process', 'a non-negative integer, or nemesis', process);
     }
     if (process === undefined && (this.#processless || isFirst)) {
       this.#processless = true;
@@ -131,7 +136,8 @@ export class EntryFields {
       if (isClient) return numbers.of(process as number | string);
       this.#stranger ??= JSON.stringify(process);
       note(
-        `${this.#stranger} invoked nothing before its info: such entries were read as the nemesis's, and not checked`,
+        `${this.#stranger} has an info entry without an invocation: such entries were treated as faults ` +
+          '(nemesis entries), and not checked',
       );
       return 'nemesis';
     }
@@ -151,7 +157,7 @@ export class EntryFields {
       );
       return 'txn';
     }
-    const remedy = f === undefined && !this.#own ? ' (--field f=<name> says where it is)' : '';
+    const remedy = f === undefined && !this.#own ? ' (select its field with --field f=<name>)' : '';
     throw this.#malformed(line, 'f', `the function's name${remedy}`, f);
   }
 
@@ -165,7 +171,8 @@ export class EntryFields {
       operation.value = value;
       if (!splitTuple(operation, this.#invocationOf(operation))) {
         const expected =
-          'an independent tuple [key value] (--key field takes values as they are; answers repeat the key)';
+          'an independent tuple [key value] (completions must repeat the key; use --key field to read values ' +
+          'unchanged)';
         throw this.#malformed(line, 'value', expected, value);
       }
     } else {
@@ -183,7 +190,7 @@ export class EntryFields {
     if (hasValue) this.#hasAnswers = true;
     else this.#hasBlanks = true;
     if (!this.#hasAnswers || !this.#hasBlanks) return;
-    this.#context.note('some reads succeeded without a value: they were read as having found nil');
+    this.#context.note('some reads succeeded without a value: they were treated as returning nil');
   }
 
   /** Fills in a missing value from the invocation, unless the operation succeeded. */

@@ -137,7 +137,12 @@ export class Translation {
     const argument = this.#argument(entry, named, named?.asks === true ? null : value) ?? null;
     const hasSteps = (named === undefined || named.does === 'txn') && isTransaction(argument);
     if (named === undefined && !hasSteps) {
-      throw this.#malformed(line, 'f', "the function's name (--field f=<name> says where it is)", undefined);
+      throw this.#malformed(
+        line,
+        'f',
+        "the function's name (select its field with --field f=<name>)",
+        undefined,
+      );
     }
     this.#seeKey(entry, argument, line);
     const outcome = this.#outcome(entry, line);

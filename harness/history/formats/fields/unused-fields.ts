@@ -80,7 +80,7 @@ export class UnusedFields {
       const name = path.join('.');
       const asClient = process === undefined ? `--field process=${name} if it names the client, ` : '';
       const remedy = `add --field key=${name}, ${asClient}or --field key= if there is only one object`;
-      return { line, message: `"${name}" may tell objects apart; ${remedy}` };
+      return { line, message: `the field "${name}" may be the key that identifies each object; ${remedy}` };
     }
     return undefined;
   }

@@ -72,7 +72,10 @@ export class Limits {
     const ticks = Math.ceil((cpuMs * speed) / TICK_MS);
     const { output } = await runBeside(this.#engine, this.#container.id, COMPUTE, [ticks]);
     const times = /^took (.*)$/m.exec(output)?.[1];
-    if (times === undefined) throw new HarnessError(`Node ${this.#node} could not compute: ${output.trim()}`);
+    if (times === undefined)
+      throw new HarnessError(
+        `The script that measures CPU speed failed on node ${this.#node}: ${output.trim()}`,
+      );
     const [ms, userMs, kernelMs] = times.split(' ').map((seconds) => 1000 * Number(seconds));
     return { cpuMs: (userMs + kernelMs) / speed, ms };
   }
@@ -99,9 +102,7 @@ export class Limits {
       ({ exitCode, output }) => `exit code ${exitCode} ${output}`.trim(),
       messageOf,
     );
-    const failure = new HarnessError(
-      `Node ${this.#node} did not die of the script that took its memory (${said})`,
-    );
+    const failure = new HarnessError(`The out-of-memory fault did not kill node ${this.#node} (${said})`);
     await stateAfterFailure(failure, 'running', () => container.state(), ENDED_MS_MAX);
     if (!diedOfMemory(await container.inspect())) throw failure;
   }

@@ -28,11 +28,11 @@ import { Tools } from './tools.ts';
 const DISK_MIB = 256;
 
 const OF_DATA = new Map<Ability, string>([
-  ['disk-full', 'ballast on a volume of a fixed size, in memory'],
+  ['disk-full', 'a filler file uses up a fixed-size, in-memory volume'],
   ['bit-flip', 'bytes of the files on the volume are changed'],
   ['truncate', 'the files on the volume are truncated'],
-  ['swap', 'blocks of the files on the volume are exchanged'],
-  ['rollback', 'the volume is copied, and copied back'],
+  ['swap', 'blocks of the files on the volume are swapped'],
+  ['rollback', 'the volume is restored from an earlier copy'],
 ]);
 
 /**
@@ -44,10 +44,13 @@ export function resourceAbilities(system: {
   readonly hasClock: boolean;
 }): Required<Pick<Runtime, 'abilities' | 'lacks'>> {
   const abilities = new Map<Ability, Way>([
-    ['cpu', native("docker update: a quota of the kernel's scheduler")],
-    ['memory', native("the kernel's out-of-memory killer, at a lowered limit of the container")],
+    ['cpu', native('docker update sets a CPU quota')],
+    [
+      'memory',
+      native("the container's memory limit is lowered until the kernel's out-of-memory killer acts"),
+    ],
   ]);
-  const onlyFull = 'the volume of a container can only be full: use disk:full';
+  const onlyFull = 'the only disk fault that containers support is a full disk: use disk:full';
   const lacks: Partial<Record<Ability, string>> = system.hasData
     ? { 'disk-failing': onlyFull, 'disk-slow': onlyFull }
     : {};
@@ -55,7 +58,7 @@ export function resourceAbilities(system: {
     if (system.hasData) abilities.set(ability, native(how));
     else lacks[ability] = 'every node needs a volume for its data';
   }
-  if (system.hasClock) abilities.set('clock', native('libfaketime, if the program believes it'));
+  if (system.hasClock) abilities.set('clock', native('libfaketime, if it works with the program'));
   else lacks.clock = 'give the system a `clock` function, which asks the program for its time';
   return { abilities, lacks };
 }
@@ -176,7 +179,7 @@ export class Resources {
   #require(ability: Ability): void {
     if (!this.#needs(ability))
       throw new UsageError(
-        `The pods are not prepared for ${ability}: add it to the abilities of the test's plan.`,
+        `The containers were started without support for ${ability}: add it to \`abilities\` in the test's plan.`,
       );
   }
 }

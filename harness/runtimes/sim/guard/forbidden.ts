@@ -110,7 +110,7 @@ function areas(): Category[] {
       ],
     },
     {
-      is: 'a process or thread beside the node',
+      is: 'a real process or thread',
       instead: 'context.functions',
       things: [
         all(builtin('child_process'), 'child_process.'),
@@ -120,8 +120,8 @@ function areas(): Category[] {
       ],
     },
     {
-      is: 'the end of all nodes and of the test',
-      instead: '`throw new Error(…)`, which ends this node',
+      is: 'an exit of the process that runs all nodes and the test',
+      instead: '`throw new Error(…)`, which crashes only this node',
       things: [{ holder: process, prefix: 'process.', names: ['exit', 'abort', 'kill', 'reallyExit'] }],
     },
   ];

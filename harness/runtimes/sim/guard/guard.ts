@@ -86,12 +86,11 @@ export function isInEventOf(culprit: Culprit): boolean {
   );
   const why =
     running === undefined
-      ? 'when no event of it ran: it has waited for something that is not simulated ' +
-        '(a file, a socket, a thread, import()), and would not go on at the same moment again. ' +
-        'Use what the context has'
-      : `in an event of ${running.id}: they share a promise or a callback, through a variable that all ` +
-        'nodes of a simulation see, such as a global one. Keep all state in what start() makes';
-  culprit.refuse(new UsageError(`${place}: ${culprit.id} went on ${why}.`));
+      ? "outside the simulator's control: it awaited something that is not simulated (a file, a socket, a " +
+        "thread, import()), so the run is not repeatable. Use only the APIs of the node's context"
+      : `during an event of ${running.id}: the two nodes share a promise or a callback, for example through a ` +
+        'global variable. Create all state inside start()';
+  culprit.refuse(new UsageError(`${place}: ${culprit.id} resumed ${why}.`));
   return false;
 }
 
@@ -138,14 +137,14 @@ function refuseNow(thing: Forbidden): void {
   }
   const inModule = stack.some(({ file }) => file.startsWith('node:internal/modules/'));
   if (caller === undefined || isOfPackage(caller) || isSplitbrainFile(caller.file) || !inModule) return;
-  const error = refusalOf(placeName(caller), 'the program, as it is loaded,', thing);
+  const error = refusalOf(placeName(caller), "the program's top-level code", thing);
   for (const load of loads) load.refusal ??= error;
   throw error;
 }
 
 function refusalOf(place: string, who: string, { call, is, instead }: Forbidden): UsageError {
   return new UsageError(
-    `${place}: ${who} calls ${call}, which is ${is}. A simulated node does not, or the same seed would not ` +
-      `give the same run: use ${instead}.`,
+    `${place}: ${who} calls ${call}, which is ${is}. This is not allowed in the simulator, where the same seed ` +
+      `must give the same run: use ${instead}.`,
   );
 }

@@ -38,7 +38,8 @@ setInterval(() => {
 function kill(): void {
   writeSync(
     STDERR,
-    '\nsplitbrain: a simulated node does not give way, and cannot be stopped to see where.\n',
+    '\nsplitbrain: a simulated node is blocking the event loop, and its stack could not be captured. Look for ' +
+      'an infinite loop.\n',
   );
   process.kill(process.pid, 'SIGKILL');
 }

@@ -118,12 +118,12 @@ function ended(stack: readonly PausedFrame[]): void {
       node,
       atMs,
       summary:
-        `${node} does not give way: at ${formatDuration(atMs)} of simulated time it began to compute and has ` +
-        `not come to an end, in ${where}. Nothing else can happen meanwhile, here as on a real node.`,
+        `${node} is blocking the event loop: since ${formatDuration(atMs)} of simulated time it has been ` +
+        `running without returning, in ${where}. Look for an infinite loop there.`,
       stack: own.slice(0, STACK_SHOWN).map((place) => `${place.function} (${placeName(place)})`.trimStart()),
     });
   } catch (error) {
-    writeSync(STDERR, `splitbrain: ${node} does not give way; ${messageOf(error)}\n`);
+    writeSync(STDERR, `splitbrain: ${node} is blocking the event loop; ${messageOf(error)}\n`);
   }
   process.once('exit', muteStderr);
   exitNow(EXIT.invalid);

@@ -202,8 +202,11 @@ describe('resources of a pod', () => {
     });
 
     it('should refuse faults for which the test did not prepare', async () => {
-      await assert.rejects(cluster.disks.break('n1', { full: true }), /not prepared for disk-full/);
-      await assert.rejects(cluster.clocks.skew('n1', { offsetMs: 1 }), /not prepared for clock/);
+      await assert.rejects(
+        cluster.disks.break('n1', { full: true }),
+        /started without support for disk-full/,
+      );
+      await assert.rejects(cluster.clocks.skew('n1', { offsetMs: 1 }), /started without support for clock/);
     });
   });
 });

@@ -116,10 +116,10 @@ describe('the start of pods', function () {
       'a program that ends at once',
       { args: ['exit', 3] },
       'HarnessError',
-      /n1 has ended \(exit code 3\).*leaving at once/s,
+      /n1 exited \(exit code 3\).*leaving at once/s,
     ],
-    ['a missing command', { command: 'sh' }, 'UsageError', /^n1 cannot start .*"sh".*name a `command`/],
-    ['an unknown user', { user: 'stranger' }, 'UsageError', /stranger; give a `user`/],
+    ['a missing command', { command: 'sh' }, 'UsageError', /^n1 cannot start .*"sh".*set `command`/],
+    ['an unknown user', { user: 'stranger' }, 'UsageError', /stranger; set `user`/],
     ['a missing volume', { volumes: { '/x': 'absent' } }, 'UsageError', /absent; `volumes` must name/],
     ['a missing image', { image: 'splitbrain-absent:1' }, 'UsageError', /splitbrain-absent:1/],
     [
@@ -149,13 +149,13 @@ describe('the start of pods', function () {
       pod('a', { args: ['80'] }, { after: { job: 'completed' } }),
       pod('job', { args: ['exit', '2'] }),
     ];
-    const message = /^job has ended \(exit code 2\).*leaving at once/s;
+    const message = /^job exited \(exit code 2\).*leaving at once/s;
     await assertFails(new Chatters(podsRuntime({ pods }, {}), ['a']), { message });
   });
 
   it('should not begin the test after a job has failed that no pod waits for', async () => {
     const pods = [pod('a', { args: ['80'] }), pod('job', { args: ['exit', '2'] }, { isJob: true })];
-    const message = /^job has ended \(exit code 2\) before the test began.*leaving at once/s;
+    const message = /^job exited \(exit code 2\) before the test began.*leaving at once/s;
     await assertFails(new Chatters(podsRuntime({ pods }, {}), ['a']), { message });
   });
 

@@ -35,7 +35,7 @@ describe('mistakes of a target', () => {
     for (const ms of [0, 800, 1600]) at(ms).suspect('read', false, OOPS);
     assert.deepEqual(found, []);
     for (const ms of [2400, 3200]) at(ms).suspect('read', false, OOPS);
-    assert.deepEqual(found, ["every operation 'read' fails because of a mistake in the target: oops"]);
+    assert.deepEqual(found, ["every operation 'read' fails because of a bug in the target: oops"]);
   });
 
   it('should not be reported if any operation of the kind ended without one', () => {

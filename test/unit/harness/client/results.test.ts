@@ -27,7 +27,7 @@ describe("results of an outside system's client", () => {
     [register, 'read', null, [5n], 5, /returned 5n, .*Number\(/],
     [register, 'read', null, [Buffer.from('5')], 5, /returned <Buffer 35>, .*decode the bytes/],
     [register, 'read', null, [[{ v: 5 }]], 5, /returned \[ { v: 5 } \], .*the value itself/],
-    [register, 'read', null, ['5'], { toJSON: () => 5 }, /If the system itself answers so/],
+    [register, 'read', null, ['5'], { toJSON: () => 5 }, /If the system really returns this value/],
     [register, 'cas', [1, 2], [1, 0], false, /"cas" returned 0, .* expects boolean; return true or false/],
     [register, 'cas', [1, 2], ['OK', null], false, /"cas" returned null/],
     [register, 'cas', [1, 2], [true, undefined], false, /"cas" returned nothing/],

@@ -48,7 +48,10 @@ describe('a cluster with every part', () => {
     });
 
     it(`should refuse ${name} and ${place} if the runtime lacks the part or the method`, async () => {
-      const refusal = { name: 'UsageError', message: `The bare runtime cannot ${method} ${part}.` };
+      const refusal = {
+        name: 'UsageError',
+        message: `The bare runtime does not support ${part}.${method}(). Choose a different --runtime.`,
+      };
       for (const parts of [{}, { [part]: {} }]) {
         const cluster = clusterWith(parts);
         await assert.rejects(async () => cluster[name]?.('n1', 2), refusal);

@@ -112,9 +112,9 @@ describe('node fault injector', () => {
   it('should make a running node use up its memory, and no other', async () => {
     await injector.memory.exhaust('n1', 100);
     assert.deepEqual(calls, [['_/eat', { limitMiB: 100 }]]);
-    await assert.rejects(injector.memory.exhaust('n1', 100), /n1 is down: only a node that runs/);
+    await assert.rejects(injector.memory.exhaust('n1', 100), /n1 run out of memory: the node is down/);
     state = 'running';
     reply = { kind: 'refused', error: 'no handler', details: {} };
-    await assert.rejects(injector.memory.exhaust('n1', 100), /n1 does not use up its memory: no handler/);
+    await assert.rejects(injector.memory.exhaust('n1', 100), /cannot make n1 run out of memory: no handler/);
   });
 });

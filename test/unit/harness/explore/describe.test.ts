@@ -65,7 +65,7 @@ describe('describeScenario', () => {
         'clients: mostly prefer n2',
         'clients: give up on 7% of their requests, some of which arrive up to 300 ms late',
         'options: raft.maxBatch = 2',
-        'nodes: 25% of the rare paths are open',
+        'nodes: 25% of the code paths marked with rarely() are enabled',
         'network: messages of the types ["vote"] arrive a second time up to 2.0 s late: 50% of them, ' +
           'at most one of a type in 100 ms',
       ],
@@ -76,9 +76,9 @@ describe('describeScenario', () => {
     const { operations: _, ...generated } = { ...SMALL, faults: [], final: false };
     assert.equal(
       describeScenario({ ...generated, rate: 100 }).split('\n')[1],
-      "             clients    the workload's operations, 100 a second, until 20.000 s",
+      "             clients    the workload's operations, 100 per second, until 20.000 s",
     );
-    assert.match(describeScenario(generated), /as fast as they go/);
+    assert.match(describeScenario(generated), /with no rate limit/);
   });
 
   it('should fit on a screen', () => {

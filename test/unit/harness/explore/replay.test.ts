@@ -85,7 +85,7 @@ describe('reading an earlier run', () => {
       invoked.map(({ f, value }) => [f, value]),
     );
     assert.deepEqual([history, scenario.rate], [undefined, undefined]);
-    assert.match(notes.join(), /recorded on docker: .* not on record/);
+    assert.match(notes.join(), /recorded on docker: .* not recorded/);
   });
 
   it('should read the directory through its test.json or a link, and use the name that the user gave', async () => {
@@ -109,7 +109,7 @@ describe('reading an earlier run', () => {
   const flawed: readonly [what: string, changes: JsonObject, message: RegExp][] = [
     ['no schedule', { schedule: null }, /test\.json: schedule: /],
     ['a fault without its end', { schedule: [{ id: 0, start: 1 }] }, /test\.json: schedule\.0\.end: /],
-    ['a node twice', { nodes: ['n1', 'n1'] }, /test\.json: nodes: each node once/],
+    ['a node twice', { nodes: ['n1', 'n1'] }, /test\.json: nodes: each node must be listed only once/],
     ['a setting that there is not', { settings: { lossy: 1 } }, /test\.json: settings: .*lossy/],
     ['a loss of more than all', { settings: { loss: 2 } }, /test\.json: settings: loss: /],
     ['no time-out', { operationTimeoutMs: 'soon' }, /test\.json: operationTimeoutMs: /],
@@ -127,7 +127,10 @@ describe('reading an earlier run', () => {
   it('should refuse a path without a run, and say what it expects', async () => {
     await assert.rejects(readStoredRun(directory), { name: 'UsageError', message: /has no test\.json/ });
     const path = join(directory, 'nowhere');
-    await assert.rejects(readStoredRun(path), { name: 'UsageError', message: /nothing at .*nowhere; name/ });
+    await assert.rejects(readStoredRun(path), {
+      name: 'UsageError',
+      message: /nowhere does not exist; pass/,
+    });
     const file = join(directory, 'repro.json');
     writeFileSync(file, '{"splitbrainRepro":');
     await assert.rejects(readStoredRun(file), { name: 'UsageError', message: /repro\.json/ });
@@ -156,7 +159,7 @@ describe('reading an earlier run', () => {
     const refused: readonly [StoredRun['scenario'], RegExp][] = [
       [{ ...scenario, variant: 'gone' }, /variant: raft has no variant "gone" now; it has .*local-reads/],
       [{ ...scenario, workload: 'gone' }, /workload: raft has no workload "gone" now; it has kv/],
-      [{ ...scenario, faults: [alien] }, /faults: there is no fault family "flood"; there are partition/],
+      [{ ...scenario, faults: [alien] }, /faults: unknown fault type "flood"; expected one of partition/],
     ];
     for (const [changed, message] of refused)
       assert.throws(() => assertTargetMatches({ ...earlier, scenario: changed }, testbed), {

@@ -63,7 +63,7 @@ describe('runs without a verdict', () => {
   });
 
   it('should show what was never tested because of them: a workload, and fault families', () => {
-    const parts = ['the workload register', 'faults of the family partition', 'faults of the family kill'];
+    const parts = ['the workload register', 'faults of type partition', 'faults of type kill'];
     const { untested } = after(times(10, unknown('out of time')));
     assert.deepEqual(untested.map(({ part }) => part).sort(), parts.sort());
     for (const { runs, seeds } of untested) assert.deepEqual([runs, seeds], [10, ['0', '1', '2', '3', '4']]);

@@ -113,7 +113,7 @@ describe('basic generators', () => {
   it('should refuse a limit that is not a whole number from 0', () => {
     assert.throws(
       () => limit(-1, op('read')),
-      /limit of operations must be a whole number of at least 0, not -1/,
+      /operation count of limit\(\) must be an integer of at least 0, not -1/,
     );
     assert.throws(() => limit(1.5, op('read')), UsageError);
     assert.deepEqual(functions(limit(0, op('read'))), []);

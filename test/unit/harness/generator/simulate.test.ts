@@ -105,13 +105,19 @@ describe('validate', () => {
     const answering = (step: unknown): Generator =>
       validate({ next: () => step as Step, update: () => op('read') });
     const cases: [Generator, RegExp][] = [
-      [giving((operation) => ({ ...operation, f: '' })), /whose f is not a name/],
+      [giving((operation) => ({ ...operation, f: '' })), /whose f is not a function name/],
       [giving((operation) => ({ ...operation, value: missing })), /has no value: use null/],
       [giving((operation) => ({ ...operation, time: NaN })), /time is not a number of nanoseconds/],
-      [giving((operation) => ({ ...operation, thread: 9 })), /thread is none of 0, nemesis/],
+      [giving((operation) => ({ ...operation, thread: 9 })), /thread is not one of 0, nemesis/],
       [validate({ next: () => ({ until: NaN }), update: () => op('read') }), /waits until NaN/],
-      [answering({ f: 'read', value: null }), /answered \{"f":"read","value":null\}, which is no step/],
-      [answering({ operation: { f: 'read', value: null } }), /no generator of the operations after it/],
+      [
+        answering({ f: 'read', value: null }),
+        /returned \{"f":"read","value":null\}, which is not a valid step/,
+      ],
+      [
+        answering({ operation: { f: 'read', value: null } }),
+        /without a generator for the following operations/,
+      ],
     ];
     for (const [generator, message] of cases) {
       assert.throws(

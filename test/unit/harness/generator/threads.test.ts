@@ -106,7 +106,10 @@ describe('threads', () => {
       () => functions(clients(groups), { clients: 2 }),
       (error: Error) => {
         assert.ok(error instanceof UsageError);
-        assert.match(error.message, /reserves 3 threads and there are 2: raise --concurrency to at least 3/);
+        assert.match(
+          error.message,
+          /reserves 3 threads but the test has only 2: raise --concurrency to at least 3/,
+        );
         return true;
       },
     );

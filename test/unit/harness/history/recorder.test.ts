@@ -125,7 +125,10 @@ describe('recorder', () => {
   it('should refuse a file that it cannot open or that holds something already', () => {
     const used = join(directory, 'used.jsonl');
     writeFileSync(used, 'x');
-    assert.throws(() => openRecorder(used), /HarnessError: cannot record to .*: it already holds a history/);
+    assert.throws(
+      () => openRecorder(used),
+      /HarnessError: cannot record to .*: it already contains a history/,
+    );
     assert.throws(
       () => openRecorder(join(directory, 'no/file')),
       /HarnessError: cannot open .*its directory does not exist/,

@@ -38,7 +38,7 @@ describe('fault state of a node', () => {
       /^Error: clock\.strobe\.everyMs: expected more than 0/,
     ],
     [{ revision: 1, busyMs: '3' }, /^Error: busyMs: expected a number from 0, found "3"/],
-    [{ revision: 1, crash: { id: 1, passes: 1 } }, /^Error: crash\.name: expected a text, found nothing/],
+    [{ revision: 1, crash: { id: 1, passes: 1 } }, /^Error: crash\.name: expected a string, found nothing/],
     [
       { revision: 1, crash: { id: 1, name: 'x', passes: 0 } },
       /^Error: crash\.passes: expected a number from 1, found 0/,

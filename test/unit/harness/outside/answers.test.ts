@@ -146,7 +146,7 @@ describe('lost answers', () => {
     assert.equal((await perform('ask')).value, 'hello');
     const { evidence, ...seen } = await fault.conclude();
     assert.deepEqual(seen, { confirmed: false });
-    assert.match(evidence, /only plain HTTP/);
+    assert.match(evidence, /only unencrypted HTTP/);
   });
 
   it('should cut clients off, and deliver what an open connection held when the cut ends', async () => {
@@ -171,9 +171,9 @@ describe('lost answers', () => {
   for (const [parts, why] of [
     [
       { ...RAW, connect: ({ advertised }) => RAW.connect({ reach: advertised }) },
-      /dialled a at .* past the proxy/,
+      /connected to a at .* bypassing the proxy/,
     ],
-    [{ client: { ask: () => 'as a native driver would' } }, /no request has passed a proxy/],
+    [{ client: { ask: () => 'as a native driver would' } }, /no request went through the proxies/],
   ]) {
     it(`should be neither confirmed nor masked: ${why.source}`, async () => {
       const { perform, begin } = await proxied(await answering(), parts);

@@ -135,7 +135,7 @@ describe('a system on Kubernetes, with a mock of kubectl', () => {
     });
     const unfit = await runtimeOn([podOf('once', 1, { kind: 'Job', spec: { hostNetwork: true } })]);
     assert.equal(unfit.nemesis, 'none');
-    assert.match(`${unfit.lacks.cut}; ${unfit.lacks.kill}`, /once has hostNetwork.*bring the pod once back/);
+    assert.match(`${unfit.lacks.cut}; ${unfit.lacks.kill}`, /once has hostNetwork.*recreate the pod once/);
     assert.match((await runtimeOn(set, { partitionImage: undefined })).lacks.cut, /partitionImage/);
     await assert.rejects(runtimeOn([]), /no pod with app=web runs in the namespace tests/);
   });
@@ -165,7 +165,7 @@ describe('a system on Kubernetes, with a mock of kubectl', () => {
     assert.deepEqual(JSON.parse(read('bin/deletion')).preconditions, { uid: 'uid-1' });
     await serve(next);
     tell('ADDED', next);
-    await until(() => cluster.notes.some((note) => note.includes('no fault struck them: d')));
+    await until(() => cluster.notes.some((note) => note.includes('no fault was injected into them: d')));
     assert.equal(isDead, false);
     tell('DELETED', pods[0]);
     await killed;
@@ -173,8 +173,8 @@ describe('a system on Kubernetes, with a mock of kubectl', () => {
     assert.deepEqual([cluster.endpoint('web-n1'), await answerOf('web-n1')], [address, 'd']);
     assert.match(read('bin/orders'), /^d change iptables -A 192.0.2.2 DROP -A 192.0.2.3 DROP$/m);
     assert.match(read('bin/orders'), /^b change iptables -A 192.0.2.4 DROP -D 192.0.2.1 DROP$/m);
-    assert.match(cluster.notes.join(), /let packets through/);
-    assert.doesNotMatch(cluster.notes.join(), /no fault struck|lost its pod/);
+    assert.match(cluster.notes.join(), /was briefly incomplete/);
+    assert.doesNotMatch(cluster.notes.join(), /no fault was injected|disappeared/);
 
     mock.write(
       'arriving',
@@ -211,7 +211,7 @@ describe('a system on Kubernetes, with a mock of kubectl', () => {
     for (const status of [{ state: lastState }, { state: { waiting: {} } }, { restartCount: 1 }])
       tell('MODIFIED', podOf('b', 2, { status: { ...RUNS, lastState, ...status } }));
     tell('DELETED', podOf('b', 2));
-    await until(() => cluster.notes.join().includes('web-n2 lost its pod'));
+    await until(() => cluster.notes.join().includes('web-n2 disappeared'));
     assert.deepEqual(logOf('web-n2').match(/"error".*?OOMKilled/g), [
       '"error","event":"ended","ending":"exit code 137: OOMKilled',
     ]);

@@ -47,7 +47,7 @@ describe('plan for an outside system', () => {
     assert.equal((await planOf(BOTH, { nemesis: 'memory' })).runtime, 'docker');
     await assert.rejects(
       planOf(BOTH, { nemesis: 'memory', runtime: 'process' }),
-      /process runtime cannot do it to db/,
+      /process runtime cannot inject this fault to db/,
     );
   });
 
@@ -55,21 +55,21 @@ describe('plan for an outside system', () => {
     [
       IMAGE,
       { nemesis: 'crash-point' },
-      /--nemesis crash-point: .* cannot do it to db .*it can do partition, kill/,
+      /--nemesis crash-point: .* cannot inject this fault to db .*it supports partition, kill/,
     ],
     [IMAGE, { nemesis: 'power:then-others' }, /--nemesis power:then-others: .*lacks: .*crash-point/],
     [IMAGE, { nemesis: 'clock' }, /--nemesis clock: .*lacks: clock; .*clock/],
-    [IMAGE, { nemesis: 'membership' }, /db is an outside system/],
+    [IMAGE, { nemesis: 'membership' }, /db is an external system/],
     [BOTH, { runtime: 'sim' }, /--runtime sim: .* can be simulated; use --runtime docker or process/],
     [IMAGE, { runtime: 'process' }, /without a `command`; use --runtime docker$/],
-    [`running({ ${NODES} })`, { nemesis: 'kill' }, /give running\(\) a faults.kill/],
+    [`running({ ${NODES} })`, { nemesis: 'kill' }, /define faults.kill in running\(\)/],
     [`running({ ${NODES} })`, { nodes: '3' }, /--nodes: .* has the nodes a;/],
-    [`running({ ${NODES}, ${KILL} })`, {}, /system.ready: .*confirms kills/],
+    [`running({ ${NODES}, ${KILL} })`, {}, /system.ready: .*confirm that a node was killed/],
     [`running({ ${NODES}, faults: { partition: { do() {}, undo() {} } } })`, {}, /faults.partition.carries/],
     ["running({ nodes: { a: { client: 'http://a.invalid:1' } } })", {}, /nodes.a.client: expected host:port/],
     ["running({ nodes: { '../a': { client: 'a.invalid:1' } } })", {}, /system.nodes: expected names/],
     ["service({ ports: ['client'] })", {}, /expected an image, a command, or both/],
-    ["service({ image: 'db', ports: [6379] })", {}, /system.ports: expected names/],
+    ["service({ image: 'db', ports: [6379] })", {}, /system.ports: expected port names/],
     ["service({ image: 'db', ports: ['client'], redy() {} })", {}, /no option "redy".*did you mean.*ready/],
     [`${IMAGE}, claim: []`, {}, /no option "claim" \(did you mean claims/],
     [
@@ -108,7 +108,7 @@ describe('plan for an outside system', () => {
     );
     assert.throws(
       () => launchOf({ env: { TOKEN: undefined } }, node),
-      /system.env.TOKEN of n2: expected a text/,
+      /system.env.TOKEN of n2: expected a string/,
     );
     assert.throws(() => launchOf({ files: { '../x': '' } }, node), /system.files of n2/);
   });

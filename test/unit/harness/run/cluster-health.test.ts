@@ -27,7 +27,7 @@ describe('a healthy cluster', () => {
     const cluster = new FakeCluster(['n1', 'n2', 'n3']);
     cluster.states.set('n1', 'down');
     cluster.states.set('n3', 'paused');
-    assert.match((await findHealthProblem(cluster)) ?? '', /^n1, n3 did not answer/);
+    assert.match((await findHealthProblem(cluster)) ?? '', /^n1, n3 did not respond/);
     await assert.rejects(assertHealthy(cluster), {
       name: 'HarnessError',
       message: /before the test began n1/,
@@ -38,7 +38,7 @@ describe('a healthy cluster', () => {
     const cluster = await simulated();
     await cluster.links.cut([THERE, BACK]);
     const healed = cluster.time.sleep(300).then(() => cluster.links.heal([THERE]));
-    assert.match((await findHealthProblem(cluster)) ?? '', /^no message came through on n2>n1 within/);
+    assert.match((await findHealthProblem(cluster)) ?? '', /^no message was delivered on n2>n1 within/);
     await healed;
     await cluster.stop();
   });
@@ -47,9 +47,9 @@ describe('a healthy cluster', () => {
     const cluster = await simulated();
     await cluster.links.shape([THERE], { delayMs: 2000 });
     await assertHealthy(cluster);
-    assert.match((await findHealthProblem(cluster)) ?? '', /^no message came through on n1>n2 within/);
+    assert.match((await findHealthProblem(cluster)) ?? '', /^no message was delivered on n1>n2 within/);
     await cluster.links.cut([THERE]);
-    await assert.rejects(assertHealthy(cluster), /before the test began no message came through on n1>n2/);
+    await assert.rejects(assertHealthy(cluster), /before the test began no message was delivered on n1>n2/);
     await cluster.stop();
   });
 });

@@ -136,7 +136,7 @@ describe('interpreter', () => {
 
   it('should report a generator that waits for ever', async () => {
     const stuck: Generator = { next: () => 'pending', update: () => stuck };
-    await assert.rejects(run(stuck), { name: 'HarnessError', message: /nothing is under way/ });
+    await assert.rejects(run(stuck), { name: 'HarnessError', message: /no operation is running/ });
     const answered = clients(untilOk(repeat(op('read'))));
     assert.equal((await run(answered, { concurrency: 1 })).length, 2);
   });

@@ -67,7 +67,10 @@ describe('invariants over real nodes', () => {
       await mistakes(({ n9 }) => n9.leads),
       /^sample: invariants: "a": it threw .*invariants\.test\.ts:\d+/,
     );
-    assert.match(await mistakes(async () => true), /expected true or false of it, got Promise/);
+    assert.match(
+      await mistakes(async () => true),
+      /expected the invariant to return true or false, got Promise/,
+    );
     assert.equal(await mistakes(() => true), '');
   });
 });

@@ -78,7 +78,10 @@ describe('run directory', () => {
   it('should say what to do when it cannot be made or written', () => {
     const file = join(store, 'file');
     writeFileSync(file, '');
-    const advice = { name: 'HarnessError', message: /Make room there, or choose another place with --out/ };
+    const advice = {
+      name: 'HarnessError',
+      message: /Free some disk space, or choose a different directory with --out/,
+    };
     assert.throws(() => createRunDirectory(file, 'raft', STARTED, '1'), advice);
     assert.throws(() => writeRunFile(file, 'report.html', ''), advice);
     writeRunFile(store, 'report.html', '');

@@ -61,7 +61,7 @@ describe('loading a run', () => {
     assert.deepEqual(loaded.results.counts, record.results.counts);
     for (const reporter of reporters) {
       const text = await reporter.render(loaded);
-      const sign = { html: 'UNKNOWN', junit: '<error' }[reporter.name] ?? 'No verdict';
+      const sign = { html: 'UNKNOWN', junit: '<error' }[reporter.name] ?? 'is unknown: the run ended';
       assert(text.includes(sign), reporter.name);
     }
   });
@@ -104,13 +104,13 @@ describe('loading a run', () => {
     remove('test.json');
     await assert.rejects(loadRun(directory), (error) => {
       assert(error instanceof UsageError);
-      return /not the directory of a run.*store\/latest/.test(error.message);
+      return /not a run directory.*store\/latest/.test(error.message);
     });
   });
 
   it('should name the file and the field of a malformed value', async () => {
     const cases: [file: string, text: string, expected: RegExp][] = [
-      ['test.json', '{', /test\.json: is no JSON/],
+      ['test.json', '{', /test\.json: is not valid JSON/],
       ['test.json', JSON.stringify({ ...record.plan, concurrency: 'ten' }), /test\.json: concurrency: /],
       ['results.json', JSON.stringify({ ...record.results, valid: 'maybe' }), /results\.json: valid: /],
     ];

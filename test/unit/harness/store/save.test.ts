@@ -43,10 +43,10 @@ describe('saving a run', () => {
 
   it('should fall back to a page that says what it leaves out, but never replace a whole page by it', async () => {
     assert.deepEqual((await writeReports(directory, record, [cramped])).problems, []);
-    assert.match(page(), /<title>FAIL.*leaves out the history.*no room/s);
+    assert.match(page(), /<title>FAIL.*omits the history.*no room/s);
     assert.deepEqual((await writeReports(directory, record, [html])).notes, []);
     assert.equal((await writeReports(directory, record, [cramped])).problems.length, 1);
-    assert.doesNotMatch(page(), /leaves out the history/);
+    assert.doesNotMatch(page(), /omits the history/);
   });
 
   it('should give a failing run a repro for its runtime, even beside a malformed repro.json', async () => {
@@ -65,6 +65,6 @@ describe('saving a run', () => {
     writeRunJson(directory, 'results.json', { ...record.results, harnessProblems: [problem] });
     const [{ explanation, ...kept }] = loadOutline(directory).results.harnessProblems;
     assert.deepEqual(kept, { title: 'Lost', nodes: ['n1'] });
-    assert.match(explanation, /^Gone\. .*left out: culprit/);
+    assert.match(explanation, /^Gone\. .*omitted: culprit/);
   });
 });

@@ -238,7 +238,7 @@ describe('shrink', () => {
         judgedBy(() => false),
         OPTIONS,
       ),
-      /does not fail as it is said to: linearizable/,
+      /did not reproduce its failure: linearizable/,
     );
   });
 

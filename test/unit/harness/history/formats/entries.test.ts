@@ -50,7 +50,7 @@ for (const notation of ['json', 'edn'] as const) {
     });
 
     it('should be refused if the list is empty', () => {
-      assert.match(refusal(write({ history: [] })), /^h:1: the field "history" holds no operations/);
+      assert.match(refusal(write({ history: [] })), /^h:1: the field "history" contains no operations/);
     });
 
     it('should be refused if two lists could be meant', () => {

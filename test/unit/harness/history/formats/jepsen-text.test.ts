@@ -128,8 +128,8 @@ describe("Jepsen's text", () => {
     ['an unknown type', '0	:okay	:write	1', /^h:3: field "type": .* got "okay"$/],
     ['no keyword for a type', '0	ok	:write	1', /^h:3: expected ".*process :type :function value", got/],
     ['an open bracket', '0	:ok	:write	[1', /^h:3: field "value": expected a closing \]/],
-    ['two values', '0	:ok	:write	1 2', /^h:3: expected a value and perhaps an error, got 1 2$/],
-    ['two operations', '0	:ok	:write	1	1	:ok	:cas	[1 3]', /^h:3: expected one operation a line/],
+    ['two values', '0	:ok	:write	1 2', /^h:3: expected a value and an optional error, got 1 2$/],
+    ['two operations', '0	:ok	:write	1	1	:ok	:cas	[1 3]', /^h:3: expected one operation per line/],
   ];
   for (const [title, line, message] of damaged) {
     it(`should be refused for a line with ${title}, and accepted with the right one`, () => {
@@ -146,17 +146,20 @@ describe("Jepsen's text", () => {
   it('should come with a note where a value may be cut off, and not where it is whole', () => {
     const notesOf = (text: string): string => parseHistory(text, 'h').notes.join();
     const cut = '0	:invoke	:read	nil\n0	:ok	:read	1';
-    assert.match(notesOf(cut), /line 2 has no line end: .* its value may be incomplete/);
+    assert.match(notesOf(cut), /line 2 does not end with a newline: .* its value may be incomplete/);
     for (const whole of [`${cut}\n`, cut.replace(/1$/, '[1]'), cut.replace(/1$/, 'nil')]) {
-      assert.doesNotMatch(notesOf(whole), /line end/);
+      assert.doesNotMatch(notesOf(whole), /end with a newline/);
     }
   });
 
   it('should come with a note where a console goes on with another test, and not where it ends', () => {
     const one = `${logged('INFO  jepsen.util - ')}INFO  jepsen.core - Run complete, writing\n`;
-    assert.doesNotMatch(parseHistory(one, 'h').notes.join(), /check each alone/);
+    assert.doesNotMatch(parseHistory(one, 'h').notes.join(), /check each separately/);
     const next = 'INFO  jepsen.util - 7	:invoke	:read	nil\n';
-    assert.match(parseHistory(one + next, 'h').notes.join(), /after the end of a test: .* check each alone/);
+    assert.match(
+      parseHistory(one + next, 'h').notes.join(),
+      /after the end of a test: .* check each separately/,
+    );
   });
 
   it('should be refused where an operation among others has lost its logger', () => {

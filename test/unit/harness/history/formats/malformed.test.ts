@@ -34,7 +34,7 @@ const malformed: readonly [title: string, bad: string, good: string, message: Re
     'no time',
     jsonl(invocation.replace('"time":5,', '')),
     jsonl(invocation),
-    /^h:1: field "time": expected whole nanoseconds .*, got nothing$/,
+    /^h:1: field "time": expected an integer number of nanoseconds .*, got nothing$/,
     OWN,
   ],
   [
@@ -61,7 +61,7 @@ const malformed: readonly [title: string, bad: string, good: string, message: Re
     'a process by name',
     jsonl(invocation.replace('"process":0', '"process":"p"')),
     jsonl(invocation),
-    /^h:1: field "process": expected a whole number from 0, or nemesis, got "p"$/,
+    /^h:1: field "process": expected a non-negative integer, or nemesis, got "p"$/,
     OWN,
   ],
   [
@@ -106,7 +106,7 @@ const malformed: readonly [title: string, bad: string, good: string, message: Re
     'a completion of something else',
     jsonl(invocation, completion.replace('"write"', '"read"')),
     jsonl(invocation, completion),
-    /^h:2: process 0 completes read, but invoked write at line 1: expected a completion of that$/,
+    /^h:2: process 0 completes read, but invoked write at line 1: expected a completion of that operation$/,
   ],
   [
     'a process after its info',
@@ -124,7 +124,7 @@ const malformed: readonly [title: string, bad: string, good: string, message: Re
     'an empty array',
     '[]',
     '[{"process":0,"type":"invoke","f":"read"}]',
-    /^h: holds no operations; expected at least one$/,
+    /^h: contains no operations; expected at least one$/,
   ],
   [
     'something else',
@@ -178,7 +178,7 @@ const malformed: readonly [title: string, bad: string, good: string, message: Re
     'no tuple where independent ones are expected',
     '{:process 0 :type :invoke :f :read :value nil}',
     '{:process 0 :type :invoke :f :read :value [1 nil]}',
-    /^h:1: field "value": expected an independent tuple \[key value\] \(--key field .*\), got null$/,
+    /^h:1: field "value": expected an independent tuple \[key value\] \(.*--key field .*\), got null$/,
     { independent: true },
   ],
   [
@@ -197,7 +197,7 @@ const malformed: readonly [title: string, bad: string, good: string, message: Re
     'an etcd line with words after the value',
     'INFO  jepsen.util - 0\t:invoke\t:cas\t[1 2] a b',
     'INFO  jepsen.util - 0\t:invoke\t:cas\t[1 2]',
-    /^h:1: expected a value and perhaps an error/,
+    /^h:1: expected a value and an optional error/,
   ],
   [
     'another function in a porcupine log',

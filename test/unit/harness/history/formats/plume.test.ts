@@ -84,7 +84,7 @@ describe('plume', () => {
     assert.equal(refusal(lines('r(1,1,1,2)')), 'accepted');
     assert.match(
       refusal(lines('r(1,1,1,2)', 'r(1,1,1,1)')),
-      /^h:4: transaction 1 began on line 2: expected its lines one after another, in one session$/,
+      /^h:4: transaction 1 began on line 2: its lines must be consecutive and belong to one session$/,
     );
     assert.match(refusal(lines('r(1,1,2,1)')), /^h:3: transaction 1 began on line 2/);
     assert.equal(refusal(lines('r(1,1,1,1)')), 'accepted');

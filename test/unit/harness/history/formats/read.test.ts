@@ -17,11 +17,11 @@ describe('reading histories', () => {
     for (let length = invocation.length + 2; length < whole.length - 2; length++) {
       const { history, notes } = parseHistory(whole.slice(0, length), 'h');
       assert.equal(history.length, 1);
-      assert.match(notes.join(), /^line 2 is torn/);
+      assert.match(notes.join(), /^line 2 is incomplete/);
     }
     assert.deepEqual(parseHistory(whole, 'h').notes, []);
     assert.equal(parseHistory(whole.trimEnd(), 'h').history.length, 2);
-    assert.match(refusal(invocation.slice(0, 20)), /^h: holds no operations \(line 1 is torn/);
+    assert.match(refusal(invocation.slice(0, 20)), /^h: contains no operations \(line 1 is incomplete/);
   });
 
   it('should take what Jepsen leaves out from positions and invocations', () => {
@@ -32,7 +32,7 @@ describe('reading histories', () => {
       { index: 0, time: 0, process: 3, type: 'invoke', f: 'cas', value: [1, 2] },
       { index: 1, time: 1, process: 3, type: 'info', f: 'cas', value: [1, 2], error: 'timeout' },
     ]);
-    assert.deepEqual(notes, ['not every entry has a time: positions were used instead']);
+    assert.deepEqual(notes, ['not every entry has a time: positions in the file were used instead']);
   });
 
   it('should take value and key of a tuple over from the invocation', () => {
@@ -58,7 +58,7 @@ describe('reading histories', () => {
   it('should let processes of others go on after an info, and say so', () => {
     const entry = (type: string): string => `{:process 1 :time 1 :type :${type} :f :read}`;
     const text = ['invoke', 'info', 'invoke', 'ok'].map(entry).join('\n');
-    assert.match(parseHistory(text, 'h').notes.join(), /go on after an info/);
+    assert.match(parseHistory(text, 'h').notes.join(), /continue after an operation with an unknown outcome/);
     assert.deepEqual(parseHistory(text.replace('info', 'ok'), 'h').notes, []);
   });
 
@@ -157,14 +157,14 @@ describe('history files', () => {
   it('should say what is wrong with a file that cannot be read', async () => {
     const damaged = join(directory, 'damaged.gz');
     writeFileSync(damaged, gzipSync(jsonl(invocation)).subarray(0, 30));
-    await assert.rejects(readHistory(damaged), /UsageError: .*damaged\.gz: damaged gzip data/);
+    await assert.rejects(readHistory(damaged), /UsageError: .*damaged\.gz: corrupt gzip data/);
     await assert.rejects(
       readHistory(join(directory, 'none')),
       /UsageError: cannot read .*none: there is no such file/,
     );
     await assert.rejects(
       readHistory(directory),
-      /UsageError: cannot read .*: it is a directory; name the history in it/,
+      /UsageError: cannot read .*: it is a directory; pass the history file inside it/,
     );
   });
 });

@@ -91,7 +91,7 @@ describe('streaming histories', () => {
     const members = [lines.slice(0, middle), lines.slice(middle)].map((part) => gzipSync(part));
     assert.equal((await readHistory(file('two.gz', Buffer.concat(members)))).history.length, 20_000);
     const damaged = gzipSync(lines).subarray(0, -1000);
-    await assert.rejects(readHistory(file('damaged.gz', damaged)), /damaged\.gz: damaged gzip data/);
+    await assert.rejects(readHistory(file('damaged.gz', damaged)), /damaged\.gz: corrupt gzip data/);
   });
 
   it('should report an error when it reaches the line, and have all notes at the end', async () => {
@@ -100,7 +100,7 @@ describe('streaming histories', () => {
       let count = 0;
       for await (const batch of stream.operations) count += batch.length;
       assert.equal(count, 19_999);
-      assert.match(stream.info.notes.join(), /^line 20000 is torn/);
+      assert.match(stream.info.notes.join(), /^line 20000 is incomplete/);
     });
     let before = 0;
     await withHistory(file('bad', lines.replace('"index":15000', '"index":15001')), {}, async (bad) => {

@@ -108,7 +108,7 @@ describe('histories as people save them', () => {
     const bytes = Buffer.from(jsonl(invocation, completion.replace('7', '"ü')));
     const { history: read, notes } = parseHistory(bytes.subarray(0, bytes.indexOf('ü') + 1), 'h');
     assert.deepEqual(read, operations(jsonl(invocation)));
-    assert.match(notes.join(), /^line 2 is torn/);
+    assert.match(notes.join(), /^line 2 is incomplete/);
   });
 
   it('should say what was left out', () => {
@@ -117,7 +117,7 @@ describe('histories as people save them', () => {
     assert.equal(notes(String), '');
     assert.equal(
       notes((text) => `${text}\0\0`),
-      '2 NUL bytes at the end, as after a power cut, were left out',
+      '2 NUL bytes at the end of the file (typical after a power failure) were skipped',
     );
     assert.equal(
       notes((text) => `Title\n${text}`),
@@ -144,7 +144,7 @@ const refused: readonly [title: string, bad: string | Buffer, good: string | Buf
     'NUL bytes before the end',
     jsonl(invocation, '\0\0', completion),
     jsonl(invocation, completion),
-    /^h:2: expected text, got NUL bytes: the file is binary, damaged, or in two encodings/,
+    /^h:2: expected text, got NUL bytes: the file is binary, corrupt, or in two encodings/,
   ],
   [
     'UTF-16 behind UTF-8',
@@ -156,20 +156,20 @@ const refused: readonly [title: string, bad: string | Buffer, good: string | Buf
     'UTF-8 behind UTF-16',
     Buffer.concat([Buffer.from(`\ufeff${LOG}`, 'utf16le'), Buffer.from([0, 0xdc, 0, 0xdc])]),
     Buffer.from(`\ufeff${LOG}`, 'utf16le'),
-    /^h: the text begins in UTF-16, but not all of it is UTF-16: save it as UTF-8$/,
+    /^h: the file mixes UTF-16 with a different encoding: save it as UTF-8$/,
   ],
   [
     'UTF-32',
     Buffer.concat([Buffer.from([0xff, 0xfe, 0, 0]), Buffer.from('[\0\0\0')]),
     Buffer.concat([Buffer.from([0xff, 0xfe]), Buffer.from(LOG, 'utf16le')]),
-    /^h: the text is in UTF-32: save it as UTF-8$/,
+    /^h: the file is encoded as UTF-32, which is not supported: save it as UTF-8$/,
   ],
   ['NUL bytes alone', '\0\0\0\0\0', `${LOG}\0\0\0\0\0`, /^h:1: expected text, got NUL bytes only/],
   [
     'an unknown prefix',
     String(prefixed('client3> ')(jsonl(invocation, completion))),
     String(prefixed('client3 | ')(jsonl(invocation, completion))),
-    /^h:1: not recognised as a history; remove "client3> " and the like before each operation$/,
+    /^h:1: not recognised as a history; remove prefixes such as "client3> " before each operation$/,
   ],
   [
     'half a prefix',

@@ -58,13 +58,16 @@ describe('a compose file', () => {
     const warningsOf = (fields, rest = '') => read(fileWith(fields, rest)).warnings.join('\n');
     assert.equal(warningsOf('user: ${SB_U:-}\nenvironment: { A: 1.5, B: "1.10", C: true, D: 0 }'), '');
     assert.match(warningsOf('user: $SB_U'), /SB_U is not set/);
-    assert.match(warningsOf('environment: { A: 1.10 }'), /:5: services.a.environment.A: stays as written/);
+    assert.match(
+      warningsOf('environment: { A: 1.10 }'),
+      /:5: services.a.environment.A: this value is used as written/,
+    );
     assert.match(
       warningsOf(
         'labels: [a]\ndeploy: { mode: global }\nports: [1:80]\nnetworks: [n]',
         '  b: { image: x }\nnetworks: { n: { external: true } }',
       ),
-      /ignores .*: external, host ports that nothing advertises, labels, mode, separate networks$/,
+      /ignores .*: external, labels, mode, published host ports that no service advertises, separate networks$/,
     );
   });
 
@@ -398,7 +401,7 @@ services:
 
     it('should refuse options that do not fit the file', () => {
       refused(() => read(SHOP, { strike: ['apy'] }), /system.strike: .*did you mean api/);
-      refused(() => read(SHOP, { strike: ['job'] }), /job runs only once/);
+      refused(() => read(SHOP, { strike: ['job'] }), /job is a one-time job/);
       refused(() => read(SHOP, { profiles: ['debg'] }), /did you mean debug/);
       refused(() => read(SHOP, { clients: ['tool'] }), /services.tool: clients need a TCP port/);
       refused(
@@ -452,21 +455,21 @@ services:
     ['privileged: true', /:5: .*cap_add/],
     ['enviroment: []', /:5: .*did you mean environment/],
     ['healthcheck: { tets: x }', /healthcheck.tets: .*did you mean test/],
-    ['image: y', /:5: .*given twice/],
+    ['image: y', /:5: .*defined twice/],
     ['user: a: b', /:5: invalid YAML/],
-    ['user: \u00a0a', /:5: a no-break space/],
-    ['user:\u00a0a\ninit: true', /:5: a no-break space/],
+    ['user: \u00a0a', /:5: found a non-breaking space/],
+    ['user:\u00a0a\ninit: true', /:5: found a non-breaking space/],
     ['user: *none', /:5: there is no anchor/],
     ['labels: &l { <<: *l }', /:5: .*inside its own anchor/],
-    ['user: !me', /:5: the only tags/],
-    ['healthcheck: { interval: 5 }', /:5: .*a time such as/],
+    ['user: !me', /:5: the only supported YAML tags/],
+    ['healthcheck: { interval: 5 }', /:5: .*a duration such as/],
     ['ports: [70000:80]', /:5: .*a port of the host/],
     ['x-splitbrain-advertised: [80]', /:5: .*publishes under ports/],
     ['ports: [70000]', /ports\[0\]: expected ports from 1/],
     ['user: ${SB_U:?say who}', /:5: .*SB_U has no value \(say who\)/],
     ['user: ${SB_U', /:5: .*has no "}"/],
     ['command: a && b', /:5: .*sh -c/],
-    ['command: a "b', /:5: .*left open/],
+    ['command: a "b', /:5: .*not closed/],
     ['env_file: none', /:5: .*no such file/],
     ['build: .', /:5: .*no file .*Dockerfile/],
     ['extends: a', /:5: .*extends itself/],

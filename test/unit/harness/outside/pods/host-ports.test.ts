@@ -44,7 +44,7 @@ describe("the ports of the user's own stack", () => {
     const reopen = closeToDrivers([port]);
     await assert.rejects(
       ask('during').finally(reopen),
-      /here: a driver dialled port \d+ .*x-splitbrain-advertised/,
+      /here: a driver connected to port \d+ .*x-splitbrain-advertised/,
     );
     assert.equal(await ask('after'), 'after');
   });

@@ -43,20 +43,23 @@ describe('parseNemesis', () => {
   });
 
   const refused: readonly (readonly [string, RegExp])[] = [
-    ['', /expected fault families, such as partition,kill, or none/],
+    ['', /expected fault types, such as partition,kill, or none/],
     ['partitoin', /there is no fault "partitoin" \(did you mean partition\?\)/],
     ['partition:rng', /\(did you mean ring\?\); kinds are/],
-    ['earthquake', /there is no fault "earthquake"; there are partition, kill, pause/],
+    ['earthquake', /there is no fault "earthquake"; expected one of partition, kill, pause/],
     ['kill:half', /"half" is neither a node spec nor one of n1 n2 n3; kinds are one, minority/],
     ['partition:n1/n9', /there is no node "n9" among n1 n2 n3/],
     ['partition:n1-n2/n2', /node n2 is in two groups/],
     ['partition:n1-n2-n3', /it cuts nothing/],
-    ['kill,kill:all', /kill is named twice/],
-    ['kill:one@leader', /kill chooses its nodes itself; leave "@leader" out/],
-    ['bit-flip:dusk', /bit-flip has no kind "dusk"; kinds are .*; each may be aimed, as in \w+@leader/],
+    ['kill,kill:all', /kill is listed twice/],
+    ['kill:one@leader', /kill chooses its nodes itself; remove "@leader"/],
+    [
+      'bit-flip:dusk',
+      /bit-flip has no kind "dusk"; kinds are .*; add @ to choose the nodes, as in \w+@leader/,
+    ],
     [
       'bit-flip:running@n9',
-      /"n9" is neither a node spec nor one of n1 n2 n3; after "@" comes one of one, minority/,
+      /"n9" is neither a node spec nor one of n1 n2 n3; "@" must be followed by one of one, minority/,
     ],
   ];
   for (const [text, message] of refused) {
@@ -70,7 +73,10 @@ describe('parseNemesis', () => {
 
   it('should refuse a fault that the runtime does not support, and list the supported ones', () => {
     const limited = runtimeWith('kill');
-    assert.throws(() => parse('partition', limited), /cannot do it here \(it lacks: cut\); it can do kill/);
+    assert.throws(
+      () => parse('partition', limited),
+      /cannot inject this fault here \(it lacks: cut\); it supports kill/,
+    );
     assert.equal(parse('kill', limited).length, 1);
   });
 });

@@ -76,24 +76,24 @@ describe('faults from a file', () => {
   const refused: readonly (readonly [Json, RegExp])[] = [
     [
       { family: 'earthquake', kind: 'x', start },
-      /faults\.json: \[0\]\.family: there is no fault "earthquake"; there are partition/,
+      /faults\.json: \[0\]\.family: there is no fault "earthquake"; expected one of partition/,
     ],
     [{ family: 'kill', kind: 'half', start }, /\[0\]\.kind: "half" is neither a node spec/],
     [{ family: 'kill', kind: 'one', aim: 'n1', start }, /\[0\]\.kind: kill chooses its nodes itself/],
     [{ family: 'clock', kind: 'jump', aim: 'n9', start }, /\[0\]\.kind: "n9" is neither a node spec/],
     [
       { family: 'disk', kind: 'full', start },
-      /\[0\]: the limited runtime cannot do it here \(it lacks: disk-full\)/,
+      /\[0\]: the limited runtime cannot inject this fault here \(it lacks: disk-full\)/,
     ],
     [{ family: 'membership', kind: 'leave', start, x: 1 }, /\[0\]: Unrecognized key: "x"/],
-    [{ family: 'kill', kind: 'one' }, /\[0\]: says neither when it begins \(start\) nor what it waits for/],
+    [{ family: 'kill', kind: 'one' }, /\[0\]: a fault needs either a start time \(start\) or a condition/],
     [{ family: 'kill', kind: 'one', start: 'soon' }, /\[0\]\.start: expected milliseconds, or a duration/],
-    [{ family: 'kill', kind: 'one', start: 5, end: 5 }, /\[0\]\.end: is not after start/],
+    [{ family: 'kill', kind: 'one', start: 5, end: 5 }, /\[0\]\.end: must be later than start/],
     [
       { family: 'kill', kind: 'one', start, end: 5, lastsMs: 5 },
-      /\[0\]\.end: cannot be given beside lastsMs/,
+      /\[0\]\.end: cannot be combined with lastsMs/,
     ],
-    [{ family: 'kill', kind: 'one', start: '10s' }, /\[0\]\.start: is not before the end of the test/],
+    [{ family: 'kill', kind: 'one', start: '10s' }, /\[0\]\.start: must be before the end of the test/],
     [
       { family: 'kill', kind: 'one', trigger: { state: 'dawn' } },
       /\[0\]\.trigger: expected \{ operations: n \}/,
@@ -108,7 +108,7 @@ describe('faults from a file', () => {
     ],
     [
       { family: 'kill', kind: 'one', start, parameters: 3 },
-      /\[0\]\.parameters: expected a list, got a number; the family draws such as \["n\d"\]/,
+      /\[0\]\.parameters: expected a list, got a number; example parameters for this fault type: \["n\d"\]/,
     ],
     [
       { family: 'slow-link', kind: 'one', start, parameters: { delay: 3 } },
@@ -134,7 +134,7 @@ describe('faults from a file', () => {
 
   it('should refuse a file that is missing, or has no JSON, or no list', () => {
     assert.throws(() => read('{}'), /faults\.json: expected a list of faults/);
-    assert.throws(() => read('[{]'), /faults\.json: is no JSON/);
+    assert.throws(() => read('[{]'), /faults\.json: is not valid JSON/);
     assert.throws(
       () => readSchedule(join(scratch.path, 'none.json'), environment),
       /none\.json: there is no such file/,
@@ -146,7 +146,7 @@ describe('faults from a file', () => {
     writeFileSync(file, JSON.stringify([{ family: 'membership', kind: 'leave', start }]));
     assert.throws(
       () => readSchedule(file, { ...environment, target }),
-      /\[0\]: fixed does not say how its members are changed/,
+      /\[0\]: fixed does not define how to add and remove nodes/,
     );
     assert.equal(readSchedule(file, environment).length, 1);
   });

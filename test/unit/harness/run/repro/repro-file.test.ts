@@ -73,14 +73,14 @@ describe('repro.json', () => {
 
   it('should be refused with the place of the mistake', () => {
     assert.match(refusal(join(scratch.path, 'absent.json')), /^: there is no such file/);
-    assert.match(refusal(changed('torn', (text) => text.slice(0, 500))), /^: is no JSON/);
+    assert.match(refusal(changed('torn', (text) => text.slice(0, 500))), /^: is not valid JSON/);
     assert.match(
       refusal(changed('other', () => '{"a": 1}')),
       /^: splitbrainRepro: .*; expected a repro\.json/,
     );
     assert.match(
       refusal(changed('newer', (text) => text.replace('"splitbrainRepro": 1', '"splitbrainRepro": 2'))),
-      /^: splitbrainRepro: this splitbrain reads version 1, and the file is of version 2/,
+      /^: splitbrainRepro: this splitbrain reads format version 1, but the file has version 2/,
     );
     assert.match(
       refusal(changed('nodes', (text) => text.replace(/"nodes": \[.*\]/, '"nodes": []'))),

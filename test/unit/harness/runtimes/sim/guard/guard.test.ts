@@ -100,7 +100,7 @@ describe('simulator: guard', () => {
     const cluster = clusterOf(FIXTURE);
     await cluster.start();
     await cluster.call('n1', 'wait-for-thread', {}, 1000);
-    const refusal = /forbidden-node\.ts:\d+: n1 went on when no event of it ran/;
+    const refusal = /forbidden-node\.ts:\d+: n1 resumed outside the simulator's control/;
     await assert.rejects(async () => {
       while ((await cluster.state('n1')) === 'running') await realSleep(1);
     }, refusal);
@@ -112,7 +112,7 @@ describe('simulator: guard', () => {
       ['n1', 'wait-for-peer', { wake: false }],
       ['n2', 'wait-for-peer', { wake: true }],
     ]);
-    assert.match(message, /forbidden-node\.ts:\d+: n1 went on in an event of n2: they share/);
+    assert.match(message, /forbidden-node\.ts:\d+: n1 resumed during an event of n2: the two nodes share/);
     const alone = await endOf([
       ['n1', 'wait-for-peer', { wake: false }],
       ['n1', 'wait-for-peer', { wake: true }],
@@ -171,7 +171,7 @@ describe('simulator: guard, while a program is loaded', () => {
     const thrown = await startWith('thrown.js', '', 'export const born = Date.now();');
     assert.match(
       thrown,
-      /thrown\.js cannot be loaded: .*thrown\.js:2: the program, as it is loaded, calls Date\.now\(\)/,
+      /thrown\.js cannot be loaded: .*thrown\.js:2: the program's top-level code calls Date\.now\(\)/,
     );
     const swallowed = await startWith('swallowed.js', 'try { Math.random() } catch {}');
     assert.match(swallowed, /swallowed\.js:1: .* calls Math\.random\(\)/);
