@@ -235,7 +235,7 @@ const CASES: Readonly<Record<string, readonly Case[]>> = {
       json(...timed([...TWICE, ...done(1, 'read', null, 1)], [0, 100, 5000, 5100, 15000, 15100])),
       '--consistency staleness --max-staleness 50ms',
       0,
-      /times were read as nanoseconds, so the whole history lasts only 15100 ns/,
+      /times were read as nanoseconds, so the history lasts only 15100 ns/,
     ],
   ],
   'entries sorted by something else than their indices': [

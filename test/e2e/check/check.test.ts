@@ -29,7 +29,7 @@ describe('splitbrain check', () => {
   });
 
   it('should explain why a history is not linearizable', async () => {
-    const { code, stdout } = await splitbrain(['check', bad(), '--model', 'register']);
+    const { code, stdout } = await splitbrain(['check', bad(), '--model', 'register', '--verbose']);
     assert.equal(code, 1);
     assert.match(stdout, /bad\.jsonl: NOT linearizable/);
     assert.match(stdout, /process 4's read → 5 \(index 2–3\)/);

@@ -81,7 +81,7 @@ describe('one result', () => {
   const LOST = [...alone(0, 'write', 1), ...alone(0, 'write', 2), ...alone(1, 'read', null, 1)];
   const KEPT = [...alone(0, 'write', 1), ...alone(0, 'write', 2), ...alone(1, 'read', null, 2)];
 
-  it('should show the operations that are impossible by themselves, and where the longest valid order ends', async () => {
+  it('should show the operations that have no valid order, and where the longest valid order ends', async () => {
     const text = await inWords(LOST);
     assert.match(text, /^x\.jsonl: NOT linearizable\n/);
     assert.match(text, /missed write 2, .* Expected 2, got 1\.$/m);
