@@ -10,7 +10,7 @@ Examples:
   splitbrain faults ./etcd.ts                       show the faults available for one target
   splitbrain faults --json                          each kind of fault with what it needs, and how each runtime does it
   splitbrain faults --markdown                      the table as Markdown
-  splitbrain faults --markdown docs/guides/faults.md    update the table between the file's marker comments
+  splitbrain faults --markdown docs/reference/faults.md    update the table between the file's marker comments
 
   native      the real fault, or a fault of the simulated world
   emulated    splitbrain imitates the fault

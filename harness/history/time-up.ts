@@ -4,7 +4,7 @@
  */
 import type { Verdict } from './checker.ts';
 
-const TIME_UP = /\bthe time was up\b|\bno verdict within \d/i;
+const TIME_UP = /\bthe check timed out\b|\bthe time was up\b|\bno verdict within \d/i;
 
 export const MORE_TIME = {
   test: 'Raise --check-limit.',

@@ -12,6 +12,7 @@ import { prepareOutDirectory } from '../../plan/values.ts';
 import { loadSubject } from '../../plan/plan.ts';
 import { planTest, withRequiredFaults } from '../../plan/test.ts';
 import { printNote } from '../common/print.ts';
+import { verboseOption } from '../common/verbose.ts';
 import { runAndPrint } from '../test.ts';
 import { type Flags, addFlags, listGivenOptions, formatRepeatCommand, fixDashes } from './flags.ts';
 import { type Translation, translate } from './translate.ts';
@@ -44,7 +45,7 @@ export function maelstromCommand(serve: Command): Command {
   const command = new Command('maelstrom')
     .description("test a Maelstrom program, such as a Gossip Glomers solution, using Maelstrom's flags")
     .addHelpText('after', EXAMPLES)
-    .addCommand(addFlags(test, TOPOLOGIES))
+    .addCommand(addFlags(test, TOPOLOGIES).addOption(verboseOption()))
     .addCommand(serve);
   for (const [name, remedy] of Object.entries(REFUSED)) {
     const refused = command.command(name, { hidden: true }).allowUnknownOption().allowExcessArguments();
@@ -67,7 +68,7 @@ async function runTests(command: Command, words: string[]): Promise<void> {
   const test = withRequiredFaults(planned, requiredFaults(translation.namedFaults));
   const repeat = (seed = ''): string => formatRepeatCommand(command, args, seed);
   // The plan was made without `failFast`, so it ends the series at a failure, and each run goes on to its end.
-  await runAndPrint({ ...test, command: repeat }, { ...options, failFast: true });
+  await runAndPrint({ ...test, command: repeat }, { ...options, failFast: true, verbose: command.getOptionValue('verbose') === true });
 }
 
 /** The file is named by its content, so a later command never changes the target of a stored run. */

@@ -61,7 +61,7 @@ const REFUSED = {
 };
 
 /** Flags that do not shape a single run, and so are no part of the command that repeats it. */
-const NOT_REPEATED = ['testCount', 'seed', 'out', 'json'];
+const NOT_REPEATED = ['testCount', 'seed', 'out', 'json', 'verbose'];
 
 function repeated(value: string, earlier: readonly string[] = []): readonly string[] {
   return [...earlier, value];

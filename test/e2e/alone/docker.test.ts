@@ -84,7 +84,7 @@ describe('an interrupted run in containers', function () {
     const { code, stdout, stderr } = await running;
     assert.ok(Date.now() - gone < 45_000, 'it did not wait for the time limit');
     assert.equal(code, 255, stdout + stderr);
-    assert.match(stdout + stderr, /went away|stopped answering|does not answer/i);
+    assert.match(stdout + stderr, /went away|stopped responding|does not respond/i);
     assert.doesNotMatch(stderr, /^\s+at /m);
     const { history } = await readHistory(latest(store, 'history.jsonl'));
     assert.ok(history.length >= 100);

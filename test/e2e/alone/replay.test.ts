@@ -147,12 +147,12 @@ describe('splitbrain replay', function () {
 
     it('should name what it expects', async () => {
       await refused(
-        /there is nothing at .*nowhere; name the directory of a run/,
+        /nowhere does not exist; pass a run directory/,
         join(scratch.path, 'nowhere'),
       );
       await refused(/has no test\.json/, scratch.path);
       await refused(/there is no runtime "moon"/, first.directory, '--runtime', 'moon');
-      await refused(/--times: expected a whole number/, first.directory, '--times', '0');
+      await refused(/--times: expected an integer/, first.directory, '--times', '0');
       await refused(
         /--trace works only in the simulator/,
         first.directory,
@@ -180,7 +180,7 @@ describe('splitbrain replay', function () {
       writeFileSync(plan, text.replace('"operationTimeoutMs": 3000', '"operationTimeoutMs": "3s"'));
       await refused(/test\.json: operationTimeoutMs: /, first.directory);
       appendFileSync(plan, '}');
-      await refused(/test\.json: is no JSON/, first.directory);
+      await refused(/test\.json: is not valid JSON/, first.directory);
     });
   });
 });

@@ -176,13 +176,13 @@ const CASES: Readonly<Record<string, readonly Case[]>> = {
       json(...timed(LATE, [15, 26, 7, 25])),
       '--model register --init 0',
       1,
-      /overlap by their times .*\(first on line 3\).*--order time/,
+      /overlapping timestamps .*\(first on line 3\).*--order time/,
     ],
     [json(...timed(LATE, [15, 26, 7, 25])), '--model register --init 0 --order time', 0],
     [json(...timed(LATE, [15, 26, 27, 28])), '--model register --init 0 --order time', 1],
   ],
   'an order by times that are missing, or of different clocks': [
-    [json(...LATE), '--model register --order time', 254, /:1: field "time": expected a time, by which/],
+    [json(...LATE), '--model register --order time', 254, /:1: field "time": expected a timestamp, which/],
     [json(...timed(LATE, [1, 2, 3])), '--model register --order time', 254, /:4: field "time"/],
     [
       json(...timed(LATE, [1, 2, ...DATES.slice(0, 2)])),
@@ -280,7 +280,7 @@ const CASES: Readonly<Record<string, readonly Case[]>> = {
       json(...indexed([...done(0, 'write', 1), ...done(0, 'read', null)], [0, 1, 0, 1])),
       '--model register',
       1,
-      /index 0 comes again on line 3; if the file holds several/,
+      /index 0 is repeated on line 3; if the file contains several/,
     ],
   ],
   'the fields of our own files in any order, cut out of a longer history': [
@@ -295,7 +295,7 @@ const CASES: Readonly<Record<string, readonly Case[]>> = {
       '{"index":28,"time":5,"type":"ok","process":0,"f":"write","value":7}\n',
       '--model register',
       254,
-      /:1: process 0 completes write.*cut out of a longer one, leave out completions/,
+      /:1: process 0 completes write.*an excerpt, remove the completions/,
     ],
   ],
   'tuples that a read gives away': [
@@ -309,7 +309,7 @@ const CASES: Readonly<Record<string, readonly Case[]>> = {
       json(...done(0, 'read', [0, null], [1, 5]), ...done(0, 'write', [1, 5])),
       '--model register',
       254,
-      /operation 1 has another key than its invocation; .* --key field/,
+      /operation 1 has a different key than its invocation; .* --key field/,
     ],
     [tuples('[0 nil]', '[1 5]'), '--model register', 254, /:6: field "value": .*\[1,5\]/],
     [tuples('[0 nil]', '[1 5]'), '--model register --key tuple', 254, /:6: field "value": .*\[1,5\]/],
@@ -472,7 +472,7 @@ const CASES: Readonly<Record<string, readonly Case[]>> = {
       json({ process: 0, type: 'invoke', f: 'write', value: 1 }),
       '--model register',
       2,
-      /There were no answers to judge/,
+      /There were no responses to judge/,
     ],
     [json({ process: 0, type: 'invoke', f: 'write', value: 1 }), '--consistency sessions', 2],
     [json(...done(0, 'write', 1)), '--model register', 2],
@@ -483,7 +483,7 @@ const CASES: Readonly<Record<string, readonly Case[]>> = {
       json(...WRITE_READ, ...done('b', 'read', null, 1)).slice(0, -9),
       '--model register',
       0,
-      /line 6 is torn/,
+      /line 6 is incomplete/,
     ],
     [
       edn(
@@ -493,7 +493,7 @@ const CASES: Readonly<Record<string, readonly Case[]>> = {
       ).slice(0, -9),
       '--model register',
       0,
-      /line 3 is torn/,
+      /line 3 is incomplete/,
     ],
   ],
 };

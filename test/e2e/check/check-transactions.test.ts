@@ -171,7 +171,7 @@ const CASES: Readonly<Record<string, readonly Case[]>> = {
       ['w(-1, 4294967297, 0, 0)\r\n\r\n  r(-1,4294967297,1,1)', args, 0],
       [plume('w(1,4294967297,0,0) r(1,1,1,1)'), args, 1, /garbage-read/],
       [plume('w(1,9007199254740993,0,0) r(1,9007199254740992,1,1)'), args, 1, /garbage-read/],
-      [plume('w(1,1,0,0) r(1,0,4294967296,1)'), args, 0, /numbered anew/],
+      [plume('w(1,1,0,0) r(1,0,4294967296,1)'), args, 0, /renumbered/],
       [plume('w(1,1,4294967296,0) r(1,0,4294967296,1)'), args, 1],
       [plume('w(1,1,0,9007199254740992) r(1,1,1,9007199254740993)'), args, 0],
       [plume('w(1,1,0,7) r(1,1,1,2) w(2,1,0,7)'), args, 0],
@@ -204,7 +204,7 @@ const CASES: Readonly<Record<string, readonly Case[]>> = {
       edn(...txn(0, '[]'), ...txn(1, '[]')),
       '',
       2,
-      /no transaction read anything, so there is nothing to judge/,
+      /no transaction read anything, so there is nothing to check/,
     ],
     [edn(...STALE, ...STALE), '', 2, /no transaction depends on another one/],
     [edn(...crashed('[[:append :x 1]]')), '--anomalies G1a', 2, /no transaction committed/],
@@ -212,7 +212,7 @@ const CASES: Readonly<Record<string, readonly Case[]>> = {
   ],
   'values that were written twice': [
     [edn(...APPEND, ...APPEND, ...readOf('[1 1]')), '', 0],
-    [edn(...APPEND, ...APPEND, ...readOf('[1]')), '', 1, /T1 read 1 from x\n.*values recur/],
+    [edn(...APPEND, ...APPEND, ...readOf('[1]')), '', 1, /T1 read 1 from x\n.*values are not unique/],
     [
       edn(...APPEND, ...readOf('[1 1]')),
       '',
@@ -269,7 +269,7 @@ const CASES: Readonly<Record<string, readonly Case[]>> = {
       254,
       /--wfr-keys has no effect .*, only with isolation/,
     ],
-    [edn(...APPEND, [1, 'invoke', '5'], [1, 'ok', '5']), '', 254, /operation 3 \(txn 5\) is no transaction/],
+    [edn(...APPEND, [1, 'invoke', '5'], [1, 'ok', '5']), '', 254, /operation 3 \(txn 5\) is not a transaction/],
   ],
 };
 

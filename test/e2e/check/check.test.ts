@@ -51,14 +51,14 @@ describe('splitbrain check', () => {
     const { code, stdout, stderr } = await splitbrain(['check', torn, good(), '--model', 'register']);
     assert.equal(code, 254);
     assert.match(stdout, /^linearizable {6}\S+good\.jsonl .*\n2 files: 1 linearizable, 1 not read\n$/);
-    assert.match(stderr, /torn\.jsonl: holds no operations/);
+    assert.match(stderr, /torn\.jsonl: contains no operations/);
     const worse = await splitbrain(['check', torn, bad(), '--model', 'register', '--json']);
     assert.equal(worse.code, 1);
     const [first, second] = worse.stdout
       .trim()
       .split('\n')
       .map((line) => JSON.parse(line) as { path: string; error?: string });
-    assert.match(first?.error ?? '', /torn\.jsonl: holds no operations/);
+    assert.match(first?.error ?? '', /torn\.jsonl: contains no operations/);
     assert.deepEqual([second?.path, second?.error], [bad(), undefined]);
   });
 
@@ -128,7 +128,7 @@ describe('splitbrain check', () => {
       ['linearizable', '3.jsonl'],
     ]);
     assert.match(stdout, /\n4 files: 2 linearizable, 1 failed, 1 not read\n$/);
-    assert.match(stderr, /0\.jsonl: holds no operations/);
+    assert.match(stderr, /0\.jsonl: contains no operations/);
   });
 
   it('should print JSON for machines', async () => {
@@ -151,7 +151,7 @@ describe('splitbrain check', () => {
     const slow = ['--algorithm', 'wgl', '--timeout', '300ms'];
     const { code, stdout } = await splitbrain(['check', hard, '--model', 'register', ...slow]);
     assert.equal(code, 2);
-    assert.match(stdout, /hard\.jsonl: unknown[^]*The time was up/);
+    assert.match(stdout, /hard\.jsonl: unknown[^]*The check timed out/);
   });
 
   it('should check weaker properties on request', async () => {

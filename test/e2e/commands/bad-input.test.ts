@@ -63,12 +63,12 @@ describe('bad input', function () {
     [
       'an unknown fault',
       ['test', 'raft', '--runtime', 'process', '--nemesis', 'earthquake'],
-      /there is no fault "earthquake"; there are partition/,
+      /there is no fault "earthquake"; expected one of partition/,
     ],
     [
       'a fault that the target has no part in',
       ['test', 'paxos', '--runtime', 'docker', '--nemesis', 'membership'],
-      /paxos does not say how its members are changed/,
+      /paxos does not define how to add and remove nodes/,
     ],
     [
       'an unknown workload',
@@ -88,12 +88,12 @@ describe('bad input', function () {
     [
       'a bad number of nodes',
       ['test', 'raft', '--runtime', 'process', '--nodes', '0'],
-      /--nodes: expected a whole number of at least 1, got "0"/,
+      /--nodes: expected an integer of at least 1, got "0"/,
     ],
     [
       'a bad concurrency',
       ['test', 'raft', '--runtime', 'process', '--concurrency', '2x'],
-      /--concurrency: expected a whole number/,
+      /--concurrency: expected an integer/,
     ],
     ['an unknown option', ['test', 'raft', '--frobnicate'], /unknown option '--frobnicate'/],
     ['an unknown command', ['prove'], /unknown command 'prove'/],

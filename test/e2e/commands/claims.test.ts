@@ -47,7 +47,7 @@ describe('claims on the command line', function () {
   it('should all be judged under any fault with --claims all, also when the run is checked again', async () => {
     const { code, stdout } = await test("['pause']", '--claims', 'all');
     assert.equal(code, 1, stdout);
-    assert.match(stdout, /broke its promise "linearizable"/);
+    assert.match(stdout, /violated its claim "linearizable"/);
     assert.match(stdout, /--claims all/, 'the command that repeats the run says so');
     const again = await splitbrain(['check', 'store/latest'], { cwd: scratch.path });
     assert.equal(again.code, 1, again.stdout);

@@ -169,14 +169,14 @@ describe('splitbrain explore', function () {
     ],
     ['seeds that run backwards', ['raft', '--seeds', '9..3'], /--seeds: .*got "9\.\.3"/],
     ['a bad budget', ['raft', '--budget', 'soon'], /--budget: expected a duration .* got "soon"/],
-    ['no processes', ['raft', '--jobs', '0'], /--jobs: expected a whole number of at least 1/],
-    ['a bad number of nodes', ['raft', '--nodes', 'three'], /--nodes: expected a whole number/],
+    ['no processes', ['raft', '--jobs', '0'], /--jobs: expected an integer of at least 1/],
+    ['a bad number of nodes', ['raft', '--nodes', 'three'], /--nodes: expected an integer/],
     [
       'an --out in which nothing can be written, before it searches',
       ['raft', '--out', join(import.meta.filename, 'below')],
       /--out: cannot write into the directory .*below/,
     ],
-    ['a bad rate', ['raft', '--rate', '0'], /--rate: expected a whole number of at least 1/],
+    ['a bad rate', ['raft', '--rate', '0'], /--rate: expected an integer of at least 1/],
   ];
   describe('should refuse', () => {
     let refused: readonly CliResult[];

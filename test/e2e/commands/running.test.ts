@@ -134,7 +134,7 @@ describe('splitbrain test on a running cluster', () => {
     await theirCluster({ hasFaults: false });
     const failed = await run(`${TEST} --time-limit 1s --variant amnesia`);
     assert.deepEqual([failed.code, failed.plan.nemesis], [1, 'none']);
-    assert.match(failed.results.notes[0], /may lack an await: stray \(at .*theirs.ts:\d+/);
+    assert.match(failed.results.notes[0], /may be missing an await: stray \(at .*theirs.ts:\d+/);
     const summary = readFileSync(join(failed.directory, 'summary.md'), 'utf8');
     assert.ok(summary.includes(`| ${failed.plan.runId}-`), summary);
     const again = await run(`replay ${failed.directory} --times 1`);

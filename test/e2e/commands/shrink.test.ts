@@ -85,7 +85,7 @@ describe('splitbrain shrink', function () {
     const torn = join(scratch.path, 'repro.json');
     writeFileSync(torn, '{"splitbrainRepro": 1}');
     const cases: [string[], RegExp][] = [
-      [[join(scratch.path, 'nowhere')], /there is nothing at .*nowhere; name the directory of a run/],
+      [[join(scratch.path, 'nowhere')], /nowhere does not exist; pass a run directory/],
       [[torn], /repro\.json: failure: /],
       [[torn, '--budget', 'soon'], /--budget: expected a duration/],
       [[answer.file, '--out', join(torn, 'below')], /--out: cannot write into the directory .*below/],

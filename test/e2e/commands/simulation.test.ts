@@ -69,7 +69,7 @@ describe('splitbrain test --runtime sim', function () {
     ]);
     assert.equal(run.code, 0, run.stderr);
     const [, verified] =
-      /repeatable: \d+ events.*twice the same \(checksum ([0-9a-f]{8})\)/.exec(run.stderr) ?? [];
+      /repeatable: two runs had the same \d+ events.* \(checksum ([0-9a-f]{8})\)/.exec(run.stderr) ?? [];
     const [, simulated] = /simulated .* events, checksum ([0-9a-f]{8})/.exec(run.stderr) ?? [];
     assert.notEqual(verified, undefined);
     assert.equal(verified, simulated);
@@ -84,7 +84,7 @@ describe('splitbrain test --runtime sim', function () {
     assert.equal(stdout, '');
     assert.match(
       stderr,
-      /^splitbrain: two runs of the same scenario, seed 3, differ\.\nThey part at event \d+/m,
+      /^splitbrain: two runs of the same scenario, seed 3, differ\.\nThe two runs diverge at event \d+/m,
     );
     const unasked = await splitbrain(leaky('counter', 'rumours'));
     assert.doesNotMatch(unasked.stderr, /differ/);

@@ -23,7 +23,7 @@ const MISTAKES: readonly (readonly [string, readonly [string, string], RegExp])[
   [
     'a generator that is a function',
     ['fromFunction(() => ({', '(() => ({'],
-    /generator\(\) of the workload reads gave a function \(at .*:21\), and no generator: return one/,
+    /generator\(\) of the workload reads returned a function \(at .*:21\) instead of a generator: return one/,
   ],
   [
     'a generator that throws',
@@ -33,7 +33,7 @@ const MISTAKES: readonly (readonly [string, readonly [string, string], RegExp])[
   [
     'an operation without f',
     ["f: 'read', ", ''],
-    /workload reads \(at .*:21\): The generator gave the operation .* whose f is not a name/,
+    /workload reads \(at .*:21\): The generator returned the operation .* whose f is not a function name/,
   ],
   [
     'a start that returns nothing',
@@ -43,7 +43,7 @@ const MISTAKES: readonly (readonly [string, readonly [string, string], RegExp])[
   [
     'a start that never ends',
     ["return { status: () => ({ role: 'leader' }) };", 'return new Promise(() => {});'],
-    /n1 did not start: start\(\) has not come to its end \(at .*:4\): return \{ status/,
+    /n1 did not start: start\(\) has not returned \(at .*:4\): return \{ status/,
   ],
   [
     'a handler that is missing',
@@ -53,17 +53,17 @@ const MISTAKES: readonly (readonly [string, readonly [string, string], RegExp])[
   [
     'a handler that answers nothing',
     ['values.get(key) ?? null', '{}'],
-    /'read' fails because of a mistake .*: the handler 'read' gave nothing \(at .*:7\), which is no JSON/,
+    /'read' fails because of a bug .*: the handler 'read' gave nothing \(at .*:7\), which is not a JSON value/,
   ],
   [
     'a handler with a misspelt name in it',
     ['values.get(key)', 'value.get(key)'],
-    /'read' fails because of a mistake .*: a handler threw: value is not defined \(at .*:7\)/,
+    /'read' fails because of a bug .*: a handler threw: value is not defined \(at .*:7\)/,
   ],
   [
     'a client that always throws',
     ['  claims', '  client: () => ({ invoke() { throw new Error("oops"); } }),\n  claims'],
-    /'read' fails because of a mistake .*: the client threw: oops \(at .*:23\); it should answer/,
+    /'read' fails because of a bug .*: the client threw: oops \(at .*:23\); instead of throwing, return/,
   ],
   [
     'a client that answers nothing',

@@ -29,7 +29,7 @@ describe('splitbrain up', () => {
   it('should refuse spares that can never join, and a value that the nodes refuse', async () => {
     for (const [args, message] of [
       ['paxos --spares 1', /--spares: the members of paxos cannot change; use --nodes/],
-      ['raft --nodes 1 --option maxBatch=0', /option "maxBatch" is 0; expected a positive whole number/],
+      ['raft --nodes 1 --option maxBatch=0', /option "maxBatch" is 0; expected a positive integer/],
     ]) {
       const all = ['up', ...args.split(' '), '--runtime', 'process'];
       const { code, stderr } = await splitbrain(all, { cwd: folder.path });

@@ -175,7 +175,7 @@ describe('splitbrain suite', () => {
     );
     const empty = await project.run('suite --grep regression --jobs 1 --out empty');
     assert.equal(empty.code, 2, empty.stdout);
-    assert.match(empty.stdout.replaceAll(/\s+/g, ' '), /gives no verdict.* add operations/);
+    assert.match(empty.stdout.replaceAll(/\s+/g, ' '), /returned unknown.* add operations/);
   });
 
   it('should refuse a wrong configuration, and a store with a file of the user, before anything starts', async () => {

@@ -27,7 +27,7 @@ describe('splitbrain keep', () => {
       );
       const { code, stderr } = await run(`keep repro.json --name ${finished}`);
       assert.equal(code, 0, stderr);
-      assert.equal(stderr.includes('shrinking it'), !finished);
+      assert.equal(stderr.includes('shrinking the failing run'), !finished);
       const { certain, scenario } = read(`regressions/${finished}.json`);
       assert.ok(scenario.nodes.includes(certain?.node));
     }

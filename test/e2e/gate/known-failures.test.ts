@@ -49,7 +49,7 @@ describe('a known failure', () => {
   it('should not replace the new failure when that is shrunk and kept', async () => {
     const test = { runs: 1, nemesis: 'none', shrink: '2s' };
     project = new FlawedProject(['early assertion', 'late assertion'], test, knowing(TINY));
-    await project.expect(SUITE, 1, /broke its invariant "the sum is small"/);
+    await project.expect(SUITE, 1, /violated its invariant "the sum is small"/);
     await project.expect('keep store/latest --name small --budget 2s', 0);
     assert.equal(
       JSON.parse(project.read('regressions/small.json')).kept.failure,

@@ -78,7 +78,7 @@ describe('splitbrain suite --kubernetes', () => {
     mock.write('fails.auth', 'connection refused');
     await assertRefused({}, /cannot be used: connection refused/, 'HarnessError');
     process.env.PATH = scratch.path;
-    await assertRefused({}, /needs kubectl, and there is none on PATH/);
+    await assertRefused({}, /needs kubectl, which is not on PATH/);
   });
 
   /** Submits from this process, which saves the start of a command. */

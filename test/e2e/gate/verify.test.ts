@@ -34,7 +34,7 @@ describe('verify', () => {
     assert.equal((await verifyTarget(url, given)).entries[0].runs.passed, 2);
     const check = ({ succeeded }) => assert.fail(`${succeeded.ask} answers`);
     await assert.rejects(verifyTarget(url, { ...given, check }), /: [1-9]\d* answers/);
-    await assert.rejects(verifyTarget(url, { ...given, variant: 'unclear' }), /No verdict in 2 of 2/);
+    await assert.rejects(verifyTarget(url, { ...given, variant: 'unclear' }), /Unknown verdict in 2 of 2/);
     await assert.rejects(verifyTarget(url, { ...given, timelimit: '1s' }), /verify .*did you mean timeLimit/);
   });
 });

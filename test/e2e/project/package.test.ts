@@ -350,10 +350,10 @@ describe('the package', function () {
       it('should report what is missing if there is no newer Node', async () => {
         const { code, stderr } = await start({});
         assert.equal(code, 254);
-        assert.match(stderr, /could not be fetched\. Install a newer Node, or name .*\nspawn npm ENOENT/);
+        assert.match(stderr, /could not be fetched\. Install a newer Node, or set .*\nspawn npm ENOENT/);
         const misnamed = await start({ SPLITBRAIN_NODE_BINARY: node });
         assert.equal(misnamed.code, 254);
-        assert.match(misnamed.stderr, /SPLITBRAIN_NODE_BINARY is .*, which is no Node 22/);
+        assert.match(misnamed.stderr, /SPLITBRAIN_NODE_BINARY is .*, which is not Node 22/);
       });
 
       it('should fetch a newer Node once, even if two commands need it at the same time', async () => {

@@ -59,6 +59,6 @@ describe('a new run option', () => {
     assert.equal((await storedPlan(`test ${FLAGS} --seed 1`)).finalTimeoutMs, 7000);
     assert.match((await run(`test ${FLAGS} --patience 10001`)).stderr, /--patience: expected at most 10,000/);
     writeSuite(true);
-    assert.match((await run('suite dummy.mjs')).stderr, /tests\[0\]\.patience: expected a whole number/);
+    assert.match((await run('suite dummy.mjs')).stderr, /tests\[0\]\.patience: expected an integer/);
   });
 });

@@ -34,7 +34,7 @@ describe('the report of a failing run', () => {
     };
     assert.partialDeepStrictEqual(checks, expected);
     assert.equal(page, 'FAIL');
-    assert.match(read('report.html'), /malformed field of this problem is left out: figures\.0/);
+    assert.match(read('report.html'), /malformed field of this problem was omitted: figures\.0/);
   });
 
   it('should show a violation although an earlier checker hangs until the deadline', async () => {
@@ -47,7 +47,7 @@ describe('the report of a failing run', () => {
   it('should be written after SIGKILL, with the faults, despite a huge binary log', async () => {
     await run(`${TEST} --workload killed`, null);
     renameSync(join(cwd, 'target.mts'), join(cwd, 'away'));
-    assert.match(await run('report store/latest', 0), /was not checked: there is no file/);
+    assert.match(await run('report store/latest', 0), /was not checked: the run's target file .* does not exist/);
     assert.match(readFileSync(join(cwd, 'store/latest/report.html'), 'utf8'), /<title>UNKNOWN/);
 
     renameSync(join(cwd, 'away'), join(cwd, 'target.mts'));
@@ -77,7 +77,7 @@ describe('the report of a failing run', () => {
   });
 
   it('should be written when a simulated node never gives way', async () => {
-    assert.match(await run(`${TEST} --workload spinning --nemesis none`, 1), /n1 does not give way/);
+    assert.match(await run(`${TEST} --workload spinning --nemesis none`, 1), /n1 is blocking the event loop/);
     const { page, checks } = newestRun(cwd);
     assert.deepEqual([page, checks['run-away']], ['FAIL', false]);
   });

@@ -109,7 +109,7 @@ describe('evidence on the report page', () => {
     };
     await page.click('button[data-walk="1"] >> nth=0');
     const impossible = await said();
-    assert.match(impossible, new RegExp(`is impossible: read → nil .* Why not ${stuck[0].why}`));
+    assert.match(impossible, new RegExp(`is impossible: read → nil .* Why it is impossible ${stuck[0].why}`));
     assert(await isStepReadable(page));
     for (const [key, step] of [
       ['ArrowLeft', order.length],

@@ -62,10 +62,10 @@ describe('splitbrain serve', () => {
 
   it('should name the remedy for a taken port and a missing store', async () => {
     const serve = (...args: string[]) => serveCommand().parseAsync(args, { from: 'user' });
-    await assert.rejects(serve(store, '--port', new URL(origin).port), /is taken.*--port 0/);
+    await assert.rejects(serve(store, '--port', new URL(origin).port), /is already in use.*--port 0/);
     await assert.rejects(
       serve(join(store, 'none'), '--port', '0'),
-      /there is no store at .*run a test first/,
+      /there is no results directory at .*run a test first/,
     );
   });
 

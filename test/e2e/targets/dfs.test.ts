@@ -31,7 +31,7 @@ describe('splitbrain dfs', () => {
       [['rm', '/out'], 254, /add --recursive/],
       [['rm', '-r', '/out'], 0, /^$/],
       [['ls'], 0, /^$/],
-      [['ls', '--at', 'not an address'], 254, /is no address/],
+      [['ls', '--at', 'not an address'], 254, /is not an address/],
     ] as const;
     const results = await withOwnCluster(
       {

@@ -126,7 +126,7 @@ describe('splitbrain up and job', () => {
       [sort.with(3, 'missing.txt'), /cannot read the input missing.txt/],
       [sort.with(3, cwd), /is a directory/],
       [[...sort, '--set', 'iterations'], /--set: expected name=value/],
-      [[...sort, '--workers', '0'], /--workers: expected a whole number/],
+      [[...sort, '--workers', '0'], /--workers: expected an integer/],
       [[...sort, '--output', join(cwd, 'missing/result.txt')], /--output: cannot write/],
       [[...sort, '--module', join(cwd, 'jobs.ts')], /jobs.ts exports picky/],
       [[...sort, '--module', 'jobs.ts', '--at', 'no address'], /cannot be used with/],

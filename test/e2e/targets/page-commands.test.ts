@@ -24,7 +24,7 @@ describe('the commands on the pages of the primitives', function () {
     const output = await runCommands(DYNAMO, folder.path);
     const [{ property }] = dynamo.claims;
     const [, broken] =
-      /broke its promise "(.*)"[^]*Faults +none injected/.exec(output) ?? assert.fail(output);
+      /violated its claim "(.*)"[^]*Faults +none injected/.exec(output) ?? assert.fail(output);
     assert.equal(broken, property);
     assert.match(readFileSync(join(folder.path, 'store/index.html'), 'utf8'), /1 failed/, 'the suite page');
   });

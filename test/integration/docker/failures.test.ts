@@ -61,7 +61,7 @@ describe('docker failures', () => {
 
   const endings = {
     fails: /^n1 did not start: the notebook is lost: .* \(at .*notebook\.ts:\d+\)$/,
-    exits: /^Node n1: its program ended with exit code 3 before it answered\. /,
+    exits: /^Node n1: its program exited with exit code 3 before it was ready\. /,
   };
   for (const [mode, words] of Object.entries(endings)) {
     it(`should explain why a node whose program ${mode} did not start`, async () => {
@@ -101,7 +101,7 @@ describe('docker failures', () => {
     );
     await assert.rejects(fixture.cluster.start(), {
       name: 'HarnessError',
-      message: new RegExp(`Node n1: ports ${taken}, .* were all taken`),
+      message: new RegExp(`Node n1: ports ${taken}, .* were all in use`),
     });
     blocker.close();
   });
@@ -116,12 +116,12 @@ describe('docker failures', () => {
     proxy.silence(true);
     const stopped = {
       name: 'HarnessError',
-      message: /Docker engine stopped answering at unix:.*asked to kill node n1/,
+      message: /Docker stopped responding at unix:.*asked to kill node n1/,
     };
     await assert.rejects(cluster.kill('n1'), stopped);
     await assert.rejects(cluster.stop(), {
       name: 'HarnessError',
-      message: /Could not remove everything of run .*the next start does/,
+      message: /Could not remove these Docker resources of run .*The next run/,
     });
     assert.equal((await remainsOf(engine, plan.runId)).length, 3);
     proxy.silence(false);
@@ -136,11 +136,11 @@ describe('docker failures', () => {
       const availability = await dockerRuntime.probe();
       assert.equal(availability.available, false);
       assert.match(availability.detail, /ENOENT \/nowhere\/docker.sock/);
-      assert.match(availability.remedy, /start the engine that DOCKER_HOST names .* or unset it/);
+      assert.match(availability.remedy, /start the Docker daemon at DOCKER_HOST .* or unset/);
       await using fixture = notebooks(['n1']);
       await assert.rejects(fixture.cluster.start(), {
         name: 'HarnessError',
-        message: /Docker engine does not answer at unix:\/\/\/nowhere/,
+        message: /Docker does not respond at unix:\/\/\/nowhere/,
       });
     } finally {
       if (before === undefined) delete process.env['DOCKER_HOST'];

@@ -56,7 +56,7 @@ describe('docker engine on another machine', function () {
   it('should run a test if the nodes can be reached', async () => {
     const { code, stdout, stderr } = await test();
     assert.equal(code, 0, stdout + stderr);
-    assert.match(stderr, new RegExp(`they answer at http://${new URL(engine?.address ?? '').hostname}:`));
+    assert.match(stderr, new RegExp(`the nodes listen at http://${new URL(engine?.address ?? '').hostname}:`));
   });
 
   it('should refuse a test if the nodes cannot be reached, and name the engine', async () => {
@@ -93,6 +93,6 @@ describe('docker engine whose socket is mounted in a container', function () {
       return { code: StatusCode, output };
     });
     assert.equal(code, 0, output);
-    assert.match(output, /they answer at http:\/\/(?!127\.)/);
+    assert.match(output, /the nodes listen at http:\/\/(?!127\.)/);
   });
 });

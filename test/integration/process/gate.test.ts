@@ -60,7 +60,7 @@ describe('a suite with an outside system', () => {
   it('should block an old failure if the base has no build of its own, and keep it as a regression', async () => {
     project.commit();
     const red = { code: 1, junit: ['failure'] } as const;
-    const says = /Old: 1 of 1 run .* give the configuration a baseSetup.* npx splitbrain test/;
+    const says = /Old: 1 of 1 run .* set baseSetup.* npx splitbrain test/;
     await project.assertGate('suite --base HEAD~1', { ...red, says });
     assert.equal((await project.run('keep store/latest --name invented')).code, 0);
     await project.assertGate('suite --grep regression --jobs 1', {

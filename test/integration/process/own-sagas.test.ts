@@ -22,7 +22,7 @@ describe('a saga with own steps that a restart interrupts', () => {
     const saga = { id: 's', plan: { step: 'pay', input: 7 } };
     const double = { run: (euros: number) => 2 * euros };
     await withSteps({ pay: { run: () => new Promise(() => undefined) } }, (sagas) => sagas.start(saga));
-    await assert.rejects(withSteps({ other: double }), /"s" is under way and needs "pay"/);
+    await assert.rejects(withSteps({ other: double }), /"s" needs the step "pay"/);
     const outcome = await withSteps({ pay: double }, (sagas) => sagas.run(saga));
     assert.deepEqual(outcome, { state: 'done', results: { pay: 14 } });
   });

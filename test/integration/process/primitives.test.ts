@@ -31,7 +31,7 @@ describe('a cluster inside a program', () => {
 
   it('should name a wrong option, and a target that needs processes', async () => {
     await assert.rejects(startCluster('raft', { options: { maxBatch: 0 } }), /option "maxBatch" is 0/);
-    await assert.rejects(startCluster('raft', { nodes: 0 }), /nodes: expected a number from 1/);
+    await assert.rejects(startCluster('raft', { nodes: 0 }), /nodes: expected a number of at least 1/);
     await assert.rejects(startCluster({ commands: {} }), /expected a node program, such as raftNode/);
     assert.throws(() => connectSagas(null), /expected the nodes' addresses/);
     await assert.rejects(startCluster('scheduler'), /start it in its own process/);
@@ -157,7 +157,7 @@ describe('acquireLock', () => {
     await twice;
     assert.equal(lock.signal.aborted, false);
     await Promise.all([once(lock.signal, 'abort'), cluster.stop()]);
-    assert.match(lock.signal.reason.message, /the lease of the lock "a" may have ended/);
+    assert.match(lock.signal.reason.message, /the lease of the lock "a" may have expired/);
     await lock.release();
   });
 
@@ -167,10 +167,10 @@ describe('acquireLock', () => {
       [{ service: 'raft' }, /service: expected one of/],
       [{ ttlMs: 1 }, /ttlMs: expected 500 to 60000/],
       [{ ttlMs: '1000' }, /ttlMs: expected/],
-      [{ waitMs: NaN }, /waitMs: expected a number from 0/],
+      [{ waitMs: NaN }, /waitMs: expected a number of at least 0/],
       [{ addresses: ['localhost:1'] }, /the address of n1 must be like/],
     ])
       await assert.rejects(acquireLock('a', { ...settings, ...wrong }), { name: 'UsageError', message });
-    await assert.rejects(acquireLock(undefined, settings), /name: expected a text, got undefined/);
+    await assert.rejects(acquireLock(undefined, settings), /name: expected a string, got undefined/);
   });
 });

@@ -45,7 +45,7 @@ describe('docker reap', () => {
     await prepareRuntime(dockerRuntime, { phase: (line) => removed.push(line) });
     for (const kind of ['container', 'network', 'volume']) {
       assert.ok(
-        removed.includes(`cleaned up after a dead run: ${kind} ${name('dead')}`),
+        removed.includes(`removed leftovers of an earlier run that was killed: ${kind} ${name('dead')}`),
         `${kind}: ${removed.join()}`,
       );
     }

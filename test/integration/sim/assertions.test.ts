@@ -24,9 +24,9 @@ describe('simulator: assertions', () => {
   });
 
   for (const [breaks, words] of Object.entries({
-    start: /^n1 broke its invariant "starts well" before the test began, at .*asserting-target\.ts:\d+/,
-    write: /^n1 broke its invariant "few writes" after \d+ ms/,
-    status: /^The nodes broke the invariant "all are well" after \d+ ms/,
+    start: /^n1 violated its invariant "starts well" before the test began, at .*asserting-target\.ts:\d+/,
+    write: /^n1 violated its invariant "few writes" after \d+ ms/,
+    status: /^The nodes violated the invariant "all are well" after \d+ ms/,
   })) {
     it(`should stop at an invariant that breaks in a ${breaks}, and name it first`, async () => {
       const { summary, ...rest } = await run(breaks);
@@ -42,7 +42,7 @@ describe('simulator: assertions', () => {
 
   it('should fail for an `always` in a client', async () => {
     const { valid, summary } = await run('nothing', { variant: 'client' });
-    assert.deepEqual([valid, summary], [false, 'A client broke its invariant "not the first process".']);
+    assert.deepEqual([valid, summary], [false, 'A client violated its invariant "not the first process".']);
   });
 
   it('should ignore the code that a node runs after its death', async () => {

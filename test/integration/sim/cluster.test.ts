@@ -111,7 +111,7 @@ describe('simulated cluster: the contract', () => {
     await assert.rejects(failing.start(), { name: 'UsageError', message: thrown });
     await failing.stop();
     const hanging = new SimCluster(planOf('echo-node', { hang: 'n2' }));
-    const endless = /n2 did not start: start\(\) has not come to its end \(at .*echo-node\.ts:\d+\)/;
+    const endless = /n2 did not start: start\(\) has not returned \(at .*echo-node\.ts:\d+\)/;
     await assert.rejects(hanging.start(), { name: 'UsageError', message: endless });
     await hanging.stop();
     await hanging.stop();

@@ -62,7 +62,7 @@ describe('evidence for a pass', () => {
       assert.equal(valid, 'unknown');
       assert.match(
         told,
-        /too thin: no operation succeeded for 2\d\.\d s of 30\.0 s; give the system fewer faults/,
+        /tested too little: no operation succeeded for 2\d\.\d s of 30\.0 s; give the system fewer faults/,
       );
     });
 
@@ -88,7 +88,7 @@ describe('evidence for a pass', () => {
     it('should wait for one function while another goes on succeeding', async () => {
       const ailment = { recoverMs: 4000, keepsReading: true };
       const unaided = await tested(ailment, { nemesis: 'partition', interval: '2s', recoveryLimit: '0' });
-      assert.match(unaided.told, /too thin: no add succeeded/);
+      assert.match(unaided.told, /tested too little: no add succeeded/);
       assert.equal((await tested(ailment, { nemesis: 'partition', interval: '2s' })).valid, true);
     });
 
@@ -96,14 +96,14 @@ describe('evidence for a pass', () => {
       const { valid, service, told } = await tested({ recoverMs: 50_000 }, { timeLimit: '40s' });
       assert.equal(valid, 'unknown');
       assert.equal(service.prolongedNs, 80e9);
-      assert.match(told, /too thin/);
+      assert.match(told, /tested too little/);
     });
 
     it('should go on after the time limit only while the run is too thin', async () => {
       const short = { nemesis: 'kill:all', interval: '1s', timeLimit: '3s' };
       const inOvertime = (recoverMs: number, overtimes: number) =>
         tested({ recoverMs }, short, undefined, { overtimes, stallMs: 2000, toleratedMs: 60_000 });
-      assert.match((await inOvertime(4000, 0)).told, /too thin/);
+      assert.match((await inOvertime(4000, 0)).told, /tested too little/);
       const { valid, told, run } = await inOvertime(4000, 3);
       assert.equal(valid, true, told);
       assert.equal(waitsIn(run.history).length, 2);
@@ -183,7 +183,7 @@ describe('evidence for a pass', () => {
         { nemesis: 'kill:all', timeLimit: '5s' },
       );
       assert.equal(failed, 'recovery');
-      assert.match(told, /n1, n2 and n3 did not come back/);
+      assert.match(told, /n1, n2 and n3 did not recover/);
     });
 
     it('should neither fail nor pass it under faults for which it promises no progress', async () => {
@@ -192,7 +192,7 @@ describe('evidence for a pass', () => {
         claims: [...claims, progress],
       }));
       assert.equal(valid, 'unknown');
-      assert.match(told, /did not recover, which it does not promise/);
+      assert.match(told, /did not recover, which it does not claim/);
     });
   });
 
@@ -215,7 +215,7 @@ describe('evidence for a pass', () => {
         assert.equal(failed, 'errors');
         assert.match(
           told,
-          /operations "read" ended in an error while no fault was in force.*"index is broken"/,
+          /operations "read" ended in an error while no fault was active.*"index is broken"/,
         );
         assert.equal((await tested({ reads: 'throw', share: 0.2 }, options)).valid, true);
       }

@@ -36,7 +36,7 @@ describe('simulator: a node whose code never returns', function () {
       const { code, stdout, stderr } = await run(handler);
       assert.equal(code, 1, stderr);
       const line = `${place} \\(.*run-away-node\\.ts:\\d+\\)`;
-      const summary = `n2 does not give way: at 1\\.0 s of simulated time .* in ${line}`;
+      const summary = `n2 is blocking the event loop: since 1\\.0 s of simulated time .* in ${line}`;
       assert.match(stderr, new RegExp(summary));
       assert.ok(stderr.includes(`    at ${place} (${PROGRAM}:`), stderr);
       assert.doesNotMatch(stderr, /debugger|harness\/runtimes/);

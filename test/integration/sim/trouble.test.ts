@@ -113,7 +113,7 @@ describe('simulated cluster: node faults', () => {
     await cluster.memory.exhaust('n1');
     assert.equal(await cluster.state('n1'), 'down');
     assert.ok(cluster.time.now() - begun >= 50 * NANOS_PER_MS);
-    await assert.rejects(cluster.memory.exhaust('n1'), /n1 is down: only a node that runs/);
+    await assert.rejects(cluster.memory.exhaust('n1'), /n1 run out of memory: the node is down/);
   });
 
   it('should give a node less of a processor, and all of it again', async () => {
@@ -146,7 +146,7 @@ describe('simulated cluster: node faults', () => {
     await answer(cluster, 'n1', 'write', { value: 'old' });
     const saved = await cluster.disks.save('n1');
     await answer(cluster, 'n1', 'write', { value: 'new' });
-    await assert.rejects(cluster.disks.load(saved), /n1 is running: only the disk of a node that is down/);
+    await assert.rejects(cluster.disks.load(saved), /disk of n1: the node is running, and must be down/);
     const reborn = async (change: () => Promise<void>): Promise<Json> => {
       await cluster.kill('n1');
       await change();
@@ -181,7 +181,7 @@ describe('simulated cluster: node faults', () => {
     };
     assert.deepEqual([await isNext(), await restart('next'), await restart()], [false, true, true]);
     await cluster.kill('n2');
-    await assert.rejects(cluster.restart('n2', 'last'), /no version 'last' of the program; there are: next/);
+    await assert.rejects(cluster.restart('n2', 'last'), /no version 'last' of the program; the versions are: next/);
   });
 
   it('should show faults of nodes to an observer', async () => {

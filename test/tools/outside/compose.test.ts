@@ -83,13 +83,13 @@ describe('compose files as people write them', function () {
         [0, 0],
         output,
       );
-      assert.match(output, /waiting for process .* whose test has port/);
+      assert.match(output, /waiting for process .* whose test is using port/);
     });
 
     it('should not count lost answers while a driver goes round the proxies', async () => {
       const { code, output } = await runUnder({ family: 'clients', kind: 'drop', lastsMs: 2000 });
       assert.equal(code, 2, output);
-      assert.match(stored('advertising', 'results.json'), new RegExp(`:${env.PORT_A}, past the proxy`));
+      assert.match(stored('advertising', 'results.json'), new RegExp(`:${env.PORT_A}, bypassing the proxy`));
     });
 
     it('should refuse an advertised port that is taken, and leave its owner alone', async () => {

@@ -245,7 +245,7 @@ describe('a system on Kubernetes', function () {
 
       const next = await start(web, `${SHORT} --nemesis none`).ended;
       assert.equal(next.code, 0, next.said);
-      assert.match(next.said, /cleaned up after a dead run: removed its rules in web-/);
+      assert.match(next.said, /cleaned up after an interrupted run: removed its firewall rules in web-/);
       assert.deepEqual([await chainsIn('web'), await forwarders()], [[], 0]);
     });
 
@@ -260,7 +260,7 @@ describe('a system on Kubernetes', function () {
       await inPod(pod, 'splitbrain-1', 'kill', '-KILL', first.split('-').at(-1));
       await until('a new chain', async () => ![first, undefined].includes(await cutBy()));
       run.signal('SIGINT');
-      assert.match((await run.ended).said, /A partition let packets through/);
+      assert.match((await run.ended).said, /A partition was briefly incomplete/);
       assert.deepEqual(await chainsIn('web'), []);
     });
 
@@ -278,7 +278,7 @@ describe('a system on Kubernetes', function () {
       await until('the cut to return', async () => (await rules()).includes('DROP'));
       await kubectl('delete', 'quota', 'full');
       run.signal('SIGINT');
-      assert.match((await run.ended).said, /web-n1 lost its pod.*labels changed/);
+      assert.match((await run.ended).said, /web-n1 disappeared.*labels changed/);
     });
 
     it('should fail a run in which a container crashes', async () => {
@@ -369,7 +369,7 @@ describe('a system on Kubernetes', function () {
       const pods = ['a', 'b'].map((name) => podOf(name, 'strict'));
       await apply(...pods);
       const place = { namespace: 'strict', selector: 'app in (a, b)' };
-      assert.match(await refusal(place, 'kill'), /no StatefulSet or Deployment would bring the pod a back/);
+      assert.match(await refusal(place, 'kill'), /no StatefulSet or Deployment would recreate the pod a/);
       assert.match(await refusal(place, 'partition'), /PodSecurity "baseline.*level privileged/);
       await kubectl('label', 'namespace', 'strict', `${level}-`);
       const unfit = await refusal({ ...place, partitionImage: 'localhost/pause:1' }, 'partition');

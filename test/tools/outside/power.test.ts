@@ -65,7 +65,7 @@ describe('power loss of outside systems', function () {
     const args = ['test', JOURNAL, '--runtime=process', '--nemesis=power', '--out', store.path];
     const { code, stderr } = await splitbrain(args, { env });
     assert.deepEqual([code, existsSync(`${mount}.ran`)], [254, true], stderr);
-    assert.match(stderr, /the fault power is impossible, .*\(denied\)/);
+    assert.match(stderr, /the power fault cannot be injected, .*\(denied\)/);
   });
 
   it('should pass Redis with appendfsync always, and fail it with appendfsync no', async () => {

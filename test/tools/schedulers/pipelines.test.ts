@@ -67,7 +67,7 @@ describe('pipelines', function () {
   describe('for GitLab', () => {
     const top = join(scratch.path, 'gitlab');
     const project = join(top, 'api');
-    const target = join(project, 'splitbrain.target.ts');
+    const target = join(project, 'splitbrain.target.mts');
     const merged = (file: string): string => readFileSync(join(project, 'store/merged', file), 'utf8');
 
     function commit(): string {

@@ -132,7 +132,7 @@ describe('the page of consistency and availability', () => {
     const weak = [{ property: 'converges', checker: 'convergence', verdict: 'kept' }];
     assert.equal(priceOf('kept', { minority: 0, majority: 1 }), 'Service: 100% less for the minority');
     assert.match(priceOf('kept', { minority: 1, majority: 1, claims: weak }), /^Consistency: /);
-    assert.equal(priceOf('not claimed', {}), 'Not promised: linearizable');
+    assert.equal(priceOf('not claimed', {}), 'Not claimed: linearizable');
     assert.deepEqual([priceOf('kept', {}), priceOf('not tested', {})], ['nothing', 'not known']);
   });
 

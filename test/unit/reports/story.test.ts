@@ -237,7 +237,7 @@ describe('figures', () => {
       label: 'x',
       look: from === 0 ? 'wrong' : undefined,
     }));
-    assert.match(drawn({ shape: 'lanes', lanes: [{ name: 'a', marks }] }), /✗ x[^]*Left out: 52 bars/);
+    assert.match(drawn({ shape: 'lanes', lanes: [{ name: 'a', marks }] }), /✗ x[^]*Not shown: 52 bars/);
   });
 
   it('should keep text as text in every shape', () => {
@@ -259,7 +259,7 @@ describe('story in the terminal', () => {
 
   it('should name the broken claim, then the sentence and the cause', () => {
     assert.deepEqual(summaryOf(run()).split('\n').slice(0, 7), [
-      'FAIL        raft broke its promise "linearizable".',
+      'FAIL        raft violated its claim "linearizable".',
       '            Read on n5 missed write 5, which had finished 100 ms earlier.',
       '            Expected 5, got nothing.',
       'At the time n5 responded at 6.3 s. n5 was cut off from the other four from 5.8 s',
@@ -289,7 +289,7 @@ describe('summary.md', () => {
     const text = markdown.render(run());
     assert.match(
       text,
-      /^## FAIL: raft.*\n\nraft broke its promise "linearizable"\.\n\n\*\*Read on n5 missed write 5/,
+      /^## FAIL: raft.*\n\nraft violated its claim "linearizable"\.\n\n\*\*Read on n5 missed write 5/,
     );
     assert.match(text, /\| ✗ read → nil \| 1 \| n5 \|[^]*n5 was cut off[^]*```\nnpx splitbrain test raft/);
     const passed = markdown.render(sampleRecord({ valid: true, operations: 500 }));

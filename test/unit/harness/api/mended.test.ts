@@ -52,12 +52,12 @@ describe('assertMended', () => {
   it('should refuse a run in which the check that failed has nothing to judge', async () => {
     await assert.rejects(assertMended(await write({ workload: 'register', operations: [] })), {
       name: 'AssertionError',
-      message: /^The check "linearizable" gives no verdict.*add operations/,
+      message: /^The check "linearizable" returned unknown.*add operations/,
     });
   });
 
   it('should refuse a run to which the check that failed does not apply', async () => {
-    await assert.rejects(assertMended(await write({}, 'progress')), /"progress" gives no verdict/);
+    await assert.rejects(assertMended(await write({}, 'progress')), /"progress" returned unknown/);
     await assertMended(await write({ progressLimitMs: 5000 }, 'progress'));
   });
 

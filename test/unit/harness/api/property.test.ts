@@ -96,7 +96,7 @@ describe('clusterProperty and the search space of a target', () => {
   it('should name a wrong option by its field, and take a fraction for the rate', () => {
     const create = (options) => () => clusterProperty(target(['kill']), options);
     assert.throws(create({ timeLimit: 'soon' }), /clusterProperty: timeLimit: expected a duration/);
-    assert.throws(create({ concurrency: 0 }), /clusterProperty: concurrency: expected a whole number/);
+    assert.throws(create({ concurrency: 0 }), /clusterProperty: concurrency: expected an integer/);
     assert.doesNotThrow(create({ rate: 0.5 }));
   });
 });

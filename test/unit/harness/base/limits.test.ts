@@ -16,7 +16,7 @@ describe('limits', () => {
   };
 
   it('should all be in the manual', () => {
-    const page = readFileSync(join(ROOT, 'docs/limits.md'), 'utf8');
+    const page = readFileSync(join(ROOT, 'docs/reference/limits.md'), 'utf8');
     for (const { words } of Object.values(LIMITS)) assert.ok(page.includes(` ${words}`), words);
   });
 

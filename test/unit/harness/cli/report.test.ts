@@ -80,7 +80,7 @@ describe('splitbrain report', () => {
   it('should refuse an unknown report, a directory that is no run, and --open without a page', async () => {
     const cases: [args: string[], expected: RegExp][] = [
       [[directory, '--format', 'pdf'], /--format: there is no report "pdf"; there are html, junit/],
-      [[join(directory, 'nowhere')], /not the directory of a run/],
+      [[join(directory, 'nowhere')], /not a run directory/],
       [[directory, '--format', 'junit', '--open'], /--open needs the HTML report; add html/],
     ];
     for (const [args, expected] of cases) {

@@ -77,7 +77,7 @@ describe('plan', () => {
     assert.match(command('7'), /--workload kv --schedule \S+given\.json --nodes 5/);
     await assert.rejects(
       prepare('raft', { ...options, timeLimit: '50ms' }),
-      /\[0\]\.start: is not before the end/,
+      /\[0\]\.start: must be before the end/,
     );
   });
 
@@ -92,7 +92,7 @@ describe('plan', () => {
     assert.equal(await sparesOf(ROSTER, { nemesis: 'membership', spares: '0' }), undefined);
     await assert.rejects(
       sparesOf(CHECKED, { nemesis: 'membership' }),
-      /checked does not say how its members are changed/,
+      /checked does not define how to add and remove nodes/,
     );
   });
 

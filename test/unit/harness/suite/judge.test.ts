@@ -31,7 +31,7 @@ describe('the verdict of a suite', () => {
     assert.equal(judge(journalWith(runs(9))).exitCode, 0);
     assert.match(
       judge(journalWith(runs(10))).entries[0].words,
-      /unknown for the 10 runs with faults of the family disk/,
+      /unknown for the 10 runs with faults of type disk/,
     );
   });
 

@@ -148,6 +148,6 @@ describe('the part of a trace on the page', () => {
 
   it('should say how much is missing', async () => {
     const page = await html.render(passed(timers(0, 100_007)));
-    assert.match(page, /100,000 events\. Left out: 7 events far from the first problem\./);
+    assert.match(page, /100,000 events\. Not shown: 7 events far from the first problem\./);
   });
 });

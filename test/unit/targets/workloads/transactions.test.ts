@@ -47,14 +47,14 @@ for (const [workload, maelstrom, write, holding] of KINDS) {
       assert.match(chosen.isolation.summary, /^The history satisfies snapshot-isolation\./);
       const { summary, problems } = (await verdicts(workload, skew)).isolation;
       assert.match(summary, /does not satisfy strict-serializable\..*\.with\(\{ consistency/);
-      assert.doesNotMatch(summary, /No level holds/);
+      assert.doesNotMatch(summary, /No isolation level holds/);
       assert.ok(problems.length > 0);
       for (const { title, sentence } of problems) {
         assert.match(title, /rules out strict-serializable$/);
-        assert.match(sentence, /this breaks strict-serializable\.$/);
+        assert.match(sentence, /this violates strict-serializable\.$/);
       }
       const idle = await verdicts(workload.with({ consistency: 'causal' }), inTurn([[write, 'x', 1]]));
-      assert.match(idle.isolation.summary, /^Undecided: .* The check was for causal\./);
+      assert.match(idle.isolation.summary, /^Isolation is unknown: .* The check was for causal\./);
     });
 
     it('should find a lost write that the level allows', async () => {
@@ -93,7 +93,7 @@ for (const [workload, maelstrom, write, holding] of KINDS) {
       assert.throws(() => workload.with({ consistency: 'snapshot' as Level }), {
         name: 'UsageError',
         message:
-          /consistency: "snapshot" is no isolation level; expected one of read-uncommitted, .*snapshot-isolation/,
+          /consistency: "snapshot" is not an isolation level; expected one of read-uncommitted, .*snapshot-isolation/,
       });
       assert.throws(
         () => workload.with({ level: 'causal' } as never),

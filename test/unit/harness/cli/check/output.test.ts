@@ -112,7 +112,7 @@ describe('one result', () => {
     const text = await inWords(twice, { algorithm: 'monitor' });
     assert.match(
       text,
-      /^ {2}Undecided: no monitor applies \(register-zones: .*\) \(model register, 3 operations\)\.$/m,
+      /^ {2}Linearizability is unknown: no monitor .* \(register-zones: .*\) \(model register, 3 operations\)\.$/m,
     );
     assert.doesNotMatch(text, /process|would help/);
     assert.match(await inWords(twice, { algorithm: 'frontier' }), /^x\.jsonl: linearizable\n/);

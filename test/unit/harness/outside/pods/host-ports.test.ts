@@ -36,7 +36,7 @@ describe("the ports of the user's own stack", () => {
       return awaitTurn(things, { progress: () => waiting.abort(), signal: waiting.signal });
     };
     const release = await ask(thing, thing);
-    await assert.rejects(ask(thing, other).finally(release), /Stopped while waiting/);
+    await assert.rejects(ask(thing, other).finally(release), /Interrupted while waiting/);
     (await ask(thing, other))();
   });
 

@@ -71,7 +71,7 @@ describe('summary of a run', () => {
     };
     assert.equal(
       summarize({ ...plan, variant: 'v' }, run),
-      `${plan.targetName} (broken variant v) broke its promise "b thing" under 1 confirmed fault. b says false.`,
+      `${plan.targetName} (broken variant v) violated its claim "b thing" under 1 confirmed fault. b says false.`,
     );
     const stopped = { checker: 'b', operation: 412, time: 3.2e9, why: '' };
     assert.match(
@@ -79,7 +79,7 @@ describe('summary of a run', () => {
       /under 1 confirmed fault and was stopped after 3\.2 s\. b/,
     );
     const both = { ...run, claims: [claim('a', false), claim('b', false)] };
-    assert.match(summarize(plan, both), /broke its promises "a thing" and "b thing" .* a says false\.$/);
+    assert.match(summarize(plan, both), /violated its claims "a thing" and "b thing" .* a says false\.$/);
   });
 
   it('should name the check that failed if no promise depends on it', () => {

@@ -299,7 +299,7 @@ describe('verdicts', () => {
       assert.match(await weighed(valid, leaving(true)), /^unknown: .* left out: incr \(2\)\. Give these/);
     }
     const none = { judged: 0, what: 'reads', remedy: 'Read.' };
-    assert.equal(await weighed(true, none), 'unknown: There were no reads to judge. Read.');
+    assert.equal(await weighed(true, none), 'unknown: There were no reads to check. Read.');
     assert.equal(await weighed(false, none), 'false: as it was');
     assert.match(await weighed(true, { judged: NaN }), /^unknown: the checker failed: expected examined/);
   });

@@ -47,10 +47,10 @@ describe('parseNemesis', () => {
     ['partitoin', /there is no fault "partitoin" \(did you mean partition\?\)/],
     ['partition:rng', /\(did you mean ring\?\); kinds are/],
     ['earthquake', /there is no fault "earthquake"; expected one of partition, kill, pause/],
-    ['kill:half', /"half" is neither a node spec nor one of n1 n2 n3; kinds are one, minority/],
-    ['partition:n1/n9', /there is no node "n9" among n1 n2 n3/],
+    ['kill:half', /"half" is not a node selector .* \(n1 n2 n3\); kinds are one, minority/],
+    ['partition:n1/n9', /there is no node "n9"; the nodes are n1 n2 n3/],
     ['partition:n1-n2/n2', /node n2 is in two groups/],
-    ['partition:n1-n2-n3', /it cuts nothing/],
+    ['partition:n1-n2-n3', /the partition cuts no link/],
     ['kill,kill:all', /kill is listed twice/],
     ['kill:one@leader', /kill chooses its nodes itself; remove "@leader"/],
     [
@@ -59,7 +59,7 @@ describe('parseNemesis', () => {
     ],
     [
       'bit-flip:running@n9',
-      /"n9" is neither a node spec nor one of n1 n2 n3; "@" must be followed by one of one, minority/,
+      /"n9" is not a node selector .* \(n1 n2 n3\); "@" must be followed by one of one, minority/,
     ],
   ];
   for (const [text, message] of refused) {

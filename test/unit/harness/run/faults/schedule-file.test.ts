@@ -78,9 +78,9 @@ describe('faults from a file', () => {
       { family: 'earthquake', kind: 'x', start },
       /faults\.json: \[0\]\.family: there is no fault "earthquake"; expected one of partition/,
     ],
-    [{ family: 'kill', kind: 'half', start }, /\[0\]\.kind: "half" is neither a node spec/],
+    [{ family: 'kill', kind: 'half', start }, /\[0\]\.kind: "half" is not a node selector/],
     [{ family: 'kill', kind: 'one', aim: 'n1', start }, /\[0\]\.kind: kill chooses its nodes itself/],
-    [{ family: 'clock', kind: 'jump', aim: 'n9', start }, /\[0\]\.kind: "n9" is neither a node spec/],
+    [{ family: 'clock', kind: 'jump', aim: 'n9', start }, /\[0\]\.kind: "n9" is not a node selector/],
     [
       { family: 'disk', kind: 'full', start },
       /\[0\]: the limited runtime cannot inject this fault here \(it lacks: disk-full\)/,

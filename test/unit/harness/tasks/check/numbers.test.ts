@@ -131,7 +131,7 @@ describe('numbers in histories', function () {
         ['read', 'null', '[0.1,0.2]'],
         ['read', 'null', `[${0.1 + 0.2},${rest}]`],
       ]);
-    assert.match((await checkText(bank(0), { checker: 'bank' })).summary, /rounding: nothing is wrong/);
+    assert.match((await checkText(bank(0), { checker: 'bank' })).summary, /rounding: no problems found/);
     assert.equal(await verdict(bank(1e-9), { checker: 'bank' }), false);
   });
 

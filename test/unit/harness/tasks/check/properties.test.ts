@@ -59,7 +59,7 @@ describe('questions about a history', () => {
     assert.equal(lost.valid, 'unknown');
     assert.match(
       formatDetails(lost),
-      /undecided[^]*\nThe longest valid order that was found has \d+ operations\.$/,
+      /consistency is unknown[^]*\nThe longest valid order that was found has \d+ operations\.$/,
     );
     assert.equal((await check('sequential', hard, { model: 'register' })).valid, false);
   });
@@ -122,7 +122,7 @@ describe('questions about a history', () => {
     assert.equal(garbage.valid, false);
     assert.match(
       formatDetails(garbage),
-      /No Δ is enough: [^]*✗ {2}1 {8}read → 9 {3}6–7 {4}read before any write of this value/,
+      /No staleness bound [^]*✗ {2}1 {8}read → 9 {3}6–7 {4}read before any write of this value/,
     );
   });
 

@@ -62,7 +62,7 @@ describe('checkFile', () => {
     const damaged: readonly (readonly [string, RegExp])[] = [
       [lines.toSpliced(2, 2).join('\n'), /:3: field "index": expected 2, the next in order, got 4/],
       [lines.slice(2).join('\n'), /:1: field "index": expected 0/],
-      [lines.join('\n').replace('"process":1', '"process":"b"'), /field "process": expected a whole number/],
+      [lines.join('\n').replace('"process":1', '"process":"b"'), /field "process": expected a non-negative integer/],
       [lines.join('\n').replace(/"time":\d+,/, ''), /:1: field "time": expected whole nanoseconds/],
     ];
     for (const [text, message] of damaged) {
@@ -180,7 +180,7 @@ describe('checkFile', () => {
     assert.deepEqual([result.valid, result.model], [true, 'blind']);
     await assert.rejects(checkFile(path, { model }), {
       name: 'UsageError',
-      message: /"default" of .*is no model.*blind/,
+      message: /"default" of .*is not a model.*blind/,
     });
   });
 });

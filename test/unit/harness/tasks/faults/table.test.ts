@@ -73,8 +73,8 @@ describe('table of faults', () => {
     assert.equal(replaceSection('nothing to replace', 'new'), undefined);
   });
 
-  it('should be up to date in the manual (splitbrain faults --markdown docs/guides/faults.md)', () => {
-    const text = readFileSync(new URL('../../../../../docs/guides/faults.md', import.meta.url), 'utf8');
+  it('should be up to date in the manual (splitbrain faults --markdown docs/reference/faults.md)', () => {
+    const text = readFileSync(new URL('../../../../../docs/reference/faults.md', import.meta.url), 'utf8');
     assert.equal(replaceSection(text, formatFaultsMarkdown(faultRows(faults, runtimes), runtimes)), text);
   });
 });

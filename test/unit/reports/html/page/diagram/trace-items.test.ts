@@ -102,7 +102,7 @@ describe('items of a trace', () => {
       traceTip(message(0, { end: 1e6, fate: 'delivered' })),
       'vote n1 → n2 · arrived after 1.0 ms · term 3',
     );
-    assert.equal(itemWords(at(0, { kind: 'reply', type: 'read' })), 'answer to read from n1');
+    assert.equal(itemWords(at(0, { kind: 'reply', type: 'read' })), 'response to read from n1');
     assert.equal(
       contentWords({ type: 'x', entries: [1, 2], deep: { a: 1 }, none: null }),
       'entries [2], deep {…}, none –',
