@@ -54,7 +54,7 @@ export function defineTests(globals: object, target: string | URL, options: Veri
       // An invalid option fails its own test, when the run is planned, and not the whole file.
       const timeoutMs = attempt(() => estimateTimeout(entry)) ?? AROUND_MS;
       it(
-        `${entry.name} should ${entry.expect === 'caught' ? 'be caught' : 'keep its promises'}`,
+        `${entry.name} should ${entry.expect === 'caught' ? 'be caught' : 'satisfy its claims'}`,
         async function () {
           this?.timeout?.(timeoutMs);
           const verdict = assertGreen({ ...verification, signal }, simulators, new Map([[entry.name, []]]));

@@ -188,7 +188,7 @@ export const clock = defineNodeFamily({
       confirm() {
         const others = ledger.conditions().filter((other) => other !== condition);
         const expected = expect([...others, condition]);
-        return confirmEach(nodes, 'say that their clock is wrong in this way', (node) =>
+        return confirmEach(nodes, 'report the injected clock error', (node) =>
           observationOf(node, ledger, () => isSkewed(node, skews.get(node) ?? {}, expected)),
         );
       },
@@ -198,7 +198,7 @@ export const clock = defineNodeFamily({
         const expected = expect(ledger.conditions());
         return confirmHealed(
           nodes,
-          'say that nothing of it is left',
+          'report that the clock error is gone',
           ledger,
           async (node) => (await isSkewed(node, skews.get(node) ?? {}, expected)) === true,
         );

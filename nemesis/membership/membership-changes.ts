@@ -30,7 +30,7 @@ export class MembershipChanges {
   #requests = 0;
   #underWay = false;
   #hint: NodeId | undefined;
-  #lastReply = 'nobody answered yet';
+  #lastReply = 'no node responded yet';
 
   constructor(ledger: FaultLedger, changes: readonly MembershipChange[], onRemoved?: OnRemoved) {
     this.#ledger = ledger;

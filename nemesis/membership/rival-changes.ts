@@ -235,9 +235,9 @@ export function rivalChanges(draws: RivalDraws, ledger: FaultLedger): Fault | st
   const { nodes, spares } = cluster;
   const wanted = nodes.length % 2 === 0 ? nodes : [...nodes, ...spares.slice(0, 1)];
   if (wanted.length % 2 === 1 || wanted.length < MEMBERS_MIN)
-    return `of ${wanted.length} members no two halves are left when two are removed`;
+    return `of ${wanted.length} members, removing two cannot create two separate majorities`;
   return new Rivals({ ...draws, membership, wanted }, ledger).toFault({
-    description: 'two leaders in turn each remove a member, and those who hear one do not hear the other',
+    description: 'two leaders in turn each remove a member, and each change reaches different nodes',
     nodes: wanted,
   });
 }

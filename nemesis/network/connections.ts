@@ -129,7 +129,7 @@ async function watch(
   const seen = before.size - left.length;
   const evidence = `${seen} of ${before.size} links ${words}`;
   if (before.size === 0 || (seen === 0 && left.every((link) => !open.has(link))))
-    return maskedBecause(`${evidence}: other faults hold them`);
+    return maskedBecause(`${evidence}: other faults block these links`);
   return { confirmed: left.every((link) => !open.has(link)), evidence };
 }
 
@@ -193,10 +193,11 @@ async function confirmLingering(links: readonly Link[], ledger: FaultLedger): Pr
   const sights = await Promise.all(open.map((link) => lingers(link, ledger.cluster)));
   const lingering = sights.filter((sight) => sight === true).length;
   const known = sights.filter((sight) => sight !== undefined).length;
-  const evidence = `${lingering} of ${known} receivers know nothing of the end of a connection`;
+  const evidence = `${lingering} of ${known} receivers have a half-open connection`;
   const left = open.filter((_, index) => sights[index] !== true);
   const against = await observableLinks(left, ledger);
-  if (lingering + against.length === 0) return maskedBecause(`${evidence}: other faults hold the rest`);
+  if (lingering + against.length === 0)
+    return maskedBecause(`${evidence}: other faults block the remaining links`);
   return { confirmed: against.length === 0, evidence };
 }
 
@@ -228,7 +229,7 @@ async function confirmEnded(
     return [...before.keys()].every(isBack);
   });
   const lingering = [...now.values()].filter((counts) => counts.in.open > 1).length;
-  const evidence = `${lingering} of ${now.size} receivers know nothing of the end of a connection`;
+  const evidence = `${lingering} of ${now.size} receivers have a half-open connection`;
   return now.size === 0 ? maskedBecause(evidence) : { confirmed: lingering === 0, evidence };
 }
 
@@ -262,7 +263,7 @@ const METHODS: Readonly<Record<string, Method>> = {
     },
   },
   names: {
-    words: 'closed, and their names not found again',
+    words: 'closed, and name lookups fail',
     needs: 'names',
     waitsMs: [0, 0],
     make(links, _, ledger) {

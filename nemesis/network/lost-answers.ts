@@ -23,17 +23,17 @@ function describe({ kind, nodes, share, delayMs }: ClientTrouble): string {
   if (kind === 'cut-off') return `clients cut off from ${names}`;
   if (kind === 'twice') return `${percent} of the requests to ${names} arrive twice`;
   const fate = { drop: 'dropped', delay: `delayed by ${delayMs} ms`, cut: 'cut by a reset' }[kind];
-  return `${percent} of the answers of ${names} ${fate}`;
+  return `${percent} of the responses of ${names} ${fate}`;
 }
 
 function confirmationOf({ kind }: ClientTrouble, { requests, struck, obstacle }: TroubleTally): Confirmation {
   const of = `${struck} of ${plural(requests, 'request')}`;
   const evidence = {
     'cut-off': `${plural(struck, 'connection')} of clients stalled`,
-    drop: `${of} arrived and had the answer dropped`,
-    delay: `${of} arrived and had the answer delayed`,
-    cut: `${of} arrived and had the answer cut`,
-    twice: `${of} arrived twice and had both copies answered`,
+    drop: `${of} arrived and had the response dropped`,
+    delay: `${of} arrived and had the response delayed`,
+    cut: `${of} arrived and had the response cut`,
+    twice: `${of} arrived twice and got two responses`,
   }[kind];
   if (obstacle !== undefined) return { confirmed: false, evidence: `${evidence}; ${obstacle}` };
   return struck > 0 ? { confirmed: true, evidence } : maskedBecause(evidence);
@@ -53,11 +53,12 @@ export function byProxies(asked: ClientTrouble, { cluster }: FaultLedger): Fault
       troubles.begin(trouble);
       return Promise.resolve();
     },
-    confirm: () => Promise.resolve(maskedBecause('the proxies count until it ends')),
+    confirm: () =>
+      Promise.resolve(maskedBecause('the proxies count the affected requests until the fault ends')),
     conclude: async () => confirmationOf(trouble, await troubles.end(trouble)),
     async heal() {
       await troubles.end(trouble);
-      return { confirmed: true, evidence: 'the proxies have let go of all its connections' };
+      return { confirmed: true, evidence: 'the proxies have released all connections that the fault held' };
     },
   };
 }

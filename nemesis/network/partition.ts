@@ -153,7 +153,7 @@ export async function confirmSilence(links: readonly Link[], ledger: FaultLedger
   const silent = count(probes, 'silent');
   const evidence = `${silent} of ${cut.length} cut links silent`;
   // A node that does not answer tells us nothing about its links.
-  if (count(probes, 'unasked') === cut.length) return maskedBecause(`${evidence}: nobody answered`);
+  if (count(probes, 'unasked') === cut.length) return maskedBecause(`${evidence}: no node responded`);
   return { confirmed: count(probes, 'heard') === 0, evidence };
 }
 

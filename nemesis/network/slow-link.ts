@@ -38,7 +38,7 @@ async function confirmSlow(
 ): Promise<Confirmation> {
   // A slow node answers so late that even a delayed ping has arrived.
   const probed = promptLinks(openLinks(links, ledger), ledger);
-  if (probed.length === 0) return maskedBecause('other faults hold all of its links');
+  if (probed.length === 0) return maskedBecause('other faults block all links that this fault affects');
   let early: LinkProbe[] = [];
   for (let tries = 0; tries < TRIES && early.every((probe) => probe === 'unasked'); tries++)
     early = await Promise.all(probed.map((link) => probeEarly(link, delayMs, ledger)));

@@ -165,7 +165,10 @@ export class CrashChain extends RepeatingFault<ChainPlan> {
   /** Ends the waiting, and reports what has happened. */
   async conclude(): Promise<Confirmation & { readonly nodes: NodeId[] }> {
     await this.stop();
-    return { ...(this.#seen() ?? maskedBecause('no node came to such a moment')), nodes: [...this.#struck] };
+    return {
+      ...(this.#seen() ?? maskedBecause('no node performed an action that triggers the crash')),
+      nodes: [...this.#struck],
+    };
   }
 
   protected override stop(): Promise<void> {

@@ -46,7 +46,7 @@ export const descriptors = defineNodeFamily({
       return hasDied ? true : undefined;
     };
     return {
-      description: `${nodes.join(' ')} without descriptors`,
+      description: `${nodes.join(' ')} out of file descriptors`,
       nodes,
       errors: ['EMFILE'],
       async inject() {
@@ -54,7 +54,7 @@ export const descriptors = defineNodeFamily({
         await ledger.impose(condition);
       },
       confirm: () =>
-        confirmEach(nodes, 'could open nothing, or died of it', (node) =>
+        confirmEach(nodes, 'could not open files, or crashed because of that', (node) =>
           observationOf(node, ledger, () => lacks(node)),
         ),
       async heal() {

@@ -57,7 +57,7 @@ export const processor = defineNodeFamily({
     const { cluster } = ledger;
     const condition: Condition = { of: 'processors', nodes, share };
     return {
-      description: `${nodes.join(' ')} with ${Math.round(100 * share)}% of a processor`,
+      description: `${nodes.join(' ')} with ${Math.round(100 * share)}% of a CPU core`,
       nodes,
       inject: () => ledger.impose(condition),
       confirm: () =>

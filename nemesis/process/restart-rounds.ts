@@ -47,7 +47,7 @@ export class RestartRounds extends RepeatingFault<RestartPlan> {
     await this.loop.waitUntil(ROUNDS_MS, () => this.#seen >= ROUNDS);
     if (failure !== undefined) return failure;
     const evidence = `${this.#seen} times down and back`;
-    if (this.#tried === 0) return maskedBecause(`${evidence}: other faults have the nodes`);
+    if (this.#tried === 0) return maskedBecause(`${evidence}: other faults have taken the nodes down`);
     return { confirmed: this.#seen > 0, evidence };
   }
 

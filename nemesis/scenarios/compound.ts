@@ -79,7 +79,7 @@ export const datacentreLoss = defineScenario({
   draw: (nodes, random) => ({ away: random.shuffle(nodes).slice(0, Math.floor(nodes.length / 2)) }),
 
   async begin({ away }, ledger) {
-    if (away.length === 0) return 'there is only one node, and half of it is none';
+    if (away.length === 0) return 'this fault needs at least two nodes';
     return together(
       [
         { family: clients, kind: 'minority', parameters: away },

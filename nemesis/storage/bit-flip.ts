@@ -107,7 +107,7 @@ interface Struck {
 function whileRunning({ nodes, flips, ledger }: Struck): Fault {
   const hold = holdDistrusted(nodes, ledger, false);
   return {
-    description: `bits flipped on the disk of ${nodes.join(' ')}, which run on`,
+    description: `bits flipped on the disk of ${nodes.join(' ')}, which keep running`,
     nodes,
     async inject() {
       hold.take();
@@ -144,7 +144,7 @@ function whileDown({ nodes, flips, ledger }: Struck): Fault {
     confirm: () =>
       confirmStruck(
         { nodes, flips, ledger },
-        'down, with flipped bits by the word of the runtime',
+        'down, with flipped bits as reported by the runtime',
         async (node) => (await ledger.cluster.state(node)) === 'down' && flips.changed(node).length > 0,
       ),
     async heal() {
@@ -158,8 +158,8 @@ function whileDown({ nodes, flips, ledger }: Struck): Fault {
       const restored = await confirmRestored({ nodes, flips, ledger });
       const how =
         refused.size === 0
-          ? 'all started from what was there'
-          : `${nodes.filter((node) => refused.has(node)).join(' ')} refused to start from what was there`;
+          ? 'all started from the corrupt data'
+          : `${nodes.filter((node) => refused.has(node)).join(' ')} refused to start from the corrupt data`;
       return { ...restored, evidence: `${restored.evidence}; ${how}` };
     },
   };
@@ -180,7 +180,7 @@ function confirmStruck(
 function confirmRestored({ nodes, flips, ledger }: Struck): Promise<Confirmation> {
   return confirmHealed(
     nodes,
-    'answering, with their bits restored',
+    'responding, with their bits restored',
     ledger,
     async (node) =>
       (await probeHealth(ledger.cluster, node, ANSWER_MS)) && (await flips.isSeenBy(node)) !== true,

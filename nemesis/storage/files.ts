@@ -123,20 +123,20 @@ function spoil(
     confirm: () =>
       confirmEach(
         nodes,
-        `down, ${KINDS[kind].words} by the word of the runtime`,
+        `down, ${KINDS[kind].words} as reported by the runtime`,
         async (node) => (await isDown(node, cluster)) && damaged.has(node),
       ),
     async heal() {
       await outage.end(nodes, startFromIt);
       hold.letGo();
       unlockFiles(nodes, ledger);
-      const healed = await confirmHealed(nodes, 'answering again', ledger, (node) =>
+      const healed = await confirmHealed(nodes, 'responding again', ledger, (node) =>
         probeHealth(cluster, node, ANSWER_MS),
       );
       const how =
         refused.size === 0
-          ? 'all started from what was there'
-          : `${[...refused].sort().join(' ')} refused to start from what was there`;
+          ? 'all started from the corrupt data'
+          : `${[...refused].sort().join(' ')} refused to start from the corrupt data`;
       return { ...healed, evidence: `${healed.evidence}; ${how}` };
     },
   };

@@ -68,7 +68,10 @@ async function runTests(command: Command, words: string[]): Promise<void> {
   const test = withRequiredFaults(planned, requiredFaults(translation.namedFaults));
   const repeat = (seed = ''): string => formatRepeatCommand(command, args, seed);
   // The plan was made without `failFast`, so it ends the series at a failure, and each run goes on to its end.
-  await runAndPrint({ ...test, command: repeat }, { ...options, failFast: true, verbose: command.getOptionValue('verbose') === true });
+  await runAndPrint(
+    { ...test, command: repeat },
+    { ...options, failFast: true, verbose: command.getOptionValue('verbose') === true },
+  );
 }
 
 /** The file is named by its content, so a later command never changes the target of a stored run. */

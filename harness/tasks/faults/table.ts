@@ -115,7 +115,7 @@ export function formatFaultsMarkdown(
   const needed = new Set(rows.flatMap(({ needs }) => needs));
   return [
     [head, `|${'---|'.repeat(runtimes.length + 2)}`, ...table].join('\n'),
-    ...titledList('Kinds of the families that have one row:', kinds),
+    ...titledList('Kinds of the fault types that have a single row:', kinds),
     ...mechanismLists(runtimes, needed),
   ].join('\n\n');
 }

@@ -146,10 +146,7 @@ describe('splitbrain replay', function () {
     };
 
     it('should name what it expects', async () => {
-      await refused(
-        /nowhere does not exist; pass a run directory/,
-        join(scratch.path, 'nowhere'),
-      );
+      await refused(/nowhere does not exist; pass a run directory/, join(scratch.path, 'nowhere'));
       await refused(/has no test\.json/, scratch.path);
       await refused(/there is no runtime "moon"/, first.directory, '--runtime', 'moon');
       await refused(/--times: expected an integer/, first.directory, '--times', '0');

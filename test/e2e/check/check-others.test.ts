@@ -472,7 +472,7 @@ const CASES: Readonly<Record<string, readonly Case[]>> = {
       json({ process: 0, type: 'invoke', f: 'write', value: 1 }),
       '--model register',
       2,
-      /There were no responses to judge/,
+      /There were no responses to check/,
     ],
     [json({ process: 0, type: 'invoke', f: 'write', value: 1 }), '--consistency sessions', 2],
     [json(...done(0, 'write', 1)), '--model register', 2],

@@ -269,7 +269,12 @@ const CASES: Readonly<Record<string, readonly Case[]>> = {
       254,
       /--wfr-keys has no effect .*, only with isolation/,
     ],
-    [edn(...APPEND, [1, 'invoke', '5'], [1, 'ok', '5']), '', 254, /operation 3 \(txn 5\) is not a transaction/],
+    [
+      edn(...APPEND, [1, 'invoke', '5'], [1, 'ok', '5']),
+      '',
+      254,
+      /operation 3 \(txn 5\) is not a transaction/,
+    ],
   ],
 };
 

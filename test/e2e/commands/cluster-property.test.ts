@@ -84,7 +84,10 @@ describe('clusterProperty', function () {
     assert.match(stdout, /linearizable: No order of the operations explains their results/);
     assert.match(stdout, /forgetful: workload register, 1 node, \d client/);
     assert.match(stdout, /\d s {2}nemesis {4}kill/);
-    assert.match(stdout, /Saved the failure to store\/forgetful\/.*\/repro\.json, with a regression test next to it\./);
+    assert.match(
+      stdout,
+      /Saved the failure to store\/forgetful\/.*\/repro\.json, with a regression test next to it\./,
+    );
     const operations = stdout.match(/\d s {2}client \d/g) ?? [];
     assert.match(stdout, /the workload's final operations/);
     assert.ok(operations.length >= 1 && operations.length <= 5, `${operations.length} operations`);

@@ -24,6 +24,9 @@ describe('splitbrain list <name>', () => {
   it('should suggest the name that was probably meant', async () => {
     const { code, stderr } = await splitbrain(['list', 'regster']);
     assert.equal(code, 254);
-    assert.match(stderr, /no target, workload, fault, runtime, model or report is named "regster" \(did you mean register\?\)/);
+    assert.match(
+      stderr,
+      /no target, workload, fault, runtime, model or report is named "regster" \(did you mean register\?\)/,
+    );
   });
 });

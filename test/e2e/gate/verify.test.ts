@@ -21,7 +21,7 @@ describe('verify', () => {
     project.write('oracle.test.mts', ["import { verify } from 'splitbrain/mocha';", ...calls].join('\n'));
     const { code, stdout } = await mocha('oracle.test.mts', project.path, '--timeout', '50');
     assert.equal(code, 1, stdout);
-    assert.match(stdout, /✔ .* harmless .* should keep its promises[^]*✔ .* should be caught[^]*2 passing/);
+    assert.match(stdout, /✔ .* harmless .* should satisfy its claims[^]*✔ .* should be caught[^]*2 passing/);
     assert.ok(
       existsSync(join(project.path, /store\/oracle\/\S+\/report.html/.exec(stdout)?.[0] ?? 'none')),
       stdout,

@@ -47,7 +47,10 @@ describe('the report of a failing run', () => {
   it('should be written after SIGKILL, with the faults, despite a huge binary log', async () => {
     await run(`${TEST} --workload killed`, null);
     renameSync(join(cwd, 'target.mts'), join(cwd, 'away'));
-    assert.match(await run('report store/latest', 0), /was not checked: the run's target file .* does not exist/);
+    assert.match(
+      await run('report store/latest', 0),
+      /was not checked: the run's target file .* does not exist/,
+    );
     assert.match(readFileSync(join(cwd, 'store/latest/report.html'), 'utf8'), /<title>UNKNOWN/);
 
     renameSync(join(cwd, 'away'), join(cwd, 'target.mts'));

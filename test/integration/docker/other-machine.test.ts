@@ -56,7 +56,10 @@ describe('docker engine on another machine', function () {
   it('should run a test if the nodes can be reached', async () => {
     const { code, stdout, stderr } = await test();
     assert.equal(code, 0, stdout + stderr);
-    assert.match(stderr, new RegExp(`the nodes listen at http://${new URL(engine?.address ?? '').hostname}:`));
+    assert.match(
+      stderr,
+      new RegExp(`the nodes listen at http://${new URL(engine?.address ?? '').hostname}:`),
+    );
   });
 
   it('should refuse a test if the nodes cannot be reached, and name the engine', async () => {

@@ -181,7 +181,10 @@ describe('simulated cluster: node faults', () => {
     };
     assert.deepEqual([await isNext(), await restart('next'), await restart()], [false, true, true]);
     await cluster.kill('n2');
-    await assert.rejects(cluster.restart('n2', 'last'), /no version 'last' of the program; the versions are: next/);
+    await assert.rejects(
+      cluster.restart('n2', 'last'),
+      /no version 'last' of the program; the versions are: next/,
+    );
   });
 
   it('should show faults of nodes to an observer', async () => {

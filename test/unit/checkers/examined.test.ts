@@ -115,7 +115,7 @@ describe('what checks against a model examine', () => {
     const entries = [...inTurn([['write', 1]]), ...timedOut('read')];
     const { valid, summary } = await verdictOf(linearizable('register'), entries);
     assert.equal(valid, 'unknown');
-    assert.match(summary, /no responses to judge.*Make sure that reads/);
+    assert.match(summary, /no responses to check.*Make sure that reads/);
     const read = inTurn([['read', null, 1]]);
     assert.equal((await verdictOf(linearizable('register'), [...entries, ...read])).valid, true);
   });

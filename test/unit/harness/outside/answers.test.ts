@@ -85,7 +85,7 @@ describe('lost answers', () => {
       assert.deepEqual([got, completion], [[1, 2], undefined]);
       assert.deepEqual(await fault.conclude(), {
         confirmed: true,
-        evidence: `1 of 2 requests arrived and had the answer ${fate}`,
+        evidence: `1 of 2 requests arrived and had the response ${fate}`,
       });
       assert.equal((await performed).type, outcome);
       assert.equal((await perform('post', 3)).value, 3);
@@ -136,7 +136,7 @@ describe('lost answers', () => {
     }
     assert.deepEqual(await fault.conclude(), {
       confirmed: true,
-      evidence: '6 of 6 requests arrived twice and had both copies answered',
+      evidence: '6 of 6 requests arrived twice and got two responses',
     });
   });
 

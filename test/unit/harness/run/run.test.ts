@@ -257,9 +257,15 @@ describe('runTest', () => {
 
   it('should not begin on an unhealthy cluster, and stop it', async () => {
     cluster.states.set('n2', 'down');
-    await assert.rejects(run(), { name: 'HarnessError', message: /before the test began n2 did not respond/ });
+    await assert.rejects(run(), {
+      name: 'HarnessError',
+      message: /before the test began n2 did not respond/,
+    });
     assert.equal(cluster.stopped, true);
-    assert.match(readFileSync(join(directory, 'results.json'), 'utf8'), /verdict is unknown.*n2 did not respond/);
+    assert.match(
+      readFileSync(join(directory, 'results.json'), 'utf8'),
+      /verdict is unknown.*n2 did not respond/,
+    );
   });
 
   it('should keep the verdict if a report fails, and write the other reports', async () => {

@@ -333,7 +333,10 @@ describe('verdicts', () => {
     for (const checks of [[check('a', true)], [check('a', 'unknown')], [check('b', true)]]) {
       const { valid, problems } = judged({ stopped, checks });
       assert.equal(valid, 'unknown');
-      assert.match(problems[0]?.explanation ?? '', /^At 3\.2 s the live check reported that key 7 is wrong; /);
+      assert.match(
+        problems[0]?.explanation ?? '',
+        /^At 3\.2 s the live check reported that key 7 is wrong; /,
+      );
       assert.deepEqual(problems[0]?.operations, [412]);
       assert.deepEqual(judged({ stopped, checks, problems }).problems, problems, 'it is told once');
     }

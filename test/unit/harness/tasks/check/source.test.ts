@@ -62,7 +62,10 @@ describe('checkFile', () => {
     const damaged: readonly (readonly [string, RegExp])[] = [
       [lines.toSpliced(2, 2).join('\n'), /:3: field "index": expected 2, the next in order, got 4/],
       [lines.slice(2).join('\n'), /:1: field "index": expected 0/],
-      [lines.join('\n').replace('"process":1', '"process":"b"'), /field "process": expected a non-negative integer/],
+      [
+        lines.join('\n').replace('"process":1', '"process":"b"'),
+        /field "process": expected a non-negative integer/,
+      ],
       [lines.join('\n').replace(/"time":\d+,/, ''), /:1: field "time": expected whole nanoseconds/],
     ];
     for (const [text, message] of damaged) {

@@ -42,7 +42,7 @@ describe('table of faults', () => {
     const [, ...lists] = formatFaultsMarkdown(faultRows([kill, restartStorm, packets], three), three).split(
       '\n\n',
     );
-    assert.equal(lists[0], 'Kinds of the families that have one row:');
+    assert.equal(lists[0], 'Kinds of the fault types that have a single row:');
     assert.match(lists[1], /^- `kill`, `restart-storm`: one, minority, [^`]* as n1-n3$/);
     assert.deepEqual(lists.slice(2), [
       'Mechanisms of **real** and **twin**, native:',
