@@ -14,8 +14,8 @@ export function only<Fields extends z.ZodRawShape>(fields: Fields): z.ZodObject<
   return z.strictObject(fields, {
     error: (issue) =>
       issue.code === 'unrecognized_keys'
-        ? `there is no option "${issue.keys[0]}"${didYouMean(issue.keys[0], names)}; the options are ` +
-          `${names.join(', ')}`
+        ? `there is no option "${issue.keys[0]}"${didYouMean(issue.keys[0], names)}; ` +
+          `the options are ${names.join(', ')}`
         : undefined,
   });
 }

@@ -117,7 +117,7 @@ export function requireAble(
   throw new UsageError(
     `${where}: the ${runtime.name} runtime cannot inject this fault ${place} (it lacks: ` +
       `${[lacking.join(', '), ...hints].join('; ')}); it supports ` +
-      `${[...can, ...others.filter((other) => other !== family.name)].join(', ') || 'no fault at all'}`,
+      ([...can, ...others.filter((other) => other !== family.name)].join(', ') || 'no fault at all'),
   );
 }
 
