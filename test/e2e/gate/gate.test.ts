@@ -32,13 +32,13 @@ const SITUATIONS: Record<string, Expected & { tests: object[]; more?: object; an
     tests: [{ ...caught, variant: 'harmless' }],
     code: 1,
     junit: ['failure'],
-    says: /NOT CAUGHT .* Not caught by answers in 3 runs/,
+    says: /NOT CAUGHT .* was not caught by answers in 3 runs/,
   },
   'a variant that fails, but not by its checker': {
     tests: [{ ...caught, variant: 'late-elsewhere' }],
     code: 1,
     junit: ['failure'],
-    says: /Not caught by linearizable in 3 runs/,
+    says: /was not caught by linearizable in 3 runs/,
   },
   'an entry without a verdict': {
     tests: [QUICK, { ...QUICK, variant: 'unclear' }],
