@@ -139,7 +139,7 @@ describe('splitbrain merge', () => {
       }
       assert.equal((await ended).code, signal === 'SIGINT' ? 1 : null);
       const says = new RegExp(
-        `cut off .* in ${seedsOf(signal).length} runs .* npx splitbrain replay \\S+repro.json`,
+        `did not finish .* in ${seedsOf(signal).length} runs .* npx splitbrain replay \\S+repro.json`,
       );
       await project.assertGate(`merge ${signal} --out ${signal}`, {
         code: 1,
