@@ -62,7 +62,10 @@ describe('docker recipe of a registry', () => {
     const answer = '{"stream":"Step 1/3"}\n{"error":"manifest unknown"}\n';
     await assert.rejects(
       build((response) => response.end(answer)),
-      { name: 'HarnessError', message: /manifest unknown; see whether `docker pull .*bookworm-slim` works/ },
+      {
+        name: 'HarnessError',
+        message: /manifest unknown; check whether `docker pull .*bookworm-slim` works/,
+      },
     );
   });
 
