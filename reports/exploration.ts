@@ -305,7 +305,7 @@ function foundLines(found: FoundFailure, isOnly: boolean, spare: number, room: n
     ...labelled('Faults', wrap(brokenWords(shrunk?.broken ?? []), room, 1)),
     ...labelled('Event', certain),
     ...labelled(
-      'Drawn',
+      'Settings',
       drawnMax > 0 ? wrap(drawn.join('; '), room, Math.min(drawnMax, LINES_MAX.drawn)) : [],
     ),
     ...labelled(report === undefined ? 'Kept' : 'Report', [report ?? directory]),

@@ -19,9 +19,12 @@ const MAIN = inDist('harness/cli/main');
 const CHECK = inDist('harness/cli/check/command');
 const THREADS = ['harness/tasks/check/worker', 'checkers/linearizable/worker'].map(inDist);
 /** Code that loads targets stays outside. So do the classes of errors, which it shares with the bundle. */
-const OUTSIDE = ['harness/tasks/common/recheck', 'harness/run/load-target', 'harness/base/errors'].map(
-  inDist,
-);
+const OUTSIDE = [
+  'harness/tasks/common/recheck',
+  'harness/run/load-target',
+  'harness/base/loading/loader',
+  'harness/base/errors',
+].map(inDist);
 
 /** Bundles only what `check` needs, and lets each module keep the URL that it has in dist/. */
 function ownModules(entry) {

@@ -7,7 +7,7 @@ import { loadTarget } from '../run/load-target.ts';
 interface Entry {
   readonly name: string;
   readonly summary: string;
-  /** The operations of a workload or model by name, with their arguments and results. */
+  /** The operations of a workload or model by name, with their arguments and results, or the kinds of a fault. */
   readonly operations?: Readonly<Record<string, string>>;
 }
 
@@ -33,6 +33,7 @@ export async function listSections(): Promise<Section[]> {
   const faults = registry.faults.map(({ name, summary, kinds }) => ({
     name,
     summary: `${summary} (kinds: ${Object.keys(kinds).join(', ')})`,
+    operations: kinds,
   }));
   return [
     { title: 'Targets', option: 'splitbrain test <target>', entries: targets },

@@ -18,7 +18,7 @@ function availability(): Availability {
     return { available: true, detail: `processes of Node ${process.versions.node}` };
   return {
     available: false,
-    detail: 'Windows has no signals that pause a process',
+    detail: 'it needs POSIX signals, which Windows lacks',
     remedy: 'use the Windows Subsystem for Linux',
   };
 }

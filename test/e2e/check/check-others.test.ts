@@ -107,7 +107,7 @@ const CASES: Readonly<Record<string, readonly Case[]>> = {
       json(...WRITE_READ, { process: 'chaos', type: 'info', f: 'kill' }),
       '--model register',
       0,
-      /"chaos" invoked nothing/,
+      /"chaos" has an info entry without an invocation/,
     ],
     [
       json(...WRITE_READ, { process: 'chaos', type: 'ok', f: 'kill' }),

@@ -207,7 +207,7 @@ describe('a suite on Kubernetes', function () {
     child.kill('SIGINT');
     const { code, stdout, stderr } = await ended;
     assert.equal(code, 2, stdout + stderr);
-    assert.match(gateIn(store).problems.join('\n'), /cut off/);
+    assert.match(gateIn(store).problems.join('\n'), /did not finish|is incomplete/);
     assert.ok(findJournals(store).map(readJournal)[0].lines.length > 0);
   });
 

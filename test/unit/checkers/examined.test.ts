@@ -166,7 +166,7 @@ describe('what the checks of registers examine', () => {
     assert.deepEqual([valid, examined?.judged], [true, 1]);
     assert.match(
       (await verdictOf(durability(), [...inTurn([['put', 2]]), ...kept])).summary,
-      /left out: put \(1\)/,
+      /could change the verdict: put \(1\)/,
     );
   });
 });

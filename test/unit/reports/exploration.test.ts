@@ -122,7 +122,7 @@ describe('the summary of a search', () => {
 
   it('should name what was drawn for each failure', () => {
     const found = { ...FOUND, drawn: ['50% of the rare paths are open', 'options maxBatch = 2'] };
-    const line = /^Drawn {7}50% of the rare paths are open; options maxBatch = 2$/gm;
+    const line = /^Settings {4}50% of the rare paths are open; options maxBatch = 2$/gm;
     for (const length of [1, 2])
       assert.equal(summary({ ...BROKEN, found: Array(length).fill(found) }).match(line)?.length, length);
     assert.doesNotMatch(summary(BROKEN), /Drawn/);

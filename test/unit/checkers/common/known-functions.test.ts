@@ -58,7 +58,10 @@ for (const [checker, before, proof] of WORKLOADS) {
         judged(checker, ...before, ...wipe(type), ...proof),
       );
       assert.deepEqual([ok.valid, info.valid, fail.valid], ['unknown', 'unknown', true]);
-      assert.match(ok.summary, /left out: wipe \(1\)\..*--rename wipe=.*\.ignoring\('wipe'\)/);
+      assert.match(
+        ok.summary,
+        /could change the verdict: wipe \(1\)\..*--rename wipe=.*\.ignoring\('wipe'\)/,
+      );
     });
   });
 }

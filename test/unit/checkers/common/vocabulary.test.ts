@@ -24,14 +24,14 @@ describe('the vocabulary of a checker', () => {
   it('should not pass if a needed function may have another name', () => {
     const { valid, summary } = verdict('lock', 'renew', 'release');
     assert.equal(valid, 'unknown');
-    assert.match(summary, /left out: lock \(2\)\. The checker needs "acquire" or "campaign"/);
+    assert.match(summary, /could change the verdict: lock \(2\)\. The checker needs "acquire" or "campaign"/);
     assert.equal(verdict('renew', 'release').valid, true);
   });
 
   it('should not blame if the function that excuses may have another name', () => {
     const { valid, summary } = verdict('acquire', 'unlock');
     assert.equal(valid, 'unknown');
-    assert.match(summary, /left out: unlock \(2\)\. The checker needs "release" or "resign"/);
+    assert.match(summary, /could change the verdict: unlock \(2\)\. The checker needs "release" or "resign"/);
     assert.equal(verdict('acquire', 'update').valid, false);
     assert.equal(verdict('release', 'acquire', 'work').valid, false);
   });

@@ -296,7 +296,10 @@ describe('verdicts', () => {
     for (const valid of [true, false]) {
       for (const examined of [undefined, { judged: 1 }, leaving(false)])
         assert.equal(await weighed(valid, examined), `${valid}: as it was`);
-      assert.match(await weighed(valid, leaving(true)), /^unknown: .* left out: incr \(2\)\. Give these/);
+      assert.match(
+        await weighed(valid, leaving(true)),
+        /^unknown: .* could change the verdict: incr \(2\)\. Rename these/,
+      );
     }
     const none = { judged: 0, what: 'reads', remedy: 'Read.' };
     assert.equal(await weighed(true, none), 'unknown: There were no reads to check. Read.');

@@ -66,7 +66,10 @@ describe('checkFile', () => {
         lines.join('\n').replace('"process":1', '"process":"b"'),
         /field "process": expected a non-negative integer/,
       ],
-      [lines.join('\n').replace(/"time":\d+,/, ''), /:1: field "time": expected whole nanoseconds/],
+      [
+        lines.join('\n').replace(/"time":\d+,/, ''),
+        /:1: field "time": expected an integer number of nanoseconds/,
+      ],
     ];
     for (const [text, message] of damaged) {
       const [ofRun = '', ofFile = ''] = (await check(text)) as string[];
