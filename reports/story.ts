@@ -174,7 +174,7 @@ function describeOtherOccurrences(
   return `Also seen ${plural(more, 'more time')}${where}`;
 }
 
-/** `raft broke its promise "linearizable".` */
+/** `raft violated its claim "linearizable".` */
 export function describeBrokenClaim({ plan, results }: RunRecord): string {
   return `${plan.targetName} ${describeViolations(results)}.`;
 }

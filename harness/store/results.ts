@@ -328,7 +328,7 @@ export function claimedProperties({ claims }: Pick<RunResults, 'claims'>, valid:
     .map(({ property }) => property);
 }
 
-/** `broke its promise "linearizable"`, or the failed checks by name when no claim rests on them. */
+/** `violated its claim "linearizable"`, or the failed checks by name when no claim rests on them. */
 export function describeViolations(results: Omit<RunResults, 'summary'>): string {
   const named = (noun: string, names: readonly string[]): string =>
     `${noun}${names.length === 1 ? '' : 's'} ${names.map((name) => `"${name}"`).join(' and ')}`;

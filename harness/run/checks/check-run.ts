@@ -83,7 +83,7 @@ export async function checkRun(request: CheckRequest, signal?: AbortSignal): Pro
   const deadline = setTimeout(
     end,
     timerMs(timeoutMs),
-    `the checker did not finish within ${timeoutMs / 1000} s`,
+    `the check timed out after ${timeoutMs / 1000} s`,
   );
   const interrupt = (): void =>
     end('interrupted before the check finished; `splitbrain check` can check what was recorded');

@@ -67,7 +67,7 @@ describe('checkRun', () => {
     // Long enough for the thread to start on a busy machine.
     assert.deepEqual(await check('fine+busy', 10_000), [
       'fine true: fine',
-      'busy unknown: the checker did not finish within 10 s',
+      'busy unknown: the check timed out after 10 s',
     ]);
   });
 
