@@ -265,7 +265,7 @@ function unknownWords(report: ExplorationReport): string {
     );
   const which =
     neverJudged.length === 0
-      ? `${runs === 1 ? 'The run was' : `${formatCount(notJudged)} of ${formatCount(runs)} runs were`} unknown (neither pass nor fail).`
+      ? `${runs === 1 ? 'The run was' : `${formatCount(notJudged)} of ${formatCount(runs)} runs were`} unknown.`
       : neverJudged
           .map(({ part, ...some }) => `No run with ${part} passed or failed (${runsWords(some)}).`)
           .join(' ');

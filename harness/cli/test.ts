@@ -59,7 +59,7 @@ export function testCommand(): Command {
     .addOption(
       new Option(
         '--shrink [budget]',
-        'time to spend reducing a failing run to a minimal one (default: a few seconds in the simulator, otherwise off)',
+        'time for reducing a failing run to a minimal one (default: a few seconds in the simulator, otherwise off)',
       ).preset('60s'),
     )
     .addOption(

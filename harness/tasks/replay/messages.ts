@@ -31,7 +31,7 @@ export function formatComparison(
   }
   const { entry, before, now } = comparison;
   return [
-    `NOT the history of the recorded run, from entry ${entry} on:`,
+    `NOT the recorded history, from entry ${entry} on:`,
     `  then: ${formatEntry(before)}`,
     `  now:  ${formatEntry(now)}`,
     'The target or splitbrain changed since',

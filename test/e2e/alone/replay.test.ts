@@ -80,7 +80,7 @@ describe('splitbrain replay', function () {
     assert.equal(code, 1);
     assert.match(
       stdout,
-      /NOT the history of the recorded run, from entry 5 on:\n +then: \{"index": 5,.*\n +now: +\{"index":5,/,
+      /NOT the recorded history, from entry 5 on:\n +then: \{"index": 5,.*\n +now: +\{"index":5,/,
     );
   });
 

@@ -165,7 +165,7 @@ describe('splitbrain explore', function () {
     [
       'seeds that are none',
       ['raft', '--seeds', 'many'],
-      /--seeds: expected how many.*100\.\.199, got "many"/,
+      /--seeds: expected a number of runs.*100\.\.199, got "many"/,
     ],
     ['seeds that run backwards', ['raft', '--seeds', '9..3'], /--seeds: .*got "9\.\.3"/],
     ['a bad budget', ['raft', '--budget', 'soon'], /--budget: expected a duration .* got "soon"/],

@@ -23,7 +23,8 @@ describe('the event of a diagnosis', () => {
   it('should be reported in the forms that only earlier releases store', () => {
     const rest = { futures: { drawn: 8, before: 4, after: 8 }, invariant: 'one vote' };
     assert.deepEqual(render({ time: -1, what: 'answer', name: 'read' }, rest), [
-      "Before the clients began, a client handled n2's response to read. From here on, 8 of 8 reruns break an invariant.",
+      "Before the clients began, a client handled n2's response to read. " +
+        'From here on, 8 of 8 reruns break an invariant.',
       'From just before this event, 4 of 8 do. The invariant is "one vote".',
     ]);
   });

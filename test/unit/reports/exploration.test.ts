@@ -171,13 +171,13 @@ describe('the summary of a search', () => {
     const thin = lines({ runs: 12, thin: 7, unknown: 1 });
     assert.match(
       thin,
-      /Unknown 8 of 12 runs were unknown \(neither pass nor fail\)\. Fewer faults \(--nemesis\) or a longer --time-limit/,
+      /Unknown 8 of 12 runs were unknown\. Fewer faults \(--nemesis\) or a longer --time-limit/,
     );
     assert.match(
       lines({ runs: 12, thin: 1, unknown: 7 }),
-      /unknown \(neither pass nor fail\)\. A lower --rate or a shorter --time-limit/,
+      /unknown\. A lower --rate or a shorter --time-limit/,
     );
-    assert.match(lines({ runs: 1, thin: 1 }), /Unknown The run was unknown \(neither pass nor fail\)\./);
+    assert.match(lines({ runs: 1, thin: 1 }), /Unknown The run was unknown\./);
     assert.match(
       lines({ neverJudged: [{ part: 'the workload kv', runs: 11, seeds: ['4', '9'] }] }),
       /Unknown No run with the workload kv passed or failed \(11 runs, seeds 4, 9 and 9 more\)\./,

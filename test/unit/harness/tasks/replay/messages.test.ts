@@ -32,7 +32,7 @@ describe("replay's words", () => {
     const text = lines.join('\n');
     assert.match(
       text,
-      /NOT the history of the recorded run, from entry 17 on:\n {2}then: x{100,}…\n {2}now: {2}nothing, it ended before/,
+      /NOT the recorded history, from entry 17 on:\n {2}then: x{100,}…\n {2}now: {2}nothing, it ended before/,
     );
     assert.match(text, /splitbrain 0\.0\.9, Node\.js 22\.22\.0/);
   });
