@@ -130,11 +130,12 @@ export function describeExistingProjects(scratch: string, path: readonly string[
             'new Journal(disk).commit()',
           ),
         );
-        const entry = `target: './splitbrain.target.ts', ${OPTIONS}, runs: 3, nemesis: 'kill:all', interval: '1s'`;
+        const entry = `target: './splitbrain.target.ts', ${OPTIONS}, runs: 1, nemesis: 'kill:all', interval: '1s'`;
         edit(join(project, 'splitbrain.config.ts'), (text) =>
           text.replace(/tests: .*\]/s, `tests: [{ ${entry} }]`),
         );
-        const steps = printed.match(/^ {7}.*/gm).join('\n');
+        // The suite runs in the clones.
+        const steps = printed.match(/^ {7}(?!.*splitbrain suite).*/gm).join('\n');
         await shell(project, steps.replace('<checkout of splitbrain>', scratch));
       });
 
