@@ -91,6 +91,8 @@ export interface FoundFailure {
   readonly summary: string;
   /** The sentence with which its report begins. */
   readonly sentence?: string;
+  /** The operations that prove it, as the lines of a table. */
+  readonly evidence?: readonly string[];
   /** The line of code at which it showed. */
   readonly place?: CodePlace | undefined;
   /** The sentence about the event after which nearly all reruns fail. */
@@ -293,12 +295,16 @@ function foundLines(found: FoundFailure, isOnly: boolean, spare: number, room: n
   const { kind, summary, seed, after, directory, report, command, shrunk, further, drawn = [] } = found;
   const words = `${kind} in run ${formatCount(after)}, seed ${seed}: ${found.sentence ?? summary}`;
   const code = placeLines(found.place, room, Math.min(spare, isOnly ? LINES_MAX.code : 1));
+  const { evidence = [] } = found;
+  const table = isOnly && evidence.length < spare - code.length ? evidence.map((row) => cut(row, room)) : [];
+  const left = spare - code.length - table.length;
   // One line stays for what was drawn, and an event does not fit on a single one.
-  const eventMax = Math.min(spare - code.length - 1, LINES_MAX.event);
+  const eventMax = Math.min(left - 1, LINES_MAX.event);
   const certain = wrap(found.certain ?? '', room, isOnly && eventMax > 1 ? eventMax : 0);
-  const drawnMax = spare - code.length - certain.length;
+  const drawnMax = left - certain.length;
   return [
     ...labelled('Found', wrap(words, room, isOnly ? LINES_MAX.summary : LINES_MAX.reason)),
+    ...labelled('Evidence', table),
     ...labelled('Code', code),
     ...labelled('', found.unrepeatable === true ? wrap(UNREPEATABLE, room, LINES_MAX.reason) : []),
     ...labelled('Shrunk', shrunk === undefined ? [] : wrap(shrunkWords(shrunk), room, LINES_MAX.reason)),

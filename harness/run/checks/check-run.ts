@@ -80,11 +80,7 @@ export async function checkRun(request: CheckRequest, signal?: AbortSignal): Pro
   const { promise: ended, resolve: end } = Promise.withResolvers<string>();
   const checks = new Checks(request, end);
   const { timeoutMs } = request;
-  const deadline = setTimeout(
-    end,
-    timerMs(timeoutMs),
-    `the check timed out after ${timeoutMs / 1000} s`,
-  );
+  const deadline = setTimeout(end, timerMs(timeoutMs), `the check timed out after ${timeoutMs / 1000} s`);
   const interrupt = (): void =>
     end('interrupted before the check finished; `splitbrain check` can check what was recorded');
   signal?.addEventListener('abort', interrupt);

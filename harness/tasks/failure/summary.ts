@@ -1,6 +1,7 @@
 /** A failure as the summary of a search and the journal of a suite describe it. */
 import { join } from 'node:path';
 import type { ExplorationReport } from '../../../reports/index.ts';
+import { formatProofTable } from '../../../reports/proof-table.ts';
 import { describeDecidingEvent, buildStory } from '../../../reports/story.ts';
 import { defined } from '../../base/json.ts';
 import { fromHere, quoted } from '../../base/shell.ts';
@@ -13,6 +14,8 @@ import type { ShrunkFailure } from './shrink.ts';
 import type { StoredFailure } from './store.ts';
 
 export type FailureSummary = Omit<ExplorationReport['found'][number], 'after'>;
+
+const TABLE = { columns: 100, lines: 5 };
 
 export function summarizeFailure(
   { scenario, failure, directory, record, file, shrunk, unrepeatable }: StoredFailure & FollowedUp,
@@ -29,6 +32,7 @@ export function summarizeFailure(
     command: `npx splitbrain replay ${args}`,
     ...defined({
       sentence: story?.problem.sentence,
+      evidence: story && formatProofTable(story.scene, TABLE.columns, TABLE.lines),
       place: story?.problem.place,
       certain: describeDecidingEvent(story).at(0),
       report: record && fromHere(join(directory, 'report.html')),

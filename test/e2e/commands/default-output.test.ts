@@ -9,7 +9,7 @@ describe('the default output', function () {
 
   async function run(args: string, exitCode: number, linesMax: number): Promise<string> {
     const env = { SPLITBRAIN_VERBOSE: undefined, SPLITBRAIN_NO_SHRINK: undefined };
-    const command = `test ${args} --runtime sim --time-limit 10s --rate 50 --seed 3`;
+    const command = `${args} --runtime sim --time-limit 10s --rate 50`;
     const { code, stdout, stderr } = await splitbrain(command.split(' '), { cwd: folder.path, env });
     const text = stderr + stdout;
     assert.equal(code, exitCode, text);
@@ -19,12 +19,17 @@ describe('the default output', function () {
   }
 
   it('should show a pass with many claims in 18 lines', async () => {
-    assert.match(await run('dynamo-kv', 0, 18), /^PASS .*: checked \d+.*^NOT TESTED /ms);
+    assert.match(await run('test dynamo-kv --seed 3', 0, 18), /^PASS .*: checked \d+.*^NOT TESTED /ms);
   });
 
   it('should show one violation and its operations in 25 lines', async () => {
-    const text = await run('raft --variant local-reads --nemesis partition:leader', 1, 25);
+    const text = await run('test raft --seed 3 --variant local-reads --nemesis partition:leader', 1, 25);
     assert.equal(text.match(/✗ .* read → /g).length, 1);
     assert.doesNotMatch(text, /^Problem/m);
+  });
+
+  it('should show the operations of a failure that a search has found', async () => {
+    const search = 'explore raft --variant no-dedup --workload append --seeds 20 --jobs 1 --no-shrink';
+    assert.match(await run(search, 1, 25), /^Evidence .*operation$[^]*✗ .* read → /m);
   });
 });
