@@ -103,7 +103,7 @@ const SHORTENED_FIRST = [
   'NOT TESTED',
 ];
 /** The evidence for tested claims matters more than the reasons why others were not tested. */
-const BRIEF_SHORTENED_FIRST = ['NOT CLAIMED', 'NOT TESTED', ...SHORTENED_FIRST];
+const BRIEF_SHORTENED_FIRST = ['NOT CLAIMED', 'NOT TESTED', 'Run', 'Event', ...SHORTENED_FIRST];
 /** Where lines may break: at spaces, but not between a number and its unit of time. */
 const BETWEEN_WORDS = /(?!(?<=\d) [mµ]?s\b)\s+/;
 const LABEL_WIDTH = 12;
@@ -144,6 +144,7 @@ function summarizeBriefly(record: RunRecord, options: TerminalOptions): string[]
         { label: 'Evidence', lines: (most) => formatProofTable(failure.scene, room, most), size: [6, 4] },
         codePart(findProblemWithCode(failure), failure.problem, room),
         text(failure.isProved ? 'Cause' : 'At the time', failure.cause.join(' '), 6, 2),
+        text('Event', describeDecidingEvent(failure).at(0) ?? '', 3, 0),
         text('Crash', failure.group.foundBy === 'log-patterns' ? '' : crashWords(record), 3, 1),
         text('Run', run, 2, 0),
         text('NOT TESTED', listOpenClaims(results, 'NOT TESTED').brief, 3, 3),

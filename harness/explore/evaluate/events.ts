@@ -80,7 +80,7 @@ export class EventLog implements SimObserver, SimJournal {
         break;
       case 'reply':
         if (entry.kind !== 'answer' || isProbe({ content: entry })) break;
-        this.#said.push({ time, node: entry.node, words: `answer to ${entry.path}` });
+        this.#said.push({ time, node: entry.node, words: `response to ${entry.path}` });
         break;
       case 'timer':
         this.#begin({ time, node: entry.node, what: 'timer' });
