@@ -20,7 +20,7 @@ const limit = (count: number, unit: string, size = 1): Limit => ({
 export const LIMITS = {
   nodes: limit(250, 'nodes'),
   clients: limit(10_000, 'clients'),
-  rate: limit(10_000_000, 'operations a second'),
+  rate: limit(10_000_000, 'operations per second'),
   /** In milliseconds. */
   duration: limit(10_000, 'hours', 3_600_000),
   faults: limit(250_000, 'faults in a run'),

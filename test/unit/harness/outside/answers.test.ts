@@ -216,7 +216,7 @@ describe('lost answers', () => {
     assert.deepEqual(collectAbilities(parse('clients:one', outside)), PROXIES);
     assert.deepEqual(parse('clients:all', outside)[0].kinds, ['all']);
     assert.throws(() => parse('clients:drop', simRuntime), /lacks: client-proxy/);
-    assert.throws(() => clients.plan('one', ['a'], createRandom(1), 'leader'), /leave "@leader" out/);
+    assert.throws(() => clients.plan('one', ['a'], createRandom(1), 'leader'), /remove "@leader"/);
   });
 
   it('should put no proxy in the path of a plan without the fault', async () => {
