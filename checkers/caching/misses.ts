@@ -83,7 +83,7 @@ function sparedGets(history: History, cache: Cache, { sparedMs }: Rule): Spared[
 
 function explain({ value: key, allowed, needless }: Spared, { when }: Rule): Problem {
   const [miss, get] = needless[allowed];
-  const often = `${plural(needless.length, 'time')}, and ${allowed} are allowed`;
+  const often = `${plural(needless.length, 'time')}, and the limit is ${allowed}`;
   return {
     title: `Key ${show(key)} reached the store too often`,
     explanation:

@@ -166,7 +166,7 @@ function reversal({ id, decisions }: Transaction): Violation | undefined {
   const [node, [first, second]] = turned;
   return {
     title: `AC2: ${node} reversed its decision on transaction ${id}`,
-    rule: 'A decision is final.',
+    rule: 'A node must never change its decision to commit or abort.',
     kind: 'decision reversed',
     sentence: `${node} ${DECIDED[first]} transaction ${id}, and later ${DECIDED[second]} it.`,
     blamed: [

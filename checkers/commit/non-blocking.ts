@@ -107,7 +107,7 @@ function explain({ node, ms, until, value, limitMs }: Block): Problem {
     explanation:
       `${node} voted yes on transaction ${value}, and held its locks for ${waited} before it knew the outcome. ` +
       `Participants that stay up must decide within ${limit}, with or without their coordinator.`,
-    mismatch: { expected: `a decision within ${limit}`, got: `one after ${waited}` },
+    mismatch: { expected: `a decision within ${limit}`, got: `a decision after ${waited}` },
     nodes: [node],
     figures: [figureOf(value, node, bar)],
   };
@@ -125,7 +125,7 @@ function uncertainCommits(logs: CheckContext['logs']): Finding {
       title: `Transaction ${value} was committed too early`,
       kind: 'commit while uncertain',
       sentence,
-      explanation: `If the others had crashed, ${node} would have had to block or to abort.`,
+      explanation: `If the other nodes had crashed, ${node} would have had to block or to abort.`,
       nodes: [node],
       figures: [
         figureOf(value, node, { from: { logged: time }, label: 'is still uncertain, and receives "commit"' }),

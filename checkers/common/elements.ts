@@ -66,7 +66,7 @@ export class Element {
 /** Explains an element that a call shows though it cannot be in the object. `noun` is the word for an element. */
 export function unexpected(noun: string, element: Element, words: string = show(element.value)): Problem {
   const { value, unexpectedIn: call, begun, failed } = element;
-  assert(call !== undefined, 'only a call makes an element unexpected');
+  assert(call !== undefined, 'an unexpected element must come from a call');
   const why = element.whyAbsent(returnOf(call)) ?? '';
   const attempt = failed ?? begun;
   const how = failed === undefined ? 'had not begun' : 'failed';
@@ -74,7 +74,7 @@ export function unexpected(noun: string, element: Element, words: string = show(
   return {
     ...blame(`unexpected ${noun.toLowerCase()}`, call, `returned ${words}, but ${reason}`),
     title: `${noun} ${show(value)} was unexpected`,
-    explanation: `The ${call.invoke.f} at operation ${call.invoke.index} shows it, but ${why}.`,
+    explanation: `The ${call.invoke.f} at operation ${call.invoke.index} returned the value, but ${why}.`,
     operations: entriesOf([attempt, call].filter((one) => one !== undefined)),
   };
 }

@@ -97,7 +97,7 @@ function suspectsOf({ certain, possible, failed }: Tally, lastRight: Answered | 
 
 function suspectWords(add: Addition): string {
   const { invoke, completion } = add;
-  const how = completion?.type === 'fail' ? 'failed, so it must not count at all' : 'got no response';
+  const how = completion?.type === 'fail' ? 'failed, so it must have no effect' : 'got no response';
   const course = completion?.type === 'ok' ? `took ${spanWords(lengthOf(add))}` : how;
   return `${operationWords(invoke.f, invoke.value, null)} at operation ${invoke.index} (${course})`;
 }

@@ -81,7 +81,7 @@ export function flawOf(result: Result, submission: Submission, job: SequentialJo
     return {
       kind: 'wrong',
       explanation: `Compared with a sequential run of ${name}, the output ${difference}.`,
-      mismatch: { expected: `the output of a sequential run of ${name}`, got: `one that ${difference}` },
+      mismatch: { expected: `the output of a sequential run of ${name}`, got: `output that ${difference}` },
     };
   if (result.state === 'unknown' || equal(counters, expected.counters)) return undefined;
   const [right, wrong] = [expected.counters, counters].map(canonical);

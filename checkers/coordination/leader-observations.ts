@@ -142,7 +142,7 @@ function overlookedProblem(hold: Hold, call: Call, token: number | null): Sketch
   return {
     title: `An observer of ${election} saw ${seen} while process ${hold.call.invoke.process} led`,
     explanation:
-      `Process ${hold.call.invoke.process} certainly led ${election} with token ${canonical(held)} while ` +
+      `Process ${hold.call.invoke.process} was the leader of ${election} with token ${canonical(held)} while ` +
       `process ${invoke.process} looked for the leader. It saw ${seen}.`,
     operations: entriesOf([hold.call, call]),
     window: [hold.from, lastTimeOf(call)],

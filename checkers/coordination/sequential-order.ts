@@ -64,7 +64,7 @@ function unnumbered(creations: readonly Creation[]): Sketch[] {
         'number of ten digits.',
       operations: entriesOf([call]),
       kind: 'sequential node without a number',
-      ...sketchCalls('The name that was given', [call, `create → ${name}`]),
+      ...sketchCalls('The assigned node name', [call, `create → ${name}`]),
     }));
 }
 
@@ -101,7 +101,7 @@ function orderProblem(earlier: Creation, later: Creation, first: string, then: s
     kind: 'sequential nodes out of order',
     sentence: `Node ${earlier.name} was ${first}, and ${later.name} ${then}, which is out of order.`,
     ...sketchCalls(
-      'The names that were given',
+      'The assigned node names',
       [later.call, `create → ${later.name}`],
       [[earlier.call, `create → ${earlier.name}`]],
     ),

@@ -242,7 +242,7 @@ function listedTwice({ lists }: Directory): Sketch[] {
       .filter(([, { length }]) => length > 1)
       .map(([name]) => ({
         title: `${name} was listed twice`,
-        explanation: `A name belongs to one node, but a list of ${nameOf('directory', invoked)} has ${name} again.`,
+        explanation: `Node names must be unique, but a list of ${nameOf('directory', invoked)} repeats ${name}.`,
         operations: entriesOf([call]),
         kind: 'name listed twice',
         sentence: `${subjectOf(call)} showed "${name}" more than once.`,
@@ -316,10 +316,10 @@ function check(history: History, goneWithinMs: number): Verdict {
   ];
   const details = { sessions: all.length, over, registered, lists, problems: problems.length };
   const outcome =
-    problems.length === 0 ? 'nodes lived as long as their sessions' : `${problems.length} problems`;
+    problems.length === 0 ? 'ephemeral nodes lived as long as their sessions' : `${problems.length} problems`;
   return examinedBy(WORDS, history, judged, {
     valid: problems.length === 0,
-    summary: `${all.length} sessions (${over} known to be over), ${registered} nodes, ${lists} lists: ${outcome}.`,
+    summary: `${all.length} sessions (${over} known to have ended), ${registered} nodes, ${lists} lists: ${outcome}.`,
     problems: reported(problems),
     details,
   });

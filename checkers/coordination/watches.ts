@@ -203,7 +203,7 @@ function unexplained({ calls, made, told }: NodeHistory): Sketch[] {
         ...firstAndLast(open),
       ]),
       kind: 'change that no client made',
-      sentence: `Watches saw more changes than clients can have made. No set returned ${versionOf(first)}.`,
+      sentence: `Watches saw more changes than clients could have made. No "set" returned ${versionOf(first)}.`,
       ...sketchCalls(
         'A change that was not acknowledged',
         labelled(first),

@@ -100,7 +100,7 @@ function lossesIn(
 function duplicated({ value, read }: { readonly value: Json; readonly read: Read }): Problem {
   return {
     title: `Value ${show(value)} was duplicated`,
-    explanation: `The read at operation ${read.invoke.index} shows it more than once.`,
+    explanation: `The read at operation ${read.invoke.index} returned the value more than once.`,
     operations: entriesOf([read]),
     ...blame('duplicated value', read, `returned ${show(value)} more than once`),
     figures: [labelledCalls('A read that repeats a value', [read, callWords(read)])],

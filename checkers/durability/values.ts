@@ -58,13 +58,13 @@ export function examinedWrites(judged: number, unread: readonly Call[]): Examine
 const WRONG: Readonly<Record<Loss, string>> = {
   lost: 'No other write can have replaced the value that is missing.',
   stale: 'That is older than the value that is missing.',
-  resurrected: 'That value had been replaced or deleted.',
+  resurrected: 'The returned value had already been replaced or deleted.',
 };
 
 const WRONG_AMONG_SIBLINGS: typeof WRONG = {
   ...WRONG,
   lost: 'A write replaces only the values that its client had seen, and no surviving write had seen this one.',
-  stale: 'That includes a value which the missing write had replaced.',
+  stale: 'The result includes a value that the missing write had replaced.',
 };
 
 const KINDS: Readonly<Record<Loss, string>> = {

@@ -187,6 +187,6 @@ export function judgeTransactions(recorded: Recorded, options: IsolationOptions)
 function limitOf(remainingMs: number, undecided: readonly Level[]): string {
   if (remainingMs <= 0) return 'the check timed out';
   return undecided.some((level) => level === 'monotonic-view' || level === 'update-serializable')
-    ? 'the likely order of the writes does not prove the level, and other orders were not tried'
+    ? 'the likely order of the writes does not prove the isolation level, and other orders were not tried'
     : 'the search would take too long or too much memory';
 }

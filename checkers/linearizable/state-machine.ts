@@ -234,7 +234,7 @@ export class StateMachine {
 
   #ask(state: number, operationClass: number): number {
     // Every search passes through here. Without these checks, a wrong index would cause a wrong verdict.
-    assert(operationClass < this.#operations.length, 'a step is taken by a known operation');
+    assert(operationClass < this.#operations.length, 'a model step must use a known operation');
     assert(state < this.#states.length, 'a step starts in a state that was reached');
     const operation = this.#operations[operationClass];
     const before = this.#states[state];
@@ -313,7 +313,7 @@ export class StateMachine {
     throw new ModelError(
       `the model ${this.model.name} is not deterministic: in the state ${this.describe(state)} it responded to ` +
         `"${describeOperation(this.model, operation)}" with ${inWords(first)} and then with ${inWords(second)}; ` +
-        'a step that may lead to several states returns all of them, as oneOf([…])',
+        'a step that may lead to several states must return all of them, as oneOf([…])',
     );
   }
 

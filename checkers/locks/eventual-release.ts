@@ -107,7 +107,7 @@ function lostLocks(history: History, streaks: readonly Streak[], withinMs: numbe
     figures: [
       {
         shape: 'lanes',
-        title: 'The wait for the lock',
+        title: 'Waiting for the lock',
         lanes: lanesOf(streak, grants.get(lockOf(streak.calls[0]))),
       },
     ],

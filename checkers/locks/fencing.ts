@@ -140,7 +140,7 @@ function check(history: History): ReturnType<Checker['check']> {
   const outcome =
     wrong === 0
       ? 'tokens increase, and the resource enforces them'
-      : `${tokens.length} tokens out of order, ${accepted.length} writes of an earlier holder`;
+      : `${tokens.length} tokens out of order, ${accepted.length} accepted writes with a stale token`;
   return examinedBy(WORDS, history, grants, {
     valid: wrong === 0,
     summary: `${grants} grants with a token, ${effects} effects: ${outcome}.`,

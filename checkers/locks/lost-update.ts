@@ -115,7 +115,7 @@ function missedProblem(effect: Effect, read: ReadOfResource, drawWrites: DrawWri
     kind: 'missing update',
     sentence: `${subjectOf(read.call)} missed update ${id}, which had finished ${earlierWords(call, read.call)}.`,
     culprit: read.call.invoke.index,
-    mismatch: { expected: `a value with ${id}`, got: 'one without it' },
+    mismatch: { expected: `a value with ${id}`, got: 'a value without it' },
     draw: () =>
       drawWrites({
         title: 'The write, and the read that missed it',
@@ -180,7 +180,7 @@ function check(history: History): Verdict {
     ...repeated(resource),
     ...unexplained(resource),
   ]);
-  const outcome = problems.length === 0 ? 'none was lost' : `${problems.length} problems`;
+  const outcome = problems.length === 0 ? 'no update was lost' : `${problems.length} problems`;
   return examinedBy(WORDS, history, effects, {
     valid: problems.length === 0,
     summary: `${effects} updates took effect: ${outcome}.`,

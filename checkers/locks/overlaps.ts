@@ -148,7 +148,7 @@ export function overlapVerdict(what: string, history: History, { grants, overlap
   const valid = overlaps.length === 0;
   const context = contextOf(valid ? [] : history);
   const outcome = valid
-    ? 'no two processes held one at once'
+    ? 'none was held by two processes at once'
     : `${overlaps.length} began while another process held it`;
   const words: Vocabulary = {
     what: `${what} grants`,

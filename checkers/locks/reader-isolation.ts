@@ -63,7 +63,7 @@ function disturbance(
     title: `A client wrote to ${resource} while process ${invoke.process} held the lock as a reader`,
     explanation:
       `Process ${invoke.process} read version ${before} of ${resource} and, within ${tookMs.toFixed(3)} ms, ` +
-      `version ${after}. Its lease was valid all the time. Writes in between: ${names === '' ? 'unknown' : names}.`,
+      `version ${after}. Its lease was valid throughout. Writes in between: ${names === '' ? 'unknown' : names}.`,
     operations: entriesOf([...new Set(shown.map((effect) => effect.call)), call]),
     window: [invoke.time, completion?.time ?? invoke.time],
     kind: 'write during a read lock',
@@ -92,7 +92,9 @@ function check(history: History): Verdict {
       .map((examination) => disturbance(examination, resources[resource].effects, drawWrites)),
   );
   const outcome =
-    problems.length === 0 ? 'no client wrote during one' : `a client wrote during ${problems.length}`;
+    problems.length === 0
+      ? 'no client wrote while a read lock was held'
+      : `a client wrote during ${problems.length}`;
   return examinedBy(WORDS, history, examinations, {
     valid: problems.length === 0,
     summary: `${examinations} pairs of reads under a read lock: ${outcome}.`,

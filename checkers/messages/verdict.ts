@@ -105,7 +105,7 @@ export function checkerOf<Name extends string, Kind extends string>(
     return withheld(
       `Calls with unknown outcomes could hide the loss of ${formatCount(excusable)} of ` +
         plural(judged + excused, 'message'),
-      'To pass, half of the messages must be accounted for. Use fewer faults, or test with acks (`redeliveryMs`).',
+      'At least half of the messages must be accounted for. Use fewer faults, or test with acks (`redeliveryMs`).',
     );
   };
   return workloadChecker({ name, functions, prefixClosed: true, judge }) as WorkloadChecker & Named<Name>;

@@ -70,7 +70,7 @@ function misplaced({ value: key, balancer, owner, backend, time }: Bound): Probl
     title: `Key ${show(key)} went to ${backend}, and not to ${owner}`,
     kind: 'request passed its owner',
     sentence: `Balancer ${balancer} sent key ${show(key)} to ${backend}, though its owner ${owner} had spare capacity.`,
-    explanation: `According to the log of ${balancer}, one more request would have kept ${owner} within the bound.`,
+    explanation: `According to the log of ${balancer}, one more request would have kept ${owner} within the load cap.`,
     mismatch: { expected: owner, got: backend },
     nodes: [balancer],
     figures: [{ shape: 'lanes', title: `Where ${balancer} sent key ${show(key)}`, lanes }],

@@ -107,7 +107,7 @@ function disagreements([first, ...others]: readonly Placement[]): Problem[] {
     const cause =
       listed(first) === listed(other)
         ? 'Both know the same members, so their rings differ.'
-        : `They know different members: ${listed(first)}, and ${listed(other)}.`;
+        : `The nodes know different members: ${listed(first)}, and ${listed(other)}.`;
     return [
       {
         title: `Different owners in epoch ${first.epoch}: ${nodes}`,

@@ -164,13 +164,13 @@ export const agreement: Checker = {
     const compared = groups
       .flatMap((own) => [...Map.groupBy(own, ({ index }) => index).values()])
       .filter((same) => same.length > 1);
-    const outcome = problems.length === 0 ? 'all agree' : 'there are problems';
+    const outcome = problems.length === 0 ? 'all replicas agree' : 'violations were found';
     const nodes = new Set(notes.map(({ node }) => node)).size;
     // A cluster of one node has no other digests. Its node can only apply slots out of order.
     const judged = Object.keys(logs).length === 1 ? notes.length : compared.flat().length;
     return requireEvidence({
       valid: problems.length === 0,
-      summary: `${nodes} nodes logged ${notes.length} digests, several for ${compared.length} indexes: ${outcome}.`,
+      summary: `${nodes} nodes logged ${notes.length} digests, compared at ${compared.length} indexes: ${outcome}.`,
       problems,
       examined: {
         judged,

@@ -52,7 +52,7 @@ function problemsOf(
   }));
   if (conflict === null || deltaNs === null) return unwritten;
   const [{ value, lastRead: read }, { value: newer, firstToReturn: seen }] = conflict;
-  assert(read !== null && seen !== null, 'only a read is stale, and only a written value replaces another');
+  assert(read !== null && seen !== null, 'a stale result must have a read and a newer write');
   const age = `${show(newer)} had replaced at least ${overWords(inUnits(deltaNs), inUnits(maxNs))} earlier`;
   return [
     {

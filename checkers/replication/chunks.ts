@@ -87,7 +87,7 @@ function explain({ value: id, call, servers }: Acknowledged, needed: number): Pr
     title: `Chunk ${id} has too few replicas`,
     explanation:
       `The ${call.invoke.f} at operation ${call.invoke.index} was acknowledged, and ${where} logged that it has ` +
-      `written these bytes of chunk ${id}. At least ${needed} must, or the loss of one disk loses them.`,
+      `written these bytes of chunk ${id}. At least ${needed} replicas are needed to survive a disk loss.`,
     operations: entriesOf([call]),
     ...blame('missing replica', call, `was acknowledged, though ${where} had written it`),
     mismatch: { expected: `at least ${needed} replicas`, got: String(servers.length) },

@@ -85,7 +85,7 @@ function judge(calls: readonly Call[], lastFault: number): Verdict {
   if (verdict.valid === false || (asked.at(-1)?.completion?.type === 'ok' && replicas > 0)) return verdict;
   const explanation =
     'After the last write and the last fault, no operation "copies" succeeded, and the replicas did not have enough ' +
-    'time to become equal. So nothing is known about them.';
+    'time to converge, so convergence was not tested.';
   return undecided('The replicas were not compared', explanation);
 }
 

@@ -52,7 +52,7 @@ function standstill({ start, window: [from, to] }: ProgressPhase, attempts: numb
   });
   return {
     shape: 'lanes',
-    title: 'Who was connected',
+    title: 'Which nodes were connected',
     lanes: [
       lane(start.alone.join(', '), 'running and connected', 'state'),
       ...(start.kind === null

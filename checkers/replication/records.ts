@@ -164,7 +164,7 @@ function beginning(text: string): string {
 
 function corrupt(line: Element): Problem {
   const { value, unexpectedIn: read } = line;
-  assert(read !== undefined && typeof value === 'string', 'only a read shows an unexpected line');
+  assert(read !== undefined && typeof value === 'string', 'an unexpected line must come from a read');
   const record = beginning(value);
   const append = line.failed ?? line.begun;
   const appends = append === undefined ? [] : [[append, `append ${record}`] as const];
@@ -172,7 +172,7 @@ function corrupt(line: Element): Problem {
     ...unexpected(
       'Record',
       line,
-      `${append === undefined ? 'the corrupt or foreign' : 'the'} record ${record}`,
+      `${append === undefined ? 'the corrupt or unexpected' : 'the'} record ${record}`,
     ),
     figures: [
       labelledCalls('A record that cannot be in the file', ...appends, [read, `read with ${record}`]),

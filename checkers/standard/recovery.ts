@@ -63,7 +63,7 @@ function stillStuck({ time, value: { healed, stuck = [] } }: Marked<Wait>, histo
       `${errorWords(ends)}. ${doubt ?? 'If the system needs more time, raise --recovery-limit.'}`,
     operations: firstAndLast(calls).map(({ invoke }) => invoke.index),
     window: [healed, time] as const,
-    figures: [{ shape: 'lanes', title: 'The wait for the system', lanes } as const],
+    figures: [{ shape: 'lanes', title: 'Waiting for the system to recover', lanes } as const],
   };
   return { valid: doubt === undefined ? false : 'unknown', problem };
 }

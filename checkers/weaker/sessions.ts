@@ -302,7 +302,7 @@ function summaryOf({ valid, why, conflicts, garbage }: Omit<SessionResult, 'summ
     const kept = conflict.guarantees.length === 1 ? 'is violated' : 'cannot hold together';
     parts.push(
       `${conflict.guarantees.join(' and ')} ${kept} on key ${show(conflict.key)}, ` +
-        `as ${circle} before ${end} would follow`,
+        `as that requires the impossible order ${circle} before ${end}`,
     );
   }
   return `Session guarantees: ${parts.join('; ')}.`;

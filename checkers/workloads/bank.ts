@@ -91,7 +91,7 @@ interface Flaw {
 }
 
 function explain(title: string, read: Answered): Problem {
-  const explanation = `The read at operation ${read.invoke.index} shows it.`;
+  const explanation = `The read at operation ${read.invoke.index} returned the invalid balances.`;
   return { title, explanation, operations: entriesOf([read]) };
 }
 

@@ -106,7 +106,7 @@ export class FinalReads {
     return {
       ...missed,
       title: `${name} is missing ${where}`,
-      explanation: `${missed.explanation} It is not lost: ${others}.`,
+      explanation: `${missed.explanation} The element is not lost: ${others}.`,
       ...(nodes.length > 0 && { nodes }),
     };
   }
@@ -125,11 +125,11 @@ export function missedBy(
     proof === element.confirmed ? ['added', `${f} ${value}`] : ['read', `read with ${value}`];
   return {
     explanation:
-      `The ${f} at operation ${index} proved that it was in the set. ` +
+      `The ${f} at operation ${index} proved that the element was in the set. ` +
       `The read at operation ${read.invoke.index} began later and did not return it.`,
     operations: entriesOf([proof, read]),
     ...blame(kind, read, `missed element ${value}, which had been ${known} ${earlierWords(proof, read)}`),
-    mismatch: { expected: `a set with ${value}`, got: 'one without it' },
+    mismatch: { expected: `a set with ${value}`, got: 'a set without it' },
     figures: [labelledCalls(`Element ${value}`, [proof, label], [read, `read without ${value}`])],
   };
 }

@@ -316,7 +316,7 @@ function dropped({ value, log, send, end }: Dropped): Problem {
   return {
     title: `Message ${show(value)} of log ${show(log.name)} was lost`,
     explanation:
-      `Its send at operation ${send.invoke.index} succeeded. After the nodes had time to converge, the log was ` +
+      `The send at operation ${send.invoke.index} succeeded. After the nodes had time to converge, the log was ` +
       `polled to its end (operation ${end.invoke.index}), and no final poll returned the message.`,
     operations: entriesOf([send, end]),
     ...blame('lost message', end, `reached the end of log ${show(log.name)} without ${message}`),

@@ -49,7 +49,7 @@ function withFinalReads(checker: Checker, empty: Json): Checker {
         return undecided(
           'The history has no final reads',
           `Final reads follow the last add and a pause of ${PAUSE_SECONDS} s or more. Let the test run to its end, ` +
-            'and check a file with times, such as history.edn.',
+            'and check a file with timestamps, such as history.edn.',
         );
       }
       return verdict.valid === true && !marked.some(({ type, f }) => type === 'ok' && ADDS.includes(f))

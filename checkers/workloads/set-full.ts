@@ -98,7 +98,7 @@ export class Member extends Element {
 
 function late(member: Member, latestFirst: readonly Answered[]): Problem {
   const gap = member.gap(latestFirst);
-  assert(gap !== undefined, 'an element is overdue only in a read');
+  assert(gap !== undefined, 'an overdue element must have a read that missed it');
   const missed = missedBy(gap.read, member, gap.proof, 'stale read');
   return {
     ...missed,
@@ -110,7 +110,7 @@ function late(member: Member, latestFirst: readonly Answered[]): Problem {
 }
 
 function duplicated({ value, doubled }: Member): Problem {
-  assert(doubled !== undefined, 'only a read shows an element twice');
+  assert(doubled !== undefined, 'a duplicated element must come from a read');
   return {
     title: `Element ${show(value)} was duplicated`,
     explanation: `The read at operation ${doubled.invoke.index} shows it more than once. A set has no duplicates.`,

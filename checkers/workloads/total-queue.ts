@@ -112,12 +112,12 @@ function takenUnseen(calls: readonly Call[]): number {
 function lost({ value, confirmed }: Message, empty: Call | undefined): Problem {
   assert(
     confirmed !== undefined && empty !== undefined,
-    'an element is due between its enqueue and an empty queue',
+    'a lost element must have an enqueue and a later call that found the queue empty',
   );
   return {
     title: `Element ${show(value)} was lost`,
     explanation:
-      `Its enqueue at operation ${confirmed.invoke.index} succeeded, and it was never dequeued, ` +
+      `The enqueue at operation ${confirmed.invoke.index} succeeded, but the element was never dequeued, ` +
       'though a client found the queue empty afterwards.',
     operations: entriesOf([confirmed, empty]),
     ...blame(
@@ -129,7 +129,7 @@ function lost({ value, confirmed }: Message, empty: Call | undefined): Problem {
 }
 
 function duplicated({ value, surplus, begun, begunCount }: Message): Problem {
-  assert(surplus !== undefined, 'only a call takes out one too many');
+  assert(surplus !== undefined, 'a duplicated element must come from a dequeue');
   const { f, index } = surplus.invoke;
   return {
     title: `Element ${show(value)} was duplicated`,
@@ -179,7 +179,7 @@ function judge(calls: readonly Call[], { atLeastOnce = false }: TotalQueueOption
   const why =
     due.length > 0
       ? `Dequeues with unknown outcomes (${unseen}) may have removed the missing elements.`
-      : 'The queue was not found empty afterwards, so they may still be in it. End the test with a drain.';
+      : 'The missing elements may still be queued: no later call found the queue empty. End the test with a drain.';
   return { ...undecided(`${plural(missing, 'element')} did not come out`, why, counts), examined };
 }
 

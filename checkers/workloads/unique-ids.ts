@@ -27,7 +27,7 @@ function duplicated({ value, calls }: Repeated): Problem {
   const places = named.map(({ completion }) => completion?.index).join(', ');
   return {
     title: `Id ${show(value)} was generated ${calls.length} times`,
-    explanation: `Operations that returned it: ${places}${calls.length > named.length ? ', …' : ''}.`,
+    explanation: `Operations that returned this id: ${places}${calls.length > named.length ? ', …' : ''}.`,
     operations: entriesOf(named),
     ...blame('duplicated id', calls[1], `returned the id ${show(value)}, which another call got as well`),
   };

@@ -78,7 +78,7 @@ function judge(
   );
   if (verdict.valid === false) return verdict;
   if (missing > 0) {
-    const why = `The services have forgotten ${plural(missing, 'effect')} that their logs do not have.`;
+    const why = `The services dropped ${plural(missing, 'effect')} from their ledgers that the logs also lack.`;
     return undecided(
       'The ledgers are incomplete',
       `${why} Check the run's directory, which has the nodes' logs.`,

@@ -100,7 +100,7 @@ function repetition(saga: Saga, transaction: Transaction): Flaw | undefined {
   const [done, undone] = ['done', 'undone'].map((kind) => effects.filter((effect) => effect.kind === kind));
   const flaw = (wrong: readonly Effect[], words: string): Flaw => ({
     kind: 'with a repeated effect',
-    text: `Its step ${named(transaction)} ${words}. A request that is sent again must have no effect.`,
+    text: `Saga step ${named(transaction)} ${words}. A request that is sent again must have no effect.`,
     clause: `"${transaction.step}" ${words}`,
     wrong,
   });
@@ -117,7 +117,7 @@ function compensatedPivot(saga: Saga, all: readonly Transaction[]): Flaw | undef
   if (undone === undefined) return undefined;
   return {
     kind: 'with a compensated pivot',
-    text: `Its pivot ${named(undone)} was done and then compensated. After its pivot, a saga can only go forward.`,
+    text: `The saga's pivot ${named(undone)} was done and then compensated. A pivot step must never be undone.`,
     clause: `"${undone.step}" was done and then compensated`,
     wrong: [undone],
   };
@@ -144,8 +144,8 @@ function halves(saga: Saga): Flaw {
   if (missing.length === 0) {
     return {
       kind: 'half done',
-      text: `At the end, ${listed(done)} were done, though some are alternatives to others.`,
-      clause: 'steps stayed done that are alternatives to each other',
+      text: `At the end, ${listed(done)} were done, though some of these steps are mutually exclusive.`,
+      clause: 'mutually exclusive steps stayed done',
       wrong: done.flatMap((transaction) => effectsOf(saga, transaction)),
     };
   }
@@ -199,7 +199,8 @@ export const PARTICIPLES = { done: 'done', undone: 'compensated' };
 
 function outOfTurn(saga: Saga, effect: Effect, other: Plan, wanted: Effect['kind']): Flaw {
   const { kind, step, clock } = effect;
-  const rule = kind === 'done' ? 'The plan has the other order.' : 'Compensations must run in reverse order.';
+  const rule =
+    kind === 'done' ? 'The plan requires the opposite order.' : 'Compensations must run in reverse order.';
   const others = transactionsOf(other);
   const overtaken = others
     .flatMap((transaction) => effectsOf(saga, transaction))
@@ -210,7 +211,7 @@ function outOfTurn(saga: Saga, effect: Effect, other: Plan, wanted: Effect['kind
     overtaken === undefined ? `was ${PARTICIPLES[kind]} out of turn` : before(`"${overtaken.step}"`);
   return {
     kind: 'in a wrong order',
-    text: `Its step ${named(effect)} ${before(listed(others))}. ${rule}`,
+    text: `Saga step ${named(effect)} ${before(listed(others))}. ${rule}`,
     clause: `"${step}" ${when}`,
     wrong: overtaken === undefined ? [effect] : [effect, overtaken],
   };
@@ -219,7 +220,7 @@ function outOfTurn(saga: Saga, effect: Effect, other: Plan, wanted: Effect['kind
 function misreport(saga: Saga, state: State): Flaw | undefined {
   const flaw = (call: Call, told: string, truth: string, fully = truth): Flaw => ({
     kind: 'reported wrongly',
-    text: `Its client was told that ${told}, but ${fully}.`,
+    text: `The saga's client was told that ${told}, but ${fully}.`,
     clause: `its client was told that ${told}, but ${truth}`,
     wrong: [],
     call,

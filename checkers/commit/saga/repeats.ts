@@ -104,7 +104,7 @@ function clash(saga: Saga, others: readonly Saga[]): Flaw | undefined {
       : 'one node ran two plans with its id';
     return {
       kind: 'with a repeated effect',
-      text: `Its id must name one saga, but ${clause}.`,
+      text: `A saga's id must be unique, but ${clause}.`,
       clause,
       wrong: [own, rival],
     };

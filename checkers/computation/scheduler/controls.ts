@@ -67,7 +67,7 @@ type Judge = (decision: Decided) => string | false;
 const PROMISES = {
   'job-cancel': 'A cancelled job must end at once, and have no effect.',
   'job-retry': 'A dead-lettered job must run again if and only if it is requeued.',
-  'job-schedules': 'A schedule must create jobs only, and always, while it is active.',
+  'job-schedules': 'A schedule must create every due job while it is active, and none at other times.',
   'job-copies': 'A delayed duplicate of a request must change nothing.',
   'job-ids': 'A request that reuses an id with different fields must be rejected.',
 };
@@ -145,7 +145,9 @@ export const jobRetry = controlChecker(
       const canRun = job.spec.after.every((other) =>
         ['open', 'done'].includes(phaseAt(moment.index, byId.get(other))),
       );
-      return canRun && phaseAt(moment.index, job) === 'dead' && 'the job was a dead letter that could run';
+      return (
+        canRun && phaseAt(moment.index, job) === 'dead' && 'the job was dead-lettered and could be requeued'
+      );
     },
 );
 
@@ -208,7 +210,7 @@ export const jobCopies = controlChecker('job-copies', ['resend'], ({ jobs }, cha
       ?.some(
         ({ started, ended }) => started.index < moment.index && (ended?.index ?? Infinity) > moment.index,
       );
-    return accepted && isHeld !== true && 'the attempt of that token had ended';
+    return accepted && isHeld !== true && 'the job attempt with that token had already ended';
   };
 });
 

@@ -27,7 +27,7 @@ function* compare<Part extends keyof Inspected, Kept extends Job | Schedule>(
       .filter((record) => (forgottenAt.get(record) ?? Infinity) > index);
     const [told, kept] = views(read.result[part], held, index);
     if (equal(told, kept)) continue;
-    const explanation = `A client read ${canonical(told)}, but the records give ${canonical(kept)}.`;
+    const explanation = `A client read ${canonical(told)}, but the queue's job records show ${canonical(kept)}.`;
     yield flaw('wrongly listed', part, explanation, { calls: [read.call], at: [read.call] });
   }
 }

@@ -46,7 +46,7 @@ export const jobDependencies = queueChecker({
           yield flaw(
             'stranded',
             id,
-            `Its dependency ${quoted(other)} died or was cancelled, but the job kept waiting.`,
+            `Dependency ${quoted(other)} was dead-lettered or cancelled, but the job kept waiting.`,
             both,
           );
         }

@@ -34,7 +34,7 @@ function* unkept(evidence: Evidence): Generator<Flaw> {
         yield flaw('lost', id, 'The job was accepted, but is missing from the final audit.');
     for (const { id, spec, submitted, state } of byRequest.get(call) ?? []) {
       if (call.invoke.f === 'run' && state !== 'done')
-        yield flaw('changed', id, `A client saw the job done, but the audit has it as ${state}.`);
+        yield flaw('changed', id, `A client saw the job finish, but the final audit lists it as ${state}.`);
       if (!ids.has(id) && submitted.index <= horizon.index)
         yield flaw('invented', id, 'The schedule has no such occurrence up to the time of the audit.', {
           at: [submitted],
@@ -45,7 +45,7 @@ function* unkept(evidence: Evidence): Generator<Flaw> {
           yield flaw(
             'changed',
             id,
-            `Its "${field}" was ${canonical(asked)}, but the audit has ${canonical(kept)}.`,
+            `The job's "${field}" was submitted as ${canonical(asked)}, but the audit has ${canonical(kept)}.`,
           );
       }
     }
@@ -71,7 +71,7 @@ function* dropped(evidence: Evidence): Generator<Flaw> {
       yield flaw('lost', id, `The queue forgot the job while it was ${job.state}.`);
     const last = attempts.at(-1);
     if (last?.state === 'running' && last.renewedAt + spec.visibilityMs <= horizon.time) {
-      const silence = `Attempt ${last.attempt} was silent for ${horizon.time - last.renewedAt} ms`;
+      const silence = `Attempt ${last.attempt} sent no heartbeat for ${horizon.time - last.renewedAt} ms`;
       yield flaw(
         'lost',
         id,
@@ -97,9 +97,14 @@ function* wrongDeaths(job: Job, byId: Evidence['byId']): Generator<Flaw> {
     const usage = `${spent} of its ${spec.attemptsMax} attempts failed or expired`;
     if (died !== null && spent < spec.attemptsMax) {
       if (!failures.some(({ from, until }) => from <= died.index && died.index <= until))
-        yield flaw('lost', id, `The job died, but only ${usage}, and no dependency was dead or cancelled.`, {
-          at: [died],
-        });
+        yield flaw(
+          'lost',
+          id,
+          `The job was dead-lettered, but only ${usage}, and no dependency was dead or cancelled.`,
+          {
+            at: [died],
+          },
+        );
     }
     if (attempts.length > spec.attemptsMax || (died === null && spent === spec.attemptsMax))
       yield flaw('past the last attempt', id, `The job did not become a dead letter in time: ${usage}.`, {
@@ -170,7 +175,7 @@ function* wrongEffect(
       yield flaw(
         'not fenced',
         id,
-        `Attempt ${attempt} of ${attempts.length} committed; the job names ${String(committed)}.`,
+        `Attempt ${attempt} of ${attempts.length} committed, and the job records ${String(committed)} as committed.`,
         { wrong: [attempt] },
       );
     const submission = requestOf(id, evidence)?.invoke.value as Submission | undefined;

@@ -29,7 +29,7 @@ function* early(job: Job): Generator<Flaw> {
       yield flaw(
         'cut short',
         id,
-        `Attempt ${attempt} expired after ${silentMs} of its ${spec.visibilityMs} ms.`,
+        `Attempt ${attempt} expired after ${silentMs} ms, before its timeout of ${spec.visibilityMs} ms.`,
         { wrong: [attempt], at: [ended] },
       );
     }
@@ -99,7 +99,7 @@ export const queueClock = queueChecker({
     if (movedMs <= TOLERANCE_MS) return;
     const explanation =
       `Between these operations, the queue's clock gained or lost at least ${movedMs} ms. ` +
-      'Jobs can be early or late by as much.';
+      'Jobs can be early or late by the same amount.';
     const calls = [atLeast.call, atMost.call];
     yield flaw('shifted', 'clock', explanation, {
       calls,

@@ -177,7 +177,7 @@ function withoutContradictions(
     findings.add('cyclic-versions', ['read-uncommitted'], writers.slice(0, SHOWN_MAX), () => {
       const values = [...component.subarray(0, SHOWN_MAX)].map((version) => show(versions.valueOf(version)));
       const name = nameOfKey(keys.at(keyOf[component[0]]));
-      return `by the assumptions, each of the values ${values.join(', ')} of ${name} came before the others`;
+      return `in the assumed order, each of the values ${values.join(', ')} of ${name} came before the others`;
     });
   }
   return pairs.filter(([earlier, later]) => !contradictory.has(earlier) || !contradictory.has(later));

@@ -113,7 +113,7 @@ export class ReadFindings {
     this.#unreturned.add(key);
     const { invoked, doubts } = this.#transactions;
     doubts.push(
-      `several versions of ${this.#name(key)} explain why operation ${invoked.at(reader)} did not find it`,
+      `several versions of ${this.#name(key)} could explain why operation ${invoked.at(reader)} did not find it`,
     );
   }
 

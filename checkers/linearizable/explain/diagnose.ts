@@ -182,7 +182,7 @@ class Rules {
       kind,
       subject: this.#subject,
       predicate: `missed ${elementWords(element)}, ${by} ${this.#earlier(witness)}`,
-      mismatch: { expected: `a result with ${elementWords(element)}`, got: 'one without it' },
+      mismatch: { expected: `a result with ${elementWords(element)}`, got: 'a result without it' },
       witness,
       inForce: `has ${elementWords(element)}`,
     };

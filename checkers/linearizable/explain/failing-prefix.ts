@@ -45,7 +45,7 @@ export function shortestFailingPrefix(
   decide: (prefix: Calls, verdictOnly: boolean) => Found | undefined,
 ): FailingPrefix {
   const returns = orderBy(calls.columns.returned).subarray(0, calls.completed);
-  assert(returns.length > 0, 'a history that fails has a completed call');
+  assert(returns.length > 0, 'a failing history must have a completed call');
   const contradictions: Contradiction[] = [];
   const suspects: number[] = [];
   const learn = (found: Found): void => {

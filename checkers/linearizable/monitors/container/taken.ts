@@ -38,7 +38,9 @@ export function searchTaken(
   const fits = search.run();
   if (fits !== undefined) return { fits };
   if (search.isExhausted)
-    return { undecided: 'it depends on which elements were taken by removals with unknown outcomes' };
+    return {
+      undecided: 'the verdict depends on which elements were taken by removals with unknown outcomes',
+    };
   return { core: coreOf(contents, known, search.found), contradicts };
 }
 

@@ -23,7 +23,7 @@ export function attemptRegister(steps: Steps): MonitorVerdict {
   while (attempt.missing > 0) {
     if (attempt.move()) continue;
     const stuck = steps.calls.columns.returned.indexOf(attempt.furthest);
-    return refuteStale(steps, stuck) ?? inapplicable('no order was found quickly');
+    return refuteStale(steps, stuck) ?? inapplicable('the quick search found no valid operation order');
   }
   return { valid: true, order: () => [...attempt.order] };
 }

@@ -36,7 +36,7 @@ export function contradictUnwritten(blocks: Blocks, value: number): MonitorVerdi
 /** Two swaps found the same value, though it was produced once: `second` and an earlier one. */
 export function contradictTwice(blocks: Blocks, second: number): MonitorVerdict {
   const { steps, periods, following } = blocks;
-  assert(following !== undefined, 'a history with swaps has chains of periods');
+  assert(following !== undefined, 'a compare-and-set history must have chains of values');
   const value = steps.value[second];
   const evidence = new Evidence(blocks);
   evidence.addChain(chainUpTo(blocks, value), value, value);

@@ -36,7 +36,9 @@ export function registerAttempt(names: RegisterFunctions, lengthMin = ATTEMPTED_
   return {
     name: 'register-attempt',
     check: (calls, initial) =>
-      calls.length < lengthMin ? inapplicable('the history is short') : check(calls, initial),
+      calls.length < lengthMin
+        ? inapplicable('the history is short enough for the general search')
+        : check(calls, initial),
   };
 }
 

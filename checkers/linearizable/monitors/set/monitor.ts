@@ -35,7 +35,8 @@ class SetCheck {
       if (kind === undefined) {
         return inapplicable(`${this.#name(call)} is not about a single element`);
       }
-      if (argument[call] !== argument[0]) return inapplicable('there are several elements');
+      if (argument[call] !== argument[0])
+        return inapplicable('the operations involve more than one set element');
       required[call] = this.#calls.hasCrashed(call) ? 0 : 1;
       if (kind !== 'contains') {
         writes[call] = 1;
