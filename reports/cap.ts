@@ -277,6 +277,6 @@ function openLines(report: CapReport, room: number): string[] {
         ...labelled(label, wrap(`${target}, ${familyWords(cell)}: ${cell.finding ?? ''}`, room, 2)),
         ...labelled('Repeat', cell.repeat === undefined ? [] : wrapCommand(cell.repeat, room)),
       ]),
-    ...labelled('', more > 0 ? [`… and ${plural(more, 'cell')} more, on the page`] : []),
+    ...labelled('', more > 0 ? [`… and ${plural(more, 'more cell')} in the HTML report`] : []),
   ];
 }

@@ -101,7 +101,7 @@ function neededSentence(
   if (noun !== undefined && confirmed)
     return `The failure needs the ${noun} of ${formatList(nodes.toSorted())} at ${secondsWords(start)}${when}.`;
   const what =
-    family === PROGRESS ? 'the test of progress' : family === 'partition' ? 'a partition' : 'a fault';
+    family === PROGRESS ? 'the progress check' : family === 'partition' ? 'a partition' : 'a fault';
   const clause = faultClause(fault, concerned).replace(/^The /, 'the ');
   return `The failure needs ${what} ${spanOf(fault)}: ${clause}${when}${doubtWords(fault)}.`;
 }

@@ -94,5 +94,5 @@ function drawn(calls: readonly Call[], culprit: Call | undefined): Figure[] {
   const title =
     few.length < calls.length ? `${few.length} of the ${calls.length} operations` : 'The operations';
   const lanes = processLanes(few, (call) => callMark(call, call === culprit));
-  return [{ shape: 'lanes', title: `${title} that show it`, lanes }];
+  return [{ shape: 'lanes', title: `${title} that show the problem`, lanes }];
 }

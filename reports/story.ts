@@ -247,7 +247,7 @@ function describeReplays({ replays }: RunResults): Reason {
   if (replays === undefined) return { holds: 'unknown', words: 'The run has not been replayed.' };
   const { runs, same } = replays;
   if (runs > 1) return { holds: same > 0, words: `${same} of ${runs} replays gave the same result.` };
-  return { holds: same > 0, words: `A replay gave ${same > 0 ? 'the same' : 'another'} result.` };
+  return { holds: same > 0, words: `A replay gave ${same > 0 ? 'the same' : 'a different'} result.` };
 }
 
 /** One command that repeats the run from a checkout, and what may keep it from giving the same result. */

@@ -30,11 +30,11 @@ export function verdictWords(valid: Validity): VerdictWords {
     case false:
       return {
         word: 'FAIL',
-        meaning: 'The system did something that a correct one never does.',
+        meaning: 'The system under test behaved incorrectly.',
         exitCode: 1,
       };
     case 'unknown':
-      return { word: 'UNKNOWN', meaning: 'This run proves nothing. It is not a pass.', exitCode: 2 };
+      return { word: 'UNKNOWN', meaning: 'This run is inconclusive. It is not a pass.', exitCode: 2 };
   }
 }
 

@@ -90,7 +90,7 @@ class Rivals extends RepeatingFault<RivalPlan> {
     // A busy machine takes long to start a node. If other faults are the cause, there is no point in waiting.
     if (!isEarly && !(await isHindered())) await loop.waitUntil(PATIENCE_MS, hasBegun);
     if (loop.failure !== undefined) return loop.failure;
-    const evidence = 'no leader was cut off while it changed the members';
+    const evidence = 'the fault never isolated a leader during a membership change';
     if (!hasBegun() && ((await isHindered()) || ledger.cluster.hasBadNetwork === true))
       return maskedBecause(evidence);
     return this.#seen ?? { confirmed: false, evidence };

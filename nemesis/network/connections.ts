@@ -244,7 +244,7 @@ const METHODS: Readonly<Record<string, Method>> = {
     words: 'forgotten by the receivers, again and again',
     needs: 'half-open',
     waitsMs: [1000, 3000],
-    make: breakRepeatedly('forget', 'fell silent for their sender', ['silent']),
+    make: breakRepeatedly('forget', 'stopped responding to their sender', ['silent']),
   },
   'slow-close': {
     words: 'closed slowly',
@@ -285,7 +285,7 @@ const METHODS: Readonly<Record<string, Method>> = {
             [lost, known] = [counts.filter(isLost).length, counts.length];
             return lost === known;
           });
-          const evidence = `${lost} of ${known} senders did not find their peer`;
+          const evidence = `${lost} of ${known} senders could not resolve their peer's host name`;
           return known === 0 ? maskedBecause(evidence) : { confirmed: lost === known, evidence };
         },
         async heal() {
@@ -305,7 +305,7 @@ export const connections = defineNodeFamily({
   summary:
     'disrupts the connections between nodes: resets, half-open connections, slow closes, or failed host name lookups',
   kinds: {
-    reset: 'resets the connections repeatedly',
+    reset: 'repeatedly resets the connections between nodes',
     'half-open': 'repeatedly drops the connections at the receiver, while the sender keeps using them',
     'slow-close': 'closes the connections, but the other end is not notified for several seconds',
     names: 'closes the connections and makes host name lookups fail, so nodes cannot reconnect',

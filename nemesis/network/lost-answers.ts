@@ -42,7 +42,8 @@ function confirmationOf({ kind }: ClientTrouble, { requests, struck, obstacle }:
 /** Returns a sentence if the cluster has no proxies for clients. */
 export function byProxies(asked: ClientTrouble, { cluster }: FaultLedger): Fault | string {
   const { entries = [], troubles } = cluster.system ?? {};
-  if (troubles === undefined) return 'the clients of this cluster go through no proxy';
+  if (troubles === undefined)
+    return 'this fault needs a proxy between clients and nodes, and this cluster has none';
   // Clients may enter a stack by a service that is no node, and so cannot be aimed at.
   const fronts = entries.filter((entry) => !cluster.nodes.includes(entry));
   const trouble = { ...asked, nodes: [...asked.nodes, ...fronts] };

@@ -190,9 +190,9 @@ async function confirmNearer(
   const whole = each.filter((counts) => counts !== undefined && isWhole(counts));
   const { sent, heard, copies, onTime } = addPings(whole.length > 0 ? whole : each);
   const seen = { lost: 1 - heard / sent, doubled: copies / heard - 1, late: 1 - onTime / copies };
-  const evidence = `of ${sent} pings ${sent - heard} lost, ${copies - heard} heard twice, ${copies - onTime} late`;
+  const evidence = `of ${sent} pings, ${sent - heard} lost, ${copies - heard} duplicated, ${copies - onTime} late`;
   if (sent === 0) return maskedBecause(`${evidence}: no node responded`);
-  if (whole.length === 0) return maskedBecause(`${evidence}: the loss has a different cause`);
+  if (whole.length === 0) return maskedBecause(`${evidence}: this fault does not explain the lost pings`);
   // If every message is late already, lateness tells us nothing.
   const parts = significantWith(sent / open.length);
   if (parts.length === 0) return maskedBecause(`${evidence}: the same result is likely without the fault`);
@@ -205,7 +205,7 @@ async function confirmNearer(
     return way > WAY_LEAST && Math.abs(seen[part] - expected[part]) < 2 * DEVIATIONS * deviation;
   };
   if (!parts.every((part) => isNearer(part) || isInBetween(part))) return { confirmed: false, evidence };
-  if (!parts.every(isNearer)) return maskedBecause(`${evidence}: too few to tell`);
+  if (!parts.every(isNearer)) return maskedBecause(`${evidence}: too few pings to confirm the fault`);
   const isBeyond = (part: keyof Shares): boolean => seen[part] > (1 + expected[part]) / 2 + CHANCE;
   const isReal = ledger.cluster.inspect === undefined;
   if (isReal && bursts > 1 && parts.includes('late') && isBeyond('late'))

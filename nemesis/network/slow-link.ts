@@ -44,7 +44,7 @@ async function confirmSlow(
     early = await Promise.all(probed.map((link) => probeEarly(link, delayMs, ledger)));
   const silent = count(early, 'silent');
   const late = count(await probeLinks(ledger.cluster, probed, IN_TIME_MS, PINGS), 'heard');
-  const evidence = `${silent} of ${probed.length} links silent for ${TOO_EARLY_MS} ms, ${late} heard later`;
+  const evidence = `${silent} of ${probed.length} links silent for ${TOO_EARLY_MS} ms, ${late} delivered a ping later`;
   if (count(early, 'heard') > 0) return { confirmed: false, evidence };
   // A node that does not answer tells us nothing about its links, and neither does a ping that never arrives.
   return silent > 0 && late > 0 ? { confirmed: true, evidence } : maskedBecause(evidence);

@@ -57,10 +57,10 @@ async function confirmLateness(
       return maskedBecause(`${evidence}other faults block all links that this fault affects`);
     const { sent, heard, late } = await countLate(open, rate, ledger);
     const percent = heard === 0 ? 'none' : `${Math.round(100 * late)}%`;
-    const counts = `of ${sent} long pings ${sent - heard} lost, ${percent} of the others late`;
+    const counts = `of ${sent} large pings, ${sent - heard} lost, ${percent} of the others late`;
     // A connection that breaks loses its queue, and with it just the pings that would have been late.
     if (heard > 0 && !isRight(late) && isRight(1 - (heard * (1 - late)) / sent))
-      return maskedBecause(`${counts}: the loss has a different cause`);
+      return maskedBecause(`${counts}: this fault does not explain the lost pings`);
     if (heard > 0) return { confirmed: isRight(late), evidence: counts };
     evidence = `${counts}: `;
     if ((await observableLinks(open, ledger)).length === 0)

@@ -159,7 +159,12 @@ export class CrashChain extends RepeatingFault<ChainPlan> {
   protected async confirm(): Promise<Confirmation> {
     const hasStruck = (): Promise<boolean> => Promise.resolve(this.#crashes + this.#survivors > 0);
     await eventually(this.ledger.cluster.time, FIRST_MS, hasStruck);
-    return this.#seen() ?? { confirmed: false, evidence: `no node died within ${FIRST_MS} ms` };
+    return (
+      this.#seen() ?? {
+        confirmed: false,
+        evidence: `the fault did not trigger a crash within ${FIRST_MS} ms`,
+      }
+    );
   }
 
   /** Ends the waiting, and reports what has happened. */
@@ -240,7 +245,7 @@ export class CrashChain extends RepeatingFault<ChainPlan> {
   #recordCrash(text: string, isSeen: boolean): void {
     if (isSeen) this.#crashes++;
     else this.#survivors++;
-    this.#log.push(isSeen ? text : `no probe saw that ${text}`);
+    this.#log.push(isSeen ? text : `no probe confirmed that ${text}`);
   }
 
   /** Waits until the time is up, the bell rings or the fault is over. */

@@ -69,7 +69,9 @@ function crashes(
     return (await passed(node)) - (before.get(node) ?? Infinity) >= passes ? false : undefined;
   };
   const confirm = async (withinMs: number, when: string): Promise<Confirmation> => {
-    const { masked, ...seen } = await confirmEach(nodes, 'died there', (node) => hasDied(node, withinMs));
+    const { masked, ...seen } = await confirmEach(nodes, 'crashed at the crash point', (node) =>
+      hasDied(node, withinMs),
+    );
     if (masked !== true) return seen;
     return { ...seen, masked, evidence: `none of ${nodes.length} nodes reached the crash point ${when}` };
   };

@@ -18,15 +18,15 @@ const SEEN = z.object({ body: z.object({ isLost: z.boolean(), hadFiles: z.boolea
 
 async function confirmLoss(node: NodeId, cluster: Cluster): Promise<Confirmation> {
   const seen = SEEN.safeParse(await cluster.call(node, '_/power', {}, ANSWER_MS)).data?.body;
-  if (seen === undefined) return { confirmed: false, evidence: `no probe saw the disk of ${node}` };
+  if (seen === undefined) return { confirmed: false, evidence: `no probe could inspect the disk of ${node}` };
   if (!seen.hadFiles)
     return maskedBecause(`${node} had no file in its data directory, so it could lose nothing`);
-  if (!seen.isLost) return maskedBecause(`the kernel flushed the disk of ${node} during the cut`);
+  if (!seen.isLost) return maskedBecause(`the kernel flushed the disk of ${node} during the power failure`);
   return { confirmed: true, evidence: `${node} lost an unsynced write and kept a synced one` };
 }
 
 async function confirmLosses(died: readonly NodeId[], cluster: Cluster): Promise<Confirmation> {
-  if (died.length === 0) return maskedBecause('all were down before the cut');
+  if (died.length === 0) return maskedBecause('the nodes were already down before the power failure');
   return joint(await Promise.all(died.toSorted().map((node) => confirmLoss(node, cluster))));
 }
 

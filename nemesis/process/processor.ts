@@ -61,7 +61,7 @@ export const processor = defineNodeFamily({
       nodes,
       inject: () => ledger.impose(condition),
       confirm: () =>
-        confirmEach(nodes, 'slower at computing', (node) => {
+        confirmEach(nodes, 'slowed by the CPU limit', (node) => {
           const all = effectOf('processors', node, ledger.conditions());
           const isSlower = (): Promise<Observation> => isStretched(node, all, cluster);
           return observationOf(
@@ -73,7 +73,7 @@ export const processor = defineNodeFamily({
         }),
       async heal() {
         await ledger.lift(condition);
-        return confirmHealed(nodes, 'as quick at computing as before', ledger, (node) => {
+        return confirmHealed(nodes, 'back at normal CPU speed', ledger, (node) => {
           const left = effectOf('processors', node, ledger.conditions());
           const isFree = async (): Promise<boolean> =>
             (await isStretched(node, left * share, cluster)) === false;

@@ -131,7 +131,7 @@ export const flappingLink = defineScenario({
   draw: (nodes, random) => ({ pair: random.shuffle(nodes).slice(0, 2), beats: drawBeats(random) }),
 
   begin({ pair, beats }, ledger) {
-    if (pair.length < 2) return Promise.resolve('one node has no link');
+    if (pair.length < 2) return Promise.resolve('this fault needs at least two nodes');
     const [one, other] = pair;
     const links = [
       { from: one, to: other },

@@ -116,7 +116,7 @@ function whileRunning({ nodes, flips, ledger }: Struck): Fault {
     },
     // A node that cannot open its files, or has deleted them, cannot confirm.
     confirm: () =>
-      confirmStruck({ nodes, flips, ledger }, 'read a byte that is not what they wrote', (node) =>
+      confirmStruck({ nodes, flips, ledger }, 'read corrupt data from their disk', (node) =>
         flips.untilSeenBy(node),
       ),
     async heal() {
@@ -158,7 +158,7 @@ function whileDown({ nodes, flips, ledger }: Struck): Fault {
       const restored = await confirmRestored({ nodes, flips, ledger });
       const how =
         refused.size === 0
-          ? 'all started from the corrupt data'
+          ? 'all affected nodes started despite the corrupt data'
           : `${nodes.filter((node) => refused.has(node)).join(' ')} refused to start from the corrupt data`;
       return { ...restored, evidence: `${restored.evidence}; ${how}` };
     },
@@ -180,7 +180,7 @@ function confirmStruck(
 function confirmRestored({ nodes, flips, ledger }: Struck): Promise<Confirmation> {
   return confirmHealed(
     nodes,
-    'responding, with their bits restored',
+    'responding, with their files restored',
     ledger,
     async (node) =>
       (await probeHealth(ledger.cluster, node, ANSWER_MS)) && (await flips.isSeenBy(node)) !== true,

@@ -71,7 +71,7 @@ export async function restartOnDamage(node: NodeId, cluster: FullCluster): Promi
   const hasFailed = async (): Promise<boolean> =>
     !(await probeHealth(cluster, node, ANSWER_MS)) && (await cluster.state(node)) !== 'paused';
   if (await eventually(cluster.time, REFUSAL_MS, hasFailed))
-    throw new HarnessError(`${node} did not keep running on its damaged files`);
+    throw new HarnessError(`${node} did not keep running with its corrupt files`);
 }
 
 function spoil(
@@ -135,7 +135,7 @@ function spoil(
       );
       const how =
         refused.size === 0
-          ? 'all started from the corrupt data'
+          ? 'all affected nodes started despite the corrupt data'
           : `${[...refused].sort().join(' ')} refused to start from the corrupt data`;
       return { ...healed, evidence: `${healed.evidence}; ${how}` };
     },

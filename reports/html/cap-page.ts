@@ -201,12 +201,12 @@ function guide({ phases, operationTimeoutMs, runsEach, runtime }: CapReport): Ma
     ],
     [
       'Gave up',
-      `What the fault cost the target: service, if less than ${percent(FULL_SERVICE)} was served, and the claims ` +
+      `What the target gave up: availability, if less than ${percent(FULL_SERVICE)} was served, and the claims ` +
         'that it violated or does not make under this fault.',
     ],
     [
       'Served',
-      'Share of requests that succeeded during the fault, where 100% is as many as in the quiet time before it. A ' +
+      'Share of requests that succeeded during the fault, where 100% is as many as before the fault. A ' +
         `request that took longer than ${formatDuration(operationTimeoutMs)} was not served. A client that waits ` +
         'sends nothing, so each request is weighted by the time until the next request of its client.',
     ],
@@ -222,7 +222,7 @@ function guide({ phases, operationTimeoutMs, runsEach, runtime }: CapReport): Ma
     ],
     [
       'Runs',
-      `Each number comes from ${runsEach} runs (${runtime}): ${formatDuration(quietMs)} of quiet, ` +
+      `Each number comes from ${runsEach} runs (${runtime}): ${formatDuration(quietMs)} without faults, ` +
         `${formatDuration(faultMs)} of one fault, ${formatDuration(afterMs)} after it. All targets get the same ` +
         'faults. They are injected into the largest minority of the nodes, if the fault type allows that.',
     ],

@@ -80,7 +80,7 @@ function table(kinds: readonly RoundKind[], clock: string): Markup {
         ${numberCells(percent(own / commands), formatDuration(meanMs))}</tr>`,
     ),
   );
-  const columns = ['Round', '#Message delays', '#Commands', '#Share of the kind', '#Mean time'];
-  const caption = `The time runs from the arrival of the request at the node, ${clock}.`;
+  const columns = ['Round', '#Message delays', '#Commands', '#Share of this round type', '#Mean time'];
+  const caption = `Time is measured from when the request reached the node, ${clock}.`;
   return scrollingTable('Commands by message delays', columns, rows, caption);
 }

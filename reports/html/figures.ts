@@ -14,7 +14,7 @@ const TEXT_MAX = 300;
 
 export function drawFigure(figure: Figure, story: Story, record: RunRecord): Markup {
   const notes = [
-    ...(figure.shape === 'lanes' ? ['Time runs to the right, not to scale.'] : []),
+    ...(figure.shape === 'lanes' ? ['Time runs left to right, not to scale.'] : []),
     ...(momentsIn(figure).some((moment) => typeof moment !== 'number') ? [clockWords(record)] : []),
   ];
   return markup`

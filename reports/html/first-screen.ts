@@ -28,7 +28,7 @@ const SENTENCE_MAX = 400;
 const EXPLANATION_MAX = 800;
 const SIGNS = { true: '✓', false: '!', unknown: '–' } as const;
 const DEBUG = markup`<p class="hint" id="debug"><code>npx splitbrain replay repro.json --debug</code> stops a debugger
-  in it, and <code>--trace</code> draws every message.</p>`;
+  in the run, and <code>--trace</code> draws every message.</p>`;
 
 export function firstScreen(record: RunRecord): Markup {
   const { plan, results } = record;

@@ -38,7 +38,7 @@ function card(story: Story, number: number, failures: readonly Call[], record: R
   const { group, problem, scene, cause } = story;
   const isTold = number === 1 && buildStory(record)?.problem === problem;
   const summary = record.results.checks.find(({ checker }) => checker === group.foundBy)?.summary;
-  const aside = group.decides ? '' : ', which does not count for the verdict';
+  const aside = group.decides ? '' : ', which does not affect the verdict';
   const [sentence, explanation, outcome] = withoutRepeats([
     problem.title,
     isTold ? '' : problem.sentence,

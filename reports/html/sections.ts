@@ -74,7 +74,7 @@ function earlyFacts({ stopped, notes = [] }: RunRecord['results']): [name: strin
 function clientWords({ concurrency, rate, intervalMs, localClients }: RunRecord['plan']): string {
   const number =
     localClients === true ? `${concurrency}, each partitioned together with its node` : concurrency;
-  if (rate !== undefined) return `${number}, together ${rate} operations per second`;
+  if (rate !== undefined) return `${number}, ${rate} operations per second in total`;
   return intervalMs === 0 ? String(number) : `${number}, each as fast as possible`;
 }
 
@@ -95,7 +95,7 @@ export function claimsSection({ plan, results }: RunRecord): Markup {
   return markup`
     <section id="claims" aria-labelledby="claims-title">
       <h2 id="claims-title">What ${plan.targetName} claims</h2>
-      <p class="hint">A violated claim fails the run, unless the target makes it only under different faults.</p>
+      <p class="hint">A violated claim fails the run, unless the claim does not apply under the injected faults.</p>
       ${rows.length === 0 ? markup`<p>No claim was tested in this run.</p>` : table}
     </section>`;
 }

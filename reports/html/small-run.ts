@@ -18,7 +18,7 @@ export function smallRunSection(record: RunRecord): Child {
   const diagnosis = buildStory(record)?.diagnosis;
   if (diagnosis === undefined) return undefined;
   const { certain } = diagnosis;
-  const none = markup`<p>No event was found after which nearly all reruns fail.
+  const none = markup`<p>Rerunning found no single event that makes the failure almost certain.
     <code>npx splitbrain shrink repro.json</code> searches longer for one.</p>`;
   return markup`
     <section id="small-run" aria-labelledby="small-run-title">
@@ -44,7 +44,7 @@ function moment(certain: Certain): Markup {
     ];
   });
   return markup`<p><strong>${describeCertain(certain)}</strong> ${describeFutures(certain)}</p>
-    <p class="hint">Reruns lose or delay later events at random. The bug may also be in an earlier or a later event.</p>
+    <p class="hint">Reruns drop or delay later events at random. The bug may also be in an earlier or a later event.</p>
     ${codeFrame(event.code.at(0))}
     ${table('The events that led to this event', ['Time', 'Event', 'Message', 'Handler'], rows)}
     ${states(certain)}`;

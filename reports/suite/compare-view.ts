@@ -43,7 +43,7 @@ export function compareView(a: Side, b: Side): View {
       latencies: topic('latencies', 'Latency of operations that succeeded', latencyFacts),
       histories: section(
         'histories',
-        'First difference of the histories',
+        'First difference between the histories',
         firstDifference(a.record.history, b.record.history),
       ),
     },

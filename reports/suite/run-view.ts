@@ -71,7 +71,7 @@ export function deleteView({ path, sentence }: SuiteRun): View {
 
 function progressSections({ phases, elapsedNs, counts, rates, faults, latest }: Progress): Markup {
   const tiles = Object.entries({
-    'Time in the test': timeWords(elapsedNs),
+    'Elapsed test time': timeWords(elapsedNs),
     'Per second': formatCount(rates.at(-1)?.all ?? 0),
     ok: formatCount(counts.ok),
     fail: formatCount(counts.fail),

@@ -65,7 +65,7 @@ function entriesSection({ entries, problems, notes }: NonNullable<Suite['gate']>
   const fine = entries.filter(({ state }) => state === 'passed' || state === 'caught');
   const others = entries.filter((entry) => !fine.includes(entry));
   const folded = markup`<details ${others.length === 0 ? 'open' : ''}><summary>${fine.length} as expected</summary>
-    ${table('Entries that went as expected', fine)}</details>`;
+    ${table('Entries with the expected result', fine)}</details>`;
   return section('entries', 'Entries', [
     problems.map((problem) => markup`<p class="alert">${problem}</p>`),
     notes.map((note) => markup`<p class="hint">${note}</p>`),

@@ -15,7 +15,7 @@ export interface View {
 }
 
 /** The footer of the page and the summary. A file without this text is the user's own, and is not overwritten. */
-export const SIGNATURE = 'Made by splitbrain from the runs in the store.';
+export const SIGNATURE = 'Made by splitbrain from the runs in the results directory.';
 
 /** Renders a view as a page. A `live` page is served, and gets its changes as server-sent events from its own URL. */
 export function viewPage({ title, regions }: View, mode: 'file' | 'served' | 'live'): string {
@@ -28,7 +28,7 @@ export function viewPage({ title, regions }: View, mode: 'file' | 'served' | 'li
     about: title,
     controls: markup`<span class="links">${served ? markup`<a href="/">All runs</a>` : ''}
       <button type="button" id="theme">Dark colours</button></span>`,
-    banner: markup`<p class="alert" id="lost" role="alert" hidden>The server does not respond, so this page may be out
+    banner: markup`<p class="alert" id="lost" role="alert" hidden>The server is not responding, so this page may be out
       of date.</p>`,
     main: markup`<div id="view" data-mode="${mode}">${parts}</div>`,
     footer: `${SIGNATURE} Times are in UTC.`,
@@ -39,7 +39,7 @@ export function viewPage({ title, regions }: View, mode: 'file' | 'served' | 'li
 }
 
 export function errorView(message: string): View {
-  const error = markup`<section><h1>That did not work</h1><p>${message}</p></section>`;
+  const error = markup`<section><h1>The request failed</h1><p>${message}</p></section>`;
   return { title: 'error', regions: { error } };
 }
 

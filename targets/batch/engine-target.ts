@@ -11,7 +11,7 @@ import { client } from './client.ts';
 import { LIMITS } from './protocol.ts';
 
 const taskRepeated: Need = {
-  unmet: 'no task was retried',
+  unmet: 'the run never had a task retried',
   remedy: 'run longer',
   isMet(run) {
     const begun = logged(run, 'attempt').filter(({ state }) => state === 'running');
@@ -22,7 +22,7 @@ const taskRepeated: Need = {
 
 /** Applies only to a workload that asks for spills. */
 const taskSpilled: Need = {
-  unmet: 'no task spilled data to disk',
+  unmet: 'the run never had a task spill to disk',
   remedy: 'run longer',
   isMet: (run) =>
     logged(run, 'spilled').length > 0 ||
@@ -30,13 +30,13 @@ const taskSpilled: Need = {
 };
 
 const jobCancelled: Need = {
-  unmet: 'no running job was cancelled',
+  unmet: 'the run never cancelled a running job',
   remedy: 'run longer',
   isMet: (run) => succeeded(run, 'cancel').some(({ value }) => equal(value, { state: 'cancelled' })),
 };
 
 const jobFailed: Need = {
-  unmet: 'no job failed',
+  unmet: 'the run never had a job fail',
   remedy: 'run longer',
   isMet: (run) =>
     succeeded(run, 'result').some(({ value }) => isJsonObject(value) && value.state === 'failed'),

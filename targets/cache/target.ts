@@ -13,7 +13,7 @@ const variant = variantsBeside(import.meta.url);
 
 /** A read that another node than the store completes came from a cache. */
 const cachedValueReplaced: Need = {
-  unmet: 'no key was written after a cache hit',
+  unmet: 'the run never wrote a key after a cache hit',
   remedy: 'run longer',
   isMet({ history }) {
     const served = new Set<string>();
@@ -26,7 +26,7 @@ const cachedValueReplaced: Need = {
 };
 
 const keyChangedOwner: Need = {
-  unmet: 'no key moved between cache servers',
+  unmet: 'the run never moved a key between cache servers',
   remedy: 'use --workload expiring --nemesis membership',
   isMet({ history }) {
     const served = history.filter(({ type, node }) => type === 'ok' && node !== STORE);

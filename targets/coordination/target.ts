@@ -30,7 +30,7 @@ const nodeModule = moduleBeside(import.meta.url, './node');
 const variant = variantsBeside(import.meta.url);
 
 const leaderChanged: Need = {
-  unmet: 'no client observed a leader change',
+  unmet: 'the run never had a client see a leader change',
   remedy: 'run longer',
   isMet(run) {
     const seen = succeeded(run, 'leader').filter(
@@ -42,7 +42,7 @@ const leaderChanged: Need = {
 };
 
 const sessionEnded: Need = {
-  unmet: 'no client saw a session end',
+  unmet: 'the run never had a client see a session end',
   remedy: 'run longer',
   isMet: (run) => Number(checked(run, 'sessions')?.details?.['over']) > 0,
 };

@@ -17,7 +17,7 @@ const MASTER_REPLICAS = 3;
 const variant = variantsBeside(import.meta.url);
 
 const corruptionMet: Need = {
-  unmet: 'no chunk server read a corrupt block',
+  unmet: 'the run never had a server read a corrupt block',
   remedy: 'add bit-flip to --nemesis, or run longer',
   // Only checksum failures count, because a crash alone can leave a replica too short. A broken server that checks
   // nothing logs no damage, so corruption that reached a client counts too.

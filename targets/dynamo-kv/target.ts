@@ -26,7 +26,7 @@ import { DEFAULTS } from './options.ts';
 const variant = variantsBeside(import.meta.url);
 
 const writtenDuringFault: Need = {
-  unmet: 'no write succeeded during a fault',
+  unmet: 'the run never had a write succeed during a fault',
   remedy: 'choose faults with --nemesis, or run longer',
   isMet(run) {
     const writes = succeeded(run, 'write');
@@ -38,19 +38,19 @@ const writtenDuringFault: Need = {
 };
 
 const keysHandedOver: Need = {
-  unmet: 'no keys moved between nodes',
+  unmet: 'the run never moved keys between nodes',
   remedy: CHANGE_MEMBERS,
   isMet: (run) => logged(run, 'handed-over').length > 0,
 };
 
 const valueDeleted: Need = {
-  unmet: 'no value was deleted',
+  unmet: 'the run never deleted a value',
   remedy: 'use --workload sibling-deletes',
   isMet: (run) => succeeded(run, 'delete').some(({ value }) => Array.isArray(value) && value.length > 0),
 };
 
 const tombstoneForgotten: Need = {
-  unmet: 'no tombstone was purged',
+  unmet: 'the run never purged a tombstone',
   remedy: 'use --workload sibling-deletes, or run longer',
   isMet: (run) => logged(run, 'forgot-tombstones').length > 0,
 };
@@ -148,7 +148,11 @@ export default defineTarget({
       'Hinted handoff deletes a write as soon as it is sent, before the destination acknowledges it.',
       'durability',
     ),
-    ...variant('no-tombstones', 'A delete removes the value, and leaves no tombstone.', 'durability'),
+    ...variant(
+      'no-tombstones',
+      'A delete leaves no tombstone, so the deleted value can reappear.',
+      'durability',
+    ),
     ...variant(
       'weak-quorums',
       'Read and write quorums are too small to always overlap (R + W is not greater than N).',

@@ -35,7 +35,11 @@ export default defineTarget({
       'Any client can release the lock, even if its lease has ended.',
       'mutual-exclusion',
     ),
-    ...variant('token-ignored', 'The resource ignores fencing tokens.', 'fencing'),
+    ...variant(
+      'token-ignored',
+      'The resource that the lock guards does not check fencing tokens.',
+      'fencing',
+    ),
     ...variant('volatile-table', 'The lock server forgets its leases when it restarts.', 'mutual-exclusion'),
     ...variant(
       'wall-clock-expiry',

@@ -40,7 +40,7 @@ export const CHANGE_MEMBERS = 'add membership to --nemesis, or run longer';
 
 /** The need of claims that the checker `placement` tests: the list of members changed. */
 export const membersChanged: Need = {
-  unmet: 'cluster membership never changed',
+  unmet: 'the run never added or removed a node',
   remedy: CHANGE_MEMBERS,
   isMet: (run) => new Set(logged(run, 'placement').map(({ members }) => canonical(members))).size > 1,
 };
@@ -51,7 +51,7 @@ export const membersChanged: Need = {
  */
 export function dataMoved(remedy: string): Need {
   return {
-    unmet: 'no data moved during a request',
+    unmet: 'the run never moved data during a request',
     remedy,
     isMet(run) {
       const met = new Set(logged(run, 'move-met').map(({ epoch }) => epoch));

@@ -22,7 +22,7 @@ import { membership } from './membership.ts';
 const variant = variantsBeside(import.meta.url);
 
 const busyBackendLeft: Need = {
-  unmet: 'no busy backend was removed',
+  unmet: 'the run never removed a busy backend',
   remedy: CHANGE_MEMBERS,
   isMet(run) {
     // Checks that the backend really left, because a draining backend can be added again.

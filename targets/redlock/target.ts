@@ -42,7 +42,8 @@ export default defineTarget({
     'half-quorum': {
       nodeModule,
       client: halfQuorum,
-      mistake: 'Half of the servers count as a majority.',
+      mistake:
+        'A lock granted by only half of the servers counts as acquired, although half is not a majority.',
       caughtBy: 'mutual-exclusion',
     },
     'instant-restart': {

@@ -18,19 +18,19 @@ import { OUTCOMES_KEPT } from './saga-log.ts';
 const variant = variantsBeside(import.meta.url);
 
 const compensated: Need = {
-  unmet: 'no saga step was compensated',
+  unmet: 'the run never had to undo a saga step',
   remedy: 'run longer',
   isMet: (run) => logged(run, 'step').some(({ kind }) => kind === 'undone'),
 };
 
 const latePivot: Need = {
-  unmet: "no saga's pivot step responded late",
+  unmet: "the run never had a saga's pivot step respond late",
   remedy: 'use --nemesis partition with --workload trip or plans',
   isMet: (run) => logged(run, 'late-pivot').length > 0,
 };
 
 const repeatedSaga: Need = {
-  unmet: 'no retry of a completed saga got a response',
+  unmet: 'the run never had a retry of a completed saga succeed',
   remedy: 'use --workload plans',
   isMet({ history }) {
     // A copy that failed or got no answer may never have reached a node.
@@ -40,7 +40,7 @@ const repeatedSaga: Need = {
 };
 
 const readDuringTransfer: Need = {
-  unmet: 'no read overlapped a transfer',
+  unmet: 'the run never had a read overlap a transfer',
   remedy: 'run longer, with several clients',
   isMet({ history }) {
     // A read that was refused because of a lock counts too. Calls come in order of invocation, so a call overlaps an

@@ -26,23 +26,23 @@ function need(unmet: string, isMet: Need['isMet']): Need {
   return { unmet, remedy: 'run longer', isMet };
 }
 
-const retriedJobDone = need('no job succeeded on a retry', (run) =>
+const retriedJobDone = need('the run never had a job succeed on a retry', (run) =>
   succeeded(run, 'audit').some(({ value }) =>
     (value as Audit).jobs.some(({ state, attempts }) => state === 'done' && attempts.length > 1),
   ),
 );
-const cancelled = need('no job was cancelled', (run) => accepted(run, 'cancel').length > 0);
-const sentBack = need('no dead-letter job was requeued', (run) => accepted(run, 'retry').length > 0);
-const idInUse = need('no request reused an existing ID', (run) =>
+const cancelled = need('the run never cancelled a job', (run) => accepted(run, 'cancel').length > 0);
+const sentBack = need('the run never requeued a dead-letter job', (run) => accepted(run, 'retry').length > 0);
+const idInUse = need('the run never had a request reuse an ID', (run) =>
   succeeded(run, 'reuse').some(({ value }) => (value as Decided).reason === 'id-in-use'),
 );
-const addedAgain = need('no schedule was removed and added again', (run) => {
+const addedAgain = need('the run never removed and re-added a schedule', (run) => {
   const added = accepted(run, 'schedule');
   return accepted(run, 'unschedule').some(({ id, moment }) =>
     added.some((later) => later.id === id && later.moment.index > moment.index),
   );
 });
-const copyOfForgotten = need('no request for a purged job was repeated', (run) => {
+const copyOfForgotten = need('the run never repeated a request for a purged job', (run) => {
   const forgotten = logged(run, 'forgotten') as unknown as Forgotten[];
   const forgottenAt = new Map(forgotten.map(({ job, moment }) => [job?.id, moment.index]));
   const copies = succeeded(run, 'resend').map(({ value }) => value as Decided);

@@ -21,7 +21,7 @@ function underCrashes(property: string, checker: string, ...needs: readonly Need
 
 /** Met too if participants were blocked, because a wrong protocol never decides without its coordinator. */
 const coordinatorDied: Need = {
-  unmet: 'no in-doubt transaction was decided while the coordinator was down',
+  unmet: 'the run never had an in-doubt transaction decided with the coordinator down',
   remedy: 'run longer, or use --nemesis crash-point:any --interval 8s',
   isMet(run) {
     const check = checked(run, 'non-blocking');

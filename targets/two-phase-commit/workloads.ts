@@ -128,7 +128,7 @@ export const workloads: readonly Workload[] = [audited, listAppend, rwRegister, 
 );
 
 export const interactiveEnded: Need = {
-  unmet: 'no interactive write was committed, or none was aborted',
+  unmet: 'the run did not both commit and abort interactive writes',
   remedy: 'use --workload interactive',
   isMet(run) {
     const writes = (value: Json): boolean => isScript(value) && value.some(([f]) => f === 'append');
@@ -138,7 +138,7 @@ export const interactiveEnded: Need = {
 };
 
 export const largeAndDeleted: Need = {
-  unmet: 'no committed transaction deleted a key, or none read a large value',
+  unmet: 'the run did not commit both a delete and a read of a large value',
   remedy: 'run longer',
   isMet(run) {
     const steps = succeeded(run, 'txn').flatMap(({ value }) => value as readonly (readonly Json[])[]);

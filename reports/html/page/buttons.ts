@@ -60,7 +60,7 @@ export function watchCopyButtons(): void {
         () => (button.textContent = 'Copied'),
         () => {
           window.getSelection()?.selectAllChildren(source);
-          button.textContent = 'Selected: press Ctrl+C';
+          button.textContent = 'Press Ctrl+C to copy';
         },
       );
     });

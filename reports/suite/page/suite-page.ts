@@ -157,7 +157,7 @@ function controls(): (HTMLInputElement | HTMLSelectElement)[] {
 
 function showCount(list: 'runs' | 'failures', shown: number, all: number): void {
   element(`${list}-shown`, HTMLElement).textContent =
-    all === 0 ? 'None to show.' : `Showing ${shown} of ${all}.`;
+    all === 0 ? 'No runs to show.' : `Showing ${shown} of ${all}.`;
   element(`more-${list}`, HTMLElement).hidden = shown === all;
 }
 

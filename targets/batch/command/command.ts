@@ -82,7 +82,7 @@ async function cancel(id: string, { at }: { readonly at: string }): Promise<void
   const state = await (await Master.at(at)).cancel(id);
   if (state === 'cancelled') process.stdout.write(`${id} is cancelled, and has no output\n`);
   else
-    process.stderr.write(`splitbrain: ${printable(id)} is not cancelled, because it has ${state} already\n`);
+    process.stderr.write(`splitbrain: ${printable(id)} was not cancelled, because it has already ${state}\n`);
   process.exitCode = state === 'cancelled' ? EXIT.valid : EXIT.invalid;
 }
 

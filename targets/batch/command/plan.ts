@@ -108,7 +108,7 @@ async function requireJob(name: string, module: string | undefined, engine: stri
   if (names.includes(name)) return;
   const known =
     module === undefined
-      ? `there are ${names.join(', ')}, or give your own with --module`
+      ? `there are ${names.join(', ')}, or load your own job with --module`
       : `${module} exports ${names.join(', ') || 'nothing'}`;
   throw new UsageError(`there is no job "${name}"${didYouMean(name, names)}; ${known}`);
 }

@@ -66,10 +66,10 @@ async function runSupervised(cluster: Cluster, plan: JobPlan, watch: Watch): Pro
         if ((await cluster.state(node)) !== 'down') continue;
         if (++restarts > RESTARTS_MAX)
           throw new HarnessError(
-            `nodes died ${restarts} times, last ${node}; if they ran out of memory, raise --memory; ` +
+            `nodes crashed ${restarts} times, most recently ${node}; if they ran out of memory, raise --memory; ` +
               `their logs are in ${fromHere(plan.directory)}`,
           );
-        watch.observer.phase(`${node} died, and is restarted`);
+        watch.observer.phase(`node ${node} crashed; restarting it`);
         await cluster.restart(node);
       }
       await sleep(SUPERVISE_MS, signal);

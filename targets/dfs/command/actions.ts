@@ -47,13 +47,14 @@ async function connect(at: string): Promise<RemoteFiles> {
     const reply = await callNode(address, path, body, TIMEOUT_MS);
     if (reply.kind !== 'lost') return reply;
     throw new HarnessError(
-      `${address}: ${reply.error}; the outcome is unknown, so look with ls and try again`,
+      `${address}: ${reply.error}; the outcome is unknown, so check with "splitbrain dfs ls" before you retry`,
     );
   });
 }
 
 export async function put(files: RemoteFiles, [local, to = '/']: readonly string[]): Promise<void> {
-  if (local === '-' && to.endsWith('/')) throw new UsageError('put -: name the new file, such as /notes.txt');
+  if (local === '-' && to.endsWith('/'))
+    throw new UsageError('put -: standard input needs a destination file name, such as /notes.txt');
   const path = resolveDestination(to, local);
   await withLocal(`read ${local}`, async () => {
     const total = local === '-' ? 0 : statSync(local).size;

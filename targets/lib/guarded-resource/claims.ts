@@ -45,13 +45,13 @@ function contends({ invoke, completion = invoke }: Call, grant: Call): boolean {
 
 /** For a claim's `needs`: a client requested a lock while another client held it. */
 export const lockContended: Need = {
-  unmet: 'no client requested a held lock',
+  unmet: 'the run never had lock contention',
   remedy: CONTENDERS,
   isMet: ({ history }) => meetsHolder(history, contends),
 };
 
 export const writerWaited: Need = {
-  unmet: 'no writer requested a read-locked lock',
+  unmet: 'the run never had a writer contend with readers',
   remedy: CONTENDERS,
   isMet: ({ history }) =>
     meetsHolder(history, (request, grant) => isShared(grant) && contends(request, grant)),
@@ -59,14 +59,14 @@ export const writerWaited: Need = {
 
 /** For a claim's `needs`: a client acquired a lock that the previous holder never released. */
 export const holderDied: Need = {
-  unmet: 'no client acquired an abandoned lock',
+  unmet: 'the run never had an abandoned lock taken over',
   remedy: CONTENDERS,
   isMet: ({ history }) =>
     meetsHolder(history, (request, grant) => isGrant(request) && !(isShared(request) && isShared(grant))),
 };
 
 const staleHolderWrote: Need = {
-  unmet: 'no client used a stale fencing token',
+  unmet: 'the run never had a client use a stale fencing token',
   remedy: CONTENDERS,
   isMet: (run) =>
     run.history.some(({ type, error }) => type === 'fail' && error === 'stale-token') ||

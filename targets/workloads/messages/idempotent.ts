@@ -121,7 +121,7 @@ export function requestKey({ key, value }: { readonly key: Json; readonly value:
 
 /** For a claim's `needs`: a request had an unknown outcome, and its retry succeeded. */
 export const retriedAfterUnknown: Need = {
-  unmet: 'no request was retried after an unknown outcome',
+  unmet: 'the run never retried a request with an unknown outcome',
   remedy: 'add --nemesis clients',
   isMet({ history }) {
     const unknown = new Set<string>();
