@@ -28,7 +28,7 @@ Examples:
 Each run has five seconds without faults, five seconds with one, and five seconds after it. A fault affects the largest
 minority of the nodes if its type can select nodes. A partition also cuts off the clients of these nodes.
 
-  served     share of requests that succeeded during the fault; 100% is as many as in the quiet phase
+  served     share of requests that succeeded during the fault; 100% is as many as in the fault-free phase
   minority   the same for clients whose side of a partition has at most half of the nodes
   majority   the same for clients on the other side
   back       how long the slowest client was kept waiting after the fault (median of the runs)

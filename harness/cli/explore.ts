@@ -17,10 +17,10 @@ import { verboseOption } from './common/verbose.ts';
 
 const EXAMPLES = `
 Examples:
-  splitbrain explore raft                             a minute on all cores
+  splitbrain explore raft                             search for a minute on all cores
   splitbrain explore raft --seeds 2000                the seeds 1 to 2000, however long they take
   splitbrain explore raft --seeds 100..199            these hundred seeds
-  splitbrain explore raft --budget 8h --keep-going    a night; counts failures by kind, and shrinks the first of each
+  splitbrain explore raft --budget 8h --keep-going    overnight; counts failures by kind, and shrinks the first of each
   splitbrain explore raft --seeds 2000 --shard 3/20   the seeds 201 to 300
   splitbrain explore raft --variant stale-vote        a broken Raft, to see how it is caught and shrunk
   splitbrain explore ./my-target.ts --nemesis kill    your own system, with kills only
@@ -45,7 +45,7 @@ fault for each workload.
 
 Exit codes: 0 no failure, 1 a failure, 2 unknown: more than half of the runs were unknown, or all
             runs of a workload or a fault type, or a fault that --nemesis names never occurred, or acknowledged
-            writes were not read back, or a required sometimes was never true, or the search was interrupted,
+            writes were not read back, or a required sometimes(…) was never true, or the search was interrupted,
             254 bad usage or configuration, 255 the harness failed in more than half of the runs.`;
 
 export function exploreCommand(): Command {

@@ -41,7 +41,7 @@ Examples:
   splitbrain test ./my-target.ts --runtime process --seed 7     your own system, as processes, repeatable
   splitbrain test raft --runtime sim --verify-determinism       simulated, after a check that its runs are repeatable
   splitbrain test raft --runtime sim --shrink 20s               more time to shrink a failure and find its cause
-  splitbrain test raft --nemesis none --rate 100 --json         no faults, 100 operations a second, results for machines
+  splitbrain test raft --nemesis none --rate 100 --json         no faults, 100 operations a second, results as JSON
 
 In the simulator, a node whose code never returns ends the command with exit code 1. A node that uses real time,
 randomness, files or sockets ends it with 254.

@@ -62,6 +62,6 @@ export function runtimeOfSystem(
   const why =
     chosen === 'sim'
       ? 'only programs that are written for splitbrain (`nodeModule`) can be simulated'
-      : `this ${system.kind}(…) cannot run there${need === undefined ? '' : ` without ${need}`}`;
+      : `this ${system.kind}(…) cannot run on that runtime${need === undefined ? '' : ` without ${need}`}`;
   throw new UsageError(`--runtime ${chosen}: ${why}; use --runtime ${names.join(' or ')}`);
 }

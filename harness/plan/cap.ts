@@ -102,7 +102,8 @@ function planCells(plan: Plan, seeds: readonly string[]): PlannedCell[] {
 }
 
 function findObstacle(family: FaultFamily, { testbed: { target }, runtime }: Plan): string | undefined {
-  if (supportedKinds(family, runtime.abilities).length === 0) return `not on the runtime ${runtime.name}`;
+  if (supportedKinds(family, runtime.abilities).length === 0)
+    return `not supported on the runtime ${runtime.name}`;
   return ableFamilies([family], runtime, target).length === 0 ? `it has no ${family.asks ?? ''}` : undefined;
 }
 

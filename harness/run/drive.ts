@@ -282,7 +282,7 @@ class Drive {
       follower?.signal.removeEventListener('abort', stopEarly);
       await watched;
     }
-    if (signal.aborted) this.#addProblem('Interrupted', 'The run was stopped before its time was over.');
+    if (signal.aborted) this.#addProblem('Interrupted', 'The run was stopped before its time limit.');
     for (const failure of this.#nemesis.failures) this.#addProblem('A fault operation failed', failure);
     return {
       startedMs: this.#startedMs,
@@ -408,7 +408,7 @@ class Drive {
   async #runFinalPhase(): Promise<void> {
     const final = this.#finalPhase.begin(this.#ledger.members(), this.#time.now());
     if (final === undefined) return;
-    this.#request.observer.phase('final operations on the healed cluster', 'routine');
+    this.#request.observer.phase('running final operations on the healed cluster', 'routine');
     await this.#interpret(final, this.#finalPhase.timeoutMs);
   }
 

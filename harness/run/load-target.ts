@@ -33,7 +33,7 @@ export function targetModuleOf(reference: string, registered: Readonly<Record<st
     const names = Object.keys(registered);
     throw new UsageError(
       `there is no target "${reference}"${didYouMean(reference, names)}; there are ${names.join(', ')}, ` +
-        'or give the path of your own, as ./my-target.ts',
+        'or give the path of your own target, such as ./my-target.ts',
     );
   }
   const path = resolve(reference);

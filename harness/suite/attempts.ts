@@ -106,7 +106,8 @@ function gapsIn(own: readonly Journal[], { shard }: Expected): string[] {
   const missing = all.filter((index) => !attempts.has(index));
   const cut = all.filter((index) => attempts.get(index)?.every(({ end }) => end === undefined));
   const why = 'interrupted or killed, or its results file is corrupt';
-  if (count === 1 && cut.length === 1) return [`The suite did not finish (${why}). Its finished runs count.`];
+  if (count === 1 && cut.length === 1)
+    return [`The suite did not finish (${why}). Its finished runs count toward the verdict.`];
   return [
     ...(missing.length === 0
       ? []

@@ -47,7 +47,7 @@ export function findBase(directory: string, ref: string): Base {
   const commit = commitOf(root, ref);
   if (commit === undefined)
     throw new UsageError(
-      `--base: this clone has no commit "${ref}"; fetch it first, as CI often clones only one`,
+      `--base: this clone has no commit "${ref}"; fetch it first, as CI often clones only one commit`,
     );
   return { root, commit };
 }

@@ -98,7 +98,7 @@ function ofVariant(evidence: EntryEvidence): Ruling {
   if (!isWhole) return { state: 'unknown', words: `${missed}, and its shard may not have finished.` };
   const others = failures.length === 0 ? '' : ` ${failedWords(failures, runs)}`;
   const remedy = 'Increase `runs`, or choose a workload and faults that trigger the bug.';
-  return { state: 'missed', words: `${missed}, so the gate may miss such a bug.${others} ${remedy}` };
+  return { state: 'missed', words: `${missed}, so the suite may miss such a bug.${others} ${remedy}` };
 }
 
 function failedWords(groups: readonly FailedRuns[], runs: readonly RunLine[]): string {

@@ -168,7 +168,9 @@ function originOf({ own }: Joined): Pick<Gate, 'origin' | 'profile' | 'seeds'> {
   const { checkout, seedFrom, profile } = header;
   const seeds = [...new Set(own.map((journal) => journal.header.seed))];
   const which =
-    seeds.length === 1 ? `Seed ${seeds[0]}, ${SEED_SOURCES[seedFrom]}` : 'A seed for each shard (gate.json)';
+    seeds.length === 1
+      ? `Seed ${seeds[0]}, ${SEED_SOURCES[seedFrom]}`
+      : 'A seed for each shard (see gate.json)';
   const parts = [which, commitWords(checkout), ...(profile === undefined ? [] : [`profile ${profile}`])];
   return { origin: `${parts.join('; ')}.`, profile, seeds };
 }

@@ -29,7 +29,7 @@ import { readTsconfig } from './tsconfig.ts';
 // The command's launcher finds a newer Node. A program that imports splitbrain skips the launcher, so check here too.
 if (!('registerHooks' in module))
   throw new UsageError(
-    `splitbrain needs Node 22.22 or newer, and this is ${process.versions.node}: run this program with a newer one`,
+    `splitbrain needs Node 22.22 or newer, and this is ${process.versions.node}: run this program with a newer Node`,
   );
 
 type Exports = Readonly<Record<string, unknown>>;

@@ -5,7 +5,7 @@
 import { HarnessError } from '../errors.ts';
 import type { Channel } from './thread.ts';
 
-const closedError = (): Error => new HarnessError('the workers were stopped');
+const closedError = (): Error => new HarnessError('the workers were stopped before the task finished');
 
 /** A subclass starts the thread or process, and settles `pending` from its messages. */
 export abstract class PoolWorker<Task, Result> {

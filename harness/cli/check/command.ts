@@ -171,7 +171,7 @@ export function checkCommand(): Command {
     .option('--at-least-once', 'allow an element to be dequeued more than once, for --checker total-queue')
     .option('--group <size>', 'number of keys in each read, for --checker long-fork (default: not fixed)')
     .option('--unordered', 'ignore the order of lists that reads return, for --checker causal-reverse')
-    .option('--siblings', 'reads return all concurrent values as a list, for --checker durability')
+    .option('--siblings', 'assume reads return all concurrent values as a list, for --checker durability')
     .optionsGroup('Transaction options:')
     .option(
       '--anomalies <names>',
@@ -182,7 +182,7 @@ export function checkCommand(): Command {
     .option('--linearizable-keys', 'assume that each register by itself is linearizable')
     .option(
       '--transaction-order <order>',
-      'assume that transactions took effect in this order, such as 1,3,2: numbers in the order of invocation',
+      'assume that transactions took effect in this order, such as 1,3,2, numbered in the order of invocation',
     )
     .addHelpText('after', examples)
     .action(check);

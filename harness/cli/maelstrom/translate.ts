@@ -157,9 +157,7 @@ function parseAvailability(text: string): number {
 function resolveProgram(bin: string): string {
   const isOnPath = !bin.includes('/') && !existsSync(bin) && findOnPath(bin) !== undefined;
   if (/\s/.test(bin) && !existsSync(bin))
-    throw new UsageError(
-      `--bin: there is no file "${bin}"; arguments for the program follow after the flags`,
-    );
+    throw new UsageError(`--bin: there is no file "${bin}"; arguments for the program go after the flags`);
   return resolveCommand(isOnPath ? bin : resolve(bin), process.cwd(), '--bin');
 }
 

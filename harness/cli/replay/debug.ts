@@ -102,7 +102,7 @@ async function preferShrunkRun(named: StoredRun, testbed: Testbed): Promise<Stor
   if (path === file || repro?.certain === undefined || repro.failure.kind !== failure?.kind) return named;
   const small = await readStoredRun(join(path, RUN_FILES.repro));
   assertTargetMatches(small, testbed);
-  say(`debugging the small run of ${fromHere(small.path)}; --break-at debugs the whole one`);
+  say(`debugging the small run of ${fromHere(small.path)}; --break-at debugs the whole original run`);
   return small;
 }
 
@@ -117,7 +117,7 @@ function compareEarly(stored: StoredRun, run: SimulatedRun, point: Point | undef
   const differs = `the simulated history differs from the recorded one from entry ${comparison.entry} on`;
   if (point !== undefined && 'index' in point && point.index >= comparison.entry)
     throw unreachedPointError(
-      `${differs}; name a time, or replay it without a debugger and debug the new run`,
+      `${differs}; give --break-at a time, or replay it without a debugger and debug the new run`,
     );
   say(differs);
 }

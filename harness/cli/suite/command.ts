@@ -167,7 +167,7 @@ export function keepCommand(): Command {
     )
     .addHelpText('after', KEEP_EXAMPLES)
     .action(async (run: string, options: KeepOptions) => {
-      const interruption = 'keeping the smallest run so far';
+      const interruption = 'keeping the smallest failing run so far';
       const file = await withWatch({ interruption }, (watch) => keepRegression(run, options, watch));
       print(`Kept as ${file}. Every suite now runs it first. Commit it:\n  git add ${quoted(file)}`);
     });

@@ -58,7 +58,9 @@ export class Counters {
     this.#loads.push(...(await this.#take()));
     const program = await scanProgram(nodeModule, true);
     if (program.counted.digest !== digest)
-      throw new UsageError(`The node program ${nodeModule} has changed during the search; start it again`);
+      throw new UsageError(
+        `The node program ${nodeModule} has changed during the search; restart the search`,
+      );
     const probes = locateProbes(nodeModule, program.probed);
     const prepared = {
       probes,

@@ -80,7 +80,7 @@ export function requiredOf(
   const names = assertions.filter(({ kind }) => kind === 'sometimes').map(({ name }) => name);
   if (asked === true && unnamed.length > 0)
     refuse(
-      `the call at ${unnamed[0]} computes its name; write a plain string there, or name the required ones`,
+      `the call at ${unnamed[0]} computes its name; write a plain string there, or name the required assertions`,
     );
   if (asked === true && names.length === 0)
     refuse("the node program has no sometimes(condition, 'name'); add one, or omit this option");

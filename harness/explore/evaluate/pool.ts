@@ -225,7 +225,10 @@ async function endProcess(child: ChildProcess): Promise<void> {
 /** Undefined if a checker ran out of memory. */
 function explainCrash(status: string, stderr: string, isChecking: boolean): Failure | undefined {
   if (isChecking && (status === 'SIGKILL' || isOutOfMemory(stderr))) return undefined;
-  return { kind: CRASH, summary: `the process that ran it died (${status})${stderr && `: ${stderr}`}` };
+  return {
+    kind: CRASH,
+    summary: `the process that ran the simulation died (${status})${stderr && `: ${stderr}`}`,
+  };
 }
 
 /**

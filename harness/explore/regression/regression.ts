@@ -24,7 +24,7 @@ export type Regression = Pick<Repro, 'scenario' | 'shrunk' | 'kept'> & {
 };
 
 export const REGRESSION_REMEDY =
-  'if the system has changed on purpose, change the faults in the file or add operations';
+  'if the system was changed on purpose, change the faults in the file or add operations';
 
 export function regressionRequirements({ scenario, failure, shrunk, kept }: Regression): Requirement[] {
   // Only finished shrinking proves that each fault is needed. Of a longer list, some may never have occurred.

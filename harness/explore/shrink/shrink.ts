@@ -200,7 +200,7 @@ class Search {
   }
 
   get state(): ShrinkProgress {
-    if (this.#best === undefined) throw new Error('nothing was evaluated');
+    if (this.#best === undefined) throw new Error('no run was evaluated');
     return { ...this.#best, tried: this.#tried, accepted: this.#accepted };
   }
 

@@ -68,7 +68,7 @@ export interface Doubts extends Readonly<Pick<Disorder, 'reversedLine' | 'tiedLi
 
 const COARSE =
   'times are too coarse: several clients ended a call and began the next at the same time; ' +
-  'such calls were taken to overlap, as in Porcupine, which can hide a violation';
+  'such calls were assumed to overlap, as in Porcupine, which can hide a violation';
 
 export class HistoryBuilder {
   readonly source: SourceName;
@@ -328,7 +328,7 @@ export class HistoryBuilder {
   #addInvocation(completion: Draft, line: number): void {
     if (completion.type === 'invoke') {
       const remedy = 'remove the completions at the start of the file that have no invocation';
-      throw this.source.malformed(line, `expected completions only, as in the entries before; or ${remedy}`);
+      throw this.source.malformed(line, `expected completions only, as in the earlier entries; or ${remedy}`);
     }
     this.note(
       'the history records no start (invoke entry) for any transaction, so only the order within each process was used',

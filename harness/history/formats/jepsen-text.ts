@@ -113,7 +113,9 @@ class JepsenTextParser implements HistoryParser {
     if (this.#report === 'last') this.#report = 'over';
     this.#logged ??= logged;
     if (this.#logged !== logged) {
-      const expected = this.#logged ? 'a logger before the operation' : 'an operation without a logger';
+      const expected = this.#logged
+        ? 'a logger before the operation'
+        : 'an operation without a logger prefix';
       throw this.#source.malformed(
         this.#line,
         `expected ${expected}, as in the lines before, got ${shown(line)}`,

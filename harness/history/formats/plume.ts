@@ -106,7 +106,7 @@ class StepParser implements HistoryParser {
     const numbers = new ProcessNumbers(() => true);
     this.#processOf = (session) => {
       const process = numbers.of(session);
-      if (process !== session) builder.note('sessions with very large numbers were renumbered');
+      if (process !== session) builder.note('sessions with very large IDs were renumbered');
       return process;
     };
   }

@@ -181,6 +181,7 @@ export function framesIn(bytes: Buffer): Buffer[] {
 function wantedBytes(bytes: Buffer, at: number): number {
   if (bytes.length < at + AT.checksum) return AT.checksum;
   const length = bytes.readUInt32BE(at);
-  if (length < FRAME_BYTES_MIN || length > FRAME_BYTES_MAX) throw new Error(`a frame claims ${length} bytes`);
+  if (length < FRAME_BYTES_MIN || length > FRAME_BYTES_MAX)
+    throw new Error(`a frame claims ${length} bytes, which is not a valid length`);
   return AT.checksum + length;
 }

@@ -55,7 +55,7 @@ export function readConnection(socket: Socket, events: IncomingEvents): void {
     if (from === undefined) {
       if (kind !== FRAME.hello) return new Error(`expected a hello first, found a frame of kind ${kind}`);
       if (!events.expects(fields['from'], fields['to']))
-        return new Error(`a hello for others: ${JSON.stringify(body)}`);
+        return new Error(`a handshake meant for a different node: ${JSON.stringify(body)}`);
       from = fields['from'];
       events.opened(from);
     } else if (kind === FRAME.message) {

@@ -101,6 +101,8 @@ export function portsOf(
   const own = Object.entries(names).filter(([, number]) => numbersOf(service).includes(number));
   const ports = new Map([...own, ...listed, ...(isEntry ? Object.entries(names) : own)]);
   if (isEntry && ports.size === 0)
-    service.fields.refuse('clients need a TCP port; list one under expose, or name one in system.ports');
+    service.fields.refuse(
+      'clients need a TCP port on this service; list one under expose, or name one in system.ports',
+    );
   return ports;
 }

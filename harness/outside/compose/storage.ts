@@ -138,7 +138,9 @@ export class Volumes {
           { text, ...defined({ mode: mode?.mode(), uid: uid?.integer(), gid: gid?.integer() }) },
         ];
       if ((mode ?? uid ?? gid) !== undefined)
-        item.warn('mode, uid and gid are ignored: as in Docker Compose, the mounted file keeps its own');
+        item.warn(
+          'mode, uid and gid are ignored: as in Docker Compose, the mounted file keeps its own mode and owner',
+        );
       const file = definition.need('file');
       return [target, { type: 'bind', source: requirePlain(file.localPath(), file), target }];
     });

@@ -154,7 +154,7 @@ export class Agent {
       const failure = await within(ANSWER_MS, Promise.race([answered, this.ended])).catch(messageOf);
       if (failure === undefined) return lines;
       this.abandon();
-      throw new HarnessError(`the firewall of the pod ${this.#pod}: ${failure}`);
+      throw new HarnessError(`a command failed on the firewall of the pod ${this.#pod}: ${failure}`);
     });
   }
 }

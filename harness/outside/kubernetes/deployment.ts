@@ -199,7 +199,7 @@ export class PodDeployment extends RunningNodes {
       if (id === undefined) return;
       if (stopped.aborted || performance.now() >= deadline)
         throw new HarnessError(
-          `${id} did not run within ${readyTimeoutMs / 1000} s (readyTimeoutMs): ${whyNotRunning}`,
+          `${id} did not start within ${readyTimeoutMs / 1000} s (readyTimeoutMs): ${whyNotRunning}`,
         );
       this.#plan.progress(`waiting for ${id} to run: ${whyNotRunning}`);
     }

@@ -42,7 +42,7 @@ export function parseMessage(line: string): Message | string {
   }
   const { src, dest, body }: Partial<JsonObject> = isJsonObject(parsed) ? parsed : {};
   if (typeof src === 'string' && typeof dest === 'string' && isJsonObject(body)) return { src, dest, body };
-  return 'a message needs the texts "src" and "dest", and the object "body"';
+  return 'a message needs the strings "src" and "dest", and the object "body"';
 }
 
 /** The body as plain JSON, for a history. An integer beyond 53 bits becomes the text of its digits. */

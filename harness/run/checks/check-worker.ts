@@ -73,7 +73,11 @@ async function check(checker: Checker): Promise<CheckResult> {
 }
 
 function markUnknown(result: CheckResult, why: string): CheckResult {
-  return { ...result, valid: 'unknown', summary: `Not certain, because ${why}. ${result.summary}` };
+  return {
+    ...result,
+    valid: 'unknown',
+    summary: `The verdict is unknown, because ${why}. ${result.summary}`,
+  };
 }
 
 /** The result as `results.json` will hold it. Evidence that is not JSON, such as a cycle, must not lose the verdict. */

@@ -68,7 +68,7 @@ function unmetNeed({ needs = [] }: Claim, run: Happenings): string | undefined {
 function whyUnchecked(checker: string, { plan, target }: ClaimsRequest): string {
   if (checker === PROGRESS)
     return (plan.progressLimitMs ?? 0) > 0
-      ? 'the run had no phase with a fault-free majority'
+      ? 'the run never had a phase with a fault-free majority'
       : 'needs --progress-limit';
   const runsIt = ({ checkers }: Workload): boolean => checkers.some(({ name }) => name === checker);
   const others = target.workloads.filter(runsIt).map(({ name }) => name);

@@ -212,7 +212,7 @@ export function describeMissing(missing: readonly Missing[], remedy: string): st
   if (first === READ_BACK) return cause.replace(/\.$/, '');
   const clauses = missing.slice(0, NAMED_MAX).map(({ requirement, obstacle }) => {
     const [subject, ...name] = requirement.split(' ');
-    const words = WORDS[subject]?.(name.join(' '), obstacle) ?? `${requirement} was not shown`;
+    const words = WORDS[subject]?.(name.join(' '), obstacle) ?? `${requirement} was not tested`;
     return obstacle === undefined ? words : `${words} (${obstacle.replace(/\.$/, '')})`;
   });
   if (missing.length > NAMED_MAX) clauses.push(`and ${missing.length - NAMED_MAX} more`);

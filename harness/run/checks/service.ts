@@ -43,14 +43,16 @@ export function judgeService(run: ServiceRequest): { readonly service: Service; 
     const [f = 'operation', stalledNs] = thin;
     const [lost, whole] = [stalledNs, endNs].map((ns) => formatDuration(ns / NANOS_PER_MS));
     const remedy =
-      struck.length === 0 ? 'see their errors' : 'give the system fewer faults, or more time between them';
+      struck.length === 0
+        ? 'see the errors of those operations'
+        : 'give the system fewer faults, or more time between them';
     return {
       service,
       doubt: `the run tested too little: no ${f} succeeded for ${lost} of ${whole}; ${remedy}`,
     };
   }
   if (struck.length === 0 || successes.during + successes.between + successes.after > 0) return { service };
-  const doubt = 'no operation succeeded after the first fault began; let the clients work for longer';
+  const doubt = 'no operation succeeded after the first fault began; let the clients run for longer';
   return { service, doubt };
 }
 

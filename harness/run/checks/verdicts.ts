@@ -140,7 +140,7 @@ function requireReadBack(check: CheckResult): CheckResult {
   const problem = {
     title: 'Acknowledged writes were not read back',
     sentence: summary,
-    explanation: 'They may be lost.',
+    explanation: 'The acknowledged writes may be lost.',
   };
   return { ...check, valid: 'unknown', summary, problems: [problem] };
 }
@@ -245,8 +245,8 @@ function findUnconfirmedStop(
 ): Problem | undefined {
   const check = checks.find(({ checker }) => checker === stopped?.checker);
   if (stopped === undefined || check?.valid === false) return undefined;
-  const found = check === undefined ? 'was not made.' : `says: ${check.summary}`;
-  const remedy = stopped.checker === ASSERTIONS ? '' : ' Without --fail-fast the run goes on to its end.';
+  const found = check === undefined ? 'was not run.' : `says: ${check.summary}`;
+  const remedy = stopped.checker === ASSERTIONS ? '' : ' Without --fail-fast the run continues to its end.';
   return {
     title: 'The run was stopped at a violation that was not confirmed',
     explanation:

@@ -206,7 +206,7 @@ export class World {
    * event for the comparison of two runs.
    */
   after(ms: number, kind: number, run: () => void, subject: Subject = HARNESS, content?: unknown): SimEvent {
-    if (!(ms >= 0)) throw new RangeError(`nothing can happen in ${ms} ms`);
+    if (!(ms >= 0)) throw new RangeError(`cannot schedule an event in ${ms} ms: the delay must be 0 or more`);
     // Rounded up, so that no timer fires early, and a positive delay always advances time.
     const wait = Math.max(ms > 0 ? 1 : 0, Math.ceil(ms * NANOS_PER_MS - ROUNDING_NS));
     const time = this.#now + wait;

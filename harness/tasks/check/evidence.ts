@@ -101,7 +101,7 @@ function describeSearch({ explained, last, stuck, state, core, diagnosis }: KeyR
   const few = core.length > ROWS_SHOWN ? [] : core.map((operation) => row('✗', operation));
   const more = explained - last.length;
   const end = [
-    ...(more > 0 ? [['', '…', `${more} more before`]] : []),
+    ...(more > 0 ? [['', '…', `${more} earlier operations`]] : []),
     ...last.map((operation) => row('✓', operation)),
     ...(last.length + stuck.length > 0 ? [['', '', `= ${state}`]] : []),
     ...stuck.map((operation) => row('✗', operation, operation.why)),
@@ -227,7 +227,7 @@ function formatStaleness({ deltaNs }: KeyStaleness): string {
 function formatZones(versions: readonly ZoneEvidence[]): string[] {
   const rows = versions.map(({ value, write, firstToReturn, lastRead }) => [
     show(value),
-    write === null ? 'at first' : formatOperation(write),
+    write === null ? 'initial value' : formatOperation(write),
     firstToReturn === null ? '–' : formatOperation(firstToReturn),
     lastRead === null ? '–' : formatOperation(lastRead),
   ]);
@@ -247,7 +247,7 @@ export function describeProblems({ problems: found, summary }: Verdict): readonl
   const more = all.length - PROBLEMS_SHOWN;
   return [
     ...all.slice(0, PROBLEMS_SHOWN).flatMap(formatProblem),
-    ...(more > 0 ? ['', `… and ${more} more; --json has them.`] : []),
+    ...(more > 0 ? ['', `… and ${more} more; --json lists them.`] : []),
   ];
 }
 

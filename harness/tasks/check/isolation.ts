@@ -111,7 +111,7 @@ function formatEvidence(reasons: readonly Reason[]): readonly string[] {
   const others = reasons.slice(SHOWN);
   return [
     ...reasons.slice(0, SHOWN).flatMap(formatReason),
-    ...(others.length > 0 ? ['', `  Also ${joinTitles(others)}; --json has all`] : []),
+    ...(others.length > 0 ? ['', `  Also ${joinTitles(others)}; --json lists all`] : []),
   ];
 }
 

@@ -162,7 +162,9 @@ function createSource(
       ...(outcome?.valid === false && !areTransactions ? head.findHints() : []),
       ...writes.notes,
       ...(recordedBy === 'jepsen' ? [`this is a run of Jepsen or Maelstrom: only ${file} was read`] : []),
-      ...(model === 'etcd' ? ['watches, and the keys in reads of past revisions, were not checked'] : []),
+      ...(model === 'etcd'
+        ? ['etcd watches, and the keys in reads of past revisions, were not checked']
+        : []),
       ...stream.info.notes,
       ...clientNotes(stream.info.clients, outcome),
       ...transforms.flatMap(({ notes = [] }) => notes),

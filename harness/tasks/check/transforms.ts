@@ -171,7 +171,7 @@ class Drains implements Transform {
 
   get notes(): readonly string[] {
     if (this.#drains === 0) return [];
-    const read = `Drains (${this.#drains}) were read as dequeues, each with its own index.`;
+    const read = `Queue drains (${this.#drains}) were read as dequeues, each with its own index.`;
     if (this.#shared === 0) return [read];
     return [
       read,

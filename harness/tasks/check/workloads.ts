@@ -130,7 +130,7 @@ export const workloadProperties: Readonly<Record<CheckerName, Property>> = {
     'counter with increments and decrements: the final reads return their sum',
     'recordedCounter',
   ),
-  echo: maelstromProperty('each request gets its own text back', 'recordedEcho'),
+  echo: maelstromProperty('each request gets its own text back in the response', 'recordedEcho'),
   durability: workloadProperty(
     'the last read of each key shows what was acknowledged; also for transactions that append or write',
     ['--siblings'],

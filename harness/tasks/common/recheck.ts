@@ -67,9 +67,9 @@ export async function finishRun(directory: string, say?: (line: string) => void)
   const run = withRepro(await loadRun(directory));
   const { plan, history, notes } = run;
   if (run.complete && run.results.checks.at(0)?.checker !== ALL_CHECKERS) return run;
-  if (running) return withNote(run, 'The run is still going on.');
+  if (running) return withNote(run, 'The run is still in progress.');
   releaseDiskSpace(directory);
-  say?.(`checking the ${history.length} entries of history that were recorded`);
+  say?.(`checking the ${history.length} history entries that were recorded`);
   try {
     const evidence = await gatherEvidence(run, plan.checkLimitMs ?? CHECK_LIMIT_MS);
     const checked = {
@@ -163,6 +163,6 @@ export function renderRechecked({ directory, valid, checks, claims, notes }: Rec
         ...placeLines(problem.place),
         problem.explanation,
       ]),
-    ...(problems.length > 3 ? [`\n… and ${problems.length - 3} more; --json has them all.`] : []),
+    ...(problems.length > 3 ? [`\n… and ${problems.length - 3} more; --json lists them all.`] : []),
   ].join('\n');
 }

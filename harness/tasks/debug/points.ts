@@ -118,7 +118,7 @@ function chooseAtProblem(problem: Problem, rehearsal: Rehearsal): Choice[] {
   const before = rehearsal.turns.filter(
     ({ node, time }) => time <= end && (nodes.length === 0 || nodes.includes(node)),
   );
-  const why = `where the problem shows (${problem.title})`;
+  const why = `where the problem appears (${problem.title})`;
   const atCulprit = culprit && {
     turns: findHandlingTurns(culprit, rehearsal),
     why: `${why}, at ${describeCall(culprit)}`,
@@ -127,7 +127,7 @@ function chooseAtProblem(problem: Problem, rehearsal: Rehearsal): Choice[] {
   const atTime = before
     .slice(-EARLIER_TURNS)
     .reverse()
-    .map((turn) => ({ turns: [turn], why: `${why}, at its time` }));
+    .map((turn) => ({ turns: [turn], why: `${why}, located by its time` }));
   return atCulprit === undefined ? atTime : [atCulprit, ...atTime];
 }
 

@@ -185,7 +185,7 @@ export class Catalogue {
         place: story?.problem.place,
       };
     } catch (error) {
-      return { sentence, cause: [`The cause cannot be read: ${messageOf(error)}`] };
+      return { sentence, cause: [`The cause of the failure cannot be read: ${messageOf(error)}`] };
     }
   }
 }

@@ -36,8 +36,8 @@ export function formatComparison(
     `NOT the recorded history, from entry ${entry} on:`,
     `  then: ${formatEntry(before)}`,
     `  now:  ${formatEntry(now)}`,
-    'The target or splitbrain changed since',
-    `(then splitbrain ${versions.splitbrain}, Node.js ${versions.node}),`,
+    'The target or splitbrain changed since the recording',
+    `(made with splitbrain ${versions.splitbrain}, Node.js ${versions.node}),`,
     'or the target is not deterministic: check with --verify-determinism.',
   ];
 }

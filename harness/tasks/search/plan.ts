@@ -86,7 +86,7 @@ export function seedDestination({ flags, command }: PreparedExploration, seed: s
 }
 
 function refuseSimulatorFlags({ testbed: { target }, runtime }: Subject, flags: ExploreOptions): void {
-  const remedy = target.system === undefined ? `leave it out, or --runtime ${runtime.name}` : 'leave it out';
+  const remedy = target.system === undefined ? `omit it, or omit --runtime ${runtime.name}` : 'omit it';
   const refused = SIMULATOR_ONLY.find((name) => flags[name] !== undefined);
   if (refused !== undefined) throw new UsageError(`--${refused} works only in the simulator; ${remedy}`);
   if ((flags.jobs ?? '1') !== '1')

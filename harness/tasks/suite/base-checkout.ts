@@ -109,7 +109,7 @@ export async function launchOnBase(
   if (own !== undefined) {
     const remedy = base.setup === undefined ? suggestSetup(base) : 'let baseSetup install or build that file';
     throw new HarnessError(
-      `the base commit loads ${own} from the working tree, so it may run code of your change; ` +
+      `the base commit loads ${own} from the working tree, so it may run code from your change; ` +
         `use relative paths, or ${remedy}`,
     );
   }

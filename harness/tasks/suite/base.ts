@@ -56,7 +56,7 @@ export async function tryOnBase(
     for (const group of groups) {
       if (signal.aborted) return;
       const entry = entries[group.entry];
-      const phase = `trying the failure of ${entry.name} on the base commit ${base.commit.slice(0, 10)}`;
+      const phase = `trying to reproduce the failure of ${entry.name} on the base commit ${base.commit.slice(0, 10)}`;
       const found = await withProgress(phase, watch, async () => {
         const inBase = await (prepared ??= prepareBase(base, scratch, signal));
         return tryGroup(entry, group, { base, inBase, scratch, store: journal.store, jobs, signal });

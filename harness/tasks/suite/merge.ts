@@ -54,7 +54,7 @@ function readJournals(
   const files = [...new Set(directories.flatMap((path) => findJournals(resolve(path))))];
   const unreadable: string[] = [];
   const journals = files.flatMap((file, place) => {
-    progress(`reading journal ${place + 1} of ${files.length}`);
+    progress(`reading shard results file ${place + 1} of ${files.length}`);
     try {
       return readJournal(file);
     } catch (error) {

@@ -55,7 +55,8 @@ export async function writeVerdict(
   const coverage = files.length === 0 ? undefined : writeCoverage(files, join(store, LCOV));
   const where =
     coverage?.written === undefined ? '' : ` (${coverage.written.lcov}, ${coverage.written.list})`;
-  const reached = coverage === undefined ? [] : [`The runs reached ${sharesWords(coverage)}${where}.`];
+  const reached =
+    coverage === undefined ? [] : [`Code coverage: the runs reached ${sharesWords(coverage)}${where}.`];
   const gate = { ...judged, notes: [...reached, ...judged.notes] };
   const data = { madeBy: SIGNATURE, ...gate, coverage };
   const page = await (async () => {

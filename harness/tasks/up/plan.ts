@@ -22,10 +22,12 @@ export async function planCluster(reference: string, options: UpOptions): Promis
   const { system } = target;
   requireVariant(target, options.variant);
   if (system !== undefined && system.kind !== 'service' && system.kind !== 'compose')
-    throw new UsageError(`up starts nodes that have addresses, which ${system.kind}(…) does not; use test`);
+    throw new UsageError(
+      `up starts nodes that have addresses, which ${system.kind}(…) does not; use splitbrain test`,
+    );
   if (system !== undefined && options.memory !== undefined)
     throw new UsageError(
-      '--memory: an external system sets its own limit, by memoryMiB or in its compose file',
+      '--memory: an external system sets its own limit, with memoryMiB or in its compose file',
     );
   const host = parseHost(options, await resolveRuntime(target, targetModule, options));
   const { nodes: count, spares = 0 } = parseOptions(options, 'test');

@@ -51,7 +51,7 @@ export class JsonReader extends FormReader {
   }
 
   form(): Json {
-    return this.#read('a JSON value', 'the text ends before this value does');
+    return this.#read('a JSON value', 'the text ends before this value is complete');
   }
 
   override name(): Json {

@@ -72,7 +72,7 @@ export class Attempt {
   get loss(): string | undefined {
     const { name, reason } = this.state;
     if (reason === 'OOMKilled' && this.isDisrupted)
-      return `the pod ${name} ran out of memory. Give it more in --pod-template`;
+      return `the pod ${name} ran out of memory. Give it more memory in --pod-template`;
     if (this.receiver.isWhole || this.#isKilledAndRead || this.#neverSent) return undefined;
     return `results of the pod ${name} were lost or corrupted in its log, which is how results are collected`;
   }

@@ -9,7 +9,7 @@ import type { Kubectl } from '../../../engine/kubectl.ts';
 import { type JobRequest, jobManifest } from './manifest.ts';
 
 const IMAGE_REMEDY =
-  'The image needs node on PATH, and as its working directory the project, with this version of splitbrain installed';
+  'The image needs node on PATH, and the project as its working directory, with this version of splitbrain installed';
 
 export type Job = JobRequest & Omit<FollowOptions, 'say'>;
 
@@ -62,7 +62,9 @@ export async function runJob(job: Job, observer: TerminalObserver, signal: Abort
       ...follower.disruptions,
       ...(leftOut === 0
         ? []
-        : [`The pods' logs had no room for all files of ${plural(leftOut, 'run')}. Their verdicts count.`]),
+        : [
+            `The pods' logs had no room for all files of ${plural(leftOut, 'run')}. Their verdicts still count.`,
+          ]),
     ],
   };
 }
