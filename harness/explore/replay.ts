@@ -11,7 +11,6 @@ import { simRuntime } from '../runtimes/sim/runtime.ts';
 import { UsageError } from '../base/errors.ts';
 import type { Runtime } from '../cluster/cluster.ts';
 import { requiredAbilities } from '../cluster/fault.ts';
-import { version } from '../base/version.ts';
 import { formatLine } from '../history/formats/jsonl.ts';
 import type { History } from '../history/operation.ts';
 import { locateTarget } from '../run/checkout.ts';
@@ -176,8 +175,8 @@ export function assertRuntimeSupports(
 }
 
 export type Comparison =
-  /** Equal byte by byte, unless another version of splitbrain has `reworded` the sentences about faults. */
-  | { readonly same: true; readonly entries: number; readonly reworded?: true }
+  /** Equal byte by byte. */
+  | { readonly same: true; readonly entries: number }
   /** The histories differ from this entry on: the recorded and the new line, undefined where a history has ended. */
   | {
       readonly same: false;
@@ -186,12 +185,9 @@ export type Comparison =
       readonly now: string | undefined;
     };
 
-/** The nemesis records a fault as data, and then its result as a sentence for people. */
-const FAULT_SENTENCE = /^(\{[^{]*"process":"nemesis"[^{]*"value":)"(?:[^"\\]|\\.)*"/;
-
 /** Compares a history with the recorded one. A history that was interrupted need only be a prefix of the new one. */
 export function compareHistories(
-  { history = '', complete, versions }: Pick<StoredRun, 'history' | 'complete'> & Partial<StoredRun>,
+  { history = '', complete }: Pick<StoredRun, 'history' | 'complete'>,
   repeated: History,
 ): Comparison {
   const lines = history.split('\n');
@@ -199,12 +195,8 @@ export function compareHistories(
   lines.pop();
   const now = repeated.map((entry) => formatLine(entry).trimEnd());
   const length = complete ? Math.max(lines.length, now.length) : lines.length;
-  const isOtherVersion = versions !== undefined && versions.splitbrain !== version();
-  const essence = (line = ''): string => (isOtherVersion ? line.replace(FAULT_SENTENCE, '$1') : line);
   for (let entry = 0; entry < length; entry++) {
-    if (essence(lines[entry]) !== essence(now[entry]))
-      return { same: false, entry, before: lines[entry], now: now[entry] };
+    if (lines[entry] !== now[entry]) return { same: false, entry, before: lines[entry], now: now[entry] };
   }
-  const reworded = lines.some((line, entry) => line !== now[entry]);
-  return { same: true, entries: length, ...(reworded && { reworded }) };
+  return { same: true, entries: length };
 }

@@ -188,7 +188,7 @@ export const clock = defineNodeFamily({
       confirm() {
         const others = ledger.conditions().filter((other) => other !== condition);
         const expected = expect([...others, condition]);
-        return confirmEach(nodes, 'report the injected clock error', (node) =>
+        return confirmEach(nodes, 'say that their clock is wrong in this way', (node) =>
           observationOf(node, ledger, () => isSkewed(node, skews.get(node) ?? {}, expected)),
         );
       },
@@ -198,7 +198,7 @@ export const clock = defineNodeFamily({
         const expected = expect(ledger.conditions());
         return confirmHealed(
           nodes,
-          'report that the clock error is gone',
+          'say that nothing of it is left',
           ledger,
           async (node) => (await isSkewed(node, skews.get(node) ?? {}, expected)) === true,
         );

@@ -135,7 +135,7 @@ export async function strikeable(
   const isName = drawn.length === 1 && drawn[0] === aim;
   const isRole = !isName && (isLeader(aim) || aim === 'follower');
   const leader = isRole ? await ledger.leader() : undefined;
-  if (isRole && isLeader(aim)) return leader === undefined ? 'no node reports being the leader' : [leader];
+  if (isRole && isLeader(aim)) return leader === undefined ? 'no node says that it leads' : [leader];
   const meant = drawn.filter((node) => node !== leader);
   // The runtime knows the state: a node may also have died by itself.
   const found = await Promise.all(meant.map((node) => ledger.cluster.state(node)));

@@ -47,7 +47,7 @@ export async function confirmEach(
   const found = (await Promise.all(nodes.map(probe))).filter((sight) => sight !== undefined);
   const count = found.filter(Boolean).length;
   const unable = nodes.length - found.length;
-  const others = unable === 0 ? '' : `, ${unable} unavailable because of other faults`;
+  const others = unable === 0 ? '' : `, ${unable} taken by other faults`;
   const evidence = `${count} of ${nodes.length} nodes ${state}${others}`;
   if (found.length === 0) return maskedBecause(evidence);
   return { confirmed: count === found.length, evidence };
@@ -115,7 +115,7 @@ export const RECOVERY_MS = 3000;
 export function confirmAnswering(
   nodes: readonly NodeId[],
   ledger: FaultLedger,
-  state = 'responding again',
+  state = 'answering again',
 ): Promise<Confirmation> {
   return confirmHealed(nodes, state, ledger, (node) => probeHealth(ledger.cluster, node, RECOVERY_MS));
 }
@@ -236,11 +236,10 @@ export async function confirmCarrying(
   const prompt = openLinks(links, ledger).filter((link) => !slow.has(linkName(link)));
   const silent = await silentLinks(ledger.cluster, prompt, CARRYING_MS, roundMs);
   const carrying = prompt.length - silent.length;
-  const evidence = `${carrying} of ${prompt.length} links work again`;
+  const evidence = `${carrying} of ${prompt.length} links carry again`;
   // A link tells us nothing if another fault has cut it meanwhile, or slowed its nodes.
   const left = await observableLinks(silent, ledger);
-  if (carrying + left.length === 0)
-    return maskedBecause(`${evidence}: other faults block the remaining links`);
+  if (carrying + left.length === 0) return maskedBecause(`${evidence}: other faults hold the rest`);
   return { confirmed: left.length === 0, evidence };
 }
 

@@ -53,7 +53,7 @@ export async function confirmFirstAttack(
   seen: () => Confirmation | undefined,
 ): Promise<Confirmation> {
   await loop.waitUntil(FIRST_MS, () => seen() !== undefined);
-  return loop.failure ?? seen() ?? maskedBecause(`no leader was elected within ${FIRST_MS} ms`);
+  return loop.failure ?? seen() ?? maskedBecause(`nobody led within ${FIRST_MS} ms`);
 }
 
 /** The cuts that a strategy makes one after another. Each list of links is cut and healed as a whole. */

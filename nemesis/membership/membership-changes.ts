@@ -30,7 +30,7 @@ export class MembershipChanges {
   #requests = 0;
   #underWay = false;
   #hint: NodeId | undefined;
-  #lastReply = 'no node has responded yet';
+  #lastReply = 'nobody answered yet';
 
   constructor(ledger: FaultLedger, changes: readonly MembershipChange[], onRemoved?: OnRemoved) {
     this.#ledger = ledger;
@@ -92,7 +92,7 @@ export class MembershipChanges {
       .catch((error: unknown): Reply => ({ kind: 'lost', error: messageOf(error) }))
       .then((reply) => {
         this.#underWay = false;
-        this.#lastReply = `${at}: ${reply.kind === 'answer' ? 'accepted' : reply.error}`;
+        this.#lastReply = `${at}: ${reply.kind === 'answer' ? 'taken up' : reply.error}`;
         const leader = reply.kind === 'refused' ? reply.details['leader'] : undefined;
         if (typeof leader === 'string' && leader !== at) this.#hint = leader;
       });

@@ -72,9 +72,7 @@ class Swapping {
       node === undefined || view?.members.includes(node) === wanted;
     const confirmed = view?.pending === false && within(comes, applied) && within(goes, !applied);
     const who =
-      view === undefined
-        ? 'no node reports the list of members'
-        : `the members are ${view.members.join(' ')}`;
+      view === undefined ? 'nobody says who the members are' : `the members are ${view.members.join(' ')}`;
     const open = this.#changes?.open;
     return { confirmed, evidence: open === undefined ? who : `${who}; ${open}` };
   }
@@ -129,15 +127,13 @@ function createFault(kind: string, swap: Swap, description: string, ledger: Faul
 /** Returns the given node or the leader, if it can leave; a sentence otherwise. */
 async function findLeaver(node: NodeId | null, ledger: FaultLedger): Promise<{ node: NodeId } | string> {
   const goes = node ?? (await ledger.leader());
-  if (goes === undefined) return 'no node reports being the leader';
+  if (goes === undefined) return 'no node says that it leads';
   const members = ledger.members();
-  if (!members.includes(goes)) return `${goes} is not a member`;
+  if (!members.includes(goes)) return `${goes} is no member`;
   const permanent = ledger.membership?.permanent ?? [];
   if (permanent.includes(goes)) return `${goes} never leaves`;
   const isLast = members.every((member) => member === goes || permanent.includes(member));
-  return members.length < 3 || isLast
-    ? `of ${members.length} members none can be removed safely`
-    : { node: goes };
+  return members.length < 3 || isLast ? `of ${members.length} members none can be spared` : { node: goes };
 }
 
 export const membership = defineFamily({

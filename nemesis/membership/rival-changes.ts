@@ -90,7 +90,7 @@ class Rivals extends RepeatingFault<RivalPlan> {
     // A busy machine takes long to start a node. If other faults are the cause, there is no point in waiting.
     if (!isEarly && !(await isHindered())) await loop.waitUntil(PATIENCE_MS, hasBegun);
     if (loop.failure !== undefined) return loop.failure;
-    const evidence = 'the fault never isolated a leader during a membership change';
+    const evidence = 'no leader was cut off while it changed the members';
     if (!hasBegun() && ((await isHindered()) || ledger.cluster.hasBadNetwork === true))
       return maskedBecause(evidence);
     return this.#seen ?? { confirmed: false, evidence };
@@ -235,9 +235,9 @@ export function rivalChanges(draws: RivalDraws, ledger: FaultLedger): Fault | st
   const { nodes, spares } = cluster;
   const wanted = nodes.length % 2 === 0 ? nodes : [...nodes, ...spares.slice(0, 1)];
   if (wanted.length % 2 === 1 || wanted.length < MEMBERS_MIN)
-    return `of ${wanted.length} members, removing two cannot create two separate majorities`;
+    return `of ${wanted.length} members no two halves are left when two are removed`;
   return new Rivals({ ...draws, membership, wanted }, ledger).toFault({
-    description: 'two leaders in turn each remove a member, and each change reaches different nodes',
+    description: 'two leaders in turn each remove a member, and those who hear one do not hear the other',
     nodes: wanted,
   });
 }

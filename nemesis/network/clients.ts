@@ -56,16 +56,14 @@ function cutClientsOff(nodes: readonly NodeId[], ledger: FaultLedger): Fault {
       return Promise.resolve();
     },
     confirm: () =>
-      confirmEach(nodes, 'running, but unreachable for clients', (node) =>
+      confirmEach(nodes, 'answering, but not to clients', (node) =>
         observationOf(node, ledger, () =>
           eventuallySeen(cluster.time, SHOWN_MS, () => isUnreachable(node, ledger)),
         ),
       ),
     heal() {
       ledger.freeClients(cut);
-      return confirmHealed(nodes, 'responding to clients', ledger, (node) =>
-        reaches(node, ledger, ANSWER_MS),
-      );
+      return confirmHealed(nodes, 'answering clients', ledger, (node) => reaches(node, ledger, ANSWER_MS));
     },
   };
 }

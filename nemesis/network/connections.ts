@@ -129,7 +129,7 @@ async function watch(
   const seen = before.size - left.length;
   const evidence = `${seen} of ${before.size} links ${words}`;
   if (before.size === 0 || (seen === 0 && left.every((link) => !open.has(link))))
-    return maskedBecause(`${evidence}: other faults block these links`);
+    return maskedBecause(`${evidence}: other faults hold them`);
   return { confirmed: left.every((link) => !open.has(link)), evidence };
 }
 
@@ -193,11 +193,10 @@ async function confirmLingering(links: readonly Link[], ledger: FaultLedger): Pr
   const sights = await Promise.all(open.map((link) => lingers(link, ledger.cluster)));
   const lingering = sights.filter((sight) => sight === true).length;
   const known = sights.filter((sight) => sight !== undefined).length;
-  const evidence = `${lingering} of ${known} receivers have a half-open connection`;
+  const evidence = `${lingering} of ${known} receivers know nothing of the end of a connection`;
   const left = open.filter((_, index) => sights[index] !== true);
   const against = await observableLinks(left, ledger);
-  if (lingering + against.length === 0)
-    return maskedBecause(`${evidence}: other faults block the remaining links`);
+  if (lingering + against.length === 0) return maskedBecause(`${evidence}: other faults hold the rest`);
   return { confirmed: against.length === 0, evidence };
 }
 
@@ -229,7 +228,7 @@ async function confirmEnded(
     return [...before.keys()].every(isBack);
   });
   const lingering = [...now.values()].filter((counts) => counts.in.open > 1).length;
-  const evidence = `${lingering} of ${now.size} receivers have a half-open connection`;
+  const evidence = `${lingering} of ${now.size} receivers know nothing of the end of a connection`;
   return now.size === 0 ? maskedBecause(evidence) : { confirmed: lingering === 0, evidence };
 }
 
@@ -244,7 +243,7 @@ const METHODS: Readonly<Record<string, Method>> = {
     words: 'forgotten by the receivers, again and again',
     needs: 'half-open',
     waitsMs: [1000, 3000],
-    make: breakRepeatedly('forget', 'stopped responding to their sender', ['silent']),
+    make: breakRepeatedly('forget', 'fell silent for their sender', ['silent']),
   },
   'slow-close': {
     words: 'closed slowly',
@@ -263,7 +262,7 @@ const METHODS: Readonly<Record<string, Method>> = {
     },
   },
   names: {
-    words: 'closed, and name lookups fail',
+    words: 'closed, and their names not found again',
     needs: 'names',
     waitsMs: [0, 0],
     make(links, _, ledger) {
@@ -285,7 +284,7 @@ const METHODS: Readonly<Record<string, Method>> = {
             [lost, known] = [counts.filter(isLost).length, counts.length];
             return lost === known;
           });
-          const evidence = `${lost} of ${known} senders could not resolve their peer's host name`;
+          const evidence = `${lost} of ${known} senders did not find their peer`;
           return known === 0 ? maskedBecause(evidence) : { confirmed: lost === known, evidence };
         },
         async heal() {
@@ -305,7 +304,7 @@ export const connections = defineNodeFamily({
   summary:
     'disrupts the connections between nodes: resets, half-open connections, slow closes, or failed host name lookups',
   kinds: {
-    reset: 'repeatedly resets the connections between nodes',
+    reset: 'resets the connections repeatedly',
     'half-open': 'repeatedly drops the connections at the receiver, while the sender keeps using them',
     'slow-close': 'closes the connections, but the other end is not notified for several seconds',
     names: 'closes the connections and makes host name lookups fail, so nodes cannot reconnect',

@@ -33,7 +33,7 @@ function damageOn(links: readonly Link[], cluster: Cluster): Promise<(number | u
 export async function confirmDamaged(links: readonly Link[], ledger: FaultLedger): Promise<Confirmation> {
   const { cluster } = ledger;
   const open = openLinks(links, ledger);
-  if (open.length === 0) return maskedBecause('other faults block all links that this fault affects');
+  if (open.length === 0) return maskedBecause('other faults hold all of its links');
   const before = await damageOn(open, cluster);
   const carried = open.map(() => 0);
   let damaged = open.map(() => false);
@@ -47,8 +47,8 @@ export async function confirmDamaged(links: readonly Link[], ledger: FaultLedger
   // If other faults block nearly all messages on a link, a lack of damage there proves nothing.
   const told = damaged.filter((is, index) => is || carried[index] >= CONCLUSIVE_ROUNDS);
   const seen = damaged.filter(Boolean).length;
-  const evidence = `corrupt messages arrived on ${seen} of ${open.length} links`;
-  if (told.length === 0) return maskedBecause(`${evidence}: other faults block these links`);
+  const evidence = `damage arrived on ${seen} of ${open.length} links`;
+  if (told.length === 0) return maskedBecause(`${evidence}: other faults hold them`);
   return { confirmed: seen === told.length, evidence };
 }
 
@@ -59,7 +59,7 @@ export async function confirmUndamaged(links: readonly Link[], ledger: FaultLedg
   const whole = openLinks(links, ledger).filter(
     (link) => effectOf('links', link, conditions).corrupt === undefined,
   );
-  if (whole.length === 0) return maskedBecause('other faults block all links that this fault affects');
+  if (whole.length === 0) return maskedBecause('other faults hold all of its links');
   const carrying = await confirmCarrying(whole, ledger);
   const before = await damageOn(whole, cluster);
   for (let round = 0; round < ROUNDS; round++) {
@@ -68,6 +68,6 @@ export async function confirmUndamaged(links: readonly Link[], ledger: FaultLedg
   }
   const now = await damageOn(whole, cluster);
   const damaged = now.filter((count = 0, index) => count > (before[index] ?? Infinity)).length;
-  const evidence = `${carrying.evidence}, corrupt messages arrived on ${damaged} of ${whole.length}`;
+  const evidence = `${carrying.evidence}, damage arrived on ${damaged} of ${whole.length}`;
   return { ...carrying, confirmed: carrying.confirmed && damaged === 0, evidence };
 }

@@ -172,7 +172,7 @@ async function confirmNearer(
   const open = openLinks(links, ledger).filter(
     (link) => effectOf('links', link, ledger.conditions()).corrupt === undefined,
   );
-  if (open.length === 0) return maskedBecause('other faults block all links that this fault affects');
+  if (open.length === 0) return maskedBecause('other faults hold all of its links');
   const [expected, otherwise] = [expect(open, ledger.conditions()), expect(open, other)];
   // Long enough for both cases: a message that is late by mistake must not count as lost.
   const waitMs = Math.max(expected.slowestMs, otherwise.slowestMs) + MARGIN_MS;
@@ -190,12 +190,12 @@ async function confirmNearer(
   const whole = each.filter((counts) => counts !== undefined && isWhole(counts));
   const { sent, heard, copies, onTime } = addPings(whole.length > 0 ? whole : each);
   const seen = { lost: 1 - heard / sent, doubled: copies / heard - 1, late: 1 - onTime / copies };
-  const evidence = `of ${sent} pings, ${sent - heard} lost, ${copies - heard} duplicated, ${copies - onTime} late`;
-  if (sent === 0) return maskedBecause(`${evidence}: no node responded`);
-  if (whole.length === 0) return maskedBecause(`${evidence}: this fault does not explain the lost pings`);
+  const evidence = `of ${sent} pings ${sent - heard} lost, ${copies - heard} heard twice, ${copies - onTime} late`;
+  if (sent === 0) return maskedBecause(`${evidence}: nobody answered`);
+  if (whole.length === 0) return maskedBecause(`${evidence}: something else takes them`);
   // If every message is late already, lateness tells us nothing.
   const parts = significantWith(sent / open.length);
-  if (parts.length === 0) return maskedBecause(`${evidence}: the same result is likely without the fault`);
+  if (parts.length === 0) return maskedBecause(`${evidence}: it would be so without it`);
   const isNearer = (part: keyof Shares): boolean =>
     Math.abs(seen[part] - expected[part]) < Math.abs(seen[part] - otherwise[part]);
   // Few pings sometimes fall short by chance. That neither shows the fault nor its absence.
@@ -205,13 +205,13 @@ async function confirmNearer(
     return way > WAY_LEAST && Math.abs(seen[part] - expected[part]) < 2 * DEVIATIONS * deviation;
   };
   if (!parts.every((part) => isNearer(part) || isInBetween(part))) return { confirmed: false, evidence };
-  if (!parts.every(isNearer)) return maskedBecause(`${evidence}: too few pings to confirm the fault`);
+  if (!parts.every(isNearer)) return maskedBecause(`${evidence}: too few to tell`);
   const isBeyond = (part: keyof Shares): boolean => seen[part] > (1 + expected[part]) / 2 + CHANCE;
   const isReal = ledger.cluster.inspect === undefined;
   if (isReal && bursts > 1 && parts.includes('late') && isBeyond('late'))
     return confirmNearer(links, asked, other, ledger, bursts - 1);
   return parts.some(isBeyond)
-    ? maskedBecause(`${evidence}: this fault does not explain the result`)
+    ? maskedBecause(`${evidence}: something else is at work`)
     : { confirmed: true, evidence };
 }
 

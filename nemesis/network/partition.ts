@@ -145,17 +145,15 @@ async function linksOf(kind: string, drawn: Parameters, ledger: FaultLedger): Pr
 export async function confirmSilence(links: readonly Link[], ledger: FaultLedger): Promise<Confirmation> {
   const conditions = ledger.conditions();
   const live = liveLinks(links, ledger);
-  if (live.length === 0)
-    return maskedBecause('the partition could not be confirmed: every cut link had a node down');
+  if (live.length === 0) return maskedBecause('no cut link had both its ends alive');
   const cut = live.filter((link) => !mayBeUnconnected(link, conditions));
-  if (cut.length === 0)
-    return maskedBecause('the partition cut only links that may already have been disconnected');
+  if (cut.length === 0) return maskedBecause('no cut link would have been connected without the cut');
   const waitMs = SILENCE_MS + Math.max(...cut.map((link) => longestDelayMs(link, conditions)));
   const probes = await probeLinks(ledger.cluster, cut, waitMs, PINGS);
   const silent = count(probes, 'silent');
   const evidence = `${silent} of ${cut.length} cut links silent`;
   // A node that does not answer tells us nothing about its links.
-  if (count(probes, 'unasked') === cut.length) return maskedBecause(`${evidence}: no node responded`);
+  if (count(probes, 'unasked') === cut.length) return maskedBecause(`${evidence}: nobody answered`);
   return { confirmed: count(probes, 'heard') === 0, evidence };
 }
 
@@ -254,8 +252,7 @@ export const partition = defineFamily<Parameters>({
     const { kind, parameters } = plan;
     const links = await linksOf(kind, parameters, ledger);
     if (typeof links === 'string') return links;
-    if (links.length === 0)
-      return `the partition ${kind} cuts no link in a cluster of ${ledger.cluster.nodes.length} nodes`;
+    if (links.length === 0) return `${kind} cuts nothing among ${ledger.cluster.nodes.length} nodes`;
     if (!('beats' in parameters)) return { ...cutOff(links, ledger), named: { ...plan, parameters: links } };
     return flappingCut(links, parameters.beats, ledger);
   },

@@ -38,13 +38,13 @@ async function confirmSlow(
 ): Promise<Confirmation> {
   // A slow node answers so late that even a delayed ping has arrived.
   const probed = promptLinks(openLinks(links, ledger), ledger);
-  if (probed.length === 0) return maskedBecause('other faults block all links that this fault affects');
+  if (probed.length === 0) return maskedBecause('other faults hold all of its links');
   let early: LinkProbe[] = [];
   for (let tries = 0; tries < TRIES && early.every((probe) => probe === 'unasked'); tries++)
     early = await Promise.all(probed.map((link) => probeEarly(link, delayMs, ledger)));
   const silent = count(early, 'silent');
   const late = count(await probeLinks(ledger.cluster, probed, IN_TIME_MS, PINGS), 'heard');
-  const evidence = `${silent} of ${probed.length} links silent for ${TOO_EARLY_MS} ms, ${late} delivered a ping later`;
+  const evidence = `${silent} of ${probed.length} links silent for ${TOO_EARLY_MS} ms, ${late} heard later`;
   if (count(early, 'heard') > 0) return { confirmed: false, evidence };
   // A node that does not answer tells us nothing about its links, and neither does a ping that never arrives.
   return silent > 0 && late > 0 ? { confirmed: true, evidence } : maskedBecause(evidence);

@@ -53,20 +53,19 @@ async function confirmLateness(
   let evidence = '';
   for (let tries = 0; tries < TRIES; tries++) {
     const open = select();
-    if (open.length === 0)
-      return maskedBecause(`${evidence}other faults block all links that this fault affects`);
+    if (open.length === 0) return maskedBecause(`${evidence}other faults hold all of its links`);
     const { sent, heard, late } = await countLate(open, rate, ledger);
     const percent = heard === 0 ? 'none' : `${Math.round(100 * late)}%`;
-    const counts = `of ${sent} large pings, ${sent - heard} lost, ${percent} of the others late`;
+    const counts = `of ${sent} long pings ${sent - heard} lost, ${percent} of the others late`;
     // A connection that breaks loses its queue, and with it just the pings that would have been late.
     if (heard > 0 && !isRight(late) && isRight(1 - (heard * (1 - late)) / sent))
-      return maskedBecause(`${counts}: this fault does not explain the lost pings`);
+      return maskedBecause(`${counts}: something else takes them`);
     if (heard > 0) return { confirmed: isRight(late), evidence: counts };
     evidence = `${counts}: `;
     if ((await observableLinks(open, ledger)).length === 0)
-      return maskedBecause(`${evidence}other faults block all links that this fault affects`);
+      return maskedBecause(`${evidence}other faults hold all of its links`);
   }
-  return { confirmed: false, evidence: `${evidence}no node responded` };
+  return { confirmed: false, evidence: `${evidence}nobody answered` };
 }
 
 /** Confirmed when enough pings are late. The deadline is half the time that the whole batch needs at this rate. */

@@ -170,7 +170,7 @@ const KINDS = {
   // The frequent moments are soon used up, so the node lives to see the rare ones.
   'then-every-moment': {
     summary: 'restarts it immediately; repeats this for every other type of event',
-    words: 'restarts at once, and does the same after each other type of action',
+    words: 'restarts at once, and does the same at each of its other moments',
     async steps(chain) {
       const { random } = chain;
       const victim = random.pick(await chain.candidates(random.chance(0.3)));
@@ -215,7 +215,7 @@ export function withChains(
 
 function defineChains(name: string, kinds: ReadonlyMap<string, Kind>, torn: boolean): FaultFamily {
   const crashes = `${torn ? 'cuts the power of' : 'crashes'} a node right after an event such as a disk write`;
-  const dies = `dies right after a disk or network action${torn ? ', with torn writes' : ''}`;
+  const dies = `dies at a moment${torn ? ', with torn writes' : ''}`;
   return defineFamily({
     name,
     summary: '',

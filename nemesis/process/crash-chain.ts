@@ -159,21 +159,13 @@ export class CrashChain extends RepeatingFault<ChainPlan> {
   protected async confirm(): Promise<Confirmation> {
     const hasStruck = (): Promise<boolean> => Promise.resolve(this.#crashes + this.#survivors > 0);
     await eventually(this.ledger.cluster.time, FIRST_MS, hasStruck);
-    return (
-      this.#seen() ?? {
-        confirmed: false,
-        evidence: `the fault did not trigger a crash within ${FIRST_MS} ms`,
-      }
-    );
+    return this.#seen() ?? { confirmed: false, evidence: `no node died within ${FIRST_MS} ms` };
   }
 
   /** Ends the waiting, and reports what has happened. */
   async conclude(): Promise<Confirmation & { readonly nodes: NodeId[] }> {
     await this.stop();
-    return {
-      ...(this.#seen() ?? maskedBecause('no node performed an action that triggers the crash')),
-      nodes: [...this.#struck],
-    };
+    return { ...(this.#seen() ?? maskedBecause('no node came to such a moment')), nodes: [...this.#struck] };
   }
 
   protected override stop(): Promise<void> {
@@ -245,7 +237,7 @@ export class CrashChain extends RepeatingFault<ChainPlan> {
   #recordCrash(text: string, isSeen: boolean): void {
     if (isSeen) this.#crashes++;
     else this.#survivors++;
-    this.#log.push(isSeen ? text : `no probe confirmed that ${text}`);
+    this.#log.push(isSeen ? text : `no probe saw that ${text}`);
   }
 
   /** Waits until the time is up, the bell rings or the fault is over. */

@@ -69,11 +69,9 @@ function crashes(
     return (await passed(node)) - (before.get(node) ?? Infinity) >= passes ? false : undefined;
   };
   const confirm = async (withinMs: number, when: string): Promise<Confirmation> => {
-    const { masked, ...seen } = await confirmEach(nodes, 'crashed at the crash point', (node) =>
-      hasDied(node, withinMs),
-    );
+    const { masked, ...seen } = await confirmEach(nodes, 'died there', (node) => hasDied(node, withinMs));
     if (masked !== true) return seen;
-    return { ...seen, masked, evidence: `none of ${nodes.length} nodes reached the crash point ${when}` };
+    return { ...seen, masked, evidence: `none of ${nodes.length} nodes got there ${when}` };
   };
   return {
     description: [...points].map(([node, point]) => `${node} to die at ${point}`).join(', '),
@@ -134,7 +132,7 @@ const atMarkedPoints = defineFamily({
       const point = found[index];
       if (point !== undefined) points.set(node, point);
     }
-    if (points.size === 0) return `${nodes.join(' ')} reached no crash point`;
+    if (points.size === 0) return `${nodes.join(' ')} passed no point that a crash could be tied to`;
     return { ...crashes(points, plan.parameters, ledger), named: namedPlan(plan, [...points.keys()]) };
   },
 });

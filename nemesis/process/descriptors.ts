@@ -46,7 +46,7 @@ export const descriptors = defineNodeFamily({
       return hasDied ? true : undefined;
     };
     return {
-      description: `${nodes.join(' ')} out of file descriptors`,
+      description: `${nodes.join(' ')} without descriptors`,
       nodes,
       errors: ['EMFILE'],
       async inject() {
@@ -54,7 +54,7 @@ export const descriptors = defineNodeFamily({
         await ledger.impose(condition);
       },
       confirm: () =>
-        confirmEach(nodes, 'could not open files, or crashed because of that', (node) =>
+        confirmEach(nodes, 'could open nothing, or died of it', (node) =>
           observationOf(node, ledger, () => lacks(node)),
         ),
       async heal() {

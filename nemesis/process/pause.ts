@@ -47,7 +47,7 @@ export const pause = defineFamily({
     const nodes = await strikeable(pastLease ? 'leader' : plan.kind, plan.parameters, ['running'], ledger);
     if (typeof nodes === 'string') return nodes;
     return {
-      ...inState(nodes, `paused${pastLease ? ', until another node becomes leader' : ''}`, { stops: true }),
+      ...inState(nodes, `paused${pastLease ? ', until another leads' : ''}`, { stops: true }),
       named: namedPlan(plan, nodes),
       inject() {
         for (const node of nodes) ledger.strike(node);
@@ -63,7 +63,7 @@ export const pause = defineFamily({
         for (const node of nodes) ledger.release(node);
         // A node that another fault killed meanwhile is restarted by that fault.
         const healed = await confirmAnswering(nodes, ledger);
-        const how = replaced ? '; another node was leader when they resumed' : '';
+        const how = replaced ? '; another led when they woke up' : '';
         return { ...healed, evidence: `${healed.evidence}${how}` };
       },
     };

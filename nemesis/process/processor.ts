@@ -57,11 +57,11 @@ export const processor = defineNodeFamily({
     const { cluster } = ledger;
     const condition: Condition = { of: 'processors', nodes, share };
     return {
-      description: `${nodes.join(' ')} with ${Math.round(100 * share)}% of a CPU core`,
+      description: `${nodes.join(' ')} with ${Math.round(100 * share)}% of a processor`,
       nodes,
       inject: () => ledger.impose(condition),
       confirm: () =>
-        confirmEach(nodes, 'slowed by the CPU limit', (node) => {
+        confirmEach(nodes, 'slower at computing', (node) => {
           const all = effectOf('processors', node, ledger.conditions());
           const isSlower = (): Promise<Observation> => isStretched(node, all, cluster);
           return observationOf(
@@ -73,7 +73,7 @@ export const processor = defineNodeFamily({
         }),
       async heal() {
         await ledger.lift(condition);
-        return confirmHealed(nodes, 'back at normal CPU speed', ledger, (node) => {
+        return confirmHealed(nodes, 'as quick at computing as before', ledger, (node) => {
           const left = effectOf('processors', node, ledger.conditions());
           const isFree = async (): Promise<boolean> =>
             (await isStretched(node, left * share, cluster)) === false;

@@ -46,8 +46,8 @@ export class RestartRounds extends RepeatingFault<RestartPlan> {
     const { failure } = this.loop;
     await this.loop.waitUntil(ROUNDS_MS, () => this.#seen >= ROUNDS);
     if (failure !== undefined) return failure;
-    const evidence = `nodes went down and restarted ${this.#seen} times`;
-    if (this.#tried === 0) return maskedBecause(`${evidence}: other faults have taken the nodes down`);
+    const evidence = `${this.#seen} times down and back`;
+    if (this.#tried === 0) return maskedBecause(`${evidence}: other faults have the nodes`);
     return { confirmed: this.#seen > 0, evidence };
   }
 

@@ -66,7 +66,7 @@ export const slowNode = defineNodeFamily({
       confirm: () => confirmEach(nodes, `slower by ${busyMs} ms`, isSlower),
       async heal() {
         await ledger.lift(condition);
-        return confirmHealed(nodes, 'back at normal speed', ledger, async (node) => {
+        return confirmHealed(nodes, 'as fast as before', ledger, async (node) => {
           const slowerMs = (await fastestMs(cluster, node)) - (before.get(node) ?? 0);
           return slowerMs < busyMs / 2;
         });

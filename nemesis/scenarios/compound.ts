@@ -79,7 +79,7 @@ export const datacentreLoss = defineScenario({
   draw: (nodes, random) => ({ away: random.shuffle(nodes).slice(0, Math.floor(nodes.length / 2)) }),
 
   async begin({ away }, ledger) {
-    if (away.length === 0) return 'this fault needs at least two nodes';
+    if (away.length === 0) return 'there is only one node, and half of it is none';
     return together(
       [
         { family: clients, kind: 'minority', parameters: away },
@@ -131,7 +131,7 @@ export const flappingLink = defineScenario({
   draw: (nodes, random) => ({ pair: random.shuffle(nodes).slice(0, 2), beats: drawBeats(random) }),
 
   begin({ pair, beats }, ledger) {
-    if (pair.length < 2) return Promise.resolve('this fault needs at least two nodes');
+    if (pair.length < 2) return Promise.resolve('one node has no link');
     const [one, other] = pair;
     const links = [
       { from: one, to: other },

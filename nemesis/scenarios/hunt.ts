@@ -91,7 +91,7 @@ const STRATEGIES: Readonly<Record<string, Strategy>> = {
     alternates: false,
   },
   'crash-unreplicated': {
-    words: 'each leader killed when its new log entries have reached only a few nodes',
+    words: 'each leader killed after what it appended has reached few others',
     needs: ['kill', 'cut'],
     by: ['crash'],
     afterMs: [50, 500],
@@ -101,7 +101,7 @@ const STRATEGIES: Readonly<Record<string, Strategy>> = {
   },
   alternate: {
     words:
-      'each leader removed when its new log entries have reached only a few nodes, and the previous one restored',
+      'each leader taken away after what it appended has reached few others, and the one before given back',
     needs: ['kill', 'cut'],
     by: ['crash', 'isolate'],
     afterMs: [0, 150],
@@ -120,7 +120,7 @@ const STRATEGIES: Readonly<Record<string, Strategy>> = {
     deserts: true,
   },
   overhearing: {
-    words: 'each new leader unable to send, or to receive from its successor',
+    words: 'each new leader muted, and left to hear all but its successor',
     needs: ['cut', 'delay'],
     by: ['overhear'],
     afterMs: [0, 30],
@@ -188,7 +188,7 @@ class Hunt extends RepeatingFault<HuntPlan> {
     const links = nodes.flatMap((node) => isolate(node, cluster.nodes));
     const answers = await confirmAnswering(nodes, this.ledger);
     const healed = joint([answers, await confirmCarrying(links, this.ledger)]);
-    return { ...healed, evidence: `${healed.evidence}; ${this.#chased} leaders were affected` };
+    return { ...healed, evidence: `${healed.evidence}; ${this.#chased} leaders were struck` };
   }
 
   protected async step(): Promise<void> {
@@ -261,7 +261,7 @@ export async function hunt(
   description: string,
   ledger: FaultLedger,
 ): Promise<Fault | string> {
-  if ((await ledger.leader()) === undefined) return 'no node reports being the leader';
+  if ((await ledger.leader()) === undefined) return 'no node says that it leads';
   const stops = plan.chases.some(({ by, restarts }) => by === 'crash' || by === 'pause' || restarts === true);
   const effect = stops ? { stops } : {};
   return new Hunt(plan, ledger).toFault({ description, effect, nodes: ledger.cluster.nodes });

@@ -152,10 +152,10 @@ export const leadersInTurn = defineScenario({
   draw: (nodes, random) => ({ turns: drawRounds(random, TURNS_DRAWN, PHASES), order: random.shuffle(nodes) }),
 
   async begin(drawn, ledger) {
-    if ((await ledger.leader()) === undefined) return 'no node reports being the leader';
+    if ((await ledger.leader()) === undefined) return 'no node says that it leads';
     return new Turns(drawn, ledger).toFault({
       description:
-        'each new leader cut off before any node has its first entry, and the earlier leaders reconnected',
+        'each new leader cut off before anybody has its first entry, and those before it given back',
       nodes: ledger.cluster.nodes,
     });
   },

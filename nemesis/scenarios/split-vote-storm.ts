@@ -102,8 +102,8 @@ export const splitVoteStorm = defineScenario({
   },
 
   async begin(drawn, ledger) {
-    if ((await ledger.leader()) === undefined) return 'no node reports being the leader';
-    const description = 'votes dropped and delayed, so that no leader is elected';
+    if ((await ledger.leader()) === undefined) return 'no node says that it leads';
+    const description = 'votes lost and answered late, so that nobody is elected';
     return new Storms(drawn, ledger).toFault({ description, nodes: ledger.cluster.nodes });
   },
 });

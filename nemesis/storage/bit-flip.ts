@@ -107,7 +107,7 @@ interface Struck {
 function whileRunning({ nodes, flips, ledger }: Struck): Fault {
   const hold = holdDistrusted(nodes, ledger, false);
   return {
-    description: `bits flipped on the disk of ${nodes.join(' ')}, which keep running`,
+    description: `bits flipped on the disk of ${nodes.join(' ')}, which run on`,
     nodes,
     async inject() {
       hold.take();
@@ -116,7 +116,7 @@ function whileRunning({ nodes, flips, ledger }: Struck): Fault {
     },
     // A node that cannot open its files, or has deleted them, cannot confirm.
     confirm: () =>
-      confirmStruck({ nodes, flips, ledger }, 'read corrupt data from their disk', (node) =>
+      confirmStruck({ nodes, flips, ledger }, 'read a byte that is not what they wrote', (node) =>
         flips.untilSeenBy(node),
       ),
     async heal() {
@@ -144,7 +144,7 @@ function whileDown({ nodes, flips, ledger }: Struck): Fault {
     confirm: () =>
       confirmStruck(
         { nodes, flips, ledger },
-        'down, with flipped bits as reported by the runtime',
+        'down, with flipped bits by the word of the runtime',
         async (node) => (await ledger.cluster.state(node)) === 'down' && flips.changed(node).length > 0,
       ),
     async heal() {
@@ -158,8 +158,8 @@ function whileDown({ nodes, flips, ledger }: Struck): Fault {
       const restored = await confirmRestored({ nodes, flips, ledger });
       const how =
         refused.size === 0
-          ? 'all affected nodes started despite the corrupt data'
-          : `${nodes.filter((node) => refused.has(node)).join(' ')} refused to start from the corrupt data`;
+          ? 'all started from what was there'
+          : `${nodes.filter((node) => refused.has(node)).join(' ')} refused to start from what was there`;
       return { ...restored, evidence: `${restored.evidence}; ${how}` };
     },
   };
@@ -180,7 +180,7 @@ function confirmStruck(
 function confirmRestored({ nodes, flips, ledger }: Struck): Promise<Confirmation> {
   return confirmHealed(
     nodes,
-    'responding, with their files restored',
+    'answering, with their bits restored',
     ledger,
     async (node) =>
       (await probeHealth(ledger.cluster, node, ANSWER_MS)) && (await flips.isSeenBy(node)) !== true,

@@ -121,8 +121,7 @@ async function confirmTrouble(
   const count = (which: DiskState): number => witnesses.filter((state) => state === which).length;
   const found = `${count('faulty')} of ${nodes.length} nodes found their disk ${describe(expected.trouble)}`;
   const evidence = `${found}, ${count('died')} died of it`;
-  if (count('masked') === nodes.length)
-    return maskedBecause(`${evidence}; the rest were unavailable because of other faults`);
+  if (count('masked') === nodes.length) return maskedBecause(`${evidence}; other faults have taken the rest`);
   return { confirmed: count('well') === 0, evidence };
 }
 
@@ -192,9 +191,7 @@ export const disk = defineNodeFamily({
       async heal() {
         await ledger.lift(condition);
         hold?.letGo();
-        return confirmHealed(nodes, 'can write to their disk again', ledger, (node) =>
-          isWell(node, expect()),
-        );
+        return confirmHealed(nodes, 'write to their disk again', ledger, (node) => isWell(node, expect()));
       },
     };
   },

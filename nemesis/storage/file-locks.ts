@@ -16,7 +16,7 @@ const lockedNodes = perRun(() => new Set<NodeId>());
 /** The nodes whose files no fault has locked. If there are none, returns the reason as text. */
 export function withoutLock(nodes: readonly NodeId[], ledger: FaultLedger): readonly NodeId[] | string {
   const left = nodes.filter((node) => !lockedNodes(ledger).has(node));
-  return left.length > 0 ? left : `another fault is changing the files of ${nodes.join(' ')}`;
+  return left.length > 0 ? left : `another fault has the files of ${nodes.join(' ')}`;
 }
 
 export function lockFiles(nodes: readonly NodeId[], ledger: FaultLedger): void {

@@ -71,7 +71,7 @@ export async function restartOnDamage(node: NodeId, cluster: FullCluster): Promi
   const hasFailed = async (): Promise<boolean> =>
     !(await probeHealth(cluster, node, ANSWER_MS)) && (await cluster.state(node)) !== 'paused';
   if (await eventually(cluster.time, REFUSAL_MS, hasFailed))
-    throw new HarnessError(`${node} did not keep running with its corrupt files`);
+    throw new HarnessError(`${node} did not keep running on its damaged files`);
 }
 
 function spoil(
@@ -123,20 +123,20 @@ function spoil(
     confirm: () =>
       confirmEach(
         nodes,
-        `down, ${KINDS[kind].words} as reported by the runtime`,
+        `down, ${KINDS[kind].words} by the word of the runtime`,
         async (node) => (await isDown(node, cluster)) && damaged.has(node),
       ),
     async heal() {
       await outage.end(nodes, startFromIt);
       hold.letGo();
       unlockFiles(nodes, ledger);
-      const healed = await confirmHealed(nodes, 'responding again', ledger, (node) =>
+      const healed = await confirmHealed(nodes, 'answering again', ledger, (node) =>
         probeHealth(cluster, node, ANSWER_MS),
       );
       const how =
         refused.size === 0
-          ? 'all affected nodes started despite the corrupt data'
-          : `${[...refused].sort().join(' ')} refused to start from the corrupt data`;
+          ? 'all started from what was there'
+          : `${[...refused].sort().join(' ')} refused to start from what was there`;
       return { ...healed, evidence: `${healed.evidence}; ${how}` };
     },
   };

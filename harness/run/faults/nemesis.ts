@@ -148,7 +148,7 @@ export class Nemesis {
     for (const record of this.#records) {
       if (record.healed || record.end === undefined) continue;
       record.healed = true;
-      record.healEvidence += '; at the end of the test every node responded and every link worked';
+      record.healEvidence += '; at the end of the test every node answered and every link carried';
       this.#notifyChanged(record);
     }
   }
@@ -171,7 +171,7 @@ export class Nemesis {
     const upheavals = ledger.upheavals();
     await fault.inject();
     if (fault.conclude !== undefined) {
-      Object.assign(record, { masked: true, evidence: 'the fault has not taken effect yet' });
+      Object.assign(record, { masked: true, evidence: 'it has not struck yet' });
       this.#notifyChanged(record);
       return { value: `${fault.description} (armed)` };
     }
@@ -322,7 +322,7 @@ export async function confirmWithRetry(fault: Fault, lasts: () => boolean): Prom
   const first = await fault.confirm();
   if (first.confirmed || first.masked === true || !lasts()) return first;
   const second = await fault.confirm();
-  return { ...second, evidence: `${second.evidence}, at the second probe, after: ${first.evidence}` };
+  return { ...second, evidence: `${second.evidence}, at the second look, after: ${first.evidence}` };
 }
 
 const toMs = (ns: number): number => Math.round(ns / NANOS_PER_MS);

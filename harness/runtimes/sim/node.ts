@@ -298,7 +298,7 @@ export class SimNode implements Receiver, Culprit {
   }
 
   throttle(share: number): void {
-    this.#noteChange('slow', `${Math.round(100 * share)}% of a CPU core`);
+    this.#noteChange('slow', `${Math.round(100 * share)}% of a processor`);
     this.#processorShare = share;
     this.#setPace();
   }

@@ -25,8 +25,6 @@ export function formatComparison(
 ): string[] {
   if (comparison.same) {
     const entries = plural(comparison.entries, 'entry', 'entries');
-    if (comparison.reworded)
-      return [`the same history as the recorded run, except for the text about faults: ${entries}`];
     return complete
       ? [`the same history as the recorded run, byte for byte: ${entries}`]
       : [`the same history as the recorded run, up to the end of the recording: ${entries}`];

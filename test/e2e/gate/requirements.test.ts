@@ -6,8 +6,7 @@ import { COUNTING, FlawedProject } from '../../support/e2e/flawed-project.ts';
 
 const RUN = './flawed.ts --runtime sim --time-limit 6s --rate 30';
 const NAMED = 'kill:leader,partition';
-const NEVER =
-  /fault kill:leader never occurred \(skipped: no node reports being the leader\).*role: 'leader'/;
+const NEVER = /fault kill:leader never occurred \(skipped: no node says that it leads\).*role: 'leader'/;
 
 describe('the requirements of a plan', () => {
   let project: FlawedProject;

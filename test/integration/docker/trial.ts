@@ -22,7 +22,7 @@ async function aimed(family: FaultFamily, kind: string, ledger: FaultLedger) {
   for (;;) {
     const fault = await family.aim(planned, ledger);
     if (typeof fault !== 'string') return fault;
-    if (fault !== 'no node reports being the leader' || performance.now() > deadline)
+    if (fault !== 'no node says that it leads' || performance.now() > deadline)
       throw new Error(`not aimed: ${fault}`);
     await ledger.cluster.time.sleep(100);
   }

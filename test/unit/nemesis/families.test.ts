@@ -121,7 +121,7 @@ describe('fault families', () => {
     const family = familyOf('pause');
     const cluster = new FakeCluster(NODES);
     const plan = family.plan('leader', NODES, createRandom(1));
-    assert.equal(await family.aim(plan, createLedger(cluster)), 'no node reports being the leader');
+    assert.equal(await family.aim(plan, createLedger(cluster)), 'no node says that it leads');
   });
 
   it('should never pause a dead node', async () => {
@@ -196,7 +196,7 @@ describe('fault families', () => {
     assert.deepEqual(await fault.confirm(), {
       confirmed: false,
       masked: true,
-      evidence: '0 of 8 cut links silent: no node responded',
+      evidence: '0 of 8 cut links silent: nobody answered',
     });
     cluster.states.set('n1', 'running');
     assert.deepEqual(await fault.confirm(), { confirmed: true, evidence: '8 of 8 cut links silent' });
@@ -215,7 +215,7 @@ describe('fault families', () => {
         NODES.filter((node) => cluster.states.get(node) !== 'running'),
         ['n3'],
       );
-      assert.deepEqual(await fault.heal(), { confirmed: true, evidence: '5 of 5 nodes responding again' });
+      assert.deepEqual(await fault.heal(), { confirmed: true, evidence: '5 of 5 nodes answering again' });
     }
   });
 

@@ -29,7 +29,7 @@ describe('faults that go on by themselves', () => {
     }
     assert.ok(down.size >= 2, `only ${[...down].join(' ')} was struck`);
     assert.ok(most <= 2, 'a cluster of three is not to lose all of them');
-    assert.match((await fault.heal()).evidence, /; \d+ leaders were affected$/);
+    assert.match((await fault.heal()).evidence, /; \d+ leaders were struck$/);
     assert.equal(cluster.checksum.length, 8);
   });
 

@@ -19,7 +19,6 @@ import { asksForFaults } from '../../../../harness/run/checks/requirements.ts';
 import { writeRepro } from '../../../../harness/run/repro/repro.ts';
 import { sampleRecord } from '../../../support/run-record.ts';
 import { testbedOf } from '../../../support/simulate.ts';
-import { version } from '../../../../harness/base/version.ts';
 
 const record = sampleRecord({ valid: false, operations: 300 });
 const SCHEDULE = [
@@ -227,22 +226,5 @@ describe('comparing histories', () => {
       compareHistories({ history: text.replace('"f":"', '"f":"x'), complete: false }, history).same,
       false,
     );
-  });
-});
-
-describe('the history of another version', () => {
-  const entry = { index: 0, time: 1, process: 'nemesis', type: 'info', f: 'stop-kill', value: 'old "text"' };
-  const compare = (before, change, splitbrain = '0.1.0') =>
-    compareHistories({ history: `${JSON.stringify(before)}\n`, complete: true, versions: { splitbrain } }, [
-      { ...before, ...change },
-    ]);
-
-  it('should be the same if only a sentence about a fault differs', () => {
-    assert.deepEqual(compare(entry, {}), { same: true, entries: 1 });
-    assert.deepEqual(compare(entry, { value: 'new' }), { same: true, entries: 1, reworded: true });
-    assert.equal(compare(entry, { value: 'new' }, version()).same, false);
-    assert.equal(compare(entry, { time: 2 }).same, false);
-    assert.equal(compare({ ...entry, value: { kind: 'one' } }, { value: { kind: 'all' } }).same, false);
-    assert.equal(compare({ ...entry, process: 1 }, { value: 'new' }).same, false);
   });
 });

@@ -63,7 +63,7 @@ describe('a trial', () => {
 
   it('should say why a fault could not strike', async () => {
     const result = await measured(gossip, clients.plan('leader', nodeNames(3), createRandom('1')));
-    assert.deepEqual([result.skipped, result.fault], ['no node reports being the leader', undefined]);
+    assert.deepEqual([result.skipped, result.fault], ['no node says that it leads', undefined]);
     const flipped = await measured(gossip, bitFlip.plan('running', nodeNames(3), createRandom('1'), 'n1'));
     assert.equal(flipped.skipped, 'nothing was on the disk of n1');
   });

@@ -41,7 +41,10 @@ describe('the origin of a run', () => {
     symlinkSync('node/run', join(cwd, 'moved/latest'));
     const locate = (): string =>
       locateTarget({ target: '/ci/store/node/target.mjs', cwd: '/ci' }, join(cwd, 'moved/latest'));
-    assert.throws(locate, /file \/ci\/store\/node\/target.mjs does not exist; .* copy it into .*moved\/node$/);
+    assert.throws(
+      locate,
+      /file \/ci\/store\/node\/target.mjs does not exist; .* copy it into .*moved\/node$/,
+    );
     writeFileSync(join(runs, 'target.mjs'), '');
     assert.equal(locate(), join(runs, 'target.mjs'));
   });

@@ -102,7 +102,7 @@ describe('a run with --fail-fast', () => {
     assert.equal(history.some(isFinal), false, 'no final operations');
     assert.equal(cluster.stopped, true);
     assert.ok(lines.includes(`stopping: ${stopped.why}`), lines.join('\n'));
-    assert.match(results.summary, /failed|broke/);
+    assert.match(results.summary, /failed|violated/);
     assert.match(results.summary, /and was stopped after [\d.]+ m?s\./);
     const written = JSON.parse(readFileSync(join(directory, 'results.json'), 'utf8')) as RunResults;
     assert.deepEqual(written.stopped, stopped);

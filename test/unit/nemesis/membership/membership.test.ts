@@ -173,7 +173,7 @@ describe('membership', () => {
     assert.equal(typeof (await aim('leave', 'n2')), 'object');
     const others = createLedger(cluster, { ...roster, permanent: NODES.slice(1) });
     const last = { family: 'membership', kind: 'leave', parameters: { node: 'n1' } };
-    assert.equal(await membership.aim(last, others), 'of 5 members none can be removed safely');
+    assert.equal(await membership.aim(last, others), 'of 5 members none can be spared');
     const plan = membership.plan('rival-changes', NODES, createRandom('1'));
     assert.match(String(await membership.aim(plan, fixed)), /are not elected/);
     assert.equal(typeof (await membership.aim(plan, ledger)), 'object');

@@ -121,7 +121,7 @@ describe('rival changes', () => {
       const fault = await aim(from);
       return typeof fault === 'string' ? fault : 'applies';
     };
-    assert.match(await told(), /^of 3 members, removing two cannot create/);
+    assert.match(await told(), /^of 3 members no two halves are left/);
     assert.match(await told(createLedger(cluster)), /does not say how its members are changed/);
     await cluster.stop();
     await startRaft(3, 1);

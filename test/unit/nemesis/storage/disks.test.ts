@@ -91,7 +91,7 @@ describe('faults of disks', () => {
     const fault = await begin(createLedger(cluster), 'bit-flip', 'restart', 1, ALL);
     const { confirmed, evidence } = await fault.heal();
     assert.equal(confirmed, true);
-    assert.match(evidence, /n1 n2 n3 refused to start from the corrupt data$/);
+    assert.match(evidence, /n1 n2 n3 refused to start from what was there$/);
     for (const node of NODES) assert.equal(await probeHealth(cluster, node, 100), true);
   });
 
@@ -102,7 +102,7 @@ describe('faults of disks', () => {
     assert.equal((await fault.confirm()).confirmed, true);
     const { confirmed, evidence } = await fault.heal();
     assert.equal(confirmed, true);
-    assert.match(evidence, /n1 n2 n3 refused to start from the corrupt data$/);
+    assert.match(evidence, /n1 n2 n3 refused to start from what was there$/);
   });
 
   it('should make nodes forget what they wrote after the backup', async () => {

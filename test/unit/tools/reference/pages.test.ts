@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { Command } from 'commander';
 import { apiPage } from '../../../tools/reference/api.ts';
 import { commandsPage } from '../../../tools/reference/commands.ts';
+import { compile } from '../../../tools/reference/exports.ts';
 
 describe('the page of commands', () => {
   function pageAt(columns: number): string {
@@ -41,7 +42,8 @@ describe('the page of the API', () => {
 
   function pageOf(files: Record<string, string>): string {
     for (const [name, text] of Object.entries(files)) writeFileSync(join(directory, name), text);
-    return apiPage(new Map([['tool', join(directory, Object.keys(files)[0])]]));
+    const entry = join(directory, Object.keys(files)[0]);
+    return apiPage(compile([entry]), new Map([['tool', entry]]));
   }
 
   it('should follow every form of export to its declaration', () => {

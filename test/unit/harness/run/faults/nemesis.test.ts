@@ -59,7 +59,7 @@ describe('nemesis', () => {
     assert.deepEqual(nemesis.inForce, ['n1 n2 killed']);
     assert.deepEqual(nemesis.healing, [{ f: 'stop-kill', id: 0 }]);
     const ended = await nemesis.perform('stop-kill', 0);
-    assert.deepEqual(ended, { value: 'healed: n1 n2 killed (confirmed: 2 of 2 nodes responding again)' });
+    assert.deepEqual(ended, { value: 'healed: n1 n2 killed (confirmed: 2 of 2 nodes answering again)' });
     assert.deepEqual([nemesis.inForce, nemesis.healing, nemesis.failures], [[], [], []]);
     const [record] = nemesis.records;
     assert.ok(record !== undefined && record.end !== undefined && record.end > record.start);
@@ -192,7 +192,7 @@ describe('nemesis', () => {
     await nemesis.perform('start-partition', 1);
     await nemesis.perform('start-kill', 0);
     const { value } = await nemesis.perform('stop-partition', 1);
-    assert.match(JSON.stringify(value), /NOT confirmed: 0 of 0 links work again/);
+    assert.match(JSON.stringify(value), /NOT confirmed: 0 of 0 links carry again/);
     assert.deepEqual(
       nemesis.records.map(({ healed }) => healed),
       [false, false],
@@ -243,7 +243,7 @@ describe('nemesis', () => {
       await nemesis.perform('start-shy', 0);
       const [record] = nemesis.records;
       assert.deepEqual([record?.confirmed, looks()], [true, 2]);
-      assert.equal(record?.evidence, 'look 2, at the second probe, after: look 1');
+      assert.equal(record?.evidence, 'look 2, at the second look, after: look 1');
     });
 
     it('should not look after the fault has ended, nor more than twice, nor if other faults mask it', async () => {

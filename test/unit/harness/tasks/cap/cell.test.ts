@@ -59,8 +59,8 @@ describe('a cell of the table', () => {
   });
 
   it('should not apply if the fault struck in no run, and say why', () => {
-    const skipped = trial({ skipped: 'no node reports being the leader' });
-    assert.equal(buildCell('hunt', [skipped, skipped]).notApplicable, 'no node reports being the leader');
+    const skipped = trial({ skipped: 'no node says that it leads' });
+    assert.equal(buildCell('hunt', [skipped, skipped]).notApplicable, 'no node says that it leads');
     assert.equal(buildCell('hunt', [skipped, trial()]).notApplicable, undefined);
     const failure = { kind: 'linearizable', summary: 'two values at once' };
     const broken = { ...skipped, outcome: { ...skipped.outcome, valid: false, failure } as const };
