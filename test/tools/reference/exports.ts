@@ -28,9 +28,11 @@ export function listExports(program: ts.Program, path: string): Export[] {
   assert.ok(module, `${path} is not a module`);
   return checker.getExportsOfModule(module).map((symbol) => {
     const original = symbol.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(symbol) : symbol;
+    const reExport = ts.findAncestor(symbol.declarations?.[0], ts.isExportDeclaration);
+    const isFromPackage = /^['"][^.]/.test(reExport?.moduleSpecifier?.getText() ?? '');
     const declaration =
       original.declarations?.find((node) => !node.getSourceFile().isDeclarationFile) ??
-      ts.findAncestor(symbol.declarations?.[0], ts.isExportDeclaration);
+      (isFromPackage ? reExport : undefined);
     assert.ok(declaration, `${path} exports ${symbol.name}, which has no declaration`);
     return { name: symbol.name, declaration };
   });
