@@ -1,6 +1,6 @@
 /**
  * The largest sizes that splitbrain accepts, wherever they are given: as options, in a suite, in a file or to a
- * function. Beyond them, a slip of the finger would fill the memory before the first line of output. docs/reference/limits.md
+ * function. Beyond them, a typo would fill the memory before the first line of output. docs/reference/limits.md
  * states them.
  */
 import { UsageError } from './errors.ts';

@@ -73,7 +73,8 @@ function waitForDebugger(requestedPort: number): void {
   const url = inspector.url();
   if (url === undefined)
     throw new UsageError(
-      `port ${requestedPort} of ${HOST} is in use or not permitted; choose another with --debug-port, or 0 for a free one`,
+      `port ${requestedPort} of ${HOST} is in use or not permitted; ` +
+        'choose another with --debug-port, or 0 for a free one',
     );
   const { host, port } = new URL(url);
   const configure = port === DEFAULT_PORT ? '' : `add ${host} under "Configure", `;
