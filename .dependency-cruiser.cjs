@@ -19,6 +19,7 @@ const only = (name, comment, from, allowed) => ({
 const LAYERS = {
   harness:
     'base history node cluster engine runtimes client generator outside store run explore stock plan suite tasks api',
+  'harness/base': 'threads',
   'harness/cli': 'common',
   'harness/engine': 'docker',
   'harness/explore': 'coverage evaluate shrink',

@@ -62,7 +62,7 @@ export function ownAnswer(beginningOf: (value: Json) => string): Checker {
       const examined = {
         judged: judged.length,
         what: 'responses',
-        remedy: "Keep the nodes' logs, and run longer.",
+        remedy: "This check also needs the nodes' logs, so check a run directory, or run longer.",
       };
       return verdictOn(plural(answered.length, 'answer'), findings, {}, examined);
     },

@@ -38,7 +38,7 @@ export function batchNode(
     async start(node) {
       const { id, peers, functions } = node;
       if (functions === undefined)
-        throw new Error('a batch node needs a node context with "functions" to run the code of jobs');
+        throw new Error('this runtime cannot run the code of batch jobs: context.functions is missing');
       const [master] = [id, ...peers].sort(inOrder);
       const services = new Services(node);
       const fileSystem = await startWithLoneMaster(services.contextOf('dfs'));
