@@ -64,7 +64,7 @@ export function ownAnswer(beginningOf: (value: Json) => string): Checker {
         what: 'responses',
         remedy: "This check also needs the nodes' logs, so check a run directory, or run longer.",
       };
-      return verdictOn(plural(answered.length, 'answer'), findings, {}, examined);
+      return verdictOn(plural(answered.length, 'response'), findings, {}, examined);
     },
   });
 }

@@ -102,7 +102,7 @@ async function preferShrunkRun(named: StoredRun, testbed: Testbed): Promise<Stor
   if (path === file || repro?.certain === undefined || repro.failure.kind !== failure?.kind) return named;
   const small = await readStoredRun(join(path, RUN_FILES.repro));
   assertTargetMatches(small, testbed);
-  say(`debugging the small run of ${fromHere(small.path)}; --break-at debugs the whole original run`);
+  say(`debugging the shrunk run of ${fromHere(small.path)}; --break-at debugs the whole original run`);
   return small;
 }
 

@@ -61,7 +61,7 @@ describe('replay --debug', function () {
     await sleep(1000);
     await attached.post('Debugger.resume');
     const { code, stdout, stderr } = await ended;
-    assert.match(stderr, /debugging the small run[^]*at least 7 of 8 reruns fail/);
+    assert.match(stderr, /debugging the shrunk run[^]*at least 7 of 8 reruns fail/);
     assert.match(stdout, SAME);
     assert.equal(code, 1);
   });

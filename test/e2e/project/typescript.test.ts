@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { splitbrain, temporaryDirectory } from '../../support/e2e/cli.ts';
+import { Attached, startDebugging } from '../../support/e2e/debugger.ts';
 
 const STORE = `import { Role, Shape } from './parts';
 
@@ -127,6 +128,16 @@ describe('an ordinary TypeScript project', () => {
       assert.deepEqual(record.match(/^DA:\d+,0$/gm), ['DA:10,0']);
       assert.deepEqual(record.match(/^BRDA:9,.*/gm), ['BRDA:9,0,0,0', 'BRDA:9,0,1,1']);
     });
+
+  it("should stop a debugger on the user's own line", async () => {
+    await run(['test', ...SHORT, '--runtime=sim', '--seed=1']);
+    const { url, ended } = await startDebugging([join(cwd, 'store/latest'), '--break-at', '0']);
+    const attached = await Attached.to(url);
+    const { text } = await attached.paused();
+    attached.detach();
+    await ended;
+    assert.match(text, /^clients\.serve\(\{ read: .* write: /);
+  });
 
   it('should name the line of a syntax error, and a tsconfig.json that cannot be read', async () => {
     const test = ['test', ...SHORT, '--runtime=sim'];

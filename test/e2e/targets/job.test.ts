@@ -67,7 +67,7 @@ describe('splitbrain up and job', () => {
         for (const shown of [run.stderr, watch.stdout, pageOf(run)])
           assert.match(shown, /committed: \d+ by n\d/);
         assert.match(worker.stderr, /give the address of n1/);
-        assert.match(unknown.stderr, /refused.*sorry/);
+        assert.match(unknown.stderr, /rejected.*sorry/);
 
         const long = [
           'job',
