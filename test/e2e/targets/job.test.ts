@@ -93,7 +93,7 @@ describe('splitbrain up and job', () => {
           cancels.map(({ code }) => code),
           [0, 1, 254],
         );
-        assert.match(cancels[1].stderr, /has succeeded already/);
+        assert.match(cancels[1].stderr, /has already succeeded/);
       },
     );
     assert.equal(up.code, 0, up.stderr);

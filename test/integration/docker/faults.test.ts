@@ -77,7 +77,7 @@ describe('faults in containers', function () {
     await plain.cluster.start();
     await assert.rejects(plain.cluster.clocks.skew('n1', { offsetMs: 1 }), {
       name: 'UsageError',
-      message: /plan/,
+      message: /must declare that/,
     });
   });
 

@@ -16,6 +16,7 @@ import { skip } from '../../support/skip.ts';
 const RUN_TIMEOUT_MS = 100_000;
 const TEST = [
   'test',
+  '--verbose',
   'raft',
   '--runtime',
   'docker',
