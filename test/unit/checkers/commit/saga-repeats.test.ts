@@ -113,7 +113,7 @@ describe('checker of sagas, with repeats', () => {
     });
     assert.equal(why(check([ask('ok')], [], amounts(7), [first, first])), 'valid');
     assert.match(why(check([ask('ok')], [second], amounts(6), [first])), /^false.*took effect 2 times/);
-    assert.match(why(check([ask('ok')], [], amounts(7))), /^unknown.*forgotten 1 effect/);
+    assert.match(why(check([ask('ok')], [], amounts(7))), /^unknown.*dropped 1 effect/);
     assert.match(why(check([ask('ok')], [], amounts(6))), /^false.*it is 7, not 6/);
   });
 });

@@ -58,7 +58,7 @@ const judge = (end: End, effects: string): Verdict => check(...request(end), ...
 const STORIES: readonly (readonly [title: RegExp, why: RegExp, end: End, bad: string, good: string])[] = [
   [/half done/, /but not "e" \(at shop\)/, 'info', 'a b c', 'a b c e'],
   [/half done/, /done "a" \(at shop\), but not "b"/, 'info', 'a b -b', 'a b -b -a'],
-  [/half done/, /"c" .*"d" .* alternatives/, 'info', 'a b c d e', 'a b c -c d e'],
+  [/half done/, /"c" .*"d" .* mutually exclusive/, 'info', 'a b c d e', 'a b c -c d e'],
   [/repeated effect/, /"a" .* took effect 2 times/, 'info', 'a a b c e', 'a b c e'],
   [/repeated effect/, /"a" .* compensated 2 times/, 'info', 'a b -b -a -a', 'a b -b -a'],
   [/repeated effect/, /"b" .* never done/, 'info', 'a -a -b', 'a -a'],
