@@ -441,7 +441,7 @@ const CASES: Readonly<Record<string, readonly Case[]>> = {
       queue(...done(0, 'drain', null, [1, 2, 3])),
       '--model fifo-queue',
       0,
-      /Drains \(1\) were read as dequeues/,
+      /Queue drains \(1\) were read as dequeues/,
     ],
     [queue(...done(0, 'drain', null, [1, 3, 2])), '--model fifo-queue', 1],
     [queue(...done(0, 'drain', null, [1, 2])), '--model fifo-queue', 1],
