@@ -1,0 +1,14 @@
+/** The contract between simulated TCP (application/tcp.ts) and its users: Node's sockets, and real database servers. */
+
+/** What arrives on a connection: bytes, FIN or RST. The end that has dialled first gets `open` or `refused`. */
+export type Segment = Buffer | 'open' | 'refused' | 'end' | 'reset';
+
+/** One end of a connection. */
+export interface StreamEnd {
+  /** Set by the owner. Each segment arrives in an event of its own, and in order. */
+  receive: (segment: Segment) => void;
+  /** The caller must not change the bytes afterwards. */
+  send(segment: Segment): void;
+  /** Sends FIN unless that was done. Nothing is received any more, and later bytes of the peer get an RST. */
+  close(): void;
+}
