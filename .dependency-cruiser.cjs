@@ -26,6 +26,7 @@ const LAYERS = {
   'harness/history/formats': 'entries',
   'harness/outside': 'statements strace pods',
   'harness/run': 'faults checks application',
+  'harness/runtimes/sim': 'guard builtins',
   'harness/tasks': 'common pages failure suite',
   targets: 'lib workloads raft abd-register two-phase-commit dfs batch',
   'targets/batch': 'report',

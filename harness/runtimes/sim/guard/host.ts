@@ -11,6 +11,8 @@ import type { Random } from '../../../base/random.ts';
 
 export interface Host {
   readonly id: string;
+  /** Set for a program that is written against `NodeContext`. It has no files, sockets or process of its own. */
+  readonly isNodeProgram?: boolean;
   readonly random: Random;
   /** Milliseconds since the epoch, on a clock that faults can skew. */
   wall(): number;
