@@ -92,7 +92,15 @@ export default defineConfig({
       },
     },
     // These programs are written as their libraries' READMEs show them.
-    { files: ['test/tools/track-record/targets/*.ts'], rules: { 'no-console': 'off' } },
+    {
+      files: ['test/tools/track-record/targets/*.ts', 'test/libraries/**'],
+      env: { node: true },
+      rules: {
+        'no-console': 'off',
+        'typescript/no-require-imports': 'off',
+        'typescript/no-extraneous-class': 'off',
+      },
+    },
     {
       files: ['targets/**/*.ts'],
       excludeFiles: ['targets/outside/**', 'targets/*/command/**'],

@@ -3,11 +3,8 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { moduleBeside } from '../../../harness/base/module-url.ts';
-import { otherNode } from '../../fixtures/nodes/other-node.ts';
-import { skip } from '../../support/skip.ts';
+import { NODE_22, requireLibraries } from '../../support/libraries.ts';
 
-/** The oldest supported version line. */
-const OLD = '22.23.3';
 const SEEDS = ['1', '2'];
 const SCRIPT = fileURLToPath(moduleBeside(import.meta.url, '../../fixtures/simulate-once'));
 
@@ -26,14 +23,13 @@ function runsOn(node: string): Run[] {
 describe('simulation on other versions of Node.js', function () {
   this.timeout(180_000);
 
-  it(`should give the same history on ${OLD} as on this version, for the same seed`, function () {
-    const other = otherNode(OLD);
-    if ('lacking' in other) skip(this, `Node.js ${OLD} cannot be had: ${other.lacking}`);
-    const [ours, theirs] = [runsOn(process.execPath), runsOn(other.path)];
+  it('should give the same history on version 22 as on this one, for the same seed', function () {
+    requireLibraries(this);
+    const [ours, theirs] = [runsOn(process.execPath), runsOn(NODE_22)];
     for (const [place, seed] of SEEDS.entries()) {
       const [here, there] = [ours[place], theirs[place]];
       assert.equal(here.node, process.versions.node);
-      assert.equal(there.node, OLD);
+      assert.match(there.node, /^22\./);
       assert.ok(here.history.split('\n').length > 1000);
       assert.equal(there.history, here.history, `seed ${seed}`);
       assert.equal(there.checksum, here.checksum, `seed ${seed}`);

@@ -9,7 +9,9 @@ const FIXTURE = 'test/fixtures/left-running.test.ts';
 
 describe('the groups of tests', () => {
   it('should have every test file exactly once', () => {
-    const files = globSync('{.,{test,harness,targets,checkers,nemesis,reports}/**}/*.test.ts');
+    const files = globSync('{.,{test,harness,targets,checkers,nemesis,reports}/**}/*.test.ts', {
+      exclude: (path) => path.endsWith('node_modules'),
+    });
     const grouped = Object.values(GROUPS).flatMap(listFiles);
     assert.deepEqual([...grouped, FIXTURE].sort(), files.sort());
   });
