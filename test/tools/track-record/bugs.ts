@@ -32,6 +32,8 @@ export interface Bug {
   readonly target: string;
   /** What the target needs from npm, beside the library or server. */
   readonly peers?: Version['packages'];
+  /** A library whose server the simulator does not have. */
+  readonly needsProcesses?: true;
   readonly buggy: Version;
   /** Absent if no release has fixed the bug. */
   readonly good?: Version;
@@ -94,6 +96,7 @@ const IN_LIBRARIES: readonly Bug[] = [
   {
     name: 'etcd3',
     target: 'etcd3',
+    needsProcesses: true,
     ...versions('etcd3', '1.1.1', '1.1.2'),
     symptom: /^one-holder/,
   },

@@ -25,6 +25,8 @@ export interface Request {
 export interface Exploration {
   /** The time of the whole command. */
   readonly tookMs: number;
+  /** Its CPU time, with the processes that it has waited for. */
+  readonly cpuMs: number;
   readonly passed: boolean;
   /** For a failure, they begin with its name. */
   readonly words: string;
@@ -49,12 +51,14 @@ function readReport(
   report: ExplorationReport,
   cwd: string,
   known: readonly string[],
-): Omit<Exploration, 'tookMs'> {
+): Omit<Exploration, 'tookMs' | 'cpuMs'> {
   const found = report.found.at(0);
   if (found === undefined)
     return report.valid === true
       ? { passed: true, words: `${report.runs} runs, ${report.operations} operations` }
       : { passed: false, words: JSON.stringify([report.missing, report.unknownReasons]) };
+  if (found.unrepeatable)
+    return { passed: false, words: `seed ${found.seed} failed only once: ${found.summary}` };
   const { names = [], kind, summary, sentence = summary } = found;
   const name = names.find((each) => !known.includes(each)) ?? kind;
   const directory = resolve(cwd, found.directory);
@@ -72,27 +76,43 @@ function readReport(
   return { passed: false, words: `${name}: ${sentence}`, failure };
 }
 
+/** Runs `explore` with these words. There is no report if the command was refused. */
+export async function timeSearch(
+  words: readonly string[],
+  project: Partial<Project>,
+): Promise<Pick<Exploration, 'tookMs' | 'cpuMs'> & { report?: ExplorationReport; output: string }> {
+  const begun = performance.now();
+  const args = ['-c', '"$@"; times >&2', 'sh', process.execPath, LAUNCHER, 'explore', ...words, '--json'];
+  const { stdout, stderr } = await promisify(execFile)('sh', args, { ...project, maxBuffer: Infinity });
+  const tookMs = performance.now() - begun;
+  const lines = stderr.trimEnd().split('\n');
+  // `times` prints the user and system time of the shell, and then those of its children.
+  const [, children] = lines.splice(-2);
+  const cpuMs = [...children.matchAll(/(\d+)m([\d.]+)s/g)].reduce(
+    (sum, [, minutes, seconds]) => sum + 60_000 * Number(minutes) + 1000 * Number(seconds),
+    0,
+  );
+  const report = tryParseJson(stdout) as unknown as ExplorationReport | undefined;
+  return { tookMs, cpuMs, report: report?.found && report, output: [...lines, stdout].join('\n').trim() };
+}
+
 export async function explore(
   project: Project,
   { param, budgetMs, known, firstSeed }: Request,
+  runtime?: string,
 ): Promise<Exploration> {
   const flags = [
     `--budget=${Math.ceil(budgetMs)}ms`,
     // Shrinking only follows a find, and would take the rest of the budget.
     '--no-shrink',
-    '--json',
+    ...(runtime === undefined ? [] : [`--runtime=${runtime}`]),
     ...(param === undefined ? [] : [`--param=${param}`]),
     ...(firstSeed === undefined ? [] : [`--seeds=${firstSeed}..${firstSeed + SEEDS}`]),
     ...known.map((name) => `--known-failure=${name}`),
   ];
-  const begun = performance.now();
-  const args = [LAUNCHER, 'explore', './target.ts', ...flags];
-  const { stdout, stderr } = await promisify(execFile)(process.execPath, args, {
-    ...project,
-    maxBuffer: Infinity,
-  }).catch((error: { stdout: string; stderr: string }) => error);
-  const tookMs = performance.now() - begun;
-  const report = tryParseJson(stdout) as unknown as ExplorationReport | undefined;
-  if (report?.found === undefined) return { tookMs, passed: false, words: `${stderr}${stdout}`.trim() };
-  return { tookMs, ...readReport(report, project.cwd, known) };
+  const { report, output, ...times } = await timeSearch(['./target.ts', ...flags], project);
+  return {
+    ...times,
+    ...(report ? readReport(report, project.cwd, known) : { passed: false, words: output }),
+  };
 }

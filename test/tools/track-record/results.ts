@@ -2,8 +2,12 @@
 import type { Round, Search } from './round.ts';
 import type { Subject } from './subjects.ts';
 
-export function describeSearch({ name }: Subject, { number, seconds, outcome, bug, words }: Search): string {
-  return `${name}, search ${number}: ${outcome}${bug ? ` ${bug.name}` : ''} after ${seconds} s: ${words}`;
+const withRuntime = (name: string, runtime?: string): string => (runtime ? `${name} on ${runtime}` : name);
+
+export function describeSearch({ name, runtime }: Subject, search: Search): string {
+  const { number, seconds, cpuSeconds, outcome, bug, words } = search;
+  const result = `${outcome}${bug ? ` ${bug.name}` : ''} after ${seconds} s (CPU ${cpuSeconds} s)`;
+  return `${withRuntime(name, runtime)}, search ${number}: ${result}: ${words}`;
 }
 
 const hasOtherFailure = ({ searches }: Round): boolean => searches.some(({ outcome }) => outcome === 'other');
@@ -16,26 +20,31 @@ function count(rounds: readonly Round[], counts: (round: Round) => unknown): str
   return rounds.length === 0 ? '-' : `${rounds.filter(counts).length} of ${rounds.length}`;
 }
 
-/** A table with a row for each bug. */
+/** A table with a row for each bug and runtime. */
 export function summarize(rounds: readonly Round[]): string[][] {
+  const rows = [...Map.groupBy(rounds, ({ subject }) => subject.runtime).values()].flatMap(listRows);
+  return [['bug', 'found', 'seconds', 'CPU seconds', 'in search', 'other failure', 'good passed'], ...rows];
+}
+
+function listRows(rounds: readonly Round[]): string[][] {
   const bugs = new Set(rounds.flatMap(({ subject }) => [...subject.buggy, ...subject.good]));
-  const rows = [...bugs].map((bug) => {
+  return [...bugs].map((bug) => {
     const buggy = rounds.filter(({ subject }) => subject.buggy.includes(bug));
     const good = rounds.filter(({ subject }) => subject.good.includes(bug));
     const find = ({ searches }: Round): Search | undefined => searches.find((search) => search.bug === bug);
     const finds = buggy.flatMap((round) => find(round) ?? []).sort((a, b) => a.seconds - b.seconds);
-    const list = (field: 'seconds' | 'number'): string =>
+    const list = (field: 'seconds' | 'cpuSeconds' | 'number'): string =>
       finds.map((search) => search[field]).join(' ') || '-';
     return [
-      bug.name,
+      withRuntime(bug.name, rounds[0].subject.runtime),
       count(buggy, find),
       list('seconds'),
+      list('cpuSeconds'),
       list('number'),
       count(buggy, hasOtherFailure),
       count(good, hasPassed),
     ];
   });
-  return [['bug', 'found', 'seconds', 'in search', 'other failure', 'good passed'], ...rows];
 }
 
 /** The searches in which a good or recent version did not pass. A miss is a result, and no surprise. */

@@ -13,6 +13,8 @@ export interface Search {
   /** Its place in the round, from 1. */
   readonly number: number;
   readonly seconds: number;
+  /** The CPU time of the round so far. */
+  readonly cpuSeconds: number;
   /** `found`: a failure that shows a published bug of the version. `other`: any other failure. */
   readonly outcome: 'found' | 'other' | 'passed' | 'unknown';
   readonly bug?: Bug;
@@ -41,13 +43,16 @@ export async function* searchRound(
 ): AsyncGenerator<Search> {
   const { param, program, has, buggy, good } = subject;
   let sought = buggy;
+  let cpuMs = 0;
   let request: Request = { param, budgetMs, known: [] };
   while (request.known.length < SEARCHES_MAX) {
     const exploration = await explore(request);
     const { failure, words, tookMs } = exploration;
     const leftMs = request.budgetMs - tookMs;
     const result = classify(subject, exploration);
-    yield { ...result, number: request.known.length + 1, seconds: Math.round((budgetMs - leftMs) / 1000) };
+    cpuMs += exploration.cpuMs;
+    const [seconds, cpuSeconds] = [budgetMs - leftMs, cpuMs].map((ms) => Math.round(ms / 100) / 10);
+    yield { ...result, number: request.known.length + 1, seconds, cpuSeconds };
     sought = sought.filter((bug) => bug !== result.bug);
     // A resumed search may lack the evidence of the runs that it has skipped.
     if (result.outcome === 'unknown' && request.firstSeed !== undefined && good.length > 0) {

@@ -10,13 +10,14 @@ import { explore } from './explore.ts';
 import { type Project, install } from './install.ts';
 import { describeSearch, listSurprises, summarize } from './results.ts';
 import { type Round, searchRound } from './round.ts';
-import { CHOICES, type Side, type Subject, selectSubjects } from './subjects.ts';
+import { CHOICES, type Place, type Side, type Subject, placeSubjects, selectSubjects } from './subjects.ts';
 
 interface Options {
   readonly searches?: number;
   readonly budget?: number;
   readonly jobs: number;
   readonly only?: Side;
+  readonly runtime?: Place;
   readonly out: string;
   readonly installOnly?: boolean;
 }
@@ -25,7 +26,7 @@ const say = (line: string): void => void process.stdout.write(`${line}\n`);
 
 async function main(names: readonly string[], options: Options): Promise<void> {
   const waiting: { subject: Subject; project: Project; number: number }[] = [];
-  for (const subject of selectSubjects(names, options.only)) {
+  for (const subject of placeSubjects(selectSubjects(names, options.only), options.runtime)) {
     const project = await install(subject, options.out);
     for (let number = 1; number <= (options.searches ?? subject.rounds); number++)
       waiting.push({ subject, project, number });
@@ -38,7 +39,9 @@ async function main(names: readonly string[], options: Options): Promise<void> {
       const { subject, project, number } = next;
       const budgetMs = options.budget ?? subject.budgetMs;
       const searches = [];
-      for await (const search of searchRound(subject, budgetMs, (request) => explore(project, request))) {
+      for await (const search of searchRound(subject, budgetMs, (request) =>
+        explore(project, request, subject.runtime),
+      )) {
         say(`round ${number}, ${describeSearch(subject, search)}`);
         searches.push(search);
       }
@@ -78,6 +81,7 @@ const command = new Command('npm run track-record --')
   )
   .option('--jobs <number>', 'searches at the same time', parseCount, 1)
   .addOption(new Option('--only <side>', 'search only these versions').choices(['buggy', 'good']))
+  .addOption(new Option('--runtime <name>', 'search only there').choices(['process', 'sim']))
   .option('--install-only', 'install the versions, and search nothing')
   .option('--out <directory>', 'where the projects and their runs go', 'store/track-record');
 const names = command.createArgument('[bugs...]', 'default: libraries and servers').choices(CHOICES);

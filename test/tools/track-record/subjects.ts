@@ -3,12 +3,15 @@ import { UsageError } from '../../../harness/base/errors.ts';
 import { BUGS, type Bug, RECENT, type Version } from './bugs.ts';
 
 export type Side = 'buggy' | 'good';
+export type Place = 'process' | 'sim';
 
 /** A target with one version of its library or server. */
 export interface Subject extends Version {
   readonly name: string;
   readonly target: string;
   readonly packages: NonNullable<Version['packages']>;
+  /** Default: real processes. */
+  readonly runtime?: 'sim';
   readonly rounds: number;
   readonly budgetMs: number;
   /** All its published bugs, whether chosen or not. */
@@ -33,6 +36,16 @@ const findGroup = ({ buggy }: Bug): keyof typeof GROUPS =>
 function nameVersion(target: string, { program, packages = {}, param }: Version): string {
   const what = program ? [program.name, program.version] : [target, ...Object.values(packages)];
   return [...what, param].filter(Boolean).join(' ');
+}
+
+/** Each subject on processes and, if it is a library on PostgreSQL or Redis, in the simulator. */
+export function placeSubjects(subjects: readonly Subject[], only?: Place): Subject[] {
+  const simulated = subjects
+    .filter(({ program, buggy, good }) => !program && ![...buggy, ...good].some((bug) => bug.needsProcesses))
+    .map((subject): Subject => ({ ...subject, runtime: 'sim' }));
+  if (only === 'sim' && simulated.length === 0)
+    throw new UsageError('only libraries on PostgreSQL or Redis can be simulated; omit --runtime');
+  return [...(only === 'sim' ? [] : subjects), ...(only === 'process' ? [] : simulated)];
 }
 
 /** @param names of bugs, recent servers or groups. None means all bugs. */

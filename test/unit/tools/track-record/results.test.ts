@@ -5,7 +5,7 @@ import { ROOT } from '../../../support/e2e/cli.ts';
 import { BUGS } from '../../../tools/track-record/bugs.ts';
 import { listSurprises, summarize } from '../../../tools/track-record/results.ts';
 import { searchRound } from '../../../tools/track-record/round.ts';
-import { selectSubjects } from '../../../tools/track-record/subjects.ts';
+import { placeSubjects, selectSubjects } from '../../../tools/track-record/subjects.ts';
 
 const read = (path) => readFileSync(join(ROOT, path), 'utf8');
 
@@ -29,7 +29,7 @@ const failed = (name, ...families) => ({
 async function play(names, side, ...results) {
   const [subject] = selectSubjects(names, side);
   const requests = [];
-  const explore = async (request) => ({ tookMs: 4000, ...results[requests.push(request) - 1] });
+  const explore = async (request) => ({ tookMs: 4000, cpuMs: 1500, ...results[requests.push(request) - 1] });
   const searches = await Array.fromAsync(searchRound(subject, 10_000, explore));
   assert.equal(requests.length, results.length);
   return { subject, searches, requests };
@@ -43,7 +43,7 @@ describe('the track record', () => {
       rounds.map(({ searches }) => searches[0].outcome),
       ['found', 'other', 'passed', 'unknown'],
     );
-    assert.deepEqual(summarize(rounds)[1], ['knex', '1 of 4', '4', '1', '1 of 4', '-']);
+    assert.deepEqual(summarize(rounds)[1], ['knex', '1 of 4', '4', '1.5', '1', '1 of 4', '-']);
     assert.deepEqual(listSurprises(rounds), []);
   });
 
@@ -56,6 +56,21 @@ describe('the track record', () => {
         [1, 1, 0],
       );
     }
+  });
+
+  it('should also simulate the libraries on PostgreSQL and Redis, and count those searches apart', async () => {
+    const subjects = placeSubjects(selectSubjects(['knex', 'etcd3', 'mysql'], 'buggy'));
+    const [found, missed] = await Promise.all(
+      [failed('linearizable'), PASSED].map((one) => play(['knex'], 'buggy', one)),
+    );
+    const rounds = subjects.map((subject) => ({ ...(subject.runtime ? found : missed), subject }));
+    assert.deepEqual(
+      summarize(rounds)
+        .slice(1)
+        .map(([name, count]) => `${name}: ${count}`),
+      ['knex: 0 of 1', 'etcd3: 0 of 1', 'mysql: 0 of 1', 'knex on sim: 1 of 1'],
+    );
+    assert.throws(() => placeSubjects(selectSubjects(['etcd3']), 'sim'), /omit --runtime/);
   });
 
   it('should search a version once for all bugs that share it', () => {
@@ -71,7 +86,7 @@ describe('the track record', () => {
     const names = ['change-feed: lost delete', 'recovery', 'change-feed: lost event'];
     const round = await play(['etcd-18089', 'etcd-17529'], 'buggy', ...names.map((name) => failed(name)));
     assert.deepEqual(round.requests[2].known, names.slice(0, 2));
-    assert.deepEqual(summarize([round])[2], ['etcd-17529', '1 of 1', '6', '3', '1 of 1', '-']);
+    assert.deepEqual(summarize([round])[2], ['etcd-17529', '1 of 1', '6', '4.5', '3', '1 of 1', '-']);
   });
 
   it('should not count a look-alike, and go on within the same budget', async () => {
@@ -82,7 +97,7 @@ describe('the track record', () => {
       failed(LOST, 'power'),
     );
     assert.partialDeepStrictEqual(round.requests[1], { budgetMs: 6000, firstSeed: 8 });
-    assert.deepEqual(summarize([round])[1], ['nats-7564', '1 of 1', '8', '1', '1 of 1', '-']);
+    assert.deepEqual(summarize([round])[1], ['nats-7564', '1 of 1', '8', '3', '1', '1 of 1', '-']);
   });
 
   it('should search a good version once more from the start, if the resumed search has no verdict', async () => {
