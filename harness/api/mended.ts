@@ -12,7 +12,7 @@ import { evaluatorHere } from '../explore/evaluate/evaluate.ts';
 import { loadStoredTestbed } from '../stock/testbed.ts';
 import { runRegression } from '../explore/regression/regression.ts';
 import { readStoredRun } from '../explore/replay.ts';
-import { writeRepro } from '../run/repro/repro.ts';
+import { nameSimulator, writeRepro } from '../run/repro/repro.ts';
 import { loadInMainContext } from './sandbox.ts';
 
 /**
@@ -28,7 +28,7 @@ export async function assertMended(file: string | URL): Promise<void> {
   const path = file instanceof URL ? fileURLToPath(file) : file;
   const earlier = await readStoredRun(path);
   const testbed = await loadStoredTestbed(earlier);
-  requireNodeProgram(testbed.target, 'assertMended()');
+  if (earlier.runtime !== 'sim') requireNodeProgram(testbed.target, 'assertMended()');
   const regression = { ...earlier.repro, ...earlier };
   const notFixed = await guardExit(() => runRegression(regression, evaluatorHere(testbed)));
   if (notFixed === undefined) return;
@@ -40,6 +40,7 @@ export async function assertMended(file: string | URL): Promise<void> {
       : writeRepro(mkdtempSync(join(tmpdir(), 'splitbrain-neighbour-')), {
           scenario,
           failure: outcome.failure,
+          runtime: nameSimulator(testbed.target),
         });
   const more = `To replay the failure: npx splitbrain replay ${quoted(fromHere(replayed))}`;
   throw new AssertionError({

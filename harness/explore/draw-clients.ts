@@ -27,7 +27,6 @@ export interface ClientSpace {
   /** True: messages always arrive in time, except under faults, because the target's claims depend on it. */
   readonly isTimely?: boolean | undefined;
   readonly fixed: FixedFields;
-  readonly real?: { readonly isApplication?: boolean } | undefined;
 }
 
 type Clients = Pick<Scenario, 'concurrency' | 'rate' | 'habits'>;
@@ -35,9 +34,13 @@ type Clients = Pick<Scenario, 'concurrency' | 'rate' | 'habits'>;
 /** The fault family that loses the requests and responses of clients. */
 const LOSES_REQUESTS = 'clients';
 
-export function drawClients(space: ClientSpace, nodes: readonly NodeId[], random: Random): Clients {
-  const { ofApplication, rateEachMin } = WEIGHTS.clients;
-  const { counts, rate: rates } = space.real?.isApplication === true ? ofApplication : WEIGHTS.clients;
+export function drawClients(
+  space: ClientSpace,
+  nodes: readonly NodeId[],
+  random: Random,
+  { counts, rate: rates }: { readonly counts: readonly number[]; readonly rate: LogRange } = WEIGHTS.clients,
+): Clients {
+  const { rateEachMin } = WEIGHTS.clients;
   const most = Math.max(counts[0], (space.rate ?? Infinity) / rateEachMin);
   const concurrency =
     space.concurrency?.(nodes.length) ??

@@ -49,7 +49,7 @@ export interface StoredRun {
   readonly history?: string | undefined;
   /** False if the run was interrupted. A repetition then continues beyond the end of the recorded history. */
   readonly complete: boolean;
-  /** The runtime on which it was recorded. Repros of the simulator have none. */
+  /** The runtime on which it was recorded. Repros of simulated node programs have none. */
   readonly runtime?: string | undefined;
   /** Remarks for the user, one sentence each. */
   readonly notes: readonly string[];

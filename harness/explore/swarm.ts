@@ -19,13 +19,15 @@ import {
 } from '../runtimes/sim/options.ts';
 import { requiredAbilities, type FaultFamily } from '../cluster/fault.ts';
 import { stallThresholdMs } from '../history/stalls.ts';
+import { fnv1a } from '../base/fnv.ts';
 import type { JsonObject } from '../base/json.ts';
 import type { NodeId } from '../node/program.ts';
 import { createRandom, type Random } from '../base/random.ts';
 import { sparesWanted, type NemesisPart } from '../run/faults/nemesis-spec.ts';
 import { generateSchedule, listScheduledFamilies, type ScheduledFault } from '../run/faults/schedule.ts';
-import { findLongestFaultMs, generateStretches } from '../run/faults/stretches.ts';
+import { findLongestFaultMs } from '../run/faults/stretches.ts';
 import { coveringFamily, GOALS, partitionText } from './covering.ts';
+import { listApplicationTurns, scheduleApplicationTurn } from './draw-application.ts';
 import { drawClients, drawServerClients, type ClientSpace } from './draw-clients.ts';
 import { type Turn, scheduleTurn } from './rounds.ts';
 import { nodeNames } from '../run/cluster-nodes.ts';
@@ -46,16 +48,16 @@ export interface SearchSpace extends ClientSpace {
   /** The target's options that are drawn, for each workload. */
   readonly options?: RangesByWorkload;
   readonly real?: RealSpace | undefined;
+  /** The nodes of an application, whether it is simulated or real. */
+  readonly application?: readonly NodeId[] | undefined;
 }
 
 /** The part of a space that only a search on real clusters has. */
 interface RealSpace {
-  readonly nodes: readonly NodeId[];
   /** The runs in their order. An application has turns of its own. */
   readonly round?: readonly Turn[] | undefined;
   /** An external system has no options and no rare paths. */
   readonly isOutside: boolean;
-  readonly isApplication?: boolean;
 }
 
 /** The fields that the simulator and real clusters pick in different ways. */
@@ -63,19 +65,17 @@ type Conditions = Pick<Scenario, 'workload' | 'nodes' | 'settings' | 'faults' | 
   Partial<Pick<Scenario, 'timeLimitMs'>>;
 
 /** After this many seeds, the turns of a search begin again. They begin at seed 1, as `--seeds` does. */
-export function countTurns({ real }: SearchSpace): number {
-  return real?.round?.length ?? WEIGHTS.faults.application.turns.length;
+export function countTurns({ real, application, parts, rareParts = [], workloads }: SearchSpace): number {
+  if (application === undefined) return real?.round?.length ?? WEIGHTS.faults.focus.every;
+  return workloads.length * listApplicationTurns([...parts, ...rareParts], real !== undefined).length;
 }
 
 export function drawScenario(space: SearchSpace, seed: string): Scenario {
   const { real, parts, rareParts = [] } = space;
   const random = createRandom(seed).fork('explore');
+  if (space.application !== undefined) return drawApplication(space, space.application, seed, random);
   const turn = real?.round?.at((Number(seed) - 1) % real.round.length);
-  const conditions = turn
-    ? drawTurn(space, turn, random)
-    : real
-      ? drawApplication(space, real, Number(seed), random)
-      : drawSimulated(space, Number(seed), random);
+  const conditions = turn ? drawTurn(space, turn, random) : drawSimulated(space, Number(seed), random);
   const { workload, nodes, faults, timeLimitMs = space.fixed.timeLimitMs } = conditions;
   const own = {
     ...space,
@@ -146,46 +146,45 @@ function drawTurn({ fixed }: SearchSpace, turn: Turn, random: Random): Condition
   };
 }
 
-/**
- * The runs of an application take turns. A long fault takes nearly half of a run, so not every run has one. Some runs
- * have only deaths of nodes: what follows a death, such as the end of a lease, comes seconds later, and other faults
- * would hide it.
- */
-function drawApplication(space: SearchSpace, { nodes }: RealSpace, seed: number, random: Random): Conditions {
-  const { workloads, parts, rareParts = [], fixed } = space;
-  const { rare, application } = WEIGHTS.faults;
-  const all = [
-    ...parts,
-    ...rareParts.filter(() => parts.length === 0 || random.chance(rare.each / rareParts.length)),
-  ];
-  const turn = application.turns[rotateFamilies(seed, workloads.length, application.turns.length)];
-  const chosen = chooseForTurn(all, turn);
-  const isShort = all.some(isLong) && !chosen.some(isLong);
-  const timeLimitMs = Math.round(fixed.timeLimitMs * (isShort ? application.shortRun : 1));
-  const times = { limitMs: timeLimitMs, intervalMs: logBetween(random, application.intervalMs) };
-  const faults = generateStretches(chosen, nodes, random.fork('stretches'), times);
-  const workload = workloads[seed % workloads.length];
-  return { workload, nodes, settings: parseSettings({}), faults, timeLimitMs, failFast: true };
+function drawApplication(
+  space: SearchSpace,
+  nodes: readonly NodeId[],
+  seed: string,
+  random: Random,
+): Scenario {
+  const { workloads, parts: usual, rareParts = [], real } = space;
+  const isIncluded = (): boolean =>
+    usual.length === 0 || random.chance(WEIGHTS.faults.rare.each / rareParts.length);
+  const parts = [...usual, ...rareParts.filter(isIncluded)];
+  const turns = listApplicationTurns([...usual, ...rareParts], real !== undefined);
+  // The seed of a suite's entry may be any text.
+  const number = /^\d{1,15}$/.test(seed) ? Number(seed) : fnv1a(seed);
+  const turn =
+    turns[(rotateFamilies(number, workloads.length, turns.length) + turns.length - 1) % turns.length];
+  const limitMs = space.fixed.timeLimitMs;
+  const { faults, timeLimitMs } = scheduleApplicationTurn(turn, { parts, nodes, limitMs }, random);
+  const rate = space.rate ?? (turn.rate && Math.round(logBetween(random.fork('rate'), turn.rate)));
+  const own = { ...space, fixed: { ...space.fixed, timeLimitMs }, rate, isTimely: true };
+  const network = real === undefined && drawApplicationNetwork(random.fork('settings'));
+  return {
+    ...own.fixed,
+    seed,
+    workload: workloads[number % workloads.length],
+    nodes,
+    settings: parseSettings({ ...network, ...space.settings }),
+    faults,
+    failFast: true,
+    ...drawClients(own, nodes, random.fork('clients'), WEIGHTS.clients.ofApplication),
+    ...planStalls(faults, own),
+  };
 }
 
-const isLong = ({ family }: NemesisPart): boolean => family.lastsMs !== undefined;
-
-/** The faults of an application's run. If none fits the turn, the run gets all. */
-function chooseForTurn(
-  all: readonly NemesisPart[],
-  turn: (typeof WEIGHTS.faults.application.turns)[number],
-): readonly NemesisPart[] {
-  const chooseKinds = (part: NemesisPart): readonly string[] => {
-    const { family, kinds } = part;
-    if (isLong(part)) return turn === 'any' ? kinds : turn === 'first' ? kinds.slice(0, 1) : [];
-    const isDeath = (kind: string): boolean =>
-      requiredAbilities(family, kind).some((ability) => ability === 'kill' || ability === 'terminate');
-    return turn === 'deaths' ? kinds.filter(isDeath) : kinds;
-  };
-  const chosen = all
-    .map((part) => ({ ...part, kinds: chooseKinds(part) }))
-    .filter(({ kinds }) => kinds.length > 0);
-  return chosen.length > 0 ? chosen : all;
+function drawApplicationNetwork(random: Random): Partial<SimSettings> {
+  const { worse, applicationLatencyMs } = WEIGHTS.simulator;
+  const { least, mean } = applicationLatencyMs;
+  return random.chance(worse)
+    ? { latencyMs: { exponential: { least, mean: logBetween(random, mean) } } }
+    : {};
 }
 
 /**

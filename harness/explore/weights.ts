@@ -7,6 +7,23 @@ import type { FaultFamily } from '../cluster/fault.ts';
 
 type FamilyWeights = Pick<FaultFamily, 'searchShare' | 'intervalMsMin'>;
 
+/** One kind of run in the search of an application. */
+export interface ApplicationTurn {
+  /**
+   * Only delays; all faults of connections; only deaths; all short faults; those and a long one of its family's first
+   * and most common kind; all short faults and any long one.
+   */
+  readonly faults: 'delays' | 'connections' | 'deaths' | 'short' | 'first' | 'any';
+  /** The length of a brief run. */
+  readonly ms?: number;
+  readonly intervalMs?: LogRange;
+  /** Operations in a second, if they are fewer than usual. */
+  readonly rate?: LogRange;
+}
+
+const BRIEF = { intervalMs: { low: 600, high: 1500 } };
+const LIGHT = { rate: { low: 8, high: 20 } };
+
 export const WEIGHTS = {
   /** A small cluster reaches more states in the same time: it loses quorum and splits votes sooner. */
   smallCluster: { size: 3, share: 0.5 },
@@ -44,12 +61,20 @@ export const WEIGHTS = {
     covering: 0.5,
     /** One simulated run in `every` has the pair of workload and family whose turn it is, and `others` main ones. */
     focus: { every: 4, others: [0, 1, 1, 2] },
-    /**
-     * An application's run, by the seed's remainder: all short faults; those and a long one of its family's first and
-     * most common kind; only deaths; all short faults and any long one. A run without a long fault is shorter.
-     */
+    /** An application's runs (draw-application.ts). One without a long fault is shorter. */
     application: {
-      turns: ['short', 'first', 'deaths', 'any'],
+      turns: [{ faults: 'first' }, { faults: 'deaths' }, { faults: 'any' }, { faults: 'short' }],
+      simulatedTurns: [
+        { faults: 'delays', ms: 500, ...BRIEF },
+        { faults: 'connections', ms: 2000, ...BRIEF },
+        { faults: 'first', ...LIGHT },
+        { faults: 'connections', ms: 4000, ...BRIEF },
+        { faults: 'deaths', ...LIGHT },
+        { faults: 'short', ms: 6000, ...BRIEF },
+        { faults: 'any', ...LIGHT },
+        { faults: 'connections', ms: 2000, ...BRIEF },
+        { faults: 'any', rate: { low: 20, high: 100 } },
+      ],
       shortRun: 0.6,
       intervalMs: { low: 1500, high: 5000 },
     },
@@ -100,6 +125,8 @@ export const WEIGHTS = {
     /** For each of latency, loss, duplicates and syncs. */
     worse: 0.5,
     latencyMs: { least: 0.2, constant: [0.2, 10], uniform: [2, 50], exponential: [1, 20] },
+    /** An application is close to its database, and each of its requests has many round trips. */
+    applicationLatencyMs: { least: 0.05, mean: { low: 0.1, high: 3 } },
     syncMs: { least: 0.1, mean: [1, 30] },
     loss: { low: 0.001, high: 0.1 },
     duplicates: { low: 0.001, high: 0.2 },

@@ -18,7 +18,7 @@ import { defaultRecoveryMs } from '../run/phases/recovery.ts';
 import type { FixedFields, Scenario } from '../run/repro/scenario.ts';
 import type { Target, Workload } from '../run/target.ts';
 import { changesFromText } from '../runtimes/sim/settings-text.ts';
-import { resolveRuntime } from '../stock/registry.ts';
+import { canSimulate, resolveRuntime } from '../stock/registry.ts';
 import { findTestbed } from '../stock/testbed.ts';
 import { type Mode, type RunOptions, type RunValues, parseOptions, toFlag, withDefaults } from './options.ts';
 import { wholeNumber } from './values.ts';
@@ -52,6 +52,8 @@ export interface Runs extends Plan {
 
 /** The default progress limit in the simulator. Testing progress is almost free there, so every run does it. */
 const SIM_PROGRESS_MS = 10_000;
+
+const APPLICATION_SETTINGS = ['latencyMs', 'bootMs'];
 
 /** `defaultRuntime` is for node programs. An external system has its own default. */
 export async function loadSubject(
@@ -102,8 +104,17 @@ export function createPlan<In extends Mode>(
     ...(values.failFast && { failFast: true }),
     final: true,
   };
-  const settings = sim === undefined ? {} : changesFromText('--sim', sim);
+  const settings = planSettings(sim, subject);
   return { ...plan, values: values as RunValues & RunValues<In>, settings, fixed };
+}
+
+function planSettings(text: string | undefined, { runtime, testbed }: Subject): JsonObject {
+  const changes = text === undefined ? {} : changesFromText('--sim', text);
+  if (runtime.simulates !== true || testbed.target.system === undefined) return changes;
+  if (Object.keys(changes).some((name) => !APPLICATION_SETTINGS.includes(name)))
+    throw new UsageError(`--sim: only latency and boot apply to an application, got "${text}"`);
+  // TCP hides duplicates, so no report may count them among the faults of a run.
+  return { duplicates: 0, ...changes };
 }
 
 export function requireVariant(target: Target, name: string | undefined): void {
@@ -117,8 +128,7 @@ export function requireVariant(target: Target, name: string | undefined): void {
 
 export function requireSimulator(option: string, { runtime, testbed }: Subject): void {
   if (runtime.simulates === true) return;
-  const remedy =
-    testbed.target.system === undefined ? 'add --runtime sim' : 'an external system cannot be simulated';
+  const remedy = canSimulate(testbed.target) ? 'add --runtime sim' : 'an external system cannot be simulated';
   throw new UsageError(`${option} works only in the simulator: ${remedy}`);
 }
 

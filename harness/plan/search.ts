@@ -39,15 +39,13 @@ const DATA_LOSS = [
 
 /** Throws a UsageError that names the flag. */
 export function planSearch(subject: Subject, given: RunOptions): PlannedSearch {
-  const runtime = subject.runtime.simulates === true ? undefined : subject.runtime.name;
+  const { simulates = false, name } = subject.runtime;
+  // Commands name the runtime, unless it is the default of node programs.
+  const runtime = simulates && subject.testbed.target.system === undefined ? undefined : name;
   // An application's run has several stretches of faults, and needs as much time as a test.
   const timeLimit =
     given.timeLimit ?? (isApplication(subject.runtime) ? RUN_OPTIONS.timeLimit.default : undefined);
-  const plan = createPlan(
-    subject,
-    { ...given, runtime, timeLimit },
-    runtime === undefined ? 'explore' : 'real',
-  );
+  const plan = createPlan(subject, { ...given, runtime, timeLimit }, simulates ? 'explore' : 'real');
   const space = createSpace(plan, chooseFamilies(plan));
   return {
     ...plan,
@@ -64,11 +62,11 @@ export function createSpace(plan: Plan, families: Families): SearchSpace {
   const { size } = WEIGHTS.smallCluster;
   const canBeSmall = values.nodes === undefined && size < nodes.length && size >= (target.nodesMin ?? 1);
   const real = {
-    nodes,
     round: runtime.simulates === true || isApplication(runtime) ? undefined : planRealRound(plan, families),
     isOutside: target.system !== undefined,
-    isApplication: isApplication(runtime),
   };
+  // The simulator also takes an application that has no database.
+  const hasTurns = isApplication(runtime) || (real.isOutside && runtime.simulates === true);
   return {
     ...families,
     fixed,
@@ -79,23 +77,22 @@ export function createSpace(plan: Plan, families: Families): SearchSpace {
     rate: values.rate,
     rates: Object.fromEntries(plan.workloads.map(({ name, rate }) => [name, rate])),
     allowsPatience:
-      real.isOutside &&
-      !real.isApplication &&
-      plan.options.operationTimeout === RUN_OPTIONS.operationTimeout.default,
+      real.isOutside && !hasTurns && plan.options.operationTimeout === RUN_OPTIONS.operationTimeout.default,
     isTimely: target.needsTimelyMessages,
     hasNoElections: target.hasNoElections,
     options: rangesByWorkload(target),
+    application: hasTurns ? nodes : undefined,
     real: runtime.simulates === true ? undefined : real,
   };
 }
 
-/** A search on real clusters has so few runs that it must also show each workload. */
+/** A search on real clusters or of an application has so few runs that it must also show each workload. */
 export function searchRequirements(
-  { parts, rareParts = [], workloads, real }: SearchSpace,
+  { parts, rareParts = [], workloads, real, application }: SearchSpace,
   nemesis: string | undefined,
 ): Requirement[] {
   const faults = parts.length + rareParts.length === 0 ? [] : requiredFaults(nemesis);
-  const each = real === undefined ? [] : workloads.map((name) => `workload ${name}`);
+  const each = (real ?? application) === undefined ? [] : workloads.map((name) => `workload ${name}`);
   return [...faults, ...(faults.length === 0 ? each : each.map(underFault))];
 }
 
@@ -156,7 +153,7 @@ function chooseFamilies({ testbed: { target, families }, runtime, nodes, values 
     (sparesData && DAMAGING.includes(ability)) ||
     // A scenario must not cut the power of a system that does not claim to survive that.
     (target.system !== undefined && ability === 'power' && countClaims('power') < countClaims(family));
-  const isLone = runtime.simulates !== true && nodes.length === 1;
+  const isLone = (runtime.simulates !== true || target.system !== undefined) && nodes.length === 1;
   const able = ableFamilies(families, runtime, target).flatMap((family) => {
     const kinds = supportedKinds(family, runtime.abilities)
       .filter((kind) => !requiredAbilities(family, kind).some((ability) => spares(ability, family.name)))

@@ -27,6 +27,9 @@ export interface PlannedTest extends Runs, PlannedFaults {
   readonly command: (seed?: string) => string;
 }
 
+/** Simulated requests take almost no virtual time, so clients at full speed would cost minutes of CPU time. */
+const APPLICATION_RATE = 100;
+
 /** Throws a UsageError that names the flag. */
 export function planTest(subject: Subject, given: RunOptions): PlannedTest {
   const plan = createPlan(subject, given, 'test');
@@ -37,10 +40,13 @@ export function planTest(subject: Subject, given: RunOptions): PlannedTest {
   const spares = values.spares ?? (runtime.abilities.has('spares') ? sparesWanted(planned.nemesis) : 0);
   if (spares > 0 && !runtime.abilities.has('spares'))
     throw new UsageError(`--spares: the ${runtime.name} runtime cannot start nodes later; remove the option`);
+  const isSimulatedApplication = runtime.simulates === true && plan.testbed.target.system !== undefined;
   const clients = {
     workload: workload.name,
     concurrency: values.concurrency(nodes.length),
-    ...defined({ rate: values.rate ?? workload.rate }),
+    ...defined({
+      rate: values.rate ?? workload.rate ?? (isSimulatedApplication ? APPLICATION_RATE : undefined),
+    }),
   };
   // A schedule file fixes its times, so the nemesis waits for recovery only after its last fault.
   const healsStalls = values.recoveryLimit !== 0 && values.schedule === undefined;

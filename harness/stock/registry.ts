@@ -4,7 +4,7 @@ import { dockerRuntime } from '../runtimes/docker/runtime.ts';
 import { processRuntime } from '../runtimes/process/runtime.ts';
 import { simRuntime } from '../runtimes/sim/runtime.ts';
 import { UsageError, didYouMean } from '../base/errors.ts';
-import { runtimeOfSystem } from '../outside/runtimes.ts';
+import { runtimeNames, runtimeOfSystem } from '../outside/runtimes.ts';
 import type { Target } from '../run/target.ts';
 
 export { faults } from '../../nemesis/index.ts';
@@ -22,6 +22,11 @@ export function findRuntime(name: string): Runtime {
   throw new UsageError(
     `--runtime: there is no runtime "${name}"${didYouMean(name, names)}; there are ${names.join(', ')}`,
   );
+}
+
+/** Whether the target is of a kind that the simulator takes: a node program or a Node application. */
+export function canSimulate({ system }: Target): boolean {
+  return system === undefined || runtimeNames(system).includes(simRuntime.name);
 }
 
 /** The runtime for this target. For an outside system, it has only the abilities that the system supports too. */

@@ -15,7 +15,7 @@ import { toFlag } from '../../plan/options.ts';
 import { wholeNumber } from '../../plan/values.ts';
 import { countRepeats, summarizeRecipe } from '../../run/repro/recipe.ts';
 import type { Share } from '../../run/repro/repro.ts';
-import { resolveRuntime } from '../../stock/registry.ts';
+import { canSimulate, resolveRuntime } from '../../stock/registry.ts';
 import { loadStoredTestbed } from '../../stock/testbed.ts';
 import { findDecidingCheck } from '../../store/results.ts';
 import { withWatch } from '../../tasks/common/cluster-steps.ts';
@@ -49,7 +49,8 @@ export async function replay(path: string, options: ReplayOptions, realTimes: nu
     runtime: options.runtime ?? defaultReplayRuntime(stored, testbed),
     variant: stored.scenario.variant,
   });
-  if (!runtime.simulates) refuseSimulatorFlags(options, testbed.target.system !== undefined);
+  if (!runtime.simulates) refuseSimulatorFlags(options, !canSimulate(testbed.target));
+  else if (testbed.target.system !== undefined) assertRuntimeSupports(stored, testbed, runtime);
   for (const note of stored.notes) printNote(note);
   if (options.debug === true) return debug(stored, testbed, options);
   const times =

@@ -42,7 +42,10 @@ interface ShrinkPosition {
 
 const BEGINNING: ShrinkPosition = { round: 0, pass: 0, cursor: [] };
 
-export type TestbedRules = Omit<Rules, 'partsMax'>;
+export interface TestbedRules extends Omit<Rules, 'partsMax'> {
+  /** The most other seeds for a candidate. Default: as many as its round has. */
+  readonly seedsMax?: number;
+}
 
 export type Draw = (seed: number) => Scenario;
 
@@ -73,6 +76,7 @@ export class ScenarioArbitrary extends fc.Arbitrary<Scenario> {
 
   /** All passes once in each round that is left, starting from the last accepted step. */
   *#simpler(scenario: Scenario, place: ShrinkPosition): Generator<fc.Value<Scenario>, void> {
+    const { seedsMax = Infinity } = this.#rules;
     for (const [round, { partsMax, seeds, tidyMax }] of ROUNDS.entries()) {
       if (round < place.round) continue;
       for (let turn = 0; turn <= passes.length; turn++) {
@@ -82,7 +86,7 @@ export class ScenarioArbitrary extends fc.Arbitrary<Scenario> {
         const from = turn === 0 && round === place.round ? place.cursor : [];
         for (const { scenario: candidate, cursor } of pass(scenario, from, { ...this.#rules, partsMax })) {
           if (!isSimpler(candidate, scenario)) continue;
-          for (const seed of seedsFor(candidate, seeds[manner])) {
+          for (const seed of seedsFor(candidate, Math.min(seedsMax, seeds[manner]))) {
             if (!this.#goesOn()) return;
             yield new fc.Value({ ...candidate, seed }, { round, pass: index, cursor });
           }

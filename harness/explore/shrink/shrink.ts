@@ -26,6 +26,9 @@ const OTHER_SEEDS = ['1', '2', '3'];
 /** If unfinished shrinking has left more faults, most of them matter only by shifting the run. */
 const UNFINISHED_FAULTS_MAX = 3;
 
+/** Even the smallest run of an application starts its databases and instances, which limits the number of tries. */
+const APPLICATION_SEEDS = 1;
+
 export interface ShrinkProgress {
   /** The smallest failing scenario so far. */
   readonly scenario: Scenario;
@@ -65,6 +68,8 @@ export interface ShrinkOptions {
 }
 
 export function rulesOf({ families, target }: ShrinkOptions['testbed']): TestbedRules {
+  // An application keeps its nodes, and its faults keep their aims, because the nodes are not alike.
+  if (target.system !== undefined) return { families: [], nodesMin: Infinity, seedsMax: APPLICATION_SEEDS };
   return { families, nodesMin: target.nodesMin ?? 1, ranges: rangesByWorkload(target) };
 }
 

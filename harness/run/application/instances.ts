@@ -18,7 +18,7 @@ import type { Workload } from '../target.ts';
 const RECENT_NS = 10_000 * NANOS_PER_MS;
 
 /** These faults only slow an instance down. */
-const MILD = ['statements:delay', 'steps:wait'];
+export const MILD_FAULTS = ['statements:delay', 'steps:wait'];
 
 /** One operation or event on one instance. Times are in nanoseconds since the start of the test. */
 interface Activity {
@@ -119,7 +119,7 @@ export class Instances {
   /** See `Holding.cutOff`. */
   findCutOff(node: NodeId, faults: readonly FaultRecord[]): Holding['cutOff'] {
     const own = this.#listFaultsOf(node, faults).filter(
-      ({ family, kind }) => !MILD.includes(`${family}:${kind}`),
+      ({ family, kind }) => !MILD_FAULTS.includes(`${family}:${kind}`),
     );
     const endNs = own.reduce((latest, { end = Infinity }) => Math.max(latest, end), 0);
     return own.length === 0 ? undefined : endNs === Infinity ? 'active' : endNs;

@@ -83,7 +83,7 @@ export function findLongestFaultMs(faults: readonly Timed[]): number {
   return faults.reduce((most, { start, end }) => Math.max(most, end - start), 0);
 }
 
-function findStretch([{ family }, kind]: Card): 'long' | 'ofNodes' | 'ofConnections' {
+export function findStretch([{ family }, kind]: Card): 'long' | 'ofNodes' | 'ofConnections' {
   if (family.lastsMs !== undefined) return 'long';
   const needs = requiredAbilities(family, kind);
   const isOfConnections = needs.length > 0 && needs.every((one) => one === 'statements' || one === 'steps');

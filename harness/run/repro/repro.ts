@@ -13,6 +13,7 @@ import { version } from '../../base/version.ts';
 import { printable } from '../../base/words.ts';
 import { isPath } from '../load-target.ts';
 import { targetFrom } from '../checkout.ts';
+import type { Target } from '../target.ts';
 import type { RunRepro } from '../../store/reporter.ts';
 import type { Failure } from '../../store/results.ts';
 import { writeRunFile } from '../../base/files/run-file.ts';
@@ -35,7 +36,7 @@ export interface Share {
 export interface Repro extends Pick<RunRepro, 'shrunk'> {
   readonly scenario: Scenario;
   readonly failure: Failure;
-  /** Where it is repeated, if not in the simulator. */
+  /** Where it is repeated. Default: the simulator for a node program, and its usual runtime for another system. */
   readonly runtime?: string | undefined;
   /** How often it failed on fresh clusters of that runtime. */
   readonly fails?: Share;
@@ -94,6 +95,11 @@ const shape = z.looseObject({
   scenario: z.unknown(),
 });
 
+/** The `runtime` in the repro of a simulated run. */
+export function nameSimulator({ system }: Target): Repro['runtime'] {
+  return system === undefined ? undefined : 'sim';
+}
+
 export function reproFor(directory: string, { scenario, ...found }: Omit<Repro, 'versions'>): Repro {
   // Relative to the file, so that both can be moved and committed with the project.
   const target = isPath(scenario.target) ? targetFrom(directory, resolve(scenario.target)) : scenario.target;
@@ -107,7 +113,7 @@ export function writeRepro(directory: string, found: Omit<Repro, 'versions'>): s
   const repro = reproFor(home, found);
   const file = join(home, REPRO_FILE);
   writeRunFile(home, REPRO_FILE, reproText(repro));
-  if (repro.runtime !== undefined) return file;
+  if ((repro.runtime ?? 'sim') !== 'sim') return file;
   const test = testNameBeside(file);
   writeRunFile(home, test, testText(repro, test));
   return file;

@@ -32,7 +32,13 @@ export function loadRunRepro(
   const scenario = stored?.scenario ?? unlessMalformed(() => toScenario(plan, RUN_FILES.plan, short));
   if (scenario === undefined) return {};
   const target = targetFrom(plan.cwd ?? process.cwd(), plan.target);
-  const text = reproText({ failure, versions: plan.versions, ...stored, scenario: { ...scenario, target } });
+  // Without its runtime, a simulated application would be repeated on processes.
+  const whole = {
+    failure,
+    versions: plan.versions,
+    runtime: plan.runtime === 'sim' ? plan.runtime : undefined,
+  };
+  const text = reproText({ ...(stored ?? whole), scenario: { ...scenario, target } });
   const command = repeatOn((stored ?? plan).runtime);
   return { repro: { text, command, ...defined({ shrunk: stored?.shrunk, fails: stored?.fails }) } };
 }

@@ -40,12 +40,13 @@ export interface ShrinkDetails {
 }
 
 /** The end of a command that repeats or shrinks a failure on this runtime. */
-export function runtimeFlag(runtime: string | undefined): string {
-  return runtime === undefined ? '' : ` --runtime ${runtime}`;
+export function runtimeFlag(runtime = 'sim'): string {
+  return runtime === 'sim' ? '' : ` --runtime ${runtime}`;
 }
 
 export function formatShrunk(shrunk: Diagnosed, details: ShrinkDetails): string {
-  const { failure, file, tookMs, runtime, unchanged, recipe } = details;
+  const { failure, file, tookMs, unchanged, recipe } = details;
+  const runtime = details.runtime === 'sim' ? undefined : details.runtime;
   const size = recipe === undefined ? formatSize(shrunk) : `a recipe: ${printable(describeRecipe(recipe))}`;
   const subject = unchanged ? 'The run' : 'The shrunk run';
   const seconds = (tookMs / 1000).toFixed(1);

@@ -14,7 +14,7 @@ import { duration, prepareOutDirectory, parseJobs } from '../../plan/values.ts';
 import { writeRepro } from '../../run/repro/repro.ts';
 import { toScenario } from '../../run/repro/scenario.ts';
 import { simRuntime } from '../../runtimes/sim/runtime.ts';
-import { resolveRuntime } from '../../stock/registry.ts';
+import { canSimulate, resolveRuntime } from '../../stock/registry.ts';
 import { loadStoredTestbed } from '../../stock/testbed.ts';
 import { isRunDirectory } from '../../store/directory.ts';
 import { loadRun } from '../../store/load.ts';
@@ -55,8 +55,7 @@ export async function shrinkStored(
   const home = statSync(stored.path).isDirectory() ? stored.path : dirname(stored.path);
   const directory = options.out === undefined ? home : prepareOutDirectory(options.out);
   const isSimulated =
-    testbed.target.system === undefined &&
-    (options.runtime ?? defaultReplayRuntime(stored, testbed)) === 'sim';
+    canSimulate(testbed.target) && (options.runtime ?? defaultReplayRuntime(stored, testbed)) === 'sim';
   if (!isSimulated && options.jobs !== undefined && jobs > 1)
     throw new UsageError(
       '--jobs works only in the simulator, since real clusters run one at a time; leave it out',

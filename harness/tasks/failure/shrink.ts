@@ -14,7 +14,7 @@ import { isSmaller } from '../../explore/shrink/size.ts';
 import { Tries, tryOf } from '../../explore/shrink/tries.ts';
 import { isClient } from '../../history/operation.ts';
 import { countRepeats, summarizeRecipe } from '../../run/repro/recipe.ts';
-import type { Repro } from '../../run/repro/repro.ts';
+import { type Repro, nameSimulator } from '../../run/repro/repro.ts';
 import type { Recipe } from '../../store/reporter.ts';
 import { symptomsOf } from '../../store/results.ts';
 import { withProgress } from '../common/cluster-steps.ts';
@@ -66,7 +66,11 @@ export async function shrinkFailure(found: FoundFailure, context: ShrinkContext)
   // A repro that was shrunk before is still smaller than its run.
   const isWhole = found.shrunk === undefined || found.shrunk.unchanged === true;
   const notes = defined({ recipe, unchanged: isWhole ? unchanged : undefined });
-  const repro = { ...reproOf(shrunk, found.failure, notes), ...locateCertainEvent(shrunk), runtime };
+  const repro = {
+    ...reproOf(shrunk, found.failure, notes),
+    ...locateCertainEvent(shrunk),
+    runtime: runtime ?? nameSimulator(context.testbed.target),
+  };
   return { ...shrunk, ...defined({ recipe, unchanged }), repro, tookMs: performance.now() - begun };
 }
 

@@ -9,7 +9,7 @@ import { isFatal } from '../../explore/evaluate/pool.ts';
 import { type WriteRunOptions, type WrittenRun, writeRun } from '../../explore/evaluate/write-run.ts';
 import type { Testbed } from '../../explore/testbed.ts';
 import { asListOrRecipe } from '../../run/repro/recipe.ts';
-import { type Repro, writeRepro } from '../../run/repro/repro.ts';
+import { type Repro, nameSimulator, writeRepro } from '../../run/repro/repro.ts';
 import { loadRunRepro } from '../../run/repro/run-repro.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { UnfinishedRun, createRun } from '../../run/run.ts';
@@ -68,7 +68,8 @@ export async function storeFailure(
     return { scenario, failure, directory, record, file: keepRepro(directory, repro) };
   }
   const written = await storeSimulated(scenario, destination, context, isFatal(failure.kind));
-  const file = keepRepro(written.directory, { scenario, failure });
+  const runtime = nameSimulator(context.testbed.target);
+  const file = keepRepro(written.directory, { scenario, failure, runtime });
   return { scenario, failure, ...written, file, isRerun: true };
 }
 

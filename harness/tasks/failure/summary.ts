@@ -22,7 +22,7 @@ export function summarizeFailure(
   { simulates, name }: Runtime,
 ): FailureSummary {
   const story = record?.results.valid === false ? buildStory(record) : undefined;
-  const args = quoted(fromHere(file)) + runtimeFlag(simulates ? undefined : name);
+  const args = quoted(fromHere(file)) + runtimeFlag(name);
   return {
     kind: failure.kind,
     summary: failure.summary,

@@ -8,6 +8,7 @@ import type { RunOptions } from '../../plan/options.ts';
 import { type Subject, loadSubject } from '../../plan/plan.ts';
 import { type PlannedSearch, planSearch } from '../../plan/search.ts';
 import { duration, prepareOutDirectory, parseJobs } from '../../plan/values.ts';
+import { canSimulate } from '../../stock/registry.ts';
 import { type Shard, parseShard } from '../../suite/shards.ts';
 import { LCOV, prepareLcovFile } from '../common/coverage-files.ts';
 import type { Destination } from '../failure/store.ts';
@@ -65,6 +66,8 @@ export async function prepareExploration(
   const subject = await loadSubject(target, flags, 'sim');
   const isReal = subject.runtime.simulates !== true;
   if (isReal) refuseSimulatorFlags(subject, flags);
+  if (flags.requireSometimes !== undefined && subject.testbed.target.system !== undefined)
+    throw new UsageError('--require-sometimes: an external system has no sometimes(…) assertions; omit it');
   const shard = parseShard(flags.shard);
   const search = withKnownFailures(planSearch(subject, flags), flags);
   const { first: firstSeed, count: runs } = splitSeeds(
@@ -104,15 +107,14 @@ function withKnownFailures(search: PlannedSearch, { knownFailure, shard }: Explo
 }
 
 function refuseSimulatorFlags({ testbed: { target }, runtime }: Subject, flags: ExploreOptions): void {
-  const remedy = target.system === undefined ? `omit it, or omit --runtime ${runtime.name}` : 'omit it';
+  const change = target.system === undefined ? `omit --runtime ${runtime.name}` : 'use --runtime sim';
+  const remedy = canSimulate(target) ? `omit it, or ${change}` : 'omit it';
   const refused = SIMULATOR_ONLY.find((name) => flags[name] !== undefined);
   if (refused !== undefined) throw new UsageError(`--${refused} works only in the simulator; ${remedy}`);
   if ((flags.jobs ?? '1') !== '1')
     throw new UsageError(
       `--jobs works only in the simulator, since real clusters run one at a time; ${remedy}`,
     );
-  if (flags.requireSometimes !== undefined && target.system !== undefined)
-    throw new UsageError(`--require-sometimes: an external system has no sometimes(…) assertions; ${remedy}`);
 }
 
 async function planCoverage(

@@ -140,7 +140,7 @@ function listRepeatCommands(
   const file = directory === undefined ? '' : join(request.store, directory, RUN_FILES.repro);
   const repro = existsSync(file) ? readRepro(file) : undefined;
   const scenarios = [entry.createScenario(seed), ...(repro?.shrunk === undefined ? [] : [repro.scenario])];
-  return scenarios.map((scenario) => ['replay', writeBaseRepro(scenario, request)]);
+  return scenarios.map((scenario) => ['replay', writeBaseRepro(scenario, request), '--runtime=sim']);
 }
 
 function writeBaseRepro(scenario: Scenario, { inBase, scratch }: BaseRequest): string {

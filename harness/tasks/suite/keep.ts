@@ -5,7 +5,7 @@ import { UsageError } from '../../base/errors.ts';
 import { isFatal, poolEvaluator } from '../../explore/evaluate/pool.ts';
 import { loadStoredTestbed } from '../../stock/testbed.ts';
 import { type StoredRun, readStoredRun } from '../../explore/replay.ts';
-import { type Repro, reproFor, reproText } from '../../run/repro/repro.ts';
+import { type Repro, nameSimulator, reproFor, reproText } from '../../run/repro/repro.ts';
 import { failsAlike } from '../../explore/shrink/shrink.ts';
 import type { Testbed } from '../../explore/testbed.ts';
 import { fromHere, quoted } from '../../base/shell.ts';
@@ -61,19 +61,20 @@ async function shrinkIfSimulated(
   budgetMs: number,
   watch: Watch,
 ): Promise<Kept> {
-  const { scenario, failure, repro, runtime = 'sim' } = stored;
+  const { scenario, failure, repro, runtime } = stored;
   if (failure === undefined)
     throw new UsageError(
       `${fromHere(stored.path)} did not fail; name the directory or the repro.json of a failure`,
     );
+  const simulator = nameSimulator(testbed.target);
   const given: Kept = repro?.shrunk
     ? repro
-    : { scenario, failure, runtime: runtime === 'sim' ? undefined : runtime };
+    : { scenario, failure, runtime: runtime === 'sim' ? simulator : runtime };
   const symptoms = stored.results && symptomsOf(stored.results);
   // The stored results tell what happened only in the run as it was before shrinking.
   const shown = given.shrunk === undefined ? stored.results?.shown : undefined;
   const asRecorded = noteEvidence(given, { symptoms, shown });
-  if (given.runtime !== undefined || testbed.target.system !== undefined) return asRecorded;
+  if (given.runtime !== simulator) return asRecorded;
   return await withEvaluator(poolEvaluator(testbed.modules), undefined, async (evaluator) => {
     const outcome = await evaluator.evaluate(given.scenario);
     // The bug may already be fixed, and the run may now show another. Then the scenario is kept as it is.

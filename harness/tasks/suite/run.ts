@@ -9,6 +9,7 @@ import type { Evaluator } from '../../explore/evaluate/evaluate.ts';
 import { poolEvaluator } from '../../explore/evaluate/pool.ts';
 import type { TestbedModules } from '../../explore/testbed.ts';
 import { plural, printable } from '../../base/words.ts';
+import { nameSimulator } from '../../run/repro/repro.ts';
 import { createRun } from '../../run/run.ts';
 import { leadOf } from '../../suite/findings.ts';
 import { type Journal, JournalWriter, type RunLine } from '../../suite/journal.ts';
@@ -162,7 +163,7 @@ class ShardRun {
     try {
       // The repro is written now, because the shard may be killed before it writes reports.
       const run = createRun(store, entry.about.targetName, seed);
-      keepRepro(run.directory, { scenario, failure });
+      keepRepro(run.directory, { scenario, failure, runtime: nameSimulator(entry.testbed.target) });
       this.#firsts.set(key, { place, entry, scenario, failure, run, lead });
       return { ...facts, directory: inStore(store, run.directory) };
     } catch (error) {

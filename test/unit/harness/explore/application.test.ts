@@ -8,8 +8,8 @@ function listRuns(...names) {
     const family = faults.find((one) => one.name === name);
     return { family, kinds: name === 'kill' ? ['one-of-app'] : Object.keys(family.kinds) };
   });
-  const real = { nodes: ['db', 'app-1', 'app-2'], isOutside: true, isApplication: true };
-  const space = { workloads: ['jobs'], nodeCounts: [3], parts, real, fixed: { timeLimitMs: 30_000 } };
+  const place = { application: ['db', 'app-1', 'app-2'], real: { isOutside: true } };
+  const space = { workloads: ['jobs'], nodeCounts: [3], parts, ...place, fixed: { timeLimitMs: 30_000 } };
   return ['1', '2', '3', '4'].map((seed) => {
     const { timeLimitMs, faults: schedule } = drawScenario(space, seed);
     return [timeLimitMs / 1000, ...new Set(schedule.map(({ plan }) => plan.family))].join(' ');
