@@ -1,0 +1,24 @@
+/** The shop of docs/tutorial-app.md, as `init` writes it and as the tutorial fixes it. */
+import assert from 'node:assert/strict';
+import { mkdirSync, symlinkSync } from 'node:fs';
+import { join } from 'node:path';
+import { ROOT, splitbrain } from './cli.ts';
+import { follow, sectionsOf } from './page-steps.ts';
+
+export const SHOP = './shop.target.ts';
+
+/** Its packages come from this checkout. */
+export async function createShop(cwd: string): Promise<void> {
+  const { code, stderr } = await splitbrain(['init', '--template', 'app'], { cwd });
+  assert.equal(code, 0, stderr);
+  mkdirSync(join(cwd, 'node_modules'));
+  for (const name of ['pg', 'fast-check'])
+    symlinkSync(join(ROOT, 'node_modules', name), join(cwd, 'node_modules', name));
+}
+
+export function fixShop(cwd: string): Promise<void> {
+  const edits = sectionsOf('docs/tutorial-app.md')
+    .flat()
+    .filter(({ kind }) => kind === 'edit');
+  return follow(edits, cwd, assert.fail);
+}
