@@ -16,7 +16,7 @@ import { within } from '../../base/settle.ts';
 import type { DatabaseAddress } from '../../cluster/application.ts';
 import type { Operation } from '../../history/operation.ts';
 import { type UsedService, describeService } from './app.ts';
-import { withPostgres, withRedis } from './queries.ts';
+import { type PostgresSessions, withRedis } from './queries.ts';
 
 /** A database, as an invariant gets it. Its addresses lead past the faults between instances and databases. */
 export interface Database extends UsedService {
@@ -47,6 +47,7 @@ export interface Look {
 export interface LookOptions {
   readonly databases: readonly DatabaseAddress[];
   readonly succeeded: readonly Operation[];
+  readonly sessions: PostgresSessions;
   readonly wantsDigest: boolean;
   readonly timeoutMs: number;
 }
@@ -94,7 +95,7 @@ async function findViolations(run: () => unknown): Promise<readonly Json[]> {
   ) as Json[];
 }
 
-/** Reads one database during one look. It connects on first use, and disconnects when the look is `done`. */
+/** Reads one database during one look. It connects on first use, and lets go when the look is `done`. */
 class Reader {
   readonly name: string;
   readonly database: Database;
@@ -171,9 +172,10 @@ class Reader {
 
   #connectToPostgres(): Promise<pg.Client> {
     return this.#connect<pg.Client>('postgres', 'query', (address, timeoutMs, work) =>
-      withPostgres(address, timeoutMs, async (client) => {
+      this.#options.sessions.use(address, timeoutMs, async (client) => {
         await client.query('BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY');
         await work(client);
+        await client.query('ROLLBACK');
       }),
     );
   }

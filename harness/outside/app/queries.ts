@@ -8,11 +8,45 @@ import { within } from '../../base/settle.ts';
 import { hostAndPort } from '../../cluster/access.ts';
 
 /** Runs the work on a new connection, and closes that whatever happens. */
-export async function withPostgres<T>(
+export function withPostgres<T>(
   address: string,
   timeoutMs: number,
   work: (client: pg.Client) => Promise<T>,
 ): Promise<T> {
+  const sessions = new PostgresSessions();
+  return sessions.use(address, timeoutMs, work).finally(() => sessions.close());
+}
+
+/** Keeps one idle connection to each server. A new one costs PostgreSQL a process, and far more than a query. */
+export class PostgresSessions {
+  readonly #idle = new Map<string, pg.Client>();
+  #isClosed = false;
+
+  /** The connection is kept only if the work succeeds. */
+  async use<T>(address: string, timeoutMs: number, work: (client: pg.Client) => Promise<T>): Promise<T> {
+    const idle = this.#idle.get(address);
+    this.#idle.delete(address);
+    const client = idle?.connection.stream.writable === true ? idle : await createClient(address);
+    try {
+      const result = await within(
+        timeoutMs,
+        client === idle ? work(client) : client.connect().then(() => work(client)),
+      );
+      if (!this.#isClosed && !this.#idle.has(address)) this.#idle.set(address, client);
+      return result;
+    } finally {
+      if (this.#idle.get(address) !== client) disconnect(client);
+    }
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const client of this.#idle.values()) disconnect(client);
+    this.#idle.clear();
+  }
+}
+
+async function createClient(address: string): Promise<pg.Client> {
   const { Client } = (await import('pg')).default;
   // Without these, the driver would take them from PGUSER and similar variables, which are meant for other servers.
   const login = {
@@ -21,17 +55,13 @@ export async function withPostgres<T>(
     ssl: false,
     options: '-c application_name=splitbrain',
   };
-  const client = new Client({ ...hostAndPort(address), ...login }).on('error', () => undefined);
-  try {
-    return await within(
-      timeoutMs,
-      client.connect().then(() => work(client)),
-    );
-  } finally {
-    // A paused server would never respond to an orderly end.
-    void client.end().catch(() => undefined);
-    client.connection.stream.destroy();
-  }
+  return new Client({ ...hostAndPort(address), ...login }).on('error', () => undefined);
+}
+
+function disconnect(client: pg.Client): void {
+  // A paused server would never respond to an orderly end.
+  void client.end().catch(() => undefined);
+  client.connection.stream.destroy();
 }
 
 /** Like `withPostgres`. */

@@ -12,6 +12,7 @@ import type { InvariantOutcome } from '../../history/background.ts';
 import { isClient } from '../../history/operation.ts';
 import type { Recorder } from '../../history/recorder.ts';
 import { type DataInvariant, type Look, lookAt } from '../../outside/app/invariant.ts';
+import { PostgresSessions } from '../../outside/app/queries.ts';
 
 /** The least pause between two checks. A slow check gets a longer one, so that it takes a fifth of the time at most. */
 const PAUSE = { ms: 200, perMs: 4 };
@@ -34,6 +35,7 @@ export class InvariantWatch {
   readonly #invariant: DataInvariant;
   readonly #options: InvariantOptions;
   readonly #stop = new Bell();
+  readonly #sessions = new PostgresSessions();
   #watching: Promise<void> | undefined;
   #initialDigest = '';
   #hasChanged = false;
@@ -59,6 +61,11 @@ export class InvariantWatch {
   }
 
   async stop(): Promise<void> {
+    await this.#stopWatching();
+    this.#sessions.close();
+  }
+
+  async #stopWatching(): Promise<void> {
     this.#stop.ring();
     await this.#watching;
   }
@@ -66,7 +73,7 @@ export class InvariantWatch {
   /** The last check. Call it when all faults are healed, and all work is done. */
   async finish(signal: AbortSignal): Promise<void> {
     const { time, limitMs } = this.#options;
-    await this.stop();
+    await this.#stopWatching();
     const deadline = time.now() + limitMs * NANOS_PER_MS;
     while (!this.#isOver && !signal.aborted) {
       const isLast = time.now() >= deadline;
@@ -122,7 +129,13 @@ export class InvariantWatch {
       typeof check === 'string'
         ? []
         : recorder.operations.filter((entry) => entry.type === 'ok' && isClient(entry));
-    return lookAt(check, { databases, succeeded, wantsDigest: !this.#hasChanged, timeoutMs });
+    return lookAt(check, {
+      databases,
+      succeeded,
+      sessions: this.#sessions,
+      wantsDigest: !this.#hasChanged,
+      timeoutMs,
+    });
   }
 
   #conclude(more: Pick<InvariantOutcome, 'broken' | 'error'>): void {
