@@ -9,7 +9,7 @@ import type { TraceEntry } from '../../../harness/store/results.ts';
 import { junit } from '../../../reports/junit.ts';
 import { frame, press, useBrowser } from '../../support/browser.ts';
 import { decisionEntries } from '../../support/decisions.ts';
-import { jobEvents, oneTask, SECOND_COMMIT } from '../../support/job-events.ts';
+import { jobEvents, oneTask, SECOND_COMMIT } from '../../support/targets/job-events.ts';
 import { pictureOf, useReportPages } from '../../support/report-pages.ts';
 import { sampleRecord } from '../../support/run-record.ts';
 import { sampleTrace } from '../../support/sample-trace.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { batchEnds } from '../../../../checkers/computation/batch-ends.ts';
 import { batchResult } from '../../../../checkers/computation/batch-result.ts';
-import { jobEvents, oneTask, SECOND_COMMIT } from '../../../support/job-events.ts';
+import { jobEvents, oneTask, SECOND_COMMIT } from '../../../support/targets/job-events.ts';
 import { drawn } from '../drawn.ts';
 
 function sequential(lines) {

@@ -6,7 +6,7 @@ import { html } from '../../../../../harness/stock/html-report.ts';
 import { printable } from '../../../../../harness/base/words.ts';
 import { attemptWords, newsOf, progressLine } from '../../../../../targets/batch/report/job-words.ts';
 import { JobBook, jobsIn, tasksOf, type Job } from '../../../../../checkers/computation/jobs.ts';
-import { jobEvents, oneTask, SECOND_COMMIT } from '../../../../support/job-events.ts';
+import { jobEvents, oneTask, SECOND_COMMIT } from '../../../../support/targets/job-events.ts';
 import { sampleRecord } from '../../../../support/run-record.ts';
 
 const jobOf = (steps: string[]): Job => jobsIn({ n1: jobEvents('a', steps) })[0];

@@ -1,6 +1,6 @@
 /** Events of batch jobs as a master logs them (checkers/computation/jobs.ts), written as short stories. */
-import type { LogEntry } from '../../harness/history/checker.ts';
-import type { JsonObject } from '../../harness/base/json.ts';
+import type { LogEntry } from '../../../harness/history/checker.ts';
+import type { JsonObject } from '../../../harness/base/json.ts';
 
 /**
  * A step is a state of the job, `stage <number> <tasks>`, or an attempt: `0.7 2 n3 lost` is the second attempt of task
