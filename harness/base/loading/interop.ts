@@ -128,7 +128,8 @@ function detectFormat(file: string): Compiled['format'] {
   return ESM_SYNTAX.test(readFileSync(file, 'utf8')) ? 'module' : 'commonjs';
 }
 
-function isDeclaredEsm(path: string): boolean {
+/** Whether the extension or the nearest package.json calls the file an ES module. */
+export function isDeclaredEsm(path: string): boolean {
   if (/\.m[jt]s$/.test(path)) return true;
   const directory = dirname(path);
   const manifest = tryParseJson(tryReadFile(join(directory, 'package.json')).trim());

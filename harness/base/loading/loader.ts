@@ -34,7 +34,7 @@ if (!('registerHooks' in module))
     `splitbrain needs Node 22.22 or newer, and this is ${process.versions.node}: run this program with a newer Node`,
   );
 
-type Exports = Readonly<Record<string, unknown>>;
+export type Exports = Readonly<Record<string, unknown>>;
 
 /** The users' modules by URL. A module that Node.js runs as it is has no code here. */
 const modules = new Map<string, Compiled | undefined>();
@@ -75,7 +75,7 @@ export function requireUserModule(url: string): Exports {
 }
 
 /** If an ES module was compiled to CommonJS, Node.js gives all its exports as the default export. */
-function unwrapCommonJs(exports: Exports): Exports {
+export function unwrapCommonJs(exports: Exports): Exports {
   const inner = exports['default'] as Exports | null | undefined;
   return inner?.['__esModule'] === true ? inner : exports;
 }
@@ -83,6 +83,11 @@ function unwrapCommonJs(exports: Exports): Exports {
 /** The code that V8 runs for a module, if that differs from its file. */
 export function getCompiledSource(url: string): string | undefined {
   return loaded.get(url);
+}
+
+/** For a script that another loader gives to V8. */
+export function setCompiledSource(url: string, source: string): void {
+  loaded.set(url, source);
 }
 
 /** Explains why a module could not be loaded, with file and line. */
@@ -145,9 +150,14 @@ function isImport({ conditions }: ResolveHookContext): boolean {
 }
 
 /** Installed packages count as the user's only if they are TypeScript, which Node.js refuses to run there. */
-function compileUserModule(url: string): Compiled | undefined {
+export function isUserFile(file: string): boolean {
+  return !isOfPackage({ file }) || TYPESCRIPT.test(file);
+}
+
+/** Undefined for a file that Node.js runs as it is. */
+export function compileUserModule(url: string): Compiled | undefined {
   const file = fileURLToPath(url);
-  if (isSplitbrainFile(file) || (isOfPackage({ file }) && !TYPESCRIPT.test(file))) return undefined;
+  if (isSplitbrainFile(file) || !isUserFile(file)) return undefined;
   if (!modules.has(url)) modules.set(url, compileModule(file));
   return modules.get(url);
 }
@@ -166,16 +176,20 @@ function redirectToFacade(
   return facade === undefined ? undefined : { url: `data:text/javascript,${encodeURIComponent(facade)}` };
 }
 
-/** If `find` throws, adds the line of the import to the stack, because Node.js omits it. */
 function withImportLine<T>(specifier: string, importer: string | undefined, find: () => T): T {
   try {
     return find();
   } catch (error) {
-    if (error instanceof Error && importer?.startsWith('file:') === true) {
-      const lines = tryReadFile(fileURLToPath(importer)).split('\n');
-      const index = lines.findIndex((line) => line.replaceAll('"', "'").includes(`'${specifier}'`));
-      error.stack = `    at ${importer}:${1 + Math.max(0, index)}\n${error.stack ?? ''}`;
-    }
-    throw error;
+    throw addImportLine(error, specifier, importer);
   }
+}
+
+/** Adds the line of the import to the error's stack, because Node.js omits it. Returns the error. */
+export function addImportLine(error: unknown, specifier: string, importer: string | undefined): unknown {
+  if (error instanceof Error && importer?.startsWith('file:') === true) {
+    const lines = tryReadFile(fileURLToPath(importer)).split('\n');
+    const index = lines.findIndex((line) => line.replaceAll('"', "'").includes(`'${specifier}'`));
+    error.stack = `    at ${importer}:${1 + Math.max(0, index)}\n${error.stack ?? ''}`;
+  }
+  return error;
 }
