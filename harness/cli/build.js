@@ -7,7 +7,7 @@
  * must share their classes. So the launcher takes the bundle only if no model of a user's will be loaded.
  */
 import { hash } from 'node:crypto';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
@@ -79,6 +79,10 @@ async function bundle(entry, options) {
   const licence = text.includes('/commander/') ? `/* commander\n${readFileSync(LICENCE, 'utf8')}*/\n` : '';
   writeFileSync(entry.replace(/\.js$/, '.bundle.js'), `${text}${licence}// ${hash('sha1', text)}`);
 }
+
+// The compiler leaves out the C source of simulated servers, which is compiled on the user's machine.
+const TURNS = 'harness/outside/simulated/servers/turns';
+cpSync(join(DIST, '..', TURNS), join(DIST, TURNS), { recursive: true });
 
 for (const entry of THREADS) await bundle(entry, { format: 'esm' });
 // The command is a function, which bundled.ts calls. Code from its cache cannot use import().

@@ -12,7 +12,7 @@ import { NAMESPACE } from '../engine/kubectl.ts';
 
 /** An object with these fields and no others. */
 export function only<Fields extends z.ZodRawShape>(fields: Fields): z.ZodObject<Fields, z.core.$strict> {
-  const names = Object.keys(fields).filter((name) => name !== 'kind' && name !== 'locate');
+  const names = Object.keys(fields).filter((name) => !['kind', 'locate', 'findServer'].includes(name));
   return z.strictObject(fields, {
     error: (issue) =>
       issue.code === 'unrecognized_keys'
@@ -107,6 +107,7 @@ const SERVICE_FIELDS = {
   count: AMOUNT.max(...atMost(LIMITS.nodes)).optional(),
   protocol: WIRE.optional(),
   locate: FUNCTION.optional(),
+  findServer: FUNCTION.optional(),
   ...PROTOCOL,
 };
 const NO_PROGRAM = 'expected an image, a command, or both';

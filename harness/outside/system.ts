@@ -10,6 +10,14 @@ import type { Wire } from '../cluster/application.ts';
 
 type Texts = Readonly<Record<string, string>>;
 
+/** A database server on this machine. */
+export interface ServerProgram {
+  readonly kind: 'postgres' | 'redis';
+  readonly executable: string;
+  /** The user's, on top of the defaults that all runtimes share. */
+  readonly settings: Readonly<Record<string, string | number>>;
+}
+
 /** How the harness talks to the nodes. Each function gets one node, and may be asynchronous. */
 export interface Protocol<Port extends string = string> {
   /**
@@ -132,6 +140,8 @@ export interface Service<Port extends string = string> extends Protocol<Port> {
   readonly protocol?: Wire;
   /** Internal: finds the program on this machine. Throws a UsageError that says how to install it. */
   locate?(this: void): Partial<Service<Port>>;
+  /** Internal: finds the database server that the simulator runs. Throws like `locate`. */
+  findServer?(this: void): ServerProgram;
   /** Containers: the memory limit in MiB. Default: none. */
   readonly memoryMiB?: number;
   /** The size of the data directory in tests that fill it (containers) or cut its power. */

@@ -4,6 +4,9 @@ import { tmpdir } from 'node:os';
 import { messageOf } from '../base/errors.ts';
 import { diagnoseDocker, type Finding } from '../runtimes/docker/diagnose.ts';
 import { tryLoopDisk } from '../engine/process/loop-disk.ts';
+import { postgres, redis } from '../outside/app/databases.ts';
+import { findTurnsObstacle } from '../outside/simulated/servers/library.ts';
+import type { Service } from '../outside/system.ts';
 import { findStraceObstacle } from '../outside/strace/abilities.ts';
 import { findEngine } from '../engine/docker/engine.ts';
 import { ensureImage, hasImage, imageName } from '../engine/image/image.ts';
@@ -29,7 +32,28 @@ export async function diagnose(): Promise<Finding[]> {
     ...docker,
     diagnoseLoopDevices(),
     diagnoseStrace(),
+    diagnoseSimulatedServers(),
   ];
+}
+
+export function diagnoseSimulatedServers(): Finding {
+  const name = 'Databases';
+  const missing = [postgres(), redis()].flatMap((system) => {
+    try {
+      (system as Service).findServer?.();
+      return [];
+    } catch (error) {
+      return messageOf(error);
+    }
+  });
+  const obstacles = [findTurnsObstacle() ?? [], missing].flat();
+  if (obstacles.length === 0) return { name, status: 'ok', detail: 'PostgreSQL and Redis can be simulated' };
+  return {
+    name,
+    status: 'limited',
+    detail: obstacles.join('; '),
+    cost: 'applications that use such a database cannot run with --runtime sim',
+  };
 }
 
 function diagnoseStrace(): Finding {

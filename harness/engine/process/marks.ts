@@ -43,7 +43,8 @@ const RECORD = z.object({
 });
 
 export class RunMarks {
-  readonly #file: string;
+  /** The record. */
+  readonly file: string;
   readonly #record: z.infer<typeof RECORD> = {
     owner: ownMark(),
     namespace: ownNamespace(),
@@ -52,7 +53,7 @@ export class RunMarks {
   };
 
   constructor(runId: string) {
-    this.#file = join(marksDirectory(), `${runId}.json`);
+    this.file = join(marksDirectory(), `${runId}.json`);
   }
 
   /** Records the node's current processes. */
@@ -65,14 +66,14 @@ export class RunMarks {
   /** Makes a temporary directory that is closed to other users, and is removed with the record and its mounts. */
   privateDirectory(...names: string[]): string {
     this.#write();
-    const directory = join(filesOf(this.#file), ...names);
+    const directory = join(filesOf(this.file), ...names);
     mkdirSync(directory, { recursive: true, mode: 0o700 });
     return directory;
   }
 
   /** Lets other users pass through the directories above a private one, so that its owner can reach it. */
   openPathTo(directory: string): void {
-    const outside = dirname(dirname(this.#file));
+    const outside = dirname(dirname(this.file));
     for (let above = dirname(directory); above !== dirname(above); above = dirname(above)) {
       const { mode } = statSync(above);
       if (above.length > outside.length) chmodSync(above, mode | PASSABLE);
@@ -84,13 +85,13 @@ export class RunMarks {
   }
 
   remove(): void {
-    removeRecord(this.#file);
+    removeRecord(this.file);
   }
 
   #write(): void {
     // Renamed into place, so that a reader never sees half a record.
-    writeFileSync(`${this.#file}.new`, JSON.stringify(this.#record), { mode: 0o600 });
-    renameSync(`${this.#file}.new`, this.#file);
+    writeFileSync(`${this.file}.new`, JSON.stringify(this.#record), { mode: 0o600 });
+    renameSync(`${this.file}.new`, this.file);
   }
 }
 

@@ -56,12 +56,20 @@ const POSTGRES_SETTINGS = {
   // The default leaves files in /dev/shm after each kill.
   dynamic_shared_memory_type: 'mmap',
 };
+export const INITDB_FLAGS = [
+  '--no-sync',
+  '--wal-segsize=1',
+  '--auth=trust',
+  '--username=postgres',
+  '--encoding=UTF8',
+  '--no-locale',
+];
 /** Its arguments are the directory of the programs, if known, and then those of the server. */
 const START_POSTGRES = `
   PATH=$1:$PATH:$(echo /usr/lib/postgresql/*/bin); shift; cd "\${PGDATA%/*}"
   if [ ! -f "$PGDATA/ready" ]; then
     rm -rf "$PGDATA"
-    initdb --no-sync --wal-segsize=1 --auth=trust --username=postgres --encoding=UTF8 --no-locale > /dev/null
+    initdb ${INITDB_FLAGS.join(' ')} > /dev/null
     echo 'host all all all trust' >> "$PGDATA/pg_hba.conf"; touch "$PGDATA/ready"
   fi
   rm -f "$PGDATA/postmaster.pid"; exec postgres "$@"`;
@@ -71,6 +79,7 @@ const REDIS_SETTINGS = { appendonly: 'yes', appendfsync: 'always', save: '', 'pr
 export function postgres(options: PostgresOptions = {}): System<'db'> {
   assertOptions('postgres', { ...OPTIONS, setup: z.string('expected SQL as one text') }, options);
   const { version, image, settings, setup } = options;
+  const find = (): string => findExecutable('postgres', 'postgresql', listPostgresDirectories(), options);
   const createArgs = (directory: string) => (node: Placement<'db'>) => {
     const { host, port } = hostAndPort(node.listen.db);
     const all = Object.entries({ ...POSTGRES_SETTINGS, ...settings, listen_addresses: host, port });
@@ -94,8 +103,13 @@ export function postgres(options: PostgresOptions = {}): System<'db'> {
     count: 1,
     protocol: 'postgres',
     locate: () => ({
-      args: createArgs(dirname(findServer('postgres', 'postgresql', listPostgresDirectories(), options))),
+      args: createArgs(dirname(find())),
       user: findLocalUser('postgres') === undefined ? 'nobody' : 'postgres',
+    }),
+    findServer: () => ({
+      kind: 'postgres',
+      executable: find(),
+      settings: { ...POSTGRES_SETTINGS, ...settings },
     }),
     ready: ({ reach, timeoutMs }) => withPostgres(reach.db, timeoutMs, (client) => client.query('SELECT 1')),
     async setup({ reach, timeoutMs }) {
@@ -113,6 +127,7 @@ export function postgres(options: PostgresOptions = {}): System<'db'> {
 export function redis(options: DatabaseOptions = {}): System<'db'> {
   assertOptions('redis', OPTIONS, options);
   const { version, image, settings } = options;
+  const find = (): string => findExecutable('redis-server', 'redis-server', [], options);
   return {
     kind: 'service',
     image: image ?? (version === undefined ? { debian: ['redis-server'] } : `redis:${version}`),
@@ -125,7 +140,8 @@ export function redis(options: DatabaseOptions = {}): System<'db'> {
     ports: { db: 6379 },
     count: 1,
     protocol: 'redis',
-    locate: () => ({ command: findServer('redis-server', 'redis-server', [], options) }),
+    locate: () => ({ command: find() }),
+    findServer: () => ({ kind: 'redis', executable: find(), settings: { ...REDIS_SETTINGS, ...settings } }),
     ready: ({ reach, timeoutMs }) => withRedis(reach.db, timeoutMs, (client) => client.ping()),
   };
 }
@@ -147,7 +163,7 @@ function listPostgresDirectories(): string[] {
 }
 
 /** The first program on PATH, or in the further directories, that has the version. Throws a UsageError if none has. */
-function findServer(
+function findExecutable(
   program: string,
   debianPackage: string,
   further: readonly string[],

@@ -1,0 +1,236 @@
+/**
+ * The real side of a simulated server: its directory, its keeper process (turns/keeper.c), and the messages of
+ * turns/turns.h. A turn is one write, one signal and one blocking read, so it fits into an ordinary event.
+ *
+ * Setting all this up costs more than a small run, so a keeper serves one run after another. It ends with the harness,
+ * or when no run has wanted it for a while.
+ */
+import { spawn, spawnSync } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
+import { closeSync, ftruncateSync, openSync, readSync, rmSync, writeSync } from 'node:fs';
+import { join } from 'node:path';
+import { attempt } from '../../../base/attempt.ts';
+import { HarnessError } from '../../../base/errors.ts';
+import { RunMarks } from '../../../engine/process/marks.ts';
+import type { ServerProgram } from '../../system.ts';
+import { ENVIRONMENT, assertPreloadable, writeLibrary } from './library.ts';
+import { type Installation, install } from './program.ts';
+
+const INPUTS = ['nothing', 'dial', 'bytes', 'end', 'reset', 'reap'] as const;
+const NOTES = [
+  ...(['parked', 'left', 'forked', 'woke', 'logged', 'listens', 'accepted', 'watches', 'sent'] as const),
+  ...(['closed', 'started', 'exited', 'died', 'spins', 'blocks', 'gone'] as const),
+];
+export const INPUT_MAX = 1 << 18;
+const TURN_HEAD = 48;
+const NOTE_HEAD = 12;
+const WAKE_SIGNAL = 40;
+const IDLE_MS = 10_000;
+
+/** What a process learns as its turn begins. The subject is a connection or a child. */
+export interface Input {
+  readonly kind: (typeof INPUTS)[number];
+  readonly subject?: number;
+  readonly bytes?: Buffer;
+}
+
+/** Something that happened in a turn. `lost` means that the keeper itself has died. */
+export interface Note {
+  readonly kind: (typeof NOTES)[number] | 'lost';
+  readonly subject: number;
+  readonly bytes: Buffer;
+}
+
+export interface Moment {
+  readonly nowUs: number;
+  readonly wallOffsetUs: number;
+  readonly seed: number;
+}
+
+/** As large as a pipe can be, so that a read never ends inside a note. */
+const scratch = Buffer.allocUnsafeSlow(1 << 20);
+const turnHead = new Float64Array(scratch.buffer, 0, TURN_HEAD / 8);
+const idle = new Map<Keeper, NodeJS.Timeout>();
+const unremoved = new Set<RunMarks>();
+
+/** The keepers would do this too, but only after the command has returned. */
+function removeFiles(): void {
+  for (const marks of unremoved) attempt(() => marks.remove());
+}
+
+export class Keeper {
+  readonly #key: string;
+  readonly #marks = new RunMarks(`server-${randomUUID()}`);
+  readonly #descriptors = new Set<number>();
+  readonly #installation: Installation;
+  readonly #commands: number;
+  readonly #notes: number;
+  readonly #turn: number;
+  readonly #log: number;
+  #unread = Buffer.alloc(0);
+  #unreadAt = 0;
+  #logAt = 0;
+  #isLost = false;
+
+  /** A keeper with fresh data, which is the caller's until `release`. */
+  static acquire(program: ServerProgram, turnLimitMs: number): Keeper {
+    const key = JSON.stringify([program, turnLimitMs]);
+    const keeper =
+      idle.keys().find((one) => one.#key === key && !one.#isLost) ?? new Keeper(key, program, turnLimitMs);
+    clearTimeout(idle.get(keeper));
+    idle.delete(keeper);
+    try {
+      keeper.#installation.data.restore(keeper.#installation.template);
+    } catch (error) {
+      keeper.#dismiss();
+      throw error;
+    }
+    return keeper;
+  }
+
+  static dismissIdle(): void {
+    for (const keeper of idle.keys()) keeper.#dismiss();
+  }
+
+  private constructor(key: string, program: ServerProgram, turnLimitMs: number) {
+    this.#key = key;
+    if (unremoved.add(this.#marks).size === 1) process.on('exit', removeFiles);
+    try {
+      const home = this.#marks.privateDirectory();
+      writeLibrary(join(home, 'turns.so'));
+      const library = this.#open(join(home, 'turns.so'), 'r');
+      assertPreloadable(program.executable, library);
+      this.#installation = install(program, home);
+      const { args, data } = this.#installation;
+      const commands = this.#openPipe(join(home, 'commands'));
+      const notes = this.#openPipe(join(home, 'notes'));
+      this.#commands = commands.writer;
+      this.#notes = notes.reader;
+      this.#turn = this.#open(join(home, 'turn'), 'w+');
+      this.#log = this.#open(join(home, 'log'), 'a+');
+      const directory = this.#open(data.path, 'r');
+      const lose = (): boolean => (this.#isLost = true);
+      const child = spawn(program.executable, args, {
+        cwd: '/',
+        detached: true,
+        stdio: [commands.reader, this.#log, this.#log, library, directory, notes.writer, this.#turn],
+        env: {
+          ...ENVIRONMENT,
+          LD_BIND_NOW: '1',
+          TURNS_USER: data.owner === undefined ? '' : `${data.owner.uid}:${data.owner.gid}`,
+          TURNS_LIMIT_MS: String(turnLimitMs),
+          TURNS_FILES: home,
+          TURNS_RECORD: this.#marks.file,
+        },
+      });
+      child.on('error', lose).on('exit', lose).unref();
+      this.#close(commands.reader, notes.writer, library, directory);
+    } catch (error) {
+      this.#dismiss();
+      throw error;
+    }
+  }
+
+  /** Starts a server, whose first turn begins at once. `kill` must follow, even if the server exits. */
+  start(moment: Moment): void {
+    rmSync(join(this.#installation.data.path, 'postmaster.pid'), { force: true });
+    ftruncateSync(this.#log);
+    this.#logAt = 0;
+    this.#writeTurn(moment, { kind: 'nothing' });
+    attempt(() => writeSync(this.#commands, 's'));
+  }
+
+  /** Begins a turn. If the process is gone, the next note says so. */
+  wake(pid: number, moment: Moment, input: Input): void {
+    this.#writeTurn(moment, input);
+    this.signal(pid, WAKE_SIGNAL);
+  }
+
+  signal(pid: number, signal: number | NodeJS.Signals): void {
+    if (!this.#isLost) attempt(() => process.kill(pid, signal));
+  }
+
+  /** Blocks until there is one. */
+  readNote(): Note {
+    if (this.#unreadAt === this.#unread.length) {
+      this.#unread = Buffer.from(scratch.subarray(0, readBlocking(this.#notes)));
+      this.#unreadAt = 0;
+    }
+    const unread = this.#unread;
+    if (unread.length === 0) {
+      this.#isLost = true;
+      return { kind: 'lost', subject: 0, bytes: unread };
+    }
+    const at = this.#unreadAt;
+    this.#unreadAt += NOTE_HEAD + unread.readInt32LE(at + 8);
+    const bytes = unread.subarray(at + NOTE_HEAD, this.#unreadAt);
+    return { kind: NOTES[unread.readInt32LE(at)], subject: unread.readInt32LE(at + 4), bytes };
+  }
+
+  /** What the server has printed since the last call. */
+  readLog(): string {
+    const parts: Buffer[] = [];
+    for (let size; (size = readSync(this.#log, scratch, { position: this.#logAt })) > 0; this.#logAt += size)
+      parts.push(Buffer.from(scratch.subarray(0, size)));
+    return Buffer.concat(parts).toString();
+  }
+
+  /** Returns when no process of the server is left. */
+  kill(): void {
+    attempt(() => writeSync(this.#commands, 'k'));
+    while (!['gone', 'lost'].includes(this.readNote().kind));
+  }
+
+  release(): void {
+    if (this.#isLost) this.#dismiss();
+    else idle.set(this, setTimeout(() => this.#dismiss(), IDLE_MS).unref());
+  }
+
+  #writeTurn({ nowUs, wallOffsetUs, seed }: Moment, { kind, subject = 0, bytes }: Input): void {
+    const length = bytes?.copy(scratch, TURN_HEAD) ?? 0;
+    turnHead.set([nowUs, wallOffsetUs, seed, INPUTS.indexOf(kind), subject, length]);
+    writeSync(this.#turn, scratch, 0, TURN_HEAD + length, 0);
+  }
+
+  /** The process ends when its commands do. */
+  #dismiss(): void {
+    clearTimeout(idle.get(this));
+    idle.delete(this);
+    this.#marks.remove();
+    this.#close(...this.#descriptors);
+    unremoved.delete(this.#marks);
+    if (unremoved.size === 0) process.off('exit', removeFiles);
+  }
+
+  /** A named pipe, because Node.js has no blocking read on those that `spawn` makes. */
+  #openPipe(path: string): { reader: number; writer: number } {
+    const { status, stderr, error } = spawnSync('mkfifo', [path]);
+    if (status !== 0) throw new HarnessError(`mkfifo failed: ${error?.message ?? String(stderr).trim()}`);
+    // Opening one end would wait for the other.
+    const both = this.#open(path, 'r+');
+    const ends = { reader: this.#open(path, 'r'), writer: this.#open(path, 'w') };
+    this.#close(both);
+    return ends;
+  }
+
+  #open(path: string, flags: string): number {
+    const descriptor = openSync(path, flags);
+    this.#descriptors.add(descriptor);
+    return descriptor;
+  }
+
+  #close(...descriptors: number[]): void {
+    for (const descriptor of descriptors) if (this.#descriptors.delete(descriptor)) closeSync(descriptor);
+  }
+}
+
+/** The signals of a profiler or a debugger interrupt a read. */
+function readBlocking(descriptor: number): number {
+  for (;;) {
+    try {
+      return readSync(descriptor, scratch, 0, scratch.length, null);
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'EINTR') throw error;
+    }
+  }
+}

@@ -1,0 +1,87 @@
+/**
+ * Compiles the library that makes a server take turns (turns/). That happens on first use, so installing splitbrain
+ * needs no compiler, and the library fits this machine's glibc.
+ */
+import { spawnSync } from 'node:child_process';
+import { hash } from 'node:crypto';
+import { chmodSync, closeSync, openSync, readFileSync, readSync, readdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { tryReadFile } from '../../../base/attempt.ts';
+import { UsageError } from '../../../base/errors.ts';
+import { readCached, writeCached } from '../../../base/loading/cache.ts';
+import { findOnPath } from '../../../engine/executable.ts';
+
+const SOURCES = fileURLToPath(new URL('turns/', import.meta.url));
+const FLAGS = ['-std=gnu11', '-O1', '-shared', '-fPIC', '-pthread', '-U_FORTIFY_SOURCE', '-Wl,-z,now'];
+const INSTALL = 'on Debian: apt-get install gcc libc6-dev';
+
+/**
+ * A program gets the library and its data directory as descriptors 3 and 4. So their names are the same in every run,
+ * and it does not matter whether the program's user may enter the directories above them.
+ */
+export const ENVIRONMENT = { LD_PRELOAD: '/proc/self/fd/3', LC_ALL: 'C', TZ: 'UTC' };
+export const DATA_PATH = '/proc/self/fd/4';
+
+const built = new Map<string, Buffer>();
+
+/** Why this machine cannot simulate PostgreSQL and Redis, with the remedy. */
+export function findTurnsObstacle(): string | undefined {
+  const needs = 'simulated PostgreSQL and Redis need';
+  if (process.platform !== 'linux' || !process.arch.endsWith('64'))
+    return `${needs} 64-bit Linux; use a Linux container or virtual machine`;
+  if (tryReadFile('/proc/self/maps').includes('/ld-musl-'))
+    return `${needs} glibc, but this machine has musl; use a system such as Debian`;
+  if (findCompiler() === undefined) return `${needs} a C compiler; install one (${INSTALL})`;
+  return undefined;
+}
+
+function findCompiler(): string | undefined {
+  return findOnPath('cc') ?? findOnPath('gcc') ?? findOnPath('clang');
+}
+
+/** Builds something once for each version of the library and of `inputs`. Other processes get it from the cache. */
+export function buildOnce(inputs: unknown, build: () => Buffer): Buffer {
+  const sources = readdirSync(SOURCES).map((name) => readFileSync(join(SOURCES, name), 'utf8'));
+  const name = `turns-${hash('sha1', JSON.stringify([inputs, FLAGS, sources]))}`;
+  let bytes = built.get(name) ?? readCached(name, (cached) => cached);
+  if (bytes === undefined) writeCached(name, (bytes = build()));
+  built.set(name, bytes);
+  return bytes;
+}
+
+/** Writes the library, or that of some of its source files. */
+export function writeLibrary(
+  file: string,
+  sources = readdirSync(SOURCES).filter((name) => name.endsWith('.c')),
+): void {
+  const bytes = buildOnce(sources, () => {
+    const args = [...FLAGS, '-o', file, ...sources, '-ldl'];
+    const { status, stderr, error } = spawnSync(findCompiler() ?? 'cc', args, { cwd: SOURCES });
+    if (status === 0) return readFileSync(file);
+    throw new UsageError(
+      `cannot compile the library for simulated servers; install a C compiler with glibc's headers (${INSTALL}), ` +
+        `or use --runtime process\n${error?.message ?? String(stderr).trim()}`,
+    );
+  });
+  writeFileSync(file, bytes);
+  chmodSync(file, 0o755);
+}
+
+/** Throws unless the program will load the library. Without it, the program would start as a real server. */
+export function assertPreloadable(executable: string, library: number): void {
+  const head = Buffer.alloc(2);
+  const descriptor = openSync(executable, 'r');
+  readSync(descriptor, head);
+  closeSync(descriptor);
+  // With this variable, the dynamic linker lists what it has loaded, and runs nothing.
+  const { stdout, stderr } = spawnSync(executable, ['--version'], {
+    env: { ...ENVIRONMENT, LD_TRACE_LOADED_OBJECTS: '1' },
+    stdio: ['ignore', 'pipe', 'pipe', library],
+  });
+  if (String(head) !== '#!' && String(stdout).includes(ENVIRONMENT.LD_PRELOAD)) return;
+  const problem = String(stderr).includes('LD_PRELOAD')
+    ? 'it cannot load a library from the temporary directory; set TMPDIR to one that is not mounted noexec'
+    : "it is a script, or is linked statically; put the directory of the server's own program first on PATH";
+  throw new UsageError(`${executable} cannot be simulated: ${problem}, or use --runtime process`);
+}

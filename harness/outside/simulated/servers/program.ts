@@ -1,0 +1,84 @@
+/** What differs between PostgreSQL and Redis in the simulator: their settings, their user, and their first data. */
+import { spawnSync } from 'node:child_process';
+import { closeSync, openSync, realpathSync, statSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { deserialize, serialize } from 'node:v8';
+import { UsageError } from '../../../base/errors.ts';
+import { findLocalUser } from '../../../engine/process/user.ts';
+import { INITDB_FLAGS } from '../../app/databases.ts';
+import type { ServerProgram } from '../../system.ts';
+import { DataDirectory, type Snapshot } from './data-directory.ts';
+import { DATA_PATH, ENVIRONMENT, buildOnce, writeLibrary } from './library.ts';
+
+/** These only make a start cheaper, so the user's settings replace them. */
+const POSTGRES_DEFAULTS = {
+  shared_buffers: '16MB',
+  max_files_per_process: 200,
+  huge_pages: 'off',
+  jit: 'off',
+};
+/** These replace the user's, whose values would leave the simulation or wait outside a turn. */
+const POSTGRES_FIXED = {
+  listen_addresses: '127.0.0.1',
+  port: 5432,
+  unix_socket_directories: '',
+  dynamic_shared_memory_type: 'mmap',
+  logging_collector: 'off',
+  log_destination: 'stderr',
+  log_hostname: 'off',
+};
+const REDIS_FIXED = {
+  bind: '127.0.0.1',
+  port: 6379,
+  dir: DATA_PATH,
+  daemonize: 'no',
+  'io-threads': 1,
+  'jemalloc-bg-thread': 'no',
+};
+
+export interface Installation {
+  readonly args: readonly string[];
+  readonly data: DataDirectory;
+  /** The data with which each run begins. */
+  readonly template: Snapshot;
+}
+
+/** Sets up a server in an empty directory. */
+export function install({ kind, executable, settings }: ServerProgram, home: string): Installation {
+  if (kind === 'redis') {
+    const all = Object.entries({ ...settings, ...REDIS_FIXED });
+    const args = all.flatMap(([name, value]) => [`--${name}`, String(value)]);
+    return { args, data: new DataDirectory(join(home, 'data'), undefined), template: new Map() };
+  }
+  const data = new DataDirectory(join(home, 'data'), findLocalUser('postgres') ?? findLocalUser('nobody'));
+  const { size, mtimeMs } = statSync(executable);
+  const packed = buildOnce([executable, size, mtimeMs, INITDB_FLAGS], () => {
+    runInitdb(join(dirname(realpathSync(executable)), 'initdb'), data, home);
+    return serialize(data.read());
+  });
+  const template = deserialize(packed) as Snapshot;
+  const version = Number((template.get('PG_VERSION') as Buffer).toString());
+  const all = {
+    ...POSTGRES_DEFAULTS,
+    ...settings,
+    ...POSTGRES_FIXED,
+    ...(version >= 18 && { io_method: 'sync' }),
+  };
+  const args = Object.entries(all).flatMap(([name, value]) => ['-c', `${name}=${value}`]);
+  return { args: ['-D', DATA_PATH, ...args], data, template };
+}
+
+/** With a fixed clock, process id and randomness, so the cluster has the same identifier on every machine. */
+function runInitdb(initdb: string, data: DataDirectory, home: string): void {
+  const library = join(home, 'machine.so');
+  writeLibrary(library, ['machine.c']);
+  const descriptors = [library, data.path].map((path) => openSync(path, 'r'));
+  const { status, stderr, error } = spawnSync(initdb, [...INITDB_FLAGS, DATA_PATH], {
+    ...data.owner,
+    cwd: '/',
+    env: { ...ENVIRONMENT, PATH: process.env['PATH'] },
+    stdio: ['ignore', 'ignore', 'pipe', ...descriptors],
+  });
+  for (const descriptor of descriptors) closeSync(descriptor);
+  if (status !== 0) throw new UsageError(`${initdb} failed: ${error?.message ?? String(stderr).trim()}`);
+}

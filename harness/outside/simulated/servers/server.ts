@@ -1,0 +1,303 @@
+/**
+ * A real PostgreSQL or Redis as a node of a simulation. An imitation would lack the locks and isolation levels in which
+ * applications have their bugs. A preloaded library (turns/) gives the server simulated time, randomness and sockets,
+ * and this class lets one of its processes run at a time, until that process would wait. Where several could run, the
+ * seed chooses. A turn takes no simulated time, so races inside a statement that never waits stay hidden.
+ */
+import { constants } from 'node:os';
+import { HarnessError } from '../../../base/errors.ts';
+import { formatDuration } from '../../../base/time.ts';
+import type { NodeState } from '../../../cluster/cluster.ts';
+import { type SimEvent, type Subject, subjectOf } from '../../../runtimes/sim/event-queue.ts';
+import { runOnHost } from '../../../runtimes/sim/guard/host.ts';
+import type { MomentRandom } from '../../../runtimes/sim/moment-random.ts';
+import type { StreamEnd } from '../../../runtimes/sim/stream-end.ts';
+import { EPOCH_MS, EVENT, type World } from '../../../runtimes/sim/world.ts';
+import type { ServerProgram } from '../../system.ts';
+import { Connections } from './connections.ts';
+import { type Input, Keeper, type Moment, type Note } from './keeper.ts';
+import { rewriteInfo } from './redis-info.ts';
+
+const TURN_LIMIT_MS = 30_000;
+/** After so many turns in one event, time passes. Processes that keep waking each other would otherwise stop it. */
+const TURNS_AT_ONCE = 1000;
+const NOTHING: Input = { kind: 'nothing' };
+
+export interface ServerOptions {
+  readonly id: string;
+  readonly world: World;
+  readonly program: ServerProgram;
+  /** Milliseconds since the epoch, on a clock that faults can skew. */
+  readonly wall: () => number;
+  /** Gets whole lines of the server's log, each with its line break. */
+  readonly output: (text: string) => void;
+  /** The main process has exited, by itself or after `terminate`. */
+  readonly exited: (ending: string) => void;
+  /** A process has died or hung. The server is then down. */
+  readonly fail: (error: Error) => void;
+  /** The CPU time that one turn may take, and the time for which it may be blocked. */
+  readonly turnLimitMs?: number;
+}
+
+interface ServerProcess {
+  /** The real id, which must not influence the run. */
+  pid: number;
+  readonly parent?: ServerProcess;
+  readonly inbox: Input[];
+  timer?: { readonly event: SimEvent; readonly deadlineUs: number } | undefined;
+}
+
+export class SimulatedServer {
+  readonly #options: ServerOptions;
+  readonly #subject: Subject;
+  readonly #random: MomentRandom;
+  readonly #processes = new Map<number, ServerProcess>();
+  readonly #ready = new Set<ServerProcess>();
+  #acquired: Keeper | undefined;
+  #main: ServerProcess = { pid: 0, inbox: [] };
+  #connections = new Connections(() => undefined);
+  #state: NodeState = 'down';
+  #isListening = false;
+  #isBusy = false;
+  #seed = 0;
+  #clockMs = 0;
+  #log = '';
+  #ending: Note | undefined;
+
+  constructor(options: ServerOptions) {
+    this.#options = options;
+    this.#subject = subjectOf(options.id);
+    this.#random = options.world.place(`server/${options.id}`);
+  }
+
+  get state(): NodeState {
+    return this.#state;
+  }
+
+  get isListening(): boolean {
+    return this.#isListening;
+  }
+
+  get #keeper(): Keeper {
+    if (this.#acquired === undefined) throw new Error(`${this.#options.id} is not prepared, or is closed`);
+    return this.#acquired;
+  }
+
+  /** Does the real work before the first start, and gives the server fresh data. */
+  prepare(): Promise<void> {
+    const { program, turnLimitMs = TURN_LIMIT_MS } = this.#options;
+    return new Promise((resolve) => {
+      this.#acquired ??= runOnHost(undefined, () => Keeper.acquire(program, turnLimitMs));
+      resolve();
+    });
+  }
+
+  /** A restart finds the data as it was left. */
+  start(): void {
+    if (this.#state !== 'down') return;
+    this.#seed = this.#random.here().int(2 ** 32);
+    this.#main = { pid: 0, inbox: [] };
+    this.#connections = new Connections(
+      (pid, inputs) => this.#act(() => this.#wake(pid, inputs)),
+      this.#options.program.kind === 'redis' ? rewriteInfo : undefined,
+    );
+    this.#act(() => {
+      this.#keeper.start(this.#readMoment());
+      this.#state = 'running';
+      this.#followTurn(this.#main);
+    });
+  }
+
+  kill(): void {
+    if (this.#state !== 'down') this.#act(() => this.#stop());
+  }
+
+  /** Sends the stop signal. The shutdown takes simulated time. */
+  terminate(): void {
+    if (this.#state === 'down') return;
+    this.#act(() => {
+      this.#keeper.signal(this.#main.pid, this.#options.program.kind === 'postgres' ? 'SIGINT' : 'SIGTERM');
+      this.#ready.add(this.#main);
+    });
+  }
+
+  pause(): void {
+    if (this.#state === 'running') this.#state = 'paused';
+  }
+
+  resume(): void {
+    if (this.#state === 'paused') this.#act(() => (this.#state = 'running'));
+  }
+
+  /** Takes a connection that the client already sees as open. */
+  accept(end: StreamEnd): void {
+    if (this.#isListening) {
+      this.#connections.add(end);
+      this.#act(() => this.#wake(this.#main.pid, [{ kind: 'dial' }]));
+    } else {
+      end.send('reset');
+      end.close();
+    }
+  }
+
+  /** Asks the main process for its wall clock. If it cannot run, returns what it would be told. */
+  readClock(): number {
+    if (this.#state !== 'running') return this.#options.wall();
+    this.#act(() => this.#ready.add(this.#main));
+    return this.#clockMs;
+  }
+
+  close(): Promise<void> {
+    this.kill();
+    runOnHost(undefined, () => this.#acquired?.release());
+    this.#acquired = undefined;
+    return Promise.resolve();
+  }
+
+  /** Makes a change, and gives turns until all processes wait. Callbacks come last, since they may call back. */
+  #act(change: () => void): void {
+    if (this.#isBusy) return change();
+    this.#isBusy = true;
+    try {
+      runOnHost(undefined, () => {
+        change();
+        this.#giveTurns();
+      });
+    } finally {
+      this.#isBusy = false;
+    }
+    const { output, exited, fail } = this.#options;
+    const ending = this.#ending;
+    const lines = this.#log.slice(0, this.#log.lastIndexOf('\n') + 1);
+    this.#ending = undefined;
+    this.#log = this.#log.slice(lines.length);
+    if (lines !== '') output(lines);
+    if (ending?.kind === 'exited') exited(`exit code ${ending.subject}`);
+    else if (ending !== undefined) fail(explainFailure(ending, this.#options));
+  }
+
+  #wake(pid: number, inputs: readonly Input[] = []): void {
+    const woken = this.#processes.get(pid);
+    if (woken === undefined) return;
+    woken.inbox.push(...inputs);
+    this.#ready.add(woken);
+  }
+
+  #giveTurns(): void {
+    const ready = this.#ready;
+    for (let turns = 0; ready.size > 0 && this.#state === 'running'; turns++) {
+      if (turns === TURNS_AT_ONCE) {
+        this.#options.world.after(1, EVENT.wait, () => this.#act(() => undefined), this.#subject);
+        return;
+      }
+      const next = [...ready][ready.size === 1 ? 0 : this.#random.here().int(ready.size)];
+      if (next.inbox.length <= 1) ready.delete(next);
+      this.#giveTurn(next, next.inbox.shift() ?? NOTHING);
+    }
+  }
+
+  #giveTurn(next: ServerProcess, input: Input): void {
+    this.#keeper.wake(next.pid, this.#readMoment(), input);
+    this.#followTurn(next);
+  }
+
+  #readMoment(): Moment {
+    const { world, wall } = this.#options;
+    const wallOffsetUs = EPOCH_MS * 1000 + Math.round((wall() - world.wall()) * 1000);
+    return { nowUs: Math.floor(world.now / 1000), wallOffsetUs, seed: this.#seed };
+  }
+
+  #followTurn(running: ServerProcess): void {
+    const leaving: number[] = [];
+    let note: Note;
+    while ((note = this.#keeper.readNote()).kind !== 'parked') {
+      if (note.kind === 'left') leaving.push(note.subject);
+      else if (!this.#apply(note, running)) {
+        this.#ending = note;
+        return this.#stop();
+      }
+    }
+    this.#connections.flush();
+    this.#setTimer(running, note.bytes.readDoubleLE(0));
+    this.#clockMs = note.bytes.readDoubleLE(8) / 1000;
+    for (const pid of leaving) this.#reap(pid);
+  }
+
+  /** Returns false if the note ends the server. */
+  #apply({ kind, subject, bytes }: Note, running: ServerProcess): boolean {
+    const connections = this.#connections;
+    if (kind === 'sent') connections.write(subject, bytes);
+    else if (kind === 'woke') this.#wake(subject);
+    else if (kind === 'accepted') connections.hold(subject, running.pid);
+    else if (kind === 'watches') connections.setReader(subject, running.pid);
+    else if (kind === 'closed') connections.release(subject, running.pid);
+    else if (kind === 'listens') this.#isListening = subject === 1;
+    else if (kind === 'logged') this.#log += this.#keeper.readLog();
+    else if (kind === 'started') this.#processes.set((running.pid = subject), running);
+    else if (kind === 'forked') {
+      this.#processes.set(subject, { pid: subject, parent: running, inbox: [] });
+      connections.inherit(running.pid, subject);
+      this.#wake(subject);
+    } else return false;
+    return true;
+  }
+
+  #setTimer(parked: ServerProcess, deadlineUs: number): void {
+    const { world } = this.#options;
+    if (deadlineUs === parked.timer?.deadlineUs) return;
+    if (parked.timer !== undefined) world.cancel(parked.timer.event);
+    parked.timer = undefined;
+    if (deadlineUs === Infinity) return;
+    const wake = (): void => {
+      parked.timer = undefined;
+      this.#act(() => this.#ready.add(parked));
+    };
+    const ms = Math.max(0, deadlineUs * 1000 - world.now) / 1e6;
+    parked.timer = { event: world.after(ms, EVENT.wait, wake, this.#subject), deadlineUs };
+  }
+
+  /** The parent goes next, because only it can wait until the process has really ended. */
+  #reap(pid: number): void {
+    const left = this.#processes.get(pid);
+    if (left?.parent === undefined) return;
+    this.#forget(left);
+    this.#connections.releaseAll(pid);
+    this.#giveTurn(left.parent, { kind: 'reap', subject: pid });
+  }
+
+  #forget(ended: ServerProcess): void {
+    this.#setTimer(ended, Infinity);
+    this.#processes.delete(ended.pid);
+    this.#ready.delete(ended);
+  }
+
+  #stop(): void {
+    this.#state = 'down';
+    this.#isListening = false;
+    this.#keeper.kill();
+    this.#log += this.#keeper.readLog();
+    if (this.#log !== '' && !this.#log.endsWith('\n')) this.#log += '\n';
+    this.#connections.closeAll([...this.#ready].flatMap(({ inbox }) => inbox));
+    for (const ended of this.#processes.values()) this.#forget(ended);
+  }
+}
+
+function explainFailure({ kind, subject }: Note, options: ServerOptions): HarnessError {
+  const { id, program, world, turnLimitMs = TURN_LIMIT_MS } = options;
+  const limit = formatDuration(turnLimitMs);
+  const signal = Object.entries(constants.signals).find(([, number]) => number === subject)?.[0];
+  const causes: Partial<Record<Note['kind'], string>> = {
+    spins:
+      `hangs: it has used ${limit} of CPU time without waiting. ` +
+      'Simulated time stands still meanwhile, so no timeout ends an endless query or script',
+    blocks: `hangs: it has been blocked for ${limit} by something that is not simulated`,
+  };
+  const cause =
+    causes[kind] ??
+    `died${signal === undefined ? '' : ` of ${signal}`}, although no fault killed it. ` +
+      'It may have crashed, or the machine may be out of memory';
+  return new HarnessError(
+    `${id}: at ${formatDuration(world.now / 1e6)} of simulated time, a process of ${program.kind} ${cause}. ` +
+      `See the log of ${id}, or use --runtime process`,
+  );
+}
