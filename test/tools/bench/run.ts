@@ -29,9 +29,11 @@ import { pods } from './pods.ts';
 import { recorder } from './recorder.ts';
 import { reportPage } from './report-page.ts';
 import { regressions } from './search/regressions.ts';
+import { shop } from './search/shop.ts';
 import { shrinking } from './search/shrinking.ts';
 import { steering } from './search/steering.ts';
 import { simulator } from './simulator.ts';
+import { applications } from './simulator/applications.ts';
 import { suite } from './suite.ts';
 
 const benchmarks = [
@@ -46,10 +48,12 @@ const benchmarks = [
   quickShrinking,
   links,
   simulator,
+  ...applications,
   exploration,
   shrinking,
   regressions,
   steering,
+  ...shop,
   faults,
   pods,
   fastPaxos,
