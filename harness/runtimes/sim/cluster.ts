@@ -321,13 +321,7 @@ export class SimCluster implements Cluster {
       throw new HarnessError(
         `${node} cannot start: its cluster ${this.#stopped ? 'was stopped' : 'was not started'}`,
       );
-    // A needless await would change the order of events, and with it the run of every seed.
-    let program = instantiate();
-    if (program instanceof Promise) program = await program;
-    // A real node runs its functions in another thread, which loads the modules again.
-    let apart = program.functions === undefined ? program : instantiate();
-    if (apart instanceof Promise) apart = await apart;
-    await this.#member(node).start(program, apart.functions);
+    await this.#member(node).start(instantiate);
   }
 
   #programOf(version: string): Promise<Instantiate> {

@@ -26,11 +26,13 @@ import {
   type RunningNode,
 } from '../../node/program.ts';
 import { Refused, RequestRouter, encoded, logThrown, mistakeIn } from '../../node/request-router.ts';
-import { startProgram } from '../../node/start.ts';
+import { startProgram, unstartedWords } from '../../node/start.ts';
 import type { ArmedCrash } from '../../node/fault-state.ts';
 import { NANOS_PER_MS } from '../../base/time.ts';
 import type { Random } from '../../base/random.ts';
 import type { Reply } from '../../cluster/cluster.ts';
+import { SimHost } from './application/host.ts';
+import type { Instantiate } from './instances.ts';
 import type { DiskAnswer, SimDisk } from './disk.ts';
 import type { Subject } from './event-queue.ts';
 import { simulatedFunctions } from './functions.ts';
@@ -78,6 +80,7 @@ export interface IncarnationPlan extends SimNodePlan {
 
 export class Incarnation {
   readonly log: NodeLog;
+  readonly host: SimHost & { isLoading: boolean };
   readonly #plan: IncarnationPlan;
   readonly #born: number;
   readonly #heard = new HeardProbes();
@@ -86,6 +89,7 @@ export class Incarnation {
   readonly #disk: NodeDisk;
   readonly #points = new FailPoints((crash) => this.#dieAt(crash));
   #receive: MessageHandler | undefined;
+  #program: NodeProgram | undefined;
   #running: RunningNode | undefined;
   #ended = false;
 
@@ -94,6 +98,7 @@ export class Incarnation {
     this.#born = plan.world.now;
     this.#clock = { wall: () => plan.wall(), monotonic: () => this.#monotonic() };
     this.#disk = this.#ownDisk();
+    this.host = this.#createHost();
     this.log = createEntryLog(plan.id, this.#clock, (entry) => {
       if (!this.#ended) plan.write(entry);
     });
@@ -113,14 +118,28 @@ export class Incarnation {
   }
 
   /** Starts the program; resolves when it is up, and rejects with the error that it threw. */
-  async start(program: NodeProgram, functions: NodeProgram['functions']): Promise<void> {
+  async start(instantiate: Instantiate): Promise<void> {
     const { moments } = this.#plan;
-    const context = moments.watch(this.#context(functions));
+    // A needless await would change the order of events, and with it the run of every seed.
+    let program = instantiate(this.host);
+    if (program instanceof Promise) program = await program;
+    // A real node runs its functions in another thread, which loads the modules again.
+    let apart = program.functions === undefined ? program : instantiate(this.host);
+    if (apart instanceof Promise) apart = await apart;
+    this.host.isLoading = false;
+    this.#program = program;
+    const context = moments.watch(this.#context(apart.functions));
     const running = await this.#turn({ what: 'start' }, startProgram, program, context);
     moments.started(running);
     this.#running = running;
     this.#router.started(running);
     this.log.info('started');
+  }
+
+  get whyUnstarted(): string {
+    return this.#program === undefined
+      ? 'a top-level await of its modules has not ended'
+      : unstartedWords(this.#program);
   }
 
   /** The program's status; undefined until it has started. */
@@ -136,6 +155,7 @@ export class Incarnation {
   /** The program has no effect from now on. */
   end(): void {
     this.#ended = true;
+    this.host.end();
   }
 
   deliver(from: NodeId, parcel: Parcel): void {
@@ -180,6 +200,16 @@ export class Incarnation {
       reply = { kind: 'lost', error: messageOf(error) };
     }
     return mistake === undefined ? reply : { ...reply, mistake };
+  }
+
+  /** Draws no number and schedules no event unless the program uses Node's own timers or randomness. */
+  #createHost(): Incarnation['host'] {
+    const { id, world, random } = this.#plan;
+    const perform = (cause: 'timer' | 'io', run: () => void): void =>
+      this.#plan.perform(cause, () => this.#fire(run));
+    const host = new SimHost({ id, world, wall: () => this.#plan.wall(), perform });
+    // These draws do not depend on the time of the start, which shrinking changes.
+    return Object.assign(host, { isNodeProgram: true, isLoading: true, random: random.fork('host') });
   }
 
   #context(functions: NodeProgram['functions']): NodeContext {
@@ -257,14 +287,11 @@ export class Incarnation {
   }
 
   #after(ms: number, run: () => void): () => void {
-    const { id, world, subject, settings, lateness } = this.#plan;
+    const { world, subject, settings, lateness } = this.#plan;
     let wanted = this.#mayAct();
     if (!wanted) return () => undefined;
     const fire = (): void => {
-      if (!wanted) return;
-      if (world.observer !== undefined) world.note({ time: world.now, what: 'timer', node: id });
-      if (supervisor === undefined) run();
-      else this.#turn({ what: 'timer' }, run);
+      if (wanted) this.#fire(run);
     };
     const due = (): void => {
       if (!this.#ended) this.#plan.perform('timer', fire);
@@ -279,6 +306,13 @@ export class Incarnation {
       wanted = false;
       world.cancel(event);
     };
+  }
+
+  #fire(run: () => void): void {
+    const { id, world } = this.#plan;
+    if (world.observer !== undefined) world.note({ time: world.now, what: 'timer', node: id });
+    if (supervisor === undefined) run();
+    else this.#turn({ what: 'timer' }, run);
   }
 
   #ownDisk(): NodeDisk {

@@ -20,11 +20,11 @@ import { UsageError } from '../../base/errors.ts';
 import { isOfPackage } from '../../base/stack.ts';
 import type { NodeProgram } from '../../node/program.ts';
 import { programIn } from '../../node/start.ts';
-import { guardedLoad } from './guard/guard.ts';
-import { standStill } from './world.ts';
+import { guardedLoad } from './builtins/install.ts';
+import type { Host } from './guard/host.ts';
 
 /** Makes the program of one incarnation. The result is a promise only if a module has a top-level await. */
-export type Instantiate = () => NodeProgram | Promise<NodeProgram>;
+export type Instantiate = (host: Host) => NodeProgram | Promise<NodeProgram>;
 
 /** Runs the top-level code of the user's modules, and calls `give` with the program at its end. */
 type TopLevel = (give: (program: NodeProgram) => void) => Promise<void>;
@@ -71,7 +71,7 @@ export async function loadProgram(nodeModule: string): Promise<Instantiate> {
   return () => {
     const made: NodeProgram[] = [];
     const ended = topLevel((program) => made.push(program));
-    return made.at(0) ?? standStill(ended).then(() => made[0], notLoaded);
+    return made.at(0) ?? ended.then(() => made[0], notLoaded);
   };
 }
 

@@ -3,10 +3,9 @@ import { inspect } from 'node:util';
 import { HarnessError, messageOf, type UsageError } from '../../base/errors.ts';
 import { received, type Json, type JsonObject } from '../../base/json.ts';
 import { unreachable } from '../../cluster/node-group.ts';
-import type { NodeId, NodeProgram, NodeStatus } from '../../node/program.ts';
+import type { NodeId, NodeStatus } from '../../node/program.ts';
 import { NodeAssertions } from '../../node/assertions.ts';
 import { lineOf } from '../../node/log.ts';
-import { unstartedWords } from '../../node/start.ts';
 import { Moments } from '../../node/moments.ts';
 import { DIED_AT_MOMENT, type Ambush, type ArmedCrash } from '../../node/fault-state.ts';
 import { NANOS_PER_MS } from '../../base/time.ts';
@@ -17,7 +16,9 @@ import { beginEvent, runFor, type Culprit } from './guard/blame.ts';
 import { WallClock } from './clock.ts';
 import { SimDisk } from './disk.ts';
 import { subjectOf, type SimEvent, type Subject } from './event-queue.ts';
-import { isInEventOf } from './guard/guard.ts';
+import type { Host } from './guard/host.ts';
+import { isInEventOf } from './guard/own-event.ts';
+import type { Instantiate } from './instances.ts';
 import { Pace } from './guard/pace.ts';
 import { Incarnation, type SimNodePlan } from './incarnation.ts';
 import type { Parcel, Receiver } from './network.ts';
@@ -44,6 +45,8 @@ export class SimNode implements Receiver, Culprit {
   /** Identifies the node in the world's events. */
   readonly subject: Subject;
   readonly disk: SimDisk;
+  /** That of the latest incarnation. */
+  programHost: Host | undefined;
   readonly #assertions: NodeAssertions;
   readonly #plan: SimNodePlan;
   /** Seeds the program's draws in each incarnation. */
@@ -150,7 +153,7 @@ export class SimNode implements Receiver, Culprit {
   }
 
   /** Starts a new incarnation on the old disk; resolves when the program has started. */
-  start(program: NodeProgram, functions: NodeProgram['functions']): Promise<unknown> {
+  start(instantiate: Instantiate): Promise<unknown> {
     const { world, settings } = this.#plan;
     if (this.#incarnation !== undefined)
       return Promise.reject(
@@ -164,7 +167,7 @@ export class SimNode implements Receiver, Culprit {
       };
       const after = (ms: number, run: () => void): SimEvent => world.after(ms, EVENT.boot, run, this.subject);
       const late = after(START_MS_MAX, () => {
-        incarnation.log.warn('unstarted', { message: unstartedWords(program) });
+        incarnation.log.warn('unstarted', { message: incarnation.whyUnstarted });
         failed(`it took longer than ${START_MS_MAX} ms`);
       });
       // The harness must not continue in the middle of a node's event, so it is notified in a separate event.
@@ -179,7 +182,7 @@ export class SimNode implements Receiver, Culprit {
       this.#startFailed = (reason) => {
         after(0, () => failed(reason));
       };
-      const start = (): void => this.#run(incarnation, () => incarnation.start(program, functions), up);
+      const start = (): void => this.#run(incarnation, () => incarnation.start(instantiate), up);
       world.after(drawMs(settings.bootMs, this.#random.here()), EVENT.boot, start, this.subject, TURN);
     });
   }
@@ -418,6 +421,7 @@ export class SimNode implements Receiver, Culprit {
     );
     incarnation.arm(this.#armed);
     this.#incarnation = incarnation;
+    this.programHost = incarnation.host;
     this.#plan.network.attach(id);
     return incarnation;
   }

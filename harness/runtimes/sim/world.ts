@@ -18,7 +18,8 @@ import type { UsageError } from '../../base/errors.ts';
 import { beginEvent, holdErrors, releaseErrors, runForNobody } from './guard/blame.ts';
 import { Checksum } from './checksum.ts';
 import { EventQueue, subjectOf, type SimEvent, type Subject } from './event-queue.ts';
-import { holdGuard, releaseGuard } from './guard/guard.ts';
+import { holdBuiltins, releaseBuiltins } from './builtins/install.ts';
+import { drain, setRealImmediate } from './builtins/internals.ts';
 import { MomentRandom } from './moment-random.ts';
 import type { SimEntry, SimObserver } from './observer.ts';
 import { watchForRunAways } from './guard/run-away.ts';
@@ -44,17 +45,11 @@ export const EPOCH_MS = Date.UTC(2026, 0, 1);
 /** Bound on the rounding error of converting whole nanoseconds to milliseconds and back. */
 const ROUNDING_NS = 0.01;
 
-/** Runs all microtasks and reports all unhandled rejections. Node.js does not promise to keep this function. */
-const drain = Reflect.get(process, '_tickCallback') as (() => void) | undefined;
-
 /** Callbacks in each iteration of Node's event loop, and events in each callback. */
 const BATCH = drain === undefined ? { callbacks: 256, events: 1 } : { callbacks: 4, events: 256 };
 
 /** Events that concern no node. */
 const HARNESS = subjectOf('harness');
-
-/** Captured before the guard replaces `setImmediate`. */
-const { setImmediate } = globalThis;
 
 /** Number of pending `standStill` calls. While there are any, time stops in all worlds of this thread. */
 let stills = 0;
@@ -66,9 +61,7 @@ let lastStill: Promise<unknown> = Promise.resolve();
  */
 export function standStill<T>(work: Promise<T>): Promise<T> {
   stills++;
-  lastStill = Promise.allSettled([lastStill, work]).then(
-    () => new Promise((resolve) => setImmediate(resolve)),
-  );
+  lastStill = Promise.allSettled([lastStill, work]).then(() => new Promise<void>(setRealImmediate));
   return lastStill.then(() => {
     stills--;
     return work;
@@ -284,14 +277,14 @@ export class World {
     if (this.#running) return;
     this.#running = true;
     holdErrors();
-    holdGuard();
-    watchForRunAways();
+    holdBuiltins();
+    runForNobody(watchForRunAways);
     this.#scheduleBatch();
   }
 
   #scheduleBatch(): void {
-    for (let callback = 0; callback < BATCH.callbacks; callback++) setImmediate(() => this.#runEvents());
-    setImmediate(() => {
+    for (let callback = 0; callback < BATCH.callbacks; callback++) setRealImmediate(() => this.#runEvents());
+    setRealImmediate(() => {
       beginEvent();
       if (this.#waits > 0) {
         this.#scheduleBatch();
@@ -299,7 +292,7 @@ export class World {
       }
       this.#running = false;
       releaseErrors();
-      releaseGuard();
+      releaseBuiltins();
     });
   }
 

@@ -20,15 +20,23 @@ export interface Replacement {
   readonly replaced: PropertyDescriptor;
 }
 
-/** All replacements so far, oldest first. */
-export const replacements: Replacement[] = [];
+let recorded: Replacement[] | undefined;
 
-function define(holder: object, name: PropertyKey, property: PropertyDescriptor): void {
+/** Returns the replacements that the code makes, oldest first, so that they can be undone. */
+export function recordReplacements(replaceAll: () => void): Replacement[] {
+  const replacements = (recorded = []);
+  replaceAll();
+  recorded = undefined;
+  return replacements;
+}
+
+/** Redefines a property for all callers, with or without a host. */
+export function define(holder: object, name: PropertyKey, property: PropertyDescriptor): void {
   const original = Object.getOwnPropertyDescriptor(holder, name);
   const { enumerable = false, configurable = true } = original ?? {};
   const replaced = { enumerable, configurable, ...property };
   Object.defineProperty(holder, name, replaced);
-  replacements.push({ holder, name, original, replaced });
+  recorded?.push({ holder, name, original, replaced });
 }
 
 /** Replaces a function or class, if this version of Node.js has it. A proxy keeps its name and properties. */
@@ -48,6 +56,13 @@ export function replace(holder: object, name: PropertyKey, simulated: Simulated)
     },
   });
   define(holder, name, { value, writable: true });
+}
+
+/** Like `replace`, but leaves node programs with what they had. */
+export function replaceForApplications(holder: object, name: PropertyKey, simulated: Simulated): void {
+  replace(holder, name, (host, args, self, real) =>
+    isNodeProgram(host) ? real.apply(self, args) : simulated(host, args, self, real),
+  );
 }
 
 /** Replaces a property. What a host assigns to it, only that host sees. */

@@ -4,7 +4,7 @@
  * - An assertion goes to the log of its node.
  * - A node that throws outside any `catch`, in a microtask or in a promise that is never awaited, would end a real
  *   process. Here it must end only its own simulated node.
- * - A node that uses real time, files or sockets is refused (guard.ts).
+ * - A node program gets simulated time and randomness from Node's own modules (host.ts).
  * - A node that never yields is caught (run-away.ts).
  *
  * Node.js reports uncaught errors to the whole process before the next event begins, so they belong to the node of the
@@ -13,6 +13,7 @@
  */
 import type { UsageError } from '../../../base/errors.ts';
 import { hostAssertions, type NodeAssertions } from '../../../node/assertions.ts';
+import { type Host, runOnHost, setEventHost } from './host.ts';
 
 /** The owner of the code that runs. */
 export interface Culprit {
@@ -21,6 +22,8 @@ export interface Culprit {
   /** Virtual time in nanoseconds. */
   readonly now: number;
   readonly assertions?: NodeAssertions;
+  /** Only for a node program. */
+  readonly programHost?: Host | undefined;
   /** The node's code threw, and nothing caught it. */
   crash(error: unknown): void;
   /** The node's code did something that makes its runs unrepeatable. The simulation ends with this error. */
@@ -41,10 +44,28 @@ let beat = 0;
 let running: Culprit | undefined;
 let holders = 0;
 let displaced: { readonly name: string; readonly listeners: readonly Listener[] }[] = [];
+let onSwitch: ((culprit: Culprit | undefined) => void) | undefined;
+let rejection: unknown;
+
+/** Sets the listener that is told whenever the running code gets its owner. */
+export function watchCulprit(listener: typeof onSwitch): void {
+  onSwitch = listener;
+}
+
+function switchTo(culprit: Culprit | undefined): void {
+  running = culprit;
+  setEventHost(culprit?.programHost);
+  onSwitch?.(culprit);
+}
+
+/** During a call of `Culprit.crash` for an unhandled rejection: its promise. */
+export function rejectionNow(): unknown {
+  return rejection;
+}
 
 /** Runs code of this node. Everything that follows from it until the next event belongs to the node as well. */
 export function runFor(culprit: Culprit, run: () => void): void {
-  running = culprit;
+  switchTo(culprit);
   pulse[0] = beat |= 1;
   try {
     run();
@@ -53,14 +74,14 @@ export function runFor(culprit: Culprit, run: () => void): void {
   }
 }
 
-/** Runs code of the harness, such as an observer's, in the middle of a node's event. */
+/** Runs code of the harness, such as an observer's, in the middle of a node's event, and without a host. */
 export function runForNobody(run: () => void): void {
   const culprit = running;
-  running = undefined;
+  switchTo(undefined);
   try {
-    run();
+    runOnHost(undefined, run);
   } finally {
-    running = culprit;
+    switchTo(culprit);
   }
 }
 
@@ -76,7 +97,7 @@ export function runUnwatched<T>(run: () => T): T {
 
 /** A new event begins. It belongs to the harness until `runFor` is called. */
 export function beginEvent(): void {
-  running = undefined;
+  switchTo(undefined);
   pulse[0] = beat = (beat + 2) & ~1;
 }
 
@@ -132,8 +153,10 @@ const handlers = Object.fromEntries(
   EVENTS.map((name) => [
     name,
     (error: unknown, ...details: unknown[]): void => {
-      if (running === undefined) passOn(name, error, details);
-      else running.crash(error);
+      if (running === undefined) return passOn(name, error, details);
+      rejection = name === 'unhandledRejection' ? details[0] : undefined;
+      running.crash(error);
+      rejection = undefined;
     },
   ]),
 ) as Record<(typeof EVENTS)[number], Listener>;

@@ -4,6 +4,7 @@
  * each replaced function (builtins/) asks which host is calling.
  *
  * The asynchronous context tells. Code that something real has woken therefore still has its host, and cannot escape.
+ * A node program's host comes with its event instead (blame.ts), because following the context costs time.
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import type { UsageError } from '../../../base/errors.ts';
@@ -13,6 +14,8 @@ export interface Host {
   readonly id: string;
   /** Set for a program that is written against `NodeContext`. It has no files, sockets or process of its own. */
   readonly isNodeProgram?: boolean;
+  /** Set while the top level of a node program's modules runs, which may read real files. */
+  readonly isLoading?: boolean;
   readonly random: Random;
   /** Milliseconds since the epoch, on a clock that faults can skew. */
   wall(): number;
@@ -37,13 +40,27 @@ export interface Host {
 
 const hosts = new AsyncLocalStorage<Host | undefined>();
 
+let eventHost: Host | undefined;
+
 export function currentHost(): Host | undefined {
-  return hosts.getStore();
+  return eventHost ?? hosts.getStore();
+}
+
+/** All code is on this host until the next call. */
+export function setEventHost(host: Host | undefined): void {
+  eventHost = host;
 }
 
 /** Runs the code, and all that follows from it, on this host. Without one, it gets Node's real modules. */
 export function runOnHost<T>(host: Host | undefined, run: () => T): T {
-  return hosts.run(host, run);
+  const outer = eventHost;
+  eventHost = host?.isNodeProgram === true ? host : undefined;
+  const stored = eventHost === undefined ? host : undefined;
+  try {
+    return stored === hosts.getStore() ? run() : hosts.run(stored, run);
+  } finally {
+    eventHost = outer;
+  }
 }
 
 /** State that Node.js has once in a process, and each host needs for itself. */

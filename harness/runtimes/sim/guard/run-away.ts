@@ -16,6 +16,7 @@ import { EXIT, messageOf } from '../../../base/errors.ts';
 import { moduleBeside } from '../../../base/module-url.ts';
 import { formatDuration, NANOS_PER_MS } from '../../../base/time.ts';
 import { beginEvent, culpritNow, pulse } from './blame.ts';
+import { runOnHost } from './host.ts';
 import { isOfHarness, isOfNode, sourceOf, placeName, type ScriptLocation } from '../../../base/stack.ts';
 import { exitNow } from '../../../base/threads/exit-guard.ts';
 import { startThread } from '../../../base/threads/thread.ts';
@@ -90,7 +91,7 @@ export function watchForRunAways(): void {
   // The watcher can stop only the main thread.
   if (isWatched || !isMainThread) return;
   isWatched = true;
-  Object.assign(globalThis, { [ENDED]: ended });
+  Object.assign(globalThis, { [ENDED]: (stack: PausedFrame[]) => runOnHost(undefined, () => ended(stack)) });
   const plan: WatchPlan = { pulse, limitMs, suspensions, ended: ENDED };
   startThread(moduleBeside(import.meta.url, './run-away-watcher'), {
     data: plan,

@@ -1,0 +1,152 @@
+/**
+ * Puts `node:fs` on the simulator. An application gets its node's files, and the harness the real ones. For both, an
+ * asynchronous call does its work at once, and completes in an event.
+ */
+import fs from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
+import type { Host } from '../../guard/host.ts';
+import { withoutWarnings } from '../internals.ts';
+import { asBytes } from '../randomness.ts';
+import { type AnyFunction, refuse, replaceForApplications as replace } from '../replace.ts';
+import { bySyncTwin } from '../thread-pool.ts';
+import { callBackLater, settleLater } from '../timers.ts';
+import { NATIVE_FUNCTIONS } from './binding.ts';
+import { fail, Failure, systemError, toPath } from './node-files.ts';
+import { mounts, type SystemCalls } from './system-calls.ts';
+import { replaceWatching } from './watching.ts';
+
+interface Binding {
+  readonly FSReqCallback: new () => { oncomplete: AnyFunction };
+  /** Stands in the place of the request to ask for a promise. */
+  readonly kUsePromises: symbol;
+  readonly statValues: Float64Array;
+  readonly open: AnyFunction;
+  readonly close: AnyFunction;
+}
+
+/** Only Node's module loader calls these, and they only read. */
+const OF_LOADER = new Set(['getFormatOfExtensionlessFile', 'legacyMainResolve']);
+
+export function replaceFiles(): void {
+  const binding = withoutWarnings(() => (Reflect.get(process, 'binding') as AnyFunction)('fs')) as Binding;
+  for (const name of Object.keys(binding))
+    if (/^[a-z]/.test(name) && !OF_LOADER.has(name)) replaceNative(binding, name);
+  replace(binding, 'openFileHandle', (host, [path, flags, mode]) =>
+    settleLater(host, () => {
+      const fd = binding.open(path, flags, mode);
+      const close = async (): Promise<unknown> => binding.close(fd, binding.kUsePromises);
+      return { fd, close, getAsyncId: () => 0, releaseFD: () => fd };
+    }),
+  );
+
+  // These reach the kernel in other ways.
+  replace(fs, 'opendirSync', (host, [path, options]) => openDirectory(host, path as string, options));
+  replace(fs, 'cpSync', (host, [from, to, options], _, real) =>
+    mounts.has(host) ? copyTree(host, toPath(from), toPath(to), options ?? {}) : real(from, to, options),
+  );
+  for (const name of ['readFile', 'opendir', 'cp']) replace(fs, name, bySyncTwin(fs, name));
+  for (const name of ['opendir', 'cp'] as const)
+    replace(fs.promises, name, (host, args) =>
+      settleLater(host, () => Reflect.apply(fs[`${name}Sync`], fs, args)),
+    );
+  replace(fs, 'openAsBlob', (host, [path, options]) =>
+    settleLater(host, () => new Blob([fs.readFileSync(path as string)], options as { type: string })),
+  );
+  replaceWatching();
+}
+
+function replaceNative(binding: Binding, name: string): void {
+  replace(binding, name, (host, args, self, real) => {
+    const calls = mounts.get(host);
+    const index = args.findIndex(
+      (given) => given === binding.kUsePromises || given instanceof binding.FSReqCallback,
+    );
+    if (index < 0) {
+      if (calls === undefined) return real.apply(self, args);
+      // `realpathSync` looks at the last real result.
+      binding.statValues.fill(0);
+      return callSimulated(calls, name, args);
+    }
+    const request = args[index];
+    const work = (): unknown =>
+      calls === undefined
+        ? callReal(real.bind(self), name, args, index)
+        : callSimulated(calls, name, args.with(index, undefined));
+    return request instanceof binding.FSReqCallback
+      ? callBackLater(host, (...outcome: unknown[]) => request.oncomplete(...outcome), work)
+      : settleLater(host, work);
+  });
+}
+
+function callSimulated(calls: SystemCalls, name: string, given: unknown[]): unknown {
+  const native = NATIVE_FUNCTIONS[name] ?? refuse(calls.host, `${name}() of node:fs`, 'it is not simulated');
+  const args = given.map((value, index) =>
+    index < native.paths && value instanceof Uint8Array ? asBytes(value).toString() : value,
+  );
+  try {
+    if (calls.host.hasEnded) fail('EIO');
+    return native.run(calls, ...(args as never[]));
+  } catch (error) {
+    if (!(error instanceof Failure)) throw error;
+    throw systemError(error.message, native.syscall ?? name, ...args.slice(0, native.paths).map(String));
+  }
+}
+
+/** Makes the synchronous form of a call whose request is at this index. The native code counts its arguments. */
+function callReal(real: AnyFunction, name: string, args: unknown[], index: number): unknown {
+  const before = args.slice(0, index);
+  if (name === 'writeBuffer' || name === 'writeString') {
+    const failure: { code?: string } = {};
+    const count = real(...before, undefined, failure);
+    if (failure.code !== undefined) throw systemError(failure.code, 'write');
+    return count;
+  }
+  const result = name.endsWith('stat')
+    ? real(...before, undefined, args[index + 1] ?? name !== 'fstat')
+    : real(...before);
+  // The next synchronous call would overwrite the figures.
+  return result instanceof Float64Array || result instanceof BigInt64Array ? result.slice() : result;
+}
+
+function openDirectory(host: Host, path: string, options: unknown): object {
+  const entries = fs.readdirSync(path, { ...(options as object), withFileTypes: true });
+  const readSync = (): fs.Dirent | null => entries.shift() ?? null;
+  const closeSync = (): void => void entries.splice(0);
+  const later =
+    (work: () => unknown) =>
+    (callback?: AnyFunction): unknown =>
+      callback === undefined ? settleLater(host, work) : callBackLater(host, callback, work);
+  return {
+    path,
+    readSync,
+    closeSync,
+    read: later(readSync),
+    close: later(closeSync),
+    [Symbol.dispose]: closeSync,
+    async *[Symbol.asyncIterator]() {
+      while (entries.length > 0) yield await settleLater(host, readSync);
+    },
+  };
+}
+
+function copyTree(host: Host, from: string, to: string, options: fs.CopyOptions): void {
+  const isWanted = options.filter === undefined || options.filter(from, to);
+  if (isWanted instanceof Promise) refuse(host, 'fs.cp()', 'an asynchronous filter is not simulated');
+  if (!isWanted) return;
+  const stats = options.dereference === true ? fs.statSync(from) : fs.lstatSync(from);
+  if (`${resolve(to)}/`.startsWith(`${resolve(from)}/`)) throw systemError('EINVAL', 'cp', from, to);
+  if (stats.isDirectory() && options.recursive !== true) throw systemError('EISDIR', 'cp', from);
+  fs.mkdirSync(stats.isDirectory() ? to : dirname(to), { recursive: true });
+  if (stats.isDirectory()) {
+    for (const name of fs.readdirSync(from)) copyTree(host, join(from, name), join(to, name), options);
+  } else if (options.force === false && fs.existsSync(to)) {
+    if (options.errorOnExist === true) throw systemError('EEXIST', 'cp', to);
+  } else if (stats.isSymbolicLink()) {
+    const target = fs.readlinkSync(from);
+    fs.rmSync(to, { force: true });
+    fs.symlinkSync(options.verbatimSymlinks === true ? target : resolve(dirname(from), target), to);
+  } else {
+    fs.copyFileSync(from, to, options.mode);
+    if (options.preserveTimestamps === true) fs.utimesSync(to, stats.atime, stats.mtime);
+  }
+}

@@ -1,0 +1,69 @@
+/** Every host sees the same idle machine with one CPU. Libraries store these figures, and shed load by them. */
+import os from 'node:os';
+import hooks from 'node:perf_hooks';
+import tty from 'node:tty';
+import v8 from 'node:v8';
+import { replace } from './replace.ts';
+
+const MIB = 2 ** 20;
+const MEMORY = { rss: 128 * MIB, heapTotal: 64 * MIB, heapUsed: 32 * MIB, external: 0, arrayBuffers: 0 };
+const FREE_BYTES = 4096 * MIB;
+const LOOPBACK = { address: '127.0.0.1', netmask: '255.0.0.0', family: 'IPv4', internal: true };
+
+function fixResults(holder: object, results: Record<string, unknown>): void {
+  for (const [name, result] of Object.entries(results)) replace(holder, name, () => structuredClone(result));
+}
+
+/** The same shape, with 0 for each number. */
+function zeroed(figures: unknown): object {
+  return JSON.parse(JSON.stringify(figures), (_, value: unknown) =>
+    typeof value === 'number' ? 0 : value,
+  ) as object;
+}
+
+export function replaceMachine(): void {
+  replace(os, 'hostname', (host) => host.id);
+  fixResults(os, {
+    availableParallelism: 1,
+    cpus: [{ model: 'simulated', speed: 1000, times: { user: 0, nice: 0, sys: 0, idle: 0, irq: 0 } }],
+    loadavg: [0, 0, 0],
+    freemem: FREE_BYTES,
+    totalmem: 2 * FREE_BYTES,
+    networkInterfaces: { lo: [{ ...LOOPBACK, mac: '00:00:00:00:00:00', cidr: '127.0.0.1/8' }] },
+    getPriority: 0,
+    setPriority: undefined,
+  });
+  fixResults(process.memoryUsage, { rss: MEMORY.rss });
+  fixResults(process, {
+    memoryUsage: MEMORY,
+    availableMemory: FREE_BYTES,
+    constrainedMemory: 0,
+    cpuUsage: { user: 0, system: 0 },
+    threadCpuUsage: { user: 0, system: 0 },
+    resourceUsage: zeroed(process.resourceUsage()),
+    getActiveResourcesInfo: [],
+    _getActiveHandles: [],
+    _getActiveRequests: [],
+  });
+  for (const holder of [performance, hooks])
+    fixResults(holder, { eventLoopUtilization: { idle: 0, active: 0, utilization: 0 } });
+  fixResults(tty, { isatty: false });
+  fixResults(v8, {
+    getHeapSpaceStatistics: zeroed(v8.getHeapSpaceStatistics()),
+    getHeapStatistics: {
+      ...zeroed(v8.getHeapStatistics()),
+      total_heap_size: MEMORY.heapTotal,
+      used_heap_size: MEMORY.heapUsed,
+      total_available_size: FREE_BYTES,
+      heap_size_limit: FREE_BYTES,
+    },
+  });
+  fixResults(performance, { markResourceTiming: undefined });
+  fixResults(hooks.PerformanceObserver.prototype, { observe: undefined });
+  replace(hooks, 'monitorEventLoopDelay', () => {
+    const histogram = hooks.createHistogram();
+    // The mean of an empty histogram is NaN, which libraries take for a blocked event loop.
+    histogram.record(1);
+    return Object.assign(histogram, { enable: () => true, disable: () => true, reset: () => undefined });
+  });
+}

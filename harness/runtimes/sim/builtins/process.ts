@@ -1,0 +1,254 @@
+/** The `process` and `console` of one start of an application's instance, and the ways in which it ends. */
+import { Console } from 'node:console';
+import { EventEmitter } from 'node:events';
+import fs from 'node:fs';
+import os from 'node:os';
+import { Readable, Writable } from 'node:stream';
+import { inspect, parseEnv } from 'node:util';
+import { rejectionNow } from '../guard/blame.ts';
+import { type Host, runOnHost } from '../guard/host.ts';
+import { type NodeFiles, systemError } from './files/node-files.ts';
+import { mounts, SystemCalls } from './files/system-calls.ts';
+import { type AnyFunction, refuse, replace } from './replace.ts';
+import { completeLater } from './timers.ts';
+
+export interface ProcessPlan {
+  readonly argv: readonly string[];
+  readonly execArgv: readonly string[];
+  readonly env: Readonly<Record<string, string | undefined>>;
+  readonly cwd: string;
+  readonly pid: number;
+  readonly disk: NodeFiles;
+  /** Takes stdout and stderr. */
+  readonly write: (text: string) => void;
+  /** Must end the host. The ending reads `exit code 1` or `SIGTERM`. */
+  readonly exit: (ending: string) => void;
+}
+
+/** The signals that do not end a process without a listener. */
+const IGNORED_SIGNALS = new Set(['SIGCHLD', 'SIGCONT', 'SIGPIPE', 'SIGURG', 'SIGUSR1', 'SIGWINCH']);
+/** Node's exit code when a listener for uncaught errors throws. */
+const LISTENER_FAILED = 7;
+/** What the real process has as the child of a search, and its own main module. */
+const NOT_INHERITED = /^(_?send|_?disconnect|connected|_?channel|mainModule)$/;
+
+const processes = new WeakMap<Host, NodeJS.Process>();
+
+class SimProcess {
+  readonly process: NodeJS.Process;
+  readonly console: Console;
+  readonly #host: Host;
+  readonly #plan: ProcessPlan;
+  readonly #events = new EventEmitter();
+  #capture: AnyFunction | null = null;
+  #isExiting = false;
+  /** Whether `beforeExit` was emitted, and its listeners may still start work from a microtask. */
+  #isLeaving = false;
+
+  constructor(host: Host, plan: ProcessPlan) {
+    this.#host = host;
+    this.#plan = plan;
+    const calls = new SystemCalls(host, plan.disk, plan.cwd, (text) => this.#write(text));
+    const own = { ...this.#createProperties(), ...this.#createMethods(calls) };
+    for (const name of Object.keys(process))
+      if (!(name in own) && !(name in this.#events) && !NOT_INHERITED.test(name))
+        Reflect.set(this.#events, name, Reflect.get(process, name));
+    this.process = Object.assign(this.#events, own) as NodeJS.Process;
+    const { stdout, stderr } = this.process;
+    const { timeStamp, profile, profileEnd } = console;
+    this.console = Object.assign(new Console({ stdout, stderr, colorMode: false, ignoreErrors: false }), {
+      Console,
+      timeStamp,
+      profile,
+      profileEnd,
+    });
+    mounts.set(host, calls);
+    processes.set(host, this.process);
+  }
+
+  signal(name: string): void {
+    this.#run(() => {
+      const isHandled =
+        name !== 'SIGKILL' && this.#events.emit(name, name, Reflect.get(os.constants.signals, name));
+      if (!isHandled && !IGNORED_SIGNALS.has(name)) this.#end(name);
+    });
+  }
+
+  /** The program threw, or a promise was rejected, and nothing caught it. */
+  uncaught(error: unknown): void {
+    const promise = rejectionNow();
+    this.#run(() => {
+      if (promise === undefined) this.#fail(error, 'uncaughtException');
+      else if (!this.#events.emit('unhandledRejection', error, promise))
+        this.#fail(error, 'unhandledRejection');
+    });
+  }
+
+  /** Nothing keeps the process alive. */
+  idle(): void {
+    this.#run(() => {
+      if (this.#isLeaving) return;
+      if (!this.#events.emit('beforeExit', Number(this.process.exitCode ?? 0))) return this.#exit();
+      this.#isLeaving = true;
+      this.#host.after(0, () => {
+        this.#isLeaving = false;
+        if (this.#host.handles.size === 0) this.#exit();
+      });
+    });
+  }
+
+  #run(code: () => void): void {
+    if (this.#host.hasEnded) return;
+    runOnHost(this.#host, () => {
+      try {
+        code();
+      } catch (error) {
+        this.#fail(error, 'uncaughtException');
+      }
+    });
+  }
+
+  #fail(error: unknown, origin: string): void {
+    if (this.#host.hasEnded) return;
+    try {
+      this.#events.emit('uncaughtExceptionMonitor', error, origin);
+      if (this.#capture !== null) return void this.#capture(error);
+      if (this.#events.emit('uncaughtException', error, origin)) return;
+      this.#write(`${inspect(error)}\n`);
+      this.#exit(1);
+    } catch (second) {
+      this.#write(`${inspect(second)}\n`);
+      this.#end(`exit code ${LISTENER_FAILED}`);
+    }
+  }
+
+  #exit(code = this.process.exitCode): void {
+    this.process.exitCode = code;
+    try {
+      if (this.#isExiting || this.#host.hasEnded) return;
+      this.#isExiting = true;
+      this.#events.emit('exit', Number(code ?? 0));
+    } catch (error) {
+      this.#write(`${inspect(error)}\n`);
+      this.process.exitCode ??= 1;
+    } finally {
+      this.#end(`exit code ${Number(this.process.exitCode ?? 0) & 0xff}`);
+    }
+  }
+
+  #end(ending: string): void {
+    if (!this.#host.hasEnded) this.#plan.exit(ending);
+  }
+
+  #write(text: string): void {
+    if (!this.#host.hasEnded) runOnHost(undefined, () => this.#plan.write(text));
+  }
+
+  #createProperties(): object {
+    const { argv, execArgv, env, pid } = this.#plan;
+    const write = (chunk: Buffer, _: unknown, done: () => void): void => {
+      this.#write(chunk.toString());
+      done();
+    };
+    return {
+      [Symbol.toStringTag]: 'process',
+      argv: [...argv],
+      execArgv: [...execArgv],
+      env: new Proxy({ ...env }, { set: (values, name, value) => Reflect.set(values, name, String(value)) }),
+      pid,
+      ppid: 1,
+      title: 'node',
+      argv0: 'node',
+      exitCode: undefined,
+      stdin: Object.assign(Readable.from([], { objectMode: false }), { fd: 0 }),
+      stdout: Object.assign(new Writable({ write }), { fd: 1 }),
+      stderr: Object.assign(new Writable({ write }), { fd: 2 }),
+    };
+  }
+
+  #createMethods(calls: SystemCalls): object {
+    // The rest of the event cannot be stopped. An error skips most of it, and the host ignores what remains.
+    const unwinding =
+      (end: (code?: number) => void) =>
+      (code?: number): never => {
+        end(code);
+        throw new Error('the process has exited');
+      };
+    return {
+      exit: unwinding((code) => this.#exit(code)),
+      reallyExit: unwinding((code = 0) => this.#end(`exit code ${code}`)),
+      abort: unwinding(() => this.#end('SIGABRT')),
+      kill: (pid: number, signal: string | number = 'SIGTERM') => this.#kill(pid, signal),
+      cwd: () => calls.cwd,
+      chdir: (path: string) => calls.chdir(path),
+      umask: (mask?: string | number) => calls.umask(mask),
+      openStdin: () => this.process.stdin,
+      loadEnvFile: (path: fs.PathLike = '.env') => {
+        const values = parseEnv(fs.readFileSync(path, 'utf8'));
+        for (const [name, value] of Object.entries(values)) this.process.env[name] ??= value;
+      },
+      emitWarning: (warning: string | Error, type?: unknown, code?: unknown) =>
+        this.#warn(warning, type, code),
+      setUncaughtExceptionCaptureCallback: (capture: AnyFunction | null) => void (this.#capture = capture),
+      hasUncaughtExceptionCaptureCallback: () => this.#capture !== null,
+    };
+  }
+
+  #kill(pid: number, signal: string | number): true {
+    if (pid !== this.#plan.pid) {
+      // Asks whether the owner of a lock file is alive. On its node, this is the only process.
+      if (signal === 0) throw systemError('ESRCH', 'kill');
+      refuse(this.#host, 'process.kill()', 'signals to other processes are not simulated');
+    }
+    if (signal === 0) return true;
+    const name = Object.entries(os.constants.signals).find((entry) => entry.includes(signal))?.[0];
+    if (name === undefined) throw new TypeError(`Unknown signal: ${signal}`);
+    if (this.#events.listenerCount(name) === 0) this.signal(name);
+    else completeLater(this.#host, () => this.signal(name));
+    return true;
+  }
+
+  #warn(given: string | Error, type: unknown, code: unknown): void {
+    const { type: name = 'Warning', ...details } = Object(
+      typeof type === 'string' ? { type, code } : type,
+    ) as { type?: string };
+    const warning = typeof given === 'string' ? Object.assign(new Error(given), { name }, details) : given;
+    process.nextTick(() => {
+      this.#write(`(node:${this.#plan.pid}) ${warning.name}: ${warning.message}\n`);
+      this.#events.emit('warning', warning);
+    });
+  }
+}
+
+/** Call the result's functions in events of the host. */
+export function createProcess(host: Host, plan: ProcessPlan): Pick<SimProcess, keyof SimProcess> {
+  const own = new SimProcess(host, plan);
+  return {
+    process: own.process,
+    console: own.console,
+    signal: (name) => own.signal(name),
+    uncaught: (error) => own.uncaught(error),
+    idle: () => own.idle(),
+  };
+}
+
+/** Node's own modules, such as `path`, ask the real process. */
+export function replaceProcess(): void {
+  const redirect = (
+    holder: object,
+    name: string,
+    call: (own: NodeJS.Process, args: unknown[]) => unknown,
+  ): void => {
+    replace(holder, name, (host, args, self, real) => {
+      const own = processes.get(host);
+      return own === undefined ? real.apply(self, args) : call(own, args);
+    });
+  };
+  for (const name of ['cwd', 'chdir', 'umask', 'loadEnvFile', 'exit', 'reallyExit', 'abort', 'kill'])
+    redirect(process, name, (own, args) => (Reflect.get(own, name) as AnyFunction).apply(own, args));
+  // Node.js gives most of its own warnings once in a process, so they would be in the log of only one run.
+  redirect(process, 'emitWarning', () => undefined);
+  redirect(os, 'tmpdir', ({ env }) => env['TMPDIR'] ?? '/tmp');
+  // Node.js opens these streams when they are first used, which would count as a host's real work.
+  for (const name of ['stdout', 'stderr']) Reflect.get(process, name);
+}

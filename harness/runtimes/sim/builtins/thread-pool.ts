@@ -1,0 +1,91 @@
+/** Work that Node.js gives to other threads is done at once, or while time stands still. Its result is an event. */
+import crypto from 'node:crypto';
+import zlib from 'node:zlib';
+import { withOptionalCallback } from './randomness.ts';
+import { type AnyFunction, replace, type Simulated } from './replace.ts';
+import { callBackLater, completeLater, settleLater } from './timers.ts';
+
+/** The native side of a compression stream. */
+interface ZlibHandle {
+  onerror: AnyFunction;
+  writeSync: AnyFunction;
+}
+
+interface Wasm {
+  readonly Module: new (...args: unknown[]) => object;
+  readonly Instance: new (...args: unknown[]) => object;
+  readonly compile: AnyFunction;
+  readonly instantiate: AnyFunction;
+}
+
+/** Makes a function that takes a callback use its synchronous twin. */
+export function bySyncTwin(holder: object, name: string): Simulated {
+  const sync = Reflect.get(holder, `${name}Sync`) as AnyFunction;
+  return (host, args, _, real) => {
+    const last = args.findLastIndex((given) => typeof given === 'function');
+    // Without a callback, Node.js throws its own error.
+    if (last < 0) real(...args);
+    else callBackLater(host, args[last], () => sync(...args.slice(0, last)));
+  };
+}
+
+export function replaceThreadPool(): void {
+  for (const name of ['pbkdf2', 'scrypt', 'hkdf', 'argon2', 'checkPrime', 'generateKey', 'randomFill'])
+    replace(crypto, name, bySyncTwin(crypto, name));
+  const atOnce = withOptionalCallback((_, args, self, real) => real.apply(self, args));
+  for (const name of ['sign', 'verify', 'diffieHellman', 'decapsulate']) replace(crypto, name, atOnce);
+  const subtle = Reflect.getPrototypeOf(crypto.subtle) as object;
+  for (const name of Object.keys(subtle))
+    replace(subtle, name, (host, args, self, real) =>
+      host.awaitReal(() => real.apply(self, args) as Promise<unknown>),
+    );
+  replaceCompression();
+  replaceWasm();
+}
+
+function replaceCompression(): void {
+  const callbacks = new WeakMap<ZlibHandle, AnyFunction>();
+  for (const kind of [
+    'Inflate',
+    'BrotliCompress',
+    'BrotliDecompress',
+    'ZstdCompress',
+    'ZstdDecompress',
+  ] as const) {
+    const stream = zlib[`create${kind}`]();
+    const handles = Reflect.getPrototypeOf(Reflect.get(stream, '_handle') as object) as object;
+    stream.close();
+    replace(handles, 'init', (_, args, self, real) => {
+      callbacks.set(self as ZlibHandle, args.find((given) => typeof given === 'function') as AnyFunction);
+      return real.apply(self, args);
+    });
+    replace(handles, 'write', (host, args, self, real) => {
+      const handle = self as ZlibHandle;
+      let complete = callbacks.get(handle);
+      // The stream was created outside the simulation.
+      if (complete === undefined) return void real.apply(self, args);
+      const { onerror } = handle;
+      handle.onerror = (...failure) => (complete = () => onerror.apply(handle, failure));
+      handle.writeSync(...args);
+      handle.onerror = onerror;
+      completeLater(host, complete.bind(handle));
+      return undefined;
+    });
+  }
+}
+
+function replaceWasm(): void {
+  const wasm = Reflect.get(globalThis, 'WebAssembly') as Wasm;
+  replace(wasm, 'compile', (host, args) => settleLater(host, () => new wasm.Module(...args)));
+  replace(wasm, 'instantiate', (host, [source, imports, options]) =>
+    settleLater(host, () => {
+      if (source instanceof wasm.Module) return new wasm.Instance(source, imports);
+      const module = new wasm.Module(source, options);
+      return { module, instance: new wasm.Instance(module, imports) };
+    }),
+  );
+  for (const name of ['compile', 'instantiate'] as const)
+    replace(wasm, `${name}Streaming`, async (_, [response, ...rest]) =>
+      wasm[name](await ((await response) as Response).arrayBuffer(), ...rest),
+    );
+}
