@@ -244,6 +244,8 @@ export interface Cluster extends Partial<Parts> {
   readonly hasBadNetwork?: boolean;
   /** Notes for the run's reports, one sentence each. */
   readonly notes?: readonly string[];
+  /** Present if sockets and timers are simulated only for work that is passed to this function. */
+  readonly enter?: (<T>(work: () => Promise<T>) => Promise<T>) | undefined;
   /** Starts all nodes. Resolves when each responds on its client port. */
   start(): Promise<void>;
   /**

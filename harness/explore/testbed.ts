@@ -3,6 +3,10 @@
  * gets it from its callers (api/testbed.ts). Each process of a pool loads its own copy from the URLs in `modules`.
  */
 import { importUserModule } from '../base/loading/loader.ts';
+import { getOrInsert } from '../base/collections.ts';
+import type { Runtime } from '../cluster/cluster.ts';
+import { runtimeOfSystem } from '../outside/runtimes.ts';
+import { simRuntime } from '../runtimes/sim/runtime.ts';
 import type { FaultFamily } from '../cluster/fault.ts';
 import type { Checker } from '../history/checker.ts';
 import { loadTarget, requireClaims } from '../run/load-target.ts';
@@ -37,6 +41,20 @@ export async function loadTestbed(modules: TestbedModules): Promise<Testbed> {
   >;
   requireClaims(target, standardCheckers);
   return { modules, target, families: faults, standardCheckers };
+}
+
+const simRuntimes = new WeakMap<Testbed, Map<string, Promise<Runtime>>>();
+
+/** The simulator for this target. Rejects with a UsageError if it is an external system that cannot be simulated. */
+export function findSimRuntime(testbed: Testbed, variant = ''): Promise<Runtime> {
+  const { target, modules } = testbed;
+  const system = target.variants?.[variant]?.system ?? target.system;
+  if (system === undefined) return Promise.resolve(simRuntime);
+  const byVariant = simRuntimes.get(testbed) ?? new Map<string, Promise<Runtime>>();
+  simRuntimes.set(testbed, byVariant);
+  return getOrInsert(byVariant, variant, async () =>
+    runtimeOfSystem(system, modules.targetModule, 'sim', variant),
+  );
 }
 
 /** The checkers of the workload and the target and the standard ones, each name once. */

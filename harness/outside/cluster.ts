@@ -22,10 +22,11 @@ import { isProgrammingError, describeThrown } from '../base/mistake.ts';
 import { unreachable } from '../cluster/node-group.ts';
 import { UPGRADE } from '../cluster/operator.ts';
 import type { NodeId } from '../node/program.ts';
-import { realTime, sleep } from '../base/time.ts';
+import { type ClusterTime, realTime, sleep } from '../base/time.ts';
 import { type Access, NeverSent, type NodeAccess, type SystemAccess } from '../cluster/access.ts';
 import type { DatabaseAddress } from '../cluster/application.ts';
 import { type BackgroundEvent, UNCAUGHT } from '../history/background.ts';
+import type { LogEntry } from '../history/checker.ts';
 import { ApplicationControl } from './app/control.ts';
 import { START_FAILED } from './app/instance-protocol.ts';
 import { Supervisor } from './app/supervisor.ts';
@@ -55,7 +56,8 @@ export class OutsideCluster implements Cluster {
   readonly runtime: string;
   readonly nodes: readonly NodeId[];
   readonly spares = [];
-  readonly time = realTime();
+  readonly time: ClusterTime;
+  readonly enter: Cluster['enter'];
   readonly system: SystemAccess;
   readonly #plan: ClusterPlan;
   readonly #protocol: Protocol;
@@ -118,6 +120,8 @@ export class OutsideCluster implements Cluster {
       stopped: this.#stopping.signal,
     });
     this.#deployment = deployment;
+    this.time = deployment.simulation?.time ?? realTime();
+    this.enter = deployment.simulation?.enter.bind(deployment.simulation);
     this.#readiness = this.#createReadiness();
     this.#operator = this.#createOperator();
     this.#application = this.#createApplication();
@@ -158,8 +162,12 @@ export class OutsideCluster implements Cluster {
     return [...parts.flatMap(({ notes = [] }) => notes), ...this.#notes.values()];
   }
 
-  async start(): Promise<void> {
+  start(): Promise<void> {
     process.on('unhandledRejection', this.#noteUnawaited);
+    return this.#enter(() => this.#start());
+  }
+
+  async #start(): Promise<void> {
     this.#starting = this.#deployment.start();
     await this.#starting;
     await this.#requireReady(this.#serving);
@@ -184,8 +192,17 @@ export class OutsideCluster implements Cluster {
     return Object.values(this.#deployment.addresses(node).reach).at(0) ?? '-';
   }
 
+  /** The entries of the node's log, in a run without a directory. */
+  entries(node: NodeId): LogEntry[] {
+    return this.#log(node).entries;
+  }
+
+  call(node: NodeId, path: string, body: JsonObject, timeoutMs: number): Promise<Reply> {
+    return this.#enter(() => this.#call(node, path, body, timeoutMs));
+  }
+
   /** Any path that is not a probe becomes a `POST` to the node's first port. */
-  async call(node: NodeId, path: string, body: JsonObject, timeoutMs: number): Promise<Reply> {
+  async #call(node: NodeId, path: string, body: JsonObject, timeoutMs: number): Promise<Reply> {
     try {
       if (path === '_/health') return { kind: 'answer', body: await this.#health(node, timeoutMs) };
       if (path === '_/status') return { kind: 'answer', body: await this.#status(node, timeoutMs) };
@@ -243,22 +260,30 @@ export class OutsideCluster implements Cluster {
   }
 
   async stop(): Promise<void> {
-    this.#stopping.abort();
-    await Promise.allSettled(this.#beforeStop.splice(0).map((close) => close()));
-    this.#proxies?.close();
-    if (this.#starting !== undefined) await settledWithin(this.#starting, START_SETTLE_MS);
+    if (this.enter !== undefined && this.#stopping.signal.aborted) return;
     try {
-      await this.#deployment.stop();
+      await this.#enter(() => this.#stop());
     } finally {
-      this.#http.close();
       // Closing rejects the open requests. Wait for those rejections before the listener is removed.
-      await sleep(POLL_MS);
+      await (this.#deployment.simulation?.end() ?? sleep(POLL_MS));
       process.off('unhandledRejection', this.#noteUnawaited);
     }
   }
 
+  async #stop(): Promise<void> {
+    this.#stopping.abort();
+    await Promise.allSettled(this.#beforeStop.splice(0).map((close) => close()));
+    this.#proxies?.close();
+    if (this.#starting !== undefined) await settledWithin(this.#starting, START_SETTLE_MS);
+    await this.#deployment.stop().finally(() => this.#http.close());
+  }
+
+  #enter<T>(work: () => Promise<T>): Promise<T> {
+    return this.enter?.(work) ?? work();
+  }
+
   #createReadiness(): Readiness {
-    const how = this.#skewsClocks ? ' under libfaketime' : '';
+    const how = this.#usesFaketime ? ' under libfaketime' : '';
     return new Readiness({
       deployment: this.#deployment,
       timeoutMs: this.#protocol.readyTimeoutMs ?? READY_MS,
@@ -269,8 +294,11 @@ export class OutsideCluster implements Cluster {
       log: (node) => this.#log(node),
       hasStarted: () => this.#hasStarted,
       comesBack: (node) => this.#hasStarted && this.#supervisor.covers(node),
-      progress: (nodes, reason) =>
-        this.#plan.progress(`waiting for ${nodes.join(' ')} to be ready${how}: ${reason}`),
+      progress: (nodes, reason) => {
+        // A simulated wait takes no time that a person would notice.
+        if (this.enter === undefined)
+          this.#plan.progress(`waiting for ${nodes.join(' ')} to be ready${how}: ${reason}`);
+      },
     });
   }
 
@@ -306,7 +334,7 @@ export class OutsideCluster implements Cluster {
   async #requireReady(nodes: readonly NodeId[]): Promise<void> {
     const flaw = await this.#readiness.awaitAll(nodes, this.#stopping.signal);
     if (flaw === undefined) return;
-    if (this.#skewsClocks) throw notUnderFaketime(flaw);
+    if (this.#usesFaketime) throw notUnderFaketime(flaw);
     throw flaw.includes(START_FAILED) ? new UsageError(flaw) : new HarnessError(flaw);
   }
 
@@ -338,7 +366,7 @@ export class OutsideCluster implements Cluster {
       if (isProgrammingError(error))
         throw new UsageError(`system.leads: ${describeThrown(error, leads)}`, { cause: error });
     });
-    if (this.#skewsClocks)
+    if (this.#usesFaketime)
       for (const node of this.nodes)
         await tryClock(this, node, () => this.#ask(this.#findFunction('clock', node), node, ANSWER_MS));
     if (this.#deployment.isBorrowed !== true) return;
@@ -354,7 +382,8 @@ export class OutsideCluster implements Cluster {
       const reason = await this.#readiness.whyUnready(node, Math.max(timeoutMs, this.#silenceMs));
       if (reason !== undefined) throw new Error(reason);
     }
-    const clock = this.#skewsClocks ? this.#findFunction('clock', node) : undefined;
+    if (this.#deployment.readClock) return { healthy: true, wall: this.#deployment.readClock(node) };
+    const clock = this.#usesFaketime ? this.#findFunction('clock', node) : undefined;
     return { healthy: true, wall: (await this.#ask(clock, node, timeoutMs).catch(() => null)) ?? null };
   }
 
@@ -372,8 +401,8 @@ export class OutsideCluster implements Cluster {
       : { role: leads ? 'leader' : 'follower' };
   }
 
-  get #skewsClocks(): boolean {
-    return this.#plan.abilities?.has('clock') === true;
+  get #usesFaketime(): boolean {
+    return this.#plan.abilities?.has('clock') === true && this.#deployment.readClock === undefined;
   }
 
   async #ask<T>(

@@ -8,6 +8,7 @@ import type { JsonObject, Json } from '../base/json.ts';
 import type { NodeId } from '../node/program.ts';
 import type { Access, NodeAddresses } from '../cluster/access.ts';
 import type { Remote } from '../engine/agents/agent.ts';
+import type { Simulation } from '../runtimes/sim/application/simulation.ts';
 import type { Stage } from './launch.ts';
 import type { OutputLog } from './output-log.ts';
 import type { StatementProxy } from './statements/proxy.ts';
@@ -40,6 +41,10 @@ export interface Deployment
   readonly entries?: readonly NodeId[];
   /** True if the nodes existed before this run. They may hold data, and only the user's functions control them. */
   readonly isBorrowed?: boolean;
+  /** Present in the simulator. All methods must then be called within `enter`. */
+  readonly simulation?: Pick<Simulation, 'time' | 'enter' | 'end'>;
+  /** The time as the node's program reads it. Without this method, the user's `clock` confirms clock faults. */
+  readClock?(node: NodeId): number;
   /** Starts all programs. Does not wait until they serve. */
   start(): Promise<void>;
   /** Waits for programs that are still setting things up after the nodes are ready. Rejects if one has failed. */

@@ -33,6 +33,12 @@ const FILES = z
     'a path must not contain ".."',
   );
 
+/** The variables that a node on this machine inherits. Others, such as ETCD_NAME, would silently configure it. */
+export function inheritVariables(): Record<string, string> {
+  const names = ['PATH', 'HOME', 'USER', 'LANG', 'TMPDIR', 'JAVA_HOME'].filter((name) => name in process.env);
+  return Object.fromEntries(names.map((name) => [name, String(process.env[name])]));
+}
+
 export function portNames({ ports }: Pick<Service, 'ports'>): readonly string[] {
   return Array.isArray(ports) ? (ports as readonly string[]) : Object.keys(ports);
 }

@@ -23,6 +23,8 @@ const LINE_LENGTH_MAX = 10_000;
 const EVENT = /@splitbrain (ran|holding|uncaught) (.*)$/;
 
 export class OutputLog {
+  /** Kept only if there is no file. */
+  readonly entries: LogEntry[] = [];
   readonly #file: string;
   readonly #report: ((event: BackgroundEvent) => void) | undefined;
   readonly #countsErrors: () => boolean;
@@ -35,7 +37,7 @@ export class OutputLog {
   #hasReportedError = false;
 
   /**
-   * @param run the run's directory
+   * @param run the run's directory; empty for a simulation in memory
    * @param countsErrors whether errors fail the run now. Otherwise they are warnings: a start that fails is no verdict
    *   on the system, and neither is the exit of a supervised node.
    * @param report gets the node's events. Without it, they are ordinary output.
@@ -48,8 +50,8 @@ export class OutputLog {
   ) {
     this.#countsErrors = countsErrors;
     this.#report = report;
-    mkdirSync(join(run, 'nodes', node), { recursive: true });
-    this.#file = join(run, 'nodes', node, 'node.log');
+    if (run !== '') mkdirSync(join(run, 'nodes', node), { recursive: true });
+    this.#file = run && join(run, 'nodes', node, 'node.log');
   }
 
   /** Records an event that the harness saw, such as a bad message. The level `error` fails the run. */
@@ -146,7 +148,8 @@ export class OutputLog {
   }
 
   #append(entries: readonly LogEntry[]): void {
-    if (entries.length === 0) return;
+    if (this.#file === '') for (const entry of entries) this.entries.push(entry);
+    if (this.#file === '' || entries.length === 0) return;
     try {
       appendFileSync(this.#file, entries.map((entry) => `${JSON.stringify(entry)}\n`).join(''));
     } catch (error) {

@@ -6,6 +6,7 @@ import { dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Runtime } from '../cluster/cluster.ts';
 import { UsageError } from '../base/errors.ts';
+import { isInstanceRole } from './app/app.ts';
 import { withInstancePrograms } from './app/instance-program.ts';
 import { withClientProxies } from './client-proxies.ts';
 import { withOperator } from './operator.ts';
@@ -31,9 +32,13 @@ function listServiceMakers(system: Service | Roles): Partial<Record<string, Make
   const process = roles.every(({ command, start }) => (command ?? start) !== undefined) && {
     process: asProcesses,
   };
+  const simulated: Maker = async (_base, target) =>
+    (await import('./simulated/runtime.ts')).simulateApplication(system, target);
+  const instances = 'roles' in system ? Object.values(system.roles).find(isInstanceRole) : undefined;
+  const sim = (instances?.command ?? instances?.start) !== undefined && { sim: simulated };
   // Processes start faster, and are the default wherever splitbrain itself finds the programs.
   const prefersProcesses = roles.some(({ locate, start }) => (locate ?? start) !== undefined);
-  return prefersProcesses ? { ...process, ...docker } : { ...docker, ...process };
+  return prefersProcesses ? { ...process, ...docker, ...sim } : { ...docker, ...process, ...sim };
 }
 
 /** By name, the default first. Each is imported only when it is used. */
@@ -101,7 +106,7 @@ export function runtimeOfSystem(
   const what = system.kind === 'roles' ? 'a role of this system' : `this ${system.kind}(…)`;
   const why =
     chosen === 'sim'
-      ? 'only programs that are written for splitbrain (`nodeModule`) can be simulated'
+      ? 'only node programs (`nodeModule`) and an app(…) that runs on Node can be simulated'
       : `${what} cannot run on that runtime${need === undefined ? '' : ` without ${need}`}`;
   throw new UsageError(`--runtime ${chosen}: ${why}; use --runtime ${names.join(' or ')}`);
 }

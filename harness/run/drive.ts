@@ -5,6 +5,7 @@
  * found on the way ends the clients' work, and only healing follows. Failures of the harness itself become problems of
  * the run, and the history is kept in any case.
  */
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { plainClient } from '../client/client.ts';
 import { Impatience } from '../client/impatience.ts';
 import { type TargetBugWatch, TargetBugDetector } from '../client/mistakes.ts';
@@ -121,7 +122,12 @@ export async function drive(
   cluster: Cluster,
   recorder: Recorder,
 ): Promise<DriveOutcome> {
-  return new Drive(request, cluster, recorder).run();
+  if (cluster.enter === undefined) return new Drive(request, cluster, recorder).run();
+  // Progress lines need real timers.
+  const { observer } = request;
+  const phase = AsyncLocalStorage.bind(observer.phase.bind(observer));
+  const live = AsyncLocalStorage.bind(observer.live.bind(observer));
+  return cluster.enter(() => new Drive({ ...request, observer: { phase, live } }, cluster, recorder).run());
 }
 
 class Drive {

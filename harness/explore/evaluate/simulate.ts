@@ -2,9 +2,8 @@
  * Runs one scenario in memory: cluster, clients, nemesis and history as in any test, without a run directory. `judge`
  * then checks the run in this thread.
  */
-import { SimCluster } from '../../runtimes/sim/cluster.ts';
+import type { SimulatedCluster } from '../../runtimes/sim/cluster.ts';
 import type { SimObserver } from '../../runtimes/sim/observer.ts';
-import { simRuntime } from '../../runtimes/sim/runtime.ts';
 import type { SimFuture, SimJournal } from '../../runtimes/sim/world.ts';
 import type { LogEntry, Problem, Validity } from '../../history/checker.ts';
 import type { History } from '../../history/operation.ts';
@@ -27,7 +26,7 @@ import type {
 } from '../../store/results.ts';
 import { listScheduledFamilies } from '../../run/faults/schedule.ts';
 import { judgeRun } from '../../run/checks/verdicts.ts';
-import { listCheckers, type Testbed } from '../testbed.ts';
+import { findSimRuntime, listCheckers, type Testbed } from '../testbed.ts';
 import { toTestPlan, type Scenario } from '../../run/repro/scenario.ts';
 import { checkPastKnown } from '../../run/checks/known-failures.ts';
 
@@ -79,17 +78,17 @@ export async function simulate(
     versions: { splitbrain: '', node: process.versions.node },
   });
   const parts = listScheduledFamilies(scenario.faults, testbed.families);
-  const cluster = new SimCluster({
+  const runtime = await findSimRuntime(testbed, scenario.variant);
+  const cluster = runtime.create({
     runId: plan.runId,
     ...clusterNodes(plan, target, collectAbilities(parts)),
     seed: scenario.seed,
     settings: scenario.settings,
     directory: '',
     progress: () => undefined,
-  });
-  if (options.observer !== undefined) cluster.observe(options.observer);
-  if (options.journal !== undefined) cluster.keepJournal(options.journal);
-  if (options.future !== undefined) cluster.fork(options.future);
+  }) as SimulatedCluster;
+  const { observer, journal, future } = options;
+  Object.assign(cluster.world, { observer, journal, future });
   const recorder = memoryRecorder();
   const workload = findWorkload(testbed.target, scenario.workload);
   const checkers =
@@ -113,7 +112,7 @@ export async function simulate(
         nemesis: parts,
         schedule: scenario.faults,
         families: testbed.families,
-        abilities: simRuntime.abilities,
+        abilities: runtime.abilities,
         simulated: true,
         ...(scenario.operations === undefined ? {} : { operations: scenario.operations }),
         final: scenario.final,
@@ -125,7 +124,7 @@ export async function simulate(
       cluster,
       recorder,
     );
-    checksum = cluster.checksum;
+    checksum = cluster.world.checksum;
   } finally {
     // `stop` rejects if the program is not deterministic. That error replaces any other, because it explains them.
     await cluster.stop();

@@ -4,7 +4,7 @@
  */
 import { join } from 'node:path';
 import type { Runtime } from '../../cluster/cluster.ts';
-import { SimCluster } from '../../runtimes/sim/cluster.ts';
+import type { SimulatedCluster } from '../../runtimes/sim/cluster.ts';
 import { simRuntime } from '../../runtimes/sim/runtime.ts';
 import { readOrigin } from '../../run/checkout.ts';
 import type { RunObserver } from '../../run/drive.ts';
@@ -16,7 +16,7 @@ import { createRun, runTest, type NewRun } from '../../run/run.ts';
 import { listScheduledFamilies } from '../../run/faults/schedule.ts';
 import { fromHere, quoted } from '../../base/shell.ts';
 import { RUN_FILES } from '../../store/directory.ts';
-import type { Testbed } from '../testbed.ts';
+import { type Testbed, findSimRuntime } from '../testbed.ts';
 import { toTestPlan, type RequestedFaults, type Scenario } from '../../run/repro/scenario.ts';
 import { TraceWriter } from './trace-writer.ts';
 import { defined } from '../../base/json.ts';
@@ -53,7 +53,8 @@ export async function writeRun(
   testbed: Testbed,
   options: WriteRunOptions,
 ): Promise<WrittenRun> {
-  const { runtime = simRuntime, observer = SILENT, signal = new AbortController().signal } = options;
+  const runtime = options.runtime ?? (await findSimRuntime(testbed, scenario.variant));
+  const { observer = SILENT, signal = new AbortController().signal } = options;
   const run = options.run ?? createRun(options.store, testbed.target.name, scenario.seed);
   const { directory } = run;
   const trace = options.trace === true ? new TraceWriter(join(directory, RUN_FILES.trace)) : undefined;
@@ -65,7 +66,7 @@ export async function writeRun(
     target: testbed.target,
     targetModule: testbed.modules.targetModule,
     workload: findWorkload(testbed.target, scenario.workload),
-    runtime: trace === undefined ? runtime : withTracing(trace),
+    runtime: trace === undefined ? runtime : withTracing(runtime, trace),
     // Includes requested families that have no fault in the schedule, because they decide which claims are made.
     nemesis: listScheduledFamilies(schedule, testbed.families, familiesIn(plan.nemesis)),
     families: ableFamilies(testbed.families, runtime, testbed.target),
@@ -104,12 +105,12 @@ function buildStoredPlan(
 }
 
 /** The simulator, with this observer in each of its clusters. */
-function withTracing(trace: TraceWriter): Runtime {
+function withTracing(simulator: Runtime, trace: TraceWriter): Runtime {
   return {
-    ...simRuntime,
+    ...simulator,
     create(plan) {
-      const cluster = new SimCluster(plan);
-      cluster.observe(trace);
+      const cluster = simulator.create(plan) as SimulatedCluster;
+      cluster.world.observer = trace;
       return cluster;
     },
   };

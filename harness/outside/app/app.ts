@@ -19,6 +19,8 @@ const OPTIONS: readonly (keyof App)[] = [
   'http', 'volumes', 'user', 'memoryMiB', 'stopSignal',
 ];
 
+const instanceRoles = new WeakSet<Role>();
+
 /** Where an instance reaches a service that it uses. */
 export interface UsedService {
   /** Such as `postgres://postgres@127.0.0.1:5432/postgres` or `redis://…`. For any other service, `http://…`. */
@@ -97,8 +99,8 @@ export interface App<Names extends string = string> extends Pick<
 }
 
 /**
- * Defines a system that consists of an application and its databases. Each instance is a real process that keeps its
- * drivers, and faults affect its connections to the databases.
+ * Defines a system that consists of an application and its databases. Each instance keeps its drivers, and faults
+ * affect its connections to the databases. It runs as a process, in a container, or in the simulator.
  */
 export function app<Names extends string>(options: App<Names>): System<typeof INSTANCE_PORT> {
   assertOptions(options);
@@ -119,7 +121,13 @@ export function app<Names extends string>(options: App<Names>): System<typeof IN
     after: Object.keys(uses),
     clients: true,
   };
+  instanceRoles.add(own);
   return { kind: 'roles', roles: { ...Object.fromEntries(used), [ROLE]: own } };
+}
+
+/** Whether `app` has made this role for its instances. */
+export function isInstanceRole(role: Role): boolean {
+  return instanceRoles.has(role);
 }
 
 /** The data of an `InstancePlace`, with a list of addresses in place of each service. */

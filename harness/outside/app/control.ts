@@ -26,7 +26,7 @@ export interface ControlOptions extends Pick<Application, 'instances' | 'databas
   readonly access: (node: NodeId, timeoutMs: number) => Access;
   /** The instances that splitbrain runs from a `start` function. */
   readonly stepping: readonly NodeId[];
-  /** The run's directory. */
+  /** The run's directory; empty for a simulation in memory. */
   readonly directory: string;
 }
 
@@ -109,17 +109,17 @@ export class ApplicationControl implements Application {
   }
 
   async saveStatements(isLast: boolean): Promise<void> {
-    const statements = await this.#atEachProxy(async (proxy, to) =>
-      (await proxy('takeStatements', isLast)).map((statement) => `${JSON.stringify({ ...statement, to })}\n`),
-    );
-    if (this.#savedBytes > SAVED_BYTES_MAX) return;
-    const text = statements.flat().join('');
+    const taken = await this.#atEachProxy((proxy) => proxy('takeStatements', isLast));
+    if (this.#options.directory === '' || this.#savedBytes > SAVED_BYTES_MAX) return;
+    const text = this.databases
+      .flatMap((to, at) => taken[at].map((statement) => `${JSON.stringify({ ...statement, to })}\n`))
+      .join('');
     this.#savedBytes += text.length;
     appendFileSync(join(this.#options.directory, STATEMENTS_FILE), text);
   }
 
-  #atEachProxy<T>(work: (proxy: Remote<StatementProxy>, database: NodeId) => Promise<T>): Promise<T[]> {
-    return Promise.all(this.databases.map((database) => work(this.#options.proxy(database), database)));
+  #atEachProxy<T>(work: (proxy: Remote<StatementProxy>) => Promise<T>): Promise<T[]> {
+    return Promise.all(this.databases.map((database) => work(this.#options.proxy(database))));
   }
 }
 

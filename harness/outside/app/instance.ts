@@ -46,13 +46,18 @@ interface LoadedTarget {
   }[];
 }
 
-/** Standard output is synchronous for pipes, so an event that was reported survives a kill. */
-function report(event: string, value: Json | undefined): void {
-  process.stdout.write(`@splitbrain ${event} ${JSON.stringify(value ?? null)}\n`);
-}
+type Report = (event: string, value: Json | undefined) => void;
 
-export async function runInstance({ targetModule, variant, place }: InstanceConfig): Promise<void> {
-  const instance = new Instance();
+/** The simulator passes the instance's own `process`, and loads the target into the instance's own modules. */
+export async function runInstance(
+  { targetModule, variant, place }: InstanceConfig,
+  process = globalThis.process,
+  load = (url: string) => loadWithParameters(url, () => importUserModule(url)),
+): Promise<void> {
+  // Standard output is synchronous for pipes, so an event that was reported survives a kill.
+  const report: Report = (event, value) =>
+    process.stdout.write(`@splitbrain ${event} ${JSON.stringify(value ?? null)}\n`);
+  const instance = new Instance(report, process.stderr);
   const server = createServer((request, response) => {
     const body = request.method === 'GET' ? Promise.resolve(undefined) : json(request);
     body.then(
@@ -63,8 +68,8 @@ export async function runInstance({ targetModule, variant, place }: InstanceConf
   // A socket that the server closes could meet a request on its way, whose outcome would then be unknown.
   server.keepAliveTimeout = 0;
   process.chdir(dirname(fileURLToPath(targetModule)));
-  handleEnd(server);
-  const module = await loadWithParameters(targetModule, () => importUserModule(targetModule));
+  handleEnd(server, process, report);
+  const module = await load(targetModule);
   const target = module['default'] as LoadedTarget;
   const system = target.variants?.[variant]?.system ?? target.system;
   const start = Object.values(system?.kind === 'roles' ? system.roles : {}).find((role) => role.start)?.start;
@@ -93,7 +98,7 @@ function assertOperations(
 }
 
 /** The application's own listeners take precedence, as they would without splitbrain. */
-function handleEnd(server: Server): void {
+function handleEnd(server: Server, process: NodeJS.Process, report: Report): void {
   process.on('uncaughtException', (error: unknown) => {
     if (process.listenerCount('uncaughtException') > 1) return;
     const uncaught = describeUncaught(error);
@@ -113,6 +118,8 @@ function handleEnd(server: Server): void {
 
 class Instance {
   operations: InstanceOperations = {};
+  readonly #report: Report;
+  readonly #stderr: NodeJS.WritableStream;
   /** The detached calls that are running, by function and key. */
   readonly #detached = new Set<string>();
   /** The harness's requests to hold a step. Each returns when its step may go on. */
@@ -123,7 +130,9 @@ class Instance {
   #awakeMs = Date.now();
   #resumedMs = 0;
 
-  constructor() {
+  constructor(report: Report, stderr: NodeJS.WritableStream) {
+    this.#report = report;
+    this.#stderr = stderr;
     // A pause matters before a hold too: the grant of a lock may have waited in a socket until its lease was over.
     setInterval(() => this.#noticePause(), HOLDING_MS).unref();
   }
@@ -167,7 +176,7 @@ class Instance {
     this.#detached.add(name);
     const ended = call().then((outcome) => {
       this.#detached.delete(name);
-      if (outcome.type !== 'ok') process.stderr.write(`${name} failed: ${outcome.message}\n`);
+      if (outcome.type !== 'ok') this.#stderr.write(`${name} failed: ${outcome.message}\n`);
       return outcome;
     });
     return Promise.race([ended, sleep(0).then((): Outcome => ({ type: 'ok' }))]);
@@ -181,7 +190,7 @@ class Instance {
       const tell = (): void => {
         this.#noticePause();
         const holding: Holding = { key, hold, atMs: this.#awakeMs, resumedMs: this.#resumedMs };
-        if (lost?.aborted !== true) report(HOLDING, holding);
+        if (lost?.aborted !== true) this.#report(HOLDING, holding);
       };
       const timer = setInterval(tell, HOLDING_MS);
       tell();

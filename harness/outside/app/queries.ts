@@ -6,6 +6,19 @@ import type { Redis } from 'ioredis';
 import type pg from 'pg';
 import { within } from '../../base/settle.ts';
 import { hostAndPort } from '../../cluster/access.ts';
+import type { Wire } from '../../cluster/application.ts';
+
+let postgres: Promise<typeof pg> | undefined;
+let redis: Promise<typeof Redis> | undefined;
+
+const loadPostgres = (): Promise<typeof pg> => (postgres ??= import('pg').then((module) => module.default));
+const loadRedis = (): Promise<typeof Redis> => (redis ??= import('ioredis').then((module) => module.Redis));
+
+/** A simulation loads the driver before it begins, because its time would pass during an import. */
+export async function loadDriver(wire: Wire | undefined): Promise<void> {
+  if (wire === 'postgres') await loadPostgres();
+  if (wire === 'redis') await loadRedis();
+}
 
 /** Runs the work on a new connection, and closes that whatever happens. */
 export function withPostgres<T>(
@@ -47,7 +60,7 @@ export class PostgresSessions {
 }
 
 async function createClient(address: string): Promise<pg.Client> {
-  const { Client } = (await import('pg')).default;
+  const { Client } = await loadPostgres();
   // Without these, the driver would take them from PGUSER and similar variables, which are meant for other servers.
   const login = {
     user: 'postgres',
@@ -70,9 +83,9 @@ export async function withRedis<T>(
   timeoutMs: number,
   work: (client: Redis) => Promise<T>,
 ): Promise<T> {
-  const driver = await import('ioredis');
+  const Client = await loadRedis();
   const settings = { lazyConnect: true, retryStrategy: null, enableReadyCheck: false, disconnectTimeout: 0 };
-  const client = new driver.Redis({ ...hostAndPort(address), ...settings }).on('error', () => undefined);
+  const client = new Client({ ...hostAndPort(address), ...settings }).on('error', () => undefined);
   try {
     return await within(
       timeoutMs,

@@ -15,11 +15,9 @@ import { HarnessError, UsageError } from '../../base/errors.ts';
 import { eventually } from '../../base/polling.ts';
 import type { NodeId } from '../../node/program.ts';
 import type { Site } from '../deployment.ts';
-import type { Launch } from '../launch.ts';
+import { type Launch, inheritVariables } from '../launch.ts';
 import { socketsOf } from './socket-table.ts';
 
-/** The variables that a node inherits. Others, such as ETCD_NAME, would silently configure the system. */
-const INHERITED = ['PATH', 'HOME', 'USER', 'LANG', 'TMPDIR', 'JAVA_HOME'];
 /** Time that a node waits for a port that another program holds. */
 const PORT_MS_MAX = 5000;
 const POLL_MS = 20;
@@ -93,7 +91,7 @@ export class ServiceNode extends LocalNode {
       node: this.id,
       args: this.#launch?.args ?? [],
       env: {
-        ...Object.fromEntries(INHERITED.map((name) => [name, process.env[name]])),
+        ...inheritVariables(),
         ...(user !== undefined && { HOME: this.config, USER: undefined }),
         ...this.#launch?.env,
       },

@@ -9,6 +9,7 @@
  * their own, because clients must not wait for a slow check. The thread gets the next batch of entries when it has
  * taken the last one, so that a slow thread does not pile up copies of the history.
  */
+import { runOnHost } from '../../runtimes/sim/guard/host.ts';
 import { standStill } from '../../runtimes/sim/world.ts';
 import type { Checker } from '../../history/checker.ts';
 import type { Operation } from '../../history/operation.ts';
@@ -80,8 +81,10 @@ export async function followHere(
     },
     add(entry) {
       if (found !== undefined) return;
-      take(checks.add(entry));
-      if (!violated.signal.aborted && prefixes.add(entry)) void standStill(prefixes.check()).then(take);
+      take(runOnHost(undefined, () => checks.add(entry)));
+      if (violated.signal.aborted || !prefixes.add(entry)) return;
+      // A checker needs real time, also while the harness drives a simulated application.
+      void runOnHost(undefined, () => standStill(prefixes.check())).then(take);
     },
     close: () => Promise.resolve(),
   };

@@ -30,7 +30,7 @@ import { SimNode } from './node.ts';
 import { drawMs, parseSettings, type SimSettings } from './options.ts';
 import type { MomentRandom } from './moment-random.ts';
 import type { SimObserver } from './observer.ts';
-import { EVENT, World, type SimFuture, type SimJournal } from './world.ts';
+import { EVENT, World } from './world.ts';
 
 const BY_ITSELF = native('the simulator itself');
 
@@ -74,7 +74,14 @@ export const SIM_ABILITIES: Abilities = new Map([
   ['cpu', emulated('each event takes extra simulated time, as on a slow CPU')],
 ]);
 
-export class SimCluster implements Cluster {
+/** A cluster of node programs or an application, in the simulator. */
+export interface SimulatedCluster extends Cluster {
+  readonly world: World;
+  /** The entries of the node's log so far. */
+  entries(node: NodeId): LogEntry[];
+}
+
+export class SimCluster implements SimulatedCluster {
   readonly runtime = 'sim';
   readonly nodes: readonly NodeId[];
   readonly spares: readonly NodeId[];
@@ -82,7 +89,7 @@ export class SimCluster implements Cluster {
   readonly time: ClusterTime;
   readonly #plan: ClusterPlan;
   readonly #settings: SimSettings;
-  readonly #world: World;
+  readonly world: World;
   readonly #network: SimNetwork;
   /** Draws how long requests of clients travel. */
   readonly #random: MomentRandom;
@@ -147,7 +154,7 @@ export class SimCluster implements Cluster {
     const settings = parseSettings(plan.settings);
     this.#settings = settings;
     const world = new World(plan.seed);
-    this.#world = world;
+    this.world = world;
     this.time = world.time;
     this.#random = world.place('clients');
     const all = [...plan.nodes, ...this.spares];
@@ -174,7 +181,7 @@ export class SimCluster implements Cluster {
 
   /** Checksum of all draws and events so far. Equal runs have equal checksums. */
   get checksum(): string {
-    return this.#world.checksum;
+    return this.world.checksum;
   }
 
   get hasBadNetwork(): boolean {
@@ -183,7 +190,7 @@ export class SimCluster implements Cluster {
   }
 
   observe(observer: SimObserver): void {
-    this.#world.observer = observer;
+    this.world.observer = observer;
   }
 
   inspect(look: (seen: Inspection) => void, everyMs?: number): void {
@@ -197,15 +204,7 @@ export class SimCluster implements Cluster {
       }
       look({ statuses, failures });
     };
-    this.#world.glance(glance, everyMs ?? Infinity);
-  }
-
-  keepJournal(journal: SimJournal): void {
-    this.#world.journal = journal;
-  }
-
-  fork(future: SimFuture): void {
-    this.#world.future = future;
+    this.world.glance(glance, everyMs ?? Infinity);
   }
 
   async start(): Promise<void> {
@@ -233,18 +232,18 @@ export class SimCluster implements Cluster {
       return Promise.resolve(unreachable(`there is no node ${node}`));
     }
     const sent = received(body) as JsonObject;
-    return this.#world.wait(({ resolve }) => {
-      const late = this.#world.after(timeoutMs, EVENT.reply, () => {
+    return this.world.wait(({ resolve }) => {
+      const late = this.world.after(timeoutMs, EVENT.reply, () => {
         resolve({ kind: 'lost', error: `no answer within ${timeoutMs} ms` });
       });
       const arrive = (): void => {
         member.visit(path, sent, (reply) => {
-          this.#world.cancel(late);
+          this.world.cancel(late);
           resolve(reply);
         });
       };
       const travelMs = drawMs(this.#settings.latencyMs, this.#random.here());
-      this.#world.after(travelMs, EVENT.request, arrive, member.subject, { path, body: sent });
+      this.world.after(travelMs, EVENT.request, arrive, member.subject, { path, body: sent });
     });
   }
 
@@ -277,7 +276,6 @@ export class SimCluster implements Cluster {
     return this.#member(node).log;
   }
 
-  /** The entries of the node's log so far. */
   entries(node: NodeId): LogEntry[] {
     return [...this.#member(node).entries] as LogEntry[];
   }
@@ -289,7 +287,7 @@ export class SimCluster implements Cluster {
 
   collect({ disks }: { readonly disks: boolean }): Promise<void> {
     return this.#act(() => {
-      const { now, events, checksum } = this.#world;
+      const { now, events, checksum } = this.world;
       this.#plan.progress(
         `simulated ${formatDuration(now / NANOS_PER_MS)} in ${events} events, checksum ${checksum}`,
       );
@@ -309,7 +307,7 @@ export class SimCluster implements Cluster {
     return this.#act(() => {
       this.#stopped = true;
       // Detached first, so that the trace does not show messages in transit at the end as lost.
-      this.#world.observer = undefined;
+      this.world.observer = undefined;
       for (const member of this.#members.values()) member.kill('its cluster was stopped');
       this.#requireRepeatable();
     });
@@ -339,7 +337,7 @@ export class SimCluster implements Cluster {
 
   /** Throws a UsageError if the program did something that makes runs unrepeatable (guard.ts). */
   #requireRepeatable(): void {
-    const { refusal } = this.#world;
+    const { refusal } = this.world;
     if (refusal !== undefined) throw refusal;
   }
 

@@ -30,6 +30,14 @@ export interface Receiver {
   deliver(from: NodeId, parcel: Parcel): void;
 }
 
+/** A link as TCP sees it (application/tcp.ts). */
+export interface StreamRoute {
+  readonly subject: Subject;
+  isCut(): boolean;
+  /** The time that the next segment takes. */
+  travelMs(bytes: number): number;
+}
+
 interface Transit {
   readonly id: number;
   readonly parcel: Parcel;
@@ -166,6 +174,13 @@ export class SimNetwork {
     if (obstacle !== undefined) this.#drop(link, transit, obstacle);
     else if (late?.isCopy !== false) this.#dispatch(link, transit, delayMs);
     if (twice && obstacle === undefined) this.#dispatch(link, this.#depart(link, parcel, damaged), 0);
+  }
+
+  route(named: Link): StreamRoute {
+    const link = this.#find(named);
+    const travelMs = (bytes: number): number =>
+      this.#travelMs(link, bytes) + (link.delays.get(link.sent++) ?? 0);
+    return { subject: link.subject, isCut: () => link.cut, travelMs };
   }
 
   /** Cut links drop everything, including parcels on their way. */
@@ -360,7 +375,7 @@ export class SimNetwork {
     link.connection.break(this.#nowMs, true);
   }
 
-  #travelMs(link: SimLink, parcel: Parcel): number {
+  #travelMs(link: SimLink, load: Parcel | number): number {
     const { delayMs = 0, jitterMs = 0, rate, reorder } = link.shape;
     const random = link.random.here();
     const latency = drawMs(this.#settings.latencyMs, random);
@@ -370,7 +385,8 @@ export class SimNetwork {
     const travel = latency + delayMs + jitter + heldBack;
     if (rate === undefined) return travel;
     const now = this.#nowMs;
-    link.busyUntil = Math.max(now, link.busyUntil) + (1000 * sizeOf(parcel)) / rate;
+    link.busyUntil =
+      Math.max(now, link.busyUntil) + (1000 * (typeof load === 'number' ? load : sizeOf(load))) / rate;
     return travel + link.busyUntil - now;
   }
 

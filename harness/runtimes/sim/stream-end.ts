@@ -12,3 +12,13 @@ export interface StreamEnd {
   /** Sends FIN unless that was done. Nothing is received any more, and later bytes of the peer get an RST. */
   close(): void;
 }
+
+/** An end with what Node's sockets need besides: addresses and back-pressure. */
+export interface SocketEnd extends StreamEnd {
+  readonly port: number;
+  readonly peer: { readonly port: number };
+  /** Whether the sender should wait until `drained` is called. */
+  readonly isFull: boolean;
+  drained: (() => void) | undefined;
+  setReading(isReading: boolean): void;
+}

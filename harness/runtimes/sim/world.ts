@@ -140,6 +140,10 @@ export class World {
     return this.#events;
   }
 
+  get isRunning(): boolean {
+    return this.#running;
+  }
+
   /** Checksum of all draws and events so far. */
   get checksum(): string {
     return this.#checksum.text;

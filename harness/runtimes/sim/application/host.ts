@@ -6,12 +6,14 @@ import { NANOS_PER_MS } from '../../../base/time.ts';
 import type { Cause } from '../event-loop.ts';
 import { type Subject, subjectOf } from '../event-queue.ts';
 import { runForNobody } from '../guard/blame.ts';
+import type { NetworkHost } from '../builtins/network/handle.ts';
 import { type Host, runOnHost } from '../guard/host.ts';
 import { EVENT, type World, standStill } from '../world.ts';
 
 export interface SimHostOptions {
   readonly id: string;
   readonly world: World;
+  readonly tcp?: NetworkHost['tcp'];
   /** Default: true time. */
   readonly wall?: () => number;
   /** Runs an event on the node's event loop. The harness has none, and is never late. */
@@ -19,6 +21,7 @@ export interface SimHostOptions {
 }
 
 export class SimHost implements Host {
+  readonly tcp: NetworkHost['tcp'] | undefined;
   readonly id: string;
   readonly random: Random;
   readonly handles = new Set<object>();
@@ -33,6 +36,7 @@ export class SimHost implements Host {
   constructor(options: SimHostOptions) {
     const { id, world } = options;
     this.id = id;
+    this.tcp = options.tcp;
     this.#options = options;
     this.#subject = subjectOf(id);
     this.#bornNs = world.now;
@@ -55,10 +59,10 @@ export class SimHost implements Host {
     const context = new AsyncResource('Simulated');
     let isWanted = true;
     const fire = (): void => {
-      if (isWanted) context.runInAsyncScope(runOnHost, undefined, this, run);
+      if (isWanted) run();
     };
     const kind = perform === undefined ? EVENT.wait : cause === 'timer' ? EVENT.timer : EVENT.disk;
-    const due = (): void => this.perform(cause, fire);
+    const due = (): void => this.perform(cause, context, fire);
     const event = world.after((dueNs - world.now) / NANOS_PER_MS, kind, due, this.#subject);
     return () => {
       isWanted = false;
@@ -67,10 +71,12 @@ export class SimHost implements Host {
   }
 
   /** Gives the running event to this host. */
-  perform(cause: Cause, run: () => void): void {
+  perform(cause: Cause, context: AsyncResource, run: () => void): void {
+    const { perform } = this.#options;
+    const enter = (code: () => void): void => context.runInAsyncScope(() => runOnHost(this, code));
     if (this.hasEnded) return;
-    if (this.#options.perform === undefined) run();
-    else this.#options.perform(cause, run);
+    if (perform === undefined) enter(() => throwInContext(run));
+    else perform(cause, () => enter(run));
   }
 
   awaitReal<T>(work: () => Promise<T>): Promise<T> {
@@ -99,5 +105,16 @@ export class SimHost implements Host {
     for (const cleanup of this.cleanups) cleanup();
     this.cleanups.clear();
     this.handles.clear();
+  }
+}
+
+/** The context of an uncaught error tells whether a client's driver threw it, and would be gone outside the event. */
+function throwInContext(run: () => void): void {
+  try {
+    run();
+  } catch (error) {
+    process.nextTick(() => {
+      throw error;
+    });
   }
 }

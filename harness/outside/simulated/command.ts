@@ -1,0 +1,116 @@
+/**
+ * Finds the script behind an application's `command`, since the simulator starts no process for it. It follows `node`
+ * with its flags, `tsx`, an executable script for Node, and a package's script that is one of those.
+ */
+import { existsSync, realpathSync } from 'node:fs';
+import { basename, dirname, join, resolve } from 'node:path';
+import { parseEnv } from 'node:util';
+import { tryParseJson, tryReadFile } from '../../base/attempt.ts';
+import { UsageError } from '../../base/errors.ts';
+import { resolveCommand } from '../../engine/process/command.ts';
+
+export interface NodeCommand {
+  readonly script: string;
+  readonly args: readonly string[];
+  readonly execArgv: readonly string[];
+  /** The modules of `--require` and `--import`. */
+  readonly preloads: readonly string[];
+  readonly env: Readonly<Record<string, string>>;
+  readonly cwd: string;
+}
+
+type Place = Pick<NodeCommand, 'env' | 'cwd'>;
+
+const NODE = /^(?:node|nodejs|tsx|ts-node)$/;
+/** The simulator's own loader compiles TypeScript. */
+const COMPILER = /^(?:tsx|ts-node)(?:\/|$)/;
+const TAKES_VALUE = /^(?:-r|--require|--import|--env-file(?:-if-exists)?|--disable-warning)$/;
+/** These change nothing that a simulated program could notice. */
+const HARMLESS =
+  /^--(?:enable-source-maps|no-(?:warnings|deprecation)|disable-warning|trace-.*|max.\w+.space.size|experimental-\w+-types)$/;
+const SHELL_SYNTAX = /[&|;<>$`"'*\\()]/;
+
+/** Throws a UsageError if the words do not start a script for Node. */
+export function parseNodeCommand([command = '', ...args]: readonly string[], place: Place): NodeCommand {
+  const name = basename(command);
+  if (NODE.test(name)) return parseNodeArguments(args, place);
+  if (name === 'npx')
+    return parseLocalCommand(
+      args.filter((word, at) => at > 0 || !word.startsWith('-')),
+      place,
+    );
+  if (/^(?:npm|pnpm|yarn)$/.test(name)) return parsePackageScript(args, place);
+  const file = resolveCommand(command, place.cwd);
+  if (!/^#!.*\bnode\s*\n/.test(tryReadFile(file)))
+    throw cannotSimulate(`${command} is not a script for Node`);
+  return parseNodeArguments([realpathSync(file), ...args], place);
+}
+
+function parseNodeArguments(given: readonly string[], { env, cwd }: Place): NodeCommand {
+  const { NODE_OPTIONS: options = '' } = env as Partial<typeof env>;
+  const words = [...splitWords(options), ...given];
+  const preloads: string[] = [];
+  const fromFiles = {};
+  while (words.at(0)?.startsWith('-') === true) {
+    const [flag, ...rest] = words.splice(0, 1)[0].split('=');
+    if (HARMLESS.test(flag) && (rest.length > 0 || !TAKES_VALUE.test(flag))) continue;
+    if (!TAKES_VALUE.test(flag)) throw cannotSimulate(`Node's flag ${flag} is not simulated`);
+    const value = rest.length > 0 ? rest.join('=') : (words.shift() ?? '');
+    if (flag === '--env-file' && !existsSync(resolve(cwd, value)))
+      throw new UsageError(`system.args: --env-file: there is no file ${resolve(cwd, value)}`);
+    if (flag.startsWith('--env-file')) Object.assign(fromFiles, parseEnv(tryReadFile(resolve(cwd, value))));
+    else if (!HARMLESS.test(flag) && !COMPILER.test(value)) preloads.push(value);
+  }
+  if (words.length === 0) throw cannotSimulate('the command names no script');
+  const execArgv = given.slice(0, -words.length);
+  return {
+    script: resolve(cwd, words[0]),
+    args: words.slice(1),
+    execArgv,
+    preloads,
+    env: { ...fromFiles, ...env },
+    cwd,
+  };
+}
+
+function parsePackageScript(given: readonly string[], place: Place): NodeCommand {
+  const words = given.filter((word) => !/^(?:--|-s|--silent)$/.test(word));
+  const [name = '', ...args] = words[0] === 'run' ? words.slice(1) : words;
+  const file = findAbove(place.cwd, 'package.json') ?? join(place.cwd, 'package.json');
+  const json = tryParseJson(tryReadFile(file).trim()) ?? {};
+  const { scripts = {} } = json as { scripts?: Partial<Record<string, string>> };
+  const script = scripts[name];
+  if (typeof script !== 'string') throw cannotSimulate(`${file} has no script "${name}"`);
+  if (SHELL_SYNTAX.test(script) || /\b(?:npm|pnpm|yarn) /.test(script) || `pre${name}` in scripts)
+    throw cannotSimulate(`the script "${name}" of ${file} needs a shell or other scripts`);
+  const all = splitWords(script);
+  const variables = all.splice(
+    0,
+    all.findIndex((word) => !/^\w+=/.test(word)),
+  );
+  const env = { ...place.env, ...parseEnv(variables.join('\n')) } as Place['env'];
+  return parseLocalCommand([...all, ...args], { env, cwd: dirname(file) });
+}
+
+/** Package managers look in node_modules first. */
+function parseLocalCommand([command = '', ...args]: readonly string[], place: Place): NodeCommand {
+  return parseNodeCommand(
+    [findAbove(place.cwd, join('node_modules/.bin', command)) ?? command, ...args],
+    place,
+  );
+}
+
+function findAbove(directory: string, path: string): string | undefined {
+  if (existsSync(join(directory, path))) return join(directory, path);
+  return directory === dirname(directory) ? undefined : findAbove(dirname(directory), path);
+}
+
+function splitWords(text: string): string[] {
+  return text.split(/\s+/).filter(Boolean);
+}
+
+function cannotSimulate(why: string): UsageError {
+  return new UsageError(
+    `--runtime sim: ${why}; write command: 'node' with the script in args, or use --runtime process`,
+  );
+}

@@ -1,0 +1,40 @@
+/** Puts Node's network on the simulator, and refuses the parts of it that would need a real socket. */
+import dgram from 'node:dgram';
+import http2 from 'node:http2';
+import inspector from 'node:inspector';
+import { syncBuiltinESMExports } from 'node:module';
+import net from 'node:net';
+import tls from 'node:tls';
+import { refuse, replace } from '../replace.ts';
+import { replaceDns } from './dns.ts';
+import { replaceHttp } from './http.ts';
+import { NO_TLS, replaceNet } from './net.ts';
+
+const REFUSED: readonly (readonly [holder: object, prefix: string, names: string[], why: string])[] = [
+  [tls, 'tls.', ['connect'], NO_TLS],
+  [tls.TLSSocket.prototype, 'TLSSocket.', ['_wrapHandle'], NO_TLS],
+  [http2, 'http2.', ['connect', 'createServer', 'createSecureServer'], 'HTTP/2 is not simulated'],
+  [dgram, 'dgram.', ['createSocket'], 'UDP is not simulated'],
+  [
+    dgram.Socket.prototype,
+    'dgram.Socket.',
+    ['bind', 'bindSync', 'connect', 'connectSync', 'send'],
+    'UDP is not simulated',
+  ],
+  [net, 'net.', ['BoundSocket', '_createServerHandle'], 'that is a real socket'],
+  [inspector, 'inspector.', ['open'], 'that is a real socket'],
+];
+
+let isInstalled = false;
+
+export function installNetwork(): void {
+  if (isInstalled) return;
+  isInstalled = true;
+  replaceNet();
+  replaceDns();
+  replaceHttp();
+  for (const [holder, prefix, names, why] of REFUSED)
+    for (const name of names)
+      if (name in holder) replace(holder, name, (host) => refuse(host, `${prefix}${name}()`, why));
+  syncBuiltinESMExports();
+}
