@@ -2,6 +2,7 @@
  * Runs one scenario in memory: cluster, clients, nemesis and history as in any test, without a run directory. `judge`
  * then checks the run in this thread.
  */
+import type { Time } from '../../base/time.ts';
 import type { SimulatedCluster } from '../../runtimes/sim/cluster.ts';
 import type { SimObserver } from '../../runtimes/sim/observer.ts';
 import type { SimFuture, SimJournal } from '../../runtimes/sim/world.ts';
@@ -58,6 +59,8 @@ export interface SimulateOptions {
   readonly observer?: SimObserver;
   readonly journal?: SimJournal;
   readonly signal?: AbortSignal;
+  /** Gets the run's clock before the cluster starts. */
+  readonly started?: (time: Time) => void;
 }
 
 /**
@@ -89,6 +92,7 @@ export async function simulate(
   }) as SimulatedCluster;
   const { observer, journal, future } = options;
   Object.assign(cluster.world, { observer, journal, future });
+  options.started?.(cluster.time);
   const recorder = memoryRecorder();
   const workload = findWorkload(testbed.target, scenario.workload);
   const checkers =

@@ -34,7 +34,6 @@ export function installNetwork(): void {
   replaceDns();
   replaceHttp();
   for (const [holder, prefix, names, why] of REFUSED)
-    for (const name of names)
-      if (name in holder) replace(holder, name, (host) => refuse(host, `${prefix}${name}()`, why));
+    for (const name of names) replace(holder, name, (host) => refuse(host, `${prefix}${name}()`, why));
   syncBuiltinESMExports();
 }

@@ -1,0 +1,85 @@
+/** Real Node.js is the oracle: each script must print the same in the simulator, and then exit by itself. */
+import assert from 'node:assert/strict';
+import { runForReal, runSimulated } from './scripts.ts';
+
+const SCRIPTS = {
+  'open, half close and count a connection': `
+    const server = net.createServer({ allowHalfOpen: true }, (s) => s.resume().on('end', () => s.end('late')));
+    const port = await listen(server);
+    const socket = net.connect(port, '127.0.0.1').setEncoding('utf8');
+    for (const event of ['connect', 'ready', 'finish', 'data', 'end', 'close'])
+      socket.on(event, (...given) => log(event, given, socket.readyState, socket.pending));
+    socket.on('connect', () => log(socket.remotePort === port, socket.localAddress));
+    await once(socket.end('hello'), 'close');
+    log(socket.bytesRead, socket.bytesWritten);
+    server.close(() => log('closed', server.address()));`,
+  'refuse, reset, and connect a socket again': `
+    const server = net.createServer((s) => s.on('data', () => s.resetAndDestroy()));
+    const port = await listen(server);
+    const socket = new net.Socket().on('error', ({ code, errno, syscall }) => log(code, errno, syscall));
+    const closed = () => new Promise((resolve) => socket.once('close', resolve));
+    socket.connect(port, '127.0.0.1').write('x');
+    log(await closed());
+    await once(server.close(), 'close');
+    socket.connect(port, '127.0.0.1');
+    log(await closed());`,
+  'report a port that is taken': `
+    const port = await listen(net.createServer().unref());
+    net.createServer().listen(port, '127.0.0.1').on('error', ({ code }) => log(code));`,
+  'hold a writer back until its peer reads, and lose no byte': `
+    const server = net.createServer({ pauseOnConnect: true });
+    const socket = net.connect(await listen(server), '127.0.0.1');
+    const [peer] = await once(server, 'connection');
+    const sent = Buffer.alloc(32 << 20, 'abcdefg');
+    socket.end(sent, () => log('written'));
+    await new Promise((resolve) => setTimeout(resolve, 50));
+    log('reading');
+    const chunks = await peer.toArray();
+    log(chunks.length > 1, Buffer.concat(chunks).equals(sent));
+    server.close();`,
+  'time out an idle socket, and close a server only after its connections': `
+    const server = net.createServer(() => {
+      server.close(() => log('server closed'));
+      socket.setTimeout(30, () => (log('timeout', socket.destroyed), socket.destroy()));
+    });
+    const socket = net.connect(await listen(server), '127.0.0.1');`,
+  'keep the asynchronous context of a socket': `
+    const store = new (await import('node:async_hooks')).AsyncLocalStorage();
+    const port = await listen(net.createServer((s) => s.end('x')).unref());
+    store.run('mine', () => net.connect(port, '127.0.0.1').on('data', () => log(store.getStore())));`,
+  'reuse the connections of HTTP, and end idle ones with the server': `
+    const server = http.createServer((request, response) => response.end(request.url));
+    const port = await listen(server);
+    for (const path of ['/a', '/b']) {
+      const request = http.get({ host: '127.0.0.1', port, path });
+      const [response] = await once(request, 'response');
+      log(String(await response.toArray()), request.reusedSocket, Object.keys(response.headers).sort());
+      await new Promise(setImmediate);
+    }
+    server.close(() => log('closed'));`,
+  'fetch, abort and fail as Node.js does': `
+    const server = http.createServer((request, response) => request.method === 'POST' && request.pipe(response));
+    const url = 'http://127.0.0.1:' + await listen(server);
+    const response = await fetch(new Request(url, { method: 'POST', body: '{"a":1}' }));
+    log(response instanceof Response, await response.json());
+    await fetch(url, { signal: AbortSignal.timeout(30) }).catch(({ name }) => log(name));
+    server.close().closeAllConnections();
+    await once(server, 'close');
+    await fetch(url).catch(({ message }) => log(message));`,
+};
+
+describe('simulated sockets', () => {
+  for (const [does, source] of Object.entries(SCRIPTS))
+    it(`should ${does}`, async () => {
+      const output = await runForReal(source);
+      assert.notEqual(output, '');
+      assert.deepEqual(await runSimulated(source), { output, ending: 'exit code 0', refusal: undefined });
+    });
+
+  it('should put simulated time into the header Date', async () => {
+    const { output } = await runSimulated(`
+      const port = await listen(http.createServer((_, response) => setTimeout(() => response.end(), 7000)));
+      log((await fetch('http://localhost:' + port)).headers.get('date'));`);
+    assert.equal(output, 'Thu, 01 Jan 2026 00:00:07 GMT\n');
+  });
+});
