@@ -20,12 +20,10 @@ import type { Deployment, Site } from '../deployment.ts';
 import { portNames } from '../launch.ts';
 import { type PlacedRole, listClientNodes, listPeers } from '../roles.ts';
 import { StatementProxy } from '../statements/proxy.ts';
-import type { Role } from '../system.ts';
+import type { Role, ServerProgram } from '../system.ts';
 import { type ProgramHooks, SimulatedNode } from './node.ts';
 import { type TargetSource, createInstanceProgram } from './program.ts';
 import { SimulatedServer } from './servers/server.ts';
-
-type ServerProgram = ReturnType<NonNullable<Role['findServer']>>;
 
 export interface SimulatedRole extends PlacedRole<Role> {
   /** Present for a database. */
@@ -172,7 +170,7 @@ export class SimulatedDeployment extends NodeGroup<SimulatedNode> implements Dep
   #createServer(hooks: ProgramHooks, program: ServerProgram): SimulatedServer {
     const { world, tcp } = this.simulation;
     const fail = (error: Error): void => void (this.#failure ??= error);
-    const server = new SimulatedServer({ ...hooks, world, program, runId: this.#options.plan.runId, fail });
+    const server = new SimulatedServer({ ...hooks, world, program, fail });
     tcp.listen(HARNESS, requireNode(this.#ports, hooks.id).port, (end) => {
       if (server.isListening) server.accept(end);
       else {

@@ -77,7 +77,7 @@ export class SocketHandle extends Handle {
   bytesRead = 0;
   bytesWritten = 0;
   readonly #end: SocketEnd;
-  readonly #context = new AsyncResource('Simulated');
+  #context = new AsyncResource('Simulated');
   /** What has arrived while the host was paused. */
   readonly #inbox: Segment[] = [];
   #socket: Socket | undefined;
@@ -100,6 +100,19 @@ export class SocketHandle extends Handle {
 
   attach(socket: Socket): void {
     this.#socket = socket;
+  }
+
+  getAsyncId(): number {
+    return this.#context.asyncId();
+  }
+
+  getProviderType(): number {
+    return 0;
+  }
+
+  /** An HTTP agent hands the socket to another request, whose asynchronous context it then has. */
+  asyncReset(): void {
+    this.#context = new AsyncResource('Simulated');
   }
 
   getpeername(into: object): number {

@@ -62,8 +62,8 @@ describe('the simulated network', () => {
   it('should resolve only its own names', async () => {
     const own = await runSimulated("log((await dns.promises.lookup('app')).address)");
     assert.deepEqual([own.output, own.refusal], ['127.0.0.1\n', undefined]);
-    const { refusal } = await runSimulated("dns.lookup('payments.invalid', log)");
-    assert.match(refusal, /dns\.lookup\(payments\.invalid\), but only the instances/);
+    const { refusal } = await runSimulated("dns.lookup('ip6-localhost', log)");
+    assert.match(refusal, /dns\.lookup\(ip6-localhost\), but only the instances/);
   });
 
   it('should bind no real port', async () => {
