@@ -25,7 +25,8 @@ export const GROUPS = {
   integration: {
     jobs: 4,
     spec: [
-      'test/integration/sim/{regressions,other-timing,targets/raft}.test.ts',
+      'test/e2e/project/package.test.ts',
+      'test/integration/sim/{regressions,other-timing,libraries/libraries,targets/raft}.test.ts',
       'test/e2e/!(alone)/**/*.test.ts',
       'test/corpus/**/*.test.ts',
       'test/integration/{explore,history,sim}/**/*.test.ts',
