@@ -48,6 +48,7 @@ import { Recovery } from './phases/recovery.ts';
 import type { EarlyStop, FaultRecord } from '../store/results.ts';
 import { type GivenFault, scheduleGenerator } from './faults/schedule.ts';
 import { type ScheduledOperation, createGenerator, scriptGenerator } from './operations.ts';
+import type { Target } from './target.ts';
 import { Triggers } from './faults/triggers.ts';
 
 /** Time that a change of members gets to finish after all faults are healed. */
@@ -127,7 +128,11 @@ export async function drive(
   const { observer } = request;
   const phase = AsyncLocalStorage.bind(observer.phase.bind(observer));
   const live = AsyncLocalStorage.bind(observer.live.bind(observer));
-  return cluster.enter(() => new Drive({ ...request, observer: { phase, live } }, cluster, recorder).run());
+  return cluster.enter(async () => {
+    const target = ((await cluster.reloadTarget?.()) ?? request.target) as Target;
+    const workload = target.workloads.find(({ name }) => name === request.workload.name) ?? request.workload;
+    return new Drive({ ...request, target, workload, observer: { phase, live } }, cluster, recorder).run();
+  });
 }
 
 class Drive {

@@ -2,8 +2,8 @@
 import { UsageError } from '../../base/errors.ts';
 import { type Ability, type Runtime, native } from '../../cluster/cluster.ts';
 import { processRuntime } from '../../runtimes/process/runtime.ts';
-import { Simulation } from '../../runtimes/sim/application/simulation.ts';
-import { findNodeObstacle } from '../../runtimes/sim/builtins/self-test.ts';
+import { Simulation, testSimulator } from '../../runtimes/sim/application/simulation.ts';
+import { ModuleRegistry } from '../../runtimes/sim/builtins/modules/registry.ts';
 import { SIM_ABILITIES, type SimulatedCluster } from '../../runtimes/sim/cluster.ts';
 import { simRuntime } from '../../runtimes/sim/runtime.ts';
 import { OutsideCluster } from '../cluster.ts';
@@ -27,7 +27,7 @@ const USE_PROCESSES = 'use --runtime process';
 
 /** Rejects with a UsageError if this application, or this machine, does not allow a simulation. */
 export async function simulateApplication(system: Service | Roles, target: TargetSource): Promise<Runtime> {
-  const obstacle = findTurnsObstacle() ?? (await findNodeObstacle());
+  const obstacle = findTurnsObstacle() ?? (await testSimulator());
   if (obstacle !== undefined) throw new UsageError(`--runtime sim: ${obstacle}; or ${USE_PROCESSES}`);
   const roles = placeRoles(system).map((role) => ({ ...role, server: findServer(role) }));
   const runtime: Runtime = {
@@ -47,7 +47,11 @@ export async function simulateApplication(system: Service | Roles, target: Targe
         (site) => new SimulatedDeployment({ simulation, roles, target, plan }, site),
         roles,
       );
-      return Object.assign(cluster, { world: simulation.world });
+      const reloadTarget = async (): Promise<unknown> =>
+        (await new ModuleRegistry(simulation.harness, {}).import(target.targetModule))['default'];
+      // With `start`, the user's operations run in the instances.
+      const hasOwnClient = roles.every(({ spec }) => spec.start === undefined);
+      return Object.assign(cluster, { world: simulation.world }, hasOwnClient && { reloadTarget });
     },
     reap: () => processRuntime.reap(),
   };

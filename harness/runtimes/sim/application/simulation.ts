@@ -7,6 +7,7 @@
 import { setImmediate } from 'node:timers/promises';
 import { HarnessError } from '../../../base/errors.ts';
 import type { JsonObject } from '../../../base/json.ts';
+import { within } from '../../../base/settle.ts';
 import type { ClusterTime } from '../../../base/time.ts';
 import type { ClusterPlan, Parts } from '../../../cluster/cluster.ts';
 import { HeardProbes, numberNonces, tallyProbes } from '../../../node/network/heard-probes.ts';
@@ -14,6 +15,8 @@ import type { NodeId } from '../../../node/program.ts';
 import { installBuiltins } from '../builtins/install.ts';
 import { releaseIdleParsers } from '../builtins/network/http.ts';
 import { installNetwork } from '../builtins/network/install.ts';
+import { checkNetwork } from '../builtins/network/self-test.ts';
+import { describeFailedCheck, findNodeObstacle } from '../builtins/self-test.ts';
 import { runForNobody } from '../guard/blame.ts';
 import { currentHost, runOnHost } from '../guard/host.ts';
 import { SimNetwork } from '../network.ts';
@@ -21,6 +24,8 @@ import { type SimSettings, parseSettings } from '../options.ts';
 import { World } from '../world.ts';
 import { SimHost } from './host.ts';
 import { HARNESS, SimTcp } from './tcp.ts';
+
+const SELF_TEST_MS = 500;
 
 export class Simulation {
   readonly world: World;
@@ -104,5 +109,23 @@ export class Simulation {
     do await setImmediate();
     while (this.world.isRunning);
     releaseIdleParsers();
+  }
+}
+
+let obstacle: Promise<string | undefined> | undefined;
+
+/** Why applications cannot be simulated on this version of Node.js, if so. */
+export function testSimulator(): Promise<string | undefined> {
+  return (obstacle ??= findNodeObstacle().then((found) => found ?? findNetworkObstacle()));
+}
+
+async function findNetworkObstacle(): Promise<string | undefined> {
+  try {
+    const simulation = new Simulation({ seed: 'self-test', nodes: [] });
+    await simulation.enter(() => within(SELF_TEST_MS, checkNetwork())).finally(() => simulation.end());
+    if (simulation.world.refusal !== undefined) throw simulation.world.refusal;
+    return undefined;
+  } catch (error) {
+    return describeFailedCheck('the network', error);
   }
 }

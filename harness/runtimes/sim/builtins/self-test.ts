@@ -119,13 +119,17 @@ export async function findFailingCheck(checks: Readonly<Record<string, Check>>):
       createProcess(host, { ...plan, disk: new NodeFiles() });
       await host.run(check);
     } catch (error) {
-      const why = messageOf(error).replaceAll(/\s+/g, ' ');
-      return `the simulator's self-test of ${name} fails on Node.js ${process.version} (${why}). Use Node.js 22 or 24`;
+      return describeFailedCheck(name, error);
     } finally {
       for (const cleanup of host.cleanups) cleanup();
     }
   }
   return undefined;
+}
+
+export function describeFailedCheck(name: string, error: unknown): string {
+  const why = messageOf(error).replaceAll(/\s+/g, ' ');
+  return `the simulator's self-test of ${name} fails on Node.js ${process.version} (${why}). Use Node.js 22 or 24`;
 }
 
 let obstacle: Promise<string | undefined> | undefined;

@@ -6,7 +6,7 @@ import { AsyncResource } from 'node:async_hooks';
 import type { Socket } from 'node:net';
 import { constants } from 'node:os';
 import { LOOPBACK } from '../../../../cluster/ports.ts';
-import { type Host, runOnHost } from '../../guard/host.ts';
+import type { Host } from '../../guard/host.ts';
 import type { Segment, SocketEnd } from '../../stream-end.ts';
 import { releaseParser } from './http.ts';
 
@@ -89,7 +89,7 @@ export class SocketHandle extends Handle {
       // The kernel resets a connection that is closed with unread bytes.
       if (this.#inbox.some((segment) => typeof segment !== 'string')) end.send('reset');
       end.close();
-      if (host.hasEnded) runOnHost(undefined, () => releaseParser(this.#socket));
+      if (host.hasEnded) releaseParser(this.#socket);
     });
     this.#end = end;
     end.receive = (segment) => {

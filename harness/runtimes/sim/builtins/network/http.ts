@@ -3,10 +3,10 @@
  * them: shared connection pools, clocks in C++, and orders that depend on addresses in memory.
  */
 import type { ServerResponse } from 'node:http';
-import { createRequire } from 'node:module';
 import type { Server, Socket } from 'node:net';
 import { compileFunction } from 'node:vm';
 import { perHost, runOnHost } from '../../guard/host.ts';
+import { loadBuiltin, setRealImmediate, withoutWarnings } from '../internals.ts';
 import { getGlobal } from '../modules/globals.ts';
 import { replace, replaceValue } from '../replace.ts';
 
@@ -25,10 +25,8 @@ const FROM_UNDICI = [
   'Headers', 'Request', 'Response', 'FormData', 'WebSocket', 'EventSource', 'MessageEvent', 'CloseEvent',
 ];
 
-const load = createRequire(import.meta.url);
 const http = process.getBuiltinModule('node:http');
-const { parsers } = load('_http_common') as { parsers: { list: Parser[] } };
-const { setImmediate } = globalThis;
+const { parsers } = loadBuiltin('_http_common') as { parsers: { list: Parser[] } };
 let runUndici: ((...given: unknown[]) => void) | undefined;
 
 /** `fetch` has one pool of connections and one wheel of timers, so each host runs Node's source of it anew. */
@@ -46,7 +44,7 @@ const getAgent = perHost(() => new http.Agent({ keepAlive: true, scheduling: 'li
 
 export function readUndici(): string | undefined {
   const { binding } = process as unknown as { binding?: (name: string) => Record<string, string> };
-  return runOnHost(undefined, () => binding?.('natives')[UNDICI]);
+  return runOnHost(undefined, () => withoutWarnings(() => binding?.('natives')[UNDICI]));
 }
 
 export function replaceHttp(): void {
@@ -55,7 +53,7 @@ export function replaceHttp(): void {
   );
   for (const name of FROM_UNDICI)
     if (name in globalThis) replaceValue(globalThis, name, (host) => getUndici(host)[name]);
-  replaceValue(load('_http_agent') as object, 'globalAgent', getAgent);
+  replaceValue(loadBuiltin('_http_agent'), 'globalAgent', getAgent);
   // Node.js takes the header `Date` from a cache that the real clock fills.
   replace(http.ServerResponse.prototype, '_storeHeader', (host, args, self, real) => {
     const response = self as ServerResponse & { _header: string };
@@ -99,7 +97,7 @@ function sortByPort(listParsers: () => Parser[]): () => Parser[] {
 /** C++ holds a parser until it is closed, and the parser holds its whole run. It may be on the stack right now. */
 export function releaseParser(socket: (Socket & { parser?: Parser | null }) | undefined): void {
   if (!socket?.parser) return;
-  setImmediate(() => {
+  setRealImmediate(() => {
     if (socket.parser?.socket !== socket) return;
     socket.parser.remove();
     socket.parser.close();
