@@ -11,7 +11,7 @@ export default defineTarget({
   name: 'drizzle',
   system: app({
     uses: { db: postgres({ setup: 'CREATE TABLE item (key text PRIMARY KEY, value int)' }) },
-    start({ db }) {
+    start({ db, step }) {
       const sql = drizzle(connect(db.url));
       return {
         read: async ({ key }) => (await sql.select().from(item).where(eq(item.key, key)))[0]?.value ?? null,
@@ -22,6 +22,7 @@ export default defineTarget({
             .onConflictDoUpdate({ target: item.key, set: { value } });
         },
         async cas({ key, value: [expected, value] }) {
+          await step();
           const matches = and(eq(item.key, key), eq(item.value, expected));
           return (await sql.update(item).set({ value }).where(matches).returning()).length === 1;
         },

@@ -26,11 +26,12 @@ class Items {
 }
 
 /** Returns the server's URL. */
-export async function serve(url: string): Promise<string> {
+export async function serve(url: string, step: () => Promise<void>): Promise<string> {
   const useFactory = () => new DataSource({ type: 'postgres', url, entities: [Item] }).initialize();
   @Module({ controllers: [Items], providers: [{ provide: DataSource, useFactory }] })
   class Root {}
   const app = await NestFactory.create(Root);
+  app.use((_request, _response, next) => step().then(next));
   await app.listen(0, '127.0.0.1');
   return app.getUrl();
 }

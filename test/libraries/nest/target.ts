@@ -6,9 +6,9 @@ export default defineTarget({
   name: 'nest',
   system: app({
     uses: { db: postgres({ setup: 'CREATE TABLE item (key text PRIMARY KEY, value int)' }) },
-    async start({ db }) {
+    async start({ db, step }) {
       const { serve } = await import('./server.ts');
-      const base = await serve(db.url);
+      const base = await serve(db.url, step);
       const locate = (key) => `${base}/items/${encodeURIComponent(key)}`;
       return {
         async read({ key }) {

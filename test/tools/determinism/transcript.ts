@@ -40,8 +40,11 @@ export async function transcribe({ target, seed, options }: Job): Promise<Transc
   const { createScenario, testbed } = await planShortTest(target, options);
   const events: string[] = [];
   const journal: SimJournal = {
-    event: ({ time, kind, subject }, checksum) =>
-      void events.push(`${time} ns: ${KINDS.get(kind)} ${subject.name}, checksum ${checksum}`),
+    event({ time, kind, subject, content = '' }, checksum) {
+      events.push(
+        `${time} ns: ${KINDS.get(kind)} ${subject.name} ${JSON.stringify(content)}, checksum ${checksum}`,
+      );
+    },
   };
   const run = await simulate(createScenario(String(seed)), testbed, { journal });
   const { valid, checks, problems, doubts } = await judge(run, testbed, CHECK_MS);

@@ -9,6 +9,7 @@ import { LOOPBACK } from '../../../../cluster/ports.ts';
 import type { Host } from '../../guard/host.ts';
 import type { Segment, SocketEnd } from '../../stream-end.ts';
 import { releaseParser } from './http.ts';
+import { UserBuffer } from './user-buffer.ts';
 
 /** A host of an application. Node programs have no sockets. */
 export interface NetworkHost extends Host {
@@ -81,6 +82,9 @@ export class SocketHandle extends Handle {
   /** What has arrived while the host was paused. */
   readonly #inbox: Segment[] = [];
   #socket: Socket | undefined;
+  #userBuffer: UserBuffer | undefined;
+  /** The number of reads that wait for `readStart`. Unlike a stream, a user's buffer can take nothing meanwhile. */
+  #heldReads = 0;
   /** Ends the write that waits for the peer to read. */
   #written: ((error?: Error) => void) | undefined;
 
@@ -100,6 +104,7 @@ export class SocketHandle extends Handle {
 
   attach(socket: Socket): void {
     this.#socket = socket;
+    this.#userBuffer = UserBuffer.find(socket);
   }
 
   getAsyncId(): number {
@@ -121,6 +126,7 @@ export class SocketHandle extends Handle {
 
   readStart(): number {
     this.#end.setReading(true);
+    for (; this.#heldReads > 0; this.#heldReads--) this.#readSoon();
     return 0;
   }
 
@@ -171,14 +177,27 @@ export class SocketHandle extends Handle {
     written?.(error);
   }
 
+  #readSoon(): void {
+    this.#context.runInAsyncScope(() => this.host.after(0, this.#read, 'io'));
+  }
+
   readonly #read = (): void => {
     const socket = this.#socket;
+    if (this.#userBuffer !== undefined && !this.reading && socket?.connecting === false) {
+      this.#heldReads++;
+      return;
+    }
     const segment = this.#inbox.shift();
     if (socket === undefined || segment === undefined || socket.destroyed) return;
     (socket as unknown as { _unrefTimer(): void })._unrefTimer();
     if (typeof segment !== 'string') {
-      this.bytesRead += segment.length;
-      if (!socket.push(segment)) this.readStop();
+      const bytes = segment.subarray(0, this.#userBuffer?.size);
+      if (bytes.length < segment.length) {
+        this.#inbox.unshift(segment.subarray(bytes.length));
+        this.#readSoon();
+      }
+      this.bytesRead += bytes.length;
+      if (!(this.#userBuffer ?? socket).push(bytes)) this.readStop();
     } else if (segment === 'open') {
       Object.assign(socket, { connecting: false });
       socket.emit('connect');

@@ -17,10 +17,7 @@ import { prepareHttpServer } from './http.ts';
 export const NO_TLS = 'TLS is not simulated';
 const NO_PIPES = 'only TCP ports are simulated';
 
-type ConnectArguments = [
-  { host?: string; port?: unknown; path?: string; onread?: unknown },
-  (() => void) | null,
-];
+type ConnectArguments = [{ host?: string; port?: unknown; path?: string }, (() => void) | null];
 type Chunk = { readonly chunk: string | Uint8Array; readonly encoding: BufferEncoding };
 
 type InnerSocket = Socket & { _handle: unknown; _undestroy(): void; _reset(): void; _onTimeout(): void };
@@ -83,7 +80,6 @@ function connect(host: Host, args: unknown[], socket: InnerSocket): Socket {
   assertNetwork(host, call);
   if (host.hasEnded) return socket;
   if (options.path) refuse(host, call, NO_PIPES);
-  if (options.onread !== undefined) refuse(host, call, 'the option `onread` is not simulated');
   const end = (isLocalName(host, name) && host.tcp.connect(host.id, port)) || refuse(host, call, UNDECLARED);
   clientSockets.publish({ socket });
   if (connected !== null) socket.once('connect', connected);

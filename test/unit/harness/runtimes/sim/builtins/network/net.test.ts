@@ -23,6 +23,17 @@ const SCRIPTS = {
     await once(server.close(), 'close');
     socket.connect(port, '127.0.0.1');
     log(await closed());`,
+  "read into a driver's own buffers, and wait while it pauses": `
+    const port = await listen(net.createServer((s) => s.end('abcdefghij')).unref());
+    let size = 0;
+    function callback(length, buffer) {
+      log(buffer.toString('utf8', 0, length), this.bytesRead);
+      if (length === 4) return;
+      setTimeout(() => (log('resuming'), this.resume()), 5);
+      return false;
+    }
+    for (const buffer of [Buffer.alloc(4), () => Buffer.alloc(++size)])
+      log(await once(net.connect({ port, host: '127.0.0.1', onread: { buffer, callback } }), 'close'));`,
   'report a port that is taken': `
     const port = await listen(net.createServer().unref());
     net.createServer().listen(port, '127.0.0.1').on('error', ({ code }) => log(code));`,
