@@ -31,7 +31,7 @@ import type { ArmedCrash } from '../../node/fault-state.ts';
 import { NANOS_PER_MS } from '../../base/time.ts';
 import type { Random } from '../../base/random.ts';
 import type { Reply } from '../../cluster/cluster.ts';
-import { SimHost } from './application/host.ts';
+import { ProgramHost } from './program-host.ts';
 import type { Instantiate } from './instances.ts';
 import type { DiskAnswer, SimDisk } from './disk.ts';
 import type { Subject } from './event-queue.ts';
@@ -80,7 +80,7 @@ export interface IncarnationPlan extends SimNodePlan {
 
 export class Incarnation {
   readonly log: NodeLog;
-  readonly host: SimHost & { isLoading: boolean };
+  readonly host: ProgramHost;
   readonly #plan: IncarnationPlan;
   readonly #born: number;
   readonly #heard = new HeardProbes();
@@ -202,14 +202,11 @@ export class Incarnation {
     return mistake === undefined ? reply : { ...reply, mistake };
   }
 
-  /** Draws no number and schedules no event unless the program uses Node's own timers or randomness. */
-  #createHost(): Incarnation['host'] {
+  #createHost(): ProgramHost {
     const { id, world, random } = this.#plan;
     const perform = (cause: 'timer' | 'io', run: () => void): void =>
       this.#plan.perform(cause, () => this.#fire(run));
-    const host = new SimHost({ id, world, wall: () => this.#plan.wall(), perform });
-    // These draws do not depend on the time of the start, which shrinking changes.
-    return Object.assign(host, { isNodeProgram: true, isLoading: true, random: random.fork('host') });
+    return new ProgramHost({ id, world, wall: () => this.#plan.wall(), perform }, random.fork('host'));
   }
 
   #context(functions: NodeProgram['functions']): NodeContext {

@@ -51,8 +51,8 @@ describe('splitbrain test --runtime sim', function () {
     ...['--variant', variant, '--workload', workload, '--out', directory.path],
   ];
 
-  it('should exit with 254 for a node that uses real time, with file, line, call and replacement', async () => {
-    const { code, stderr } = await splitbrain(leaky('clock', 'swallow'));
+  it('should exit with 254 for a node that uses a real file, with file, line, call and replacement', async () => {
+    const { code, stderr } = await splitbrain(leaky('file', 'swallow'));
     assert.equal(code, 254);
     const last = stderr.trimEnd().split('\n').at(-1) ?? '';
     assert.match(

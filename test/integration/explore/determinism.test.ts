@@ -79,7 +79,7 @@ describe('verifying determinism', function () {
   });
 
   it('should end a run if its program is refused, even if the program catches the error', async () => {
-    const swallowing = scenario({ variant: 'clock', workload: 'swallow' });
+    const swallowing = scenario({ variant: 'file', workload: 'swallow' });
     for (const attempt of [simulate, verifyDeterminism]) {
       await assert.rejects(attempt(swallowing, testbed), (error) => {
         assert.ok(error instanceof UsageError);

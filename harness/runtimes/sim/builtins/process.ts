@@ -88,7 +88,7 @@ class SimProcess {
   idle(): void {
     this.#run(() => {
       if (this.#isLeaving) return;
-      if (!this.#events.emit('beforeExit', Number(this.process.exitCode ?? 0))) return this.#exit();
+      if (!this.#events.emit('beforeExit', Number(this.process.exitCode ?? 0))) this.#exit();
       this.#isLeaving = true;
       this.#host.after(0, () => {
         this.#isLeaving = false;
@@ -249,6 +249,8 @@ export function replaceProcess(): void {
   // Node.js gives most of its own warnings once in a process, so they would be in the log of only one run.
   redirect(process, 'emitWarning', () => undefined);
   redirect(os, 'tmpdir', ({ env }) => env['TMPDIR'] ?? '/tmp');
+  // Packages ask for a report to tell glibc from musl. It would look up the names of all real sockets.
+  Object.assign(process.report, { excludeNetwork: true });
   // Node.js opens these streams when they are first used, which would count as a host's real work.
   for (const name of ['stdout', 'stderr']) Reflect.get(process, name);
 }

@@ -1,7 +1,7 @@
 /** What is not simulated is refused, with the line that asked for it. */
 import { asyncWrapProviders, createHook } from 'node:async_hooks';
 import { UsageError } from '../../../base/errors.ts';
-import { isOfHarness, isOfNode, isOfPackage, stackHere } from '../../../base/stack.ts';
+import { isOfHarness, isOfNode, stackHere } from '../../../base/stack.ts';
 import { currentHost, type Host, runOnHost } from '../guard/host.ts';
 import { supervisor } from '../guard/supervisor.ts';
 import { loadBuiltin } from './internals.ts';
@@ -51,13 +51,19 @@ const FORBIDDEN_TO_PROGRAMS: readonly { is: string; instead: string; calls: Call
   },
 ];
 
-const READS = /^fs\.(promises\.)?(read(File|dir|link)|l?stat|exists|access|realpath)/;
+/** Modules read their own files while they load, and a target's file may prepare its test. */
+const ALLOWED_WHILE_LOADING = /Sync\(|^fs\.(promises\.)?(read(File|dir|link)|l?stat|exists|access|realpath)/;
 
 /** By the reason. */
 const REFUSED_TO_APPLICATIONS: Readonly<Record<string, Calls>> = {
   'threads are not simulated': THREADS,
   'child processes are not simulated': PROCESSES,
-  'it would use real files and real time': { sqlite: 'DatabaseSync', wasi: 'WASI', v8: 'writeHeapSnapshot' },
+  'it would use real files and real time': {
+    sqlite: 'DatabaseSync',
+    wasi: 'WASI',
+    v8: 'writeHeapSnapshot',
+    report: 'writeReport',
+  },
   'it would act on the process that runs all nodes': {
     process: 'execve _kill _debugProcess setuid seteuid setgid setegid setgroups initgroups',
     inspector: 'open',
@@ -70,7 +76,7 @@ const HARMLESS =
 
 /** `call` is as a program writes it: `fs.readFileSync()`. */
 function listCalls(calls: Calls): { holder: object; name: string; call: string }[] {
-  const globals: Partial<Record<string, object>> = { global: globalThis, Atomics };
+  const globals: Partial<Record<string, object>> = { global: globalThis, Atomics, report: process.report };
   return Object.entries(calls).flatMap(([module, listed]) => {
     const holder = globals[module] ?? loadBuiltin(module);
     const prefix = module === 'global' ? '' : `${module.replace('/', '.')}.`;
@@ -84,19 +90,16 @@ function listCalls(calls: Calls): { holder: object; name: string; call: string }
   });
 }
 
-function isAllowed(host: Host, call: string): boolean {
+function isAllowed(host: Host): boolean {
   if (!isNodeProgram(host) || supervisor?.isInteractive === true) return true;
   const caller = stackHere().find(({ file }) => file !== '' && !file.startsWith(import.meta.dirname));
-  if (caller === undefined) return false;
   // Node.js and the harness use files in a node's event: to write to the console, or to show an assertion.
-  if (isOfNode(caller) || isOfHarness(caller)) return true;
-  return host.isLoading === true && isOfPackage(caller) && call.endsWith('Sync()');
+  return caller !== undefined && (isOfNode(caller) || isOfHarness(caller));
 }
 
-/** Modules read their own files while they load, such as package.json or WebAssembly. */
-function readWhileLoading(host: Host, call: string, args: unknown[], real: AnyFunction): unknown {
+function callWhileLoading(host: Host, call: string, args: unknown[], real: AnyFunction): unknown {
   if (call.endsWith('Sync()')) return runOnHost(undefined, () => real(...args));
-  if (call.startsWith('fs.promises.')) return host.awaitReal(async () => real(...args));
+  if (call.startsWith('fs.promises.')) return host.awaitReal(() => real(...args) as Promise<unknown>);
   const callback = args.pop() as AnyFunction;
   const read = (): Promise<unknown[]> =>
     new Promise((resolve) => void real(...args, (...outcome: unknown[]) => resolve(outcome)));
@@ -107,8 +110,9 @@ export function forbidToPrograms(): void {
   for (const { is, instead, calls } of FORBIDDEN_TO_PROGRAMS)
     for (const { holder, name, call } of listCalls(calls))
       replace(holder, name, (host, args, self, real) => {
-        if (host.isLoading === true && READS.test(call)) return readWhileLoading(host, call, args, real);
-        if (isAllowed(host, call)) return real.apply(self, args);
+        if (host.isLoading === true && ALLOWED_WHILE_LOADING.test(call))
+          return callWhileLoading(host, call, args, real);
+        if (isAllowed(host)) return real.apply(self, args);
         const error = new UsageError(
           `${describeCaller()}: ${host.id} calls ${call}, which is ${is}. This is not allowed in the simulator, ` +
             `where the same seed must give the same run: use ${instead}.`,
@@ -147,7 +151,10 @@ function refuseRealWork(): void {
   const init = (_id: number, type: string, _trigger: number, resource: object): void => {
     const host = real.has(type) ? currentHost() : undefined;
     if (host === undefined || isNodeProgram(host) || supervisor?.isInteractive === true) return;
-    if (!type.endsWith('REQUEST')) return reportRealWork(host, type);
+    if (!type.endsWith('REQUEST')) {
+      reportRealWork(host, type);
+      return;
+    }
     // A job of OpenSSL is asynchronous only if it gets a callback.
     const set = (value: unknown): void => {
       reportRealWork(host, type);

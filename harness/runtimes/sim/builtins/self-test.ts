@@ -56,7 +56,7 @@ class TrialHost implements Host {
 
   /** Runs events until the check has ended. */
   async run(check: Check): Promise<void> {
-    const result = runOnHost(this, async () => check(this)).then(() => true);
+    const result = runOnHost(this, () => Promise.resolve(this).then(check)).then(() => true);
     for (
       let left = EVENTS_MAX;
       !(await Promise.race([result, new Promise<void>(setRealImmediate)]));

@@ -153,9 +153,9 @@ const handlers = Object.fromEntries(
   EVENTS.map((name) => [
     name,
     (error: unknown, ...details: unknown[]): void => {
-      if (running === undefined) return passOn(name, error, details);
       rejection = name === 'unhandledRejection' ? details[0] : undefined;
-      running.crash(error);
+      if (running === undefined) passOn(name, error, details);
+      else running.crash(error);
       rejection = undefined;
     },
   ]),

@@ -1,4 +1,4 @@
-/** Catches a node program that is woken by something that the replacements of Node's modules (builtins/) have missed. */
+/** Catches a node program that is woken by another node, or by something that builtins/ does not simulate. */
 import { UsageError } from '../../../base/errors.ts';
 import { isOfHarness, isOfNode, placeName, stackHere } from '../../../base/stack.ts';
 import { culpritNow, type Culprit } from './blame.ts';

@@ -34,7 +34,7 @@ export function replaceFiles(): void {
   replace(binding, 'openFileHandle', (host, [path, flags, mode]) =>
     settleLater(host, () => {
       const fd = binding.open(path, flags, mode);
-      const close = async (): Promise<unknown> => binding.close(fd, binding.kUsePromises);
+      const close = (): unknown => binding.close(fd, binding.kUsePromises);
       return { fd, close, getAsyncId: () => 0, releaseFD: () => fd };
     }),
   );
@@ -72,9 +72,9 @@ function replaceNative(binding: Binding, name: string): void {
       calls === undefined
         ? callReal(real.bind(self), name, args, index)
         : callSimulated(calls, name, args.with(index, undefined));
-    return request instanceof binding.FSReqCallback
-      ? callBackLater(host, (...outcome: unknown[]) => request.oncomplete(...outcome), work)
-      : settleLater(host, work);
+    if (!(request instanceof binding.FSReqCallback)) return settleLater(host, work);
+    callBackLater(host, (...outcome: unknown[]) => request.oncomplete(...outcome), work);
+    return undefined;
   });
 }
 

@@ -3,12 +3,14 @@
  * nodes, and only while they run.
  */
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { SimCluster } from '../../../../../../harness/runtimes/sim/cluster.ts';
-import { forbidden } from '../../../../../../harness/runtimes/sim/guard/forbidden.ts';
+import { EPOCH_MS } from '../../../../../../harness/runtimes/sim/world.ts';
+import { Refusal } from '../../../../../../harness/node/program.ts';
 import { UsageError } from '../../../../../../harness/base/errors.ts';
 import type { JsonObject } from '../../../../../../harness/base/json.ts';
 import { moduleBeside } from '../../../../../../harness/base/module-url.ts';
@@ -18,14 +20,14 @@ import { stopSimulations } from '../../../../../support/hooks.ts';
 const FIXTURE = moduleBeside(import.meta.url, '../../../../../fixtures/nodes/forbidden-node');
 const SOURCE = readFileSync(fileURLToPath(FIXTURE), 'utf8').split('\n');
 
-function clusterOf(nodeModule: string): SimCluster {
+function clusterOf(nodeModule: string, seed = '1'): SimCluster {
   const nodes = ['n1', 'n2'];
   return new SimCluster({
     runId: 'test',
     nodes,
     nodeModule,
     options: {},
-    seed: '1',
+    seed,
     directory: '',
     progress: () => undefined,
   });
@@ -56,7 +58,7 @@ describe('simulator: guard', () => {
   afterEach(stopSimulations);
 
   it('should find the calls in the fixture', () => {
-    assert.ok(calls.length >= 15);
+    assert.ok(calls.length >= 8);
   });
 
   for (const { name, line } of calls) {
@@ -72,18 +74,6 @@ describe('simulator: guard', () => {
   }
 
   it('should name the replacement', async () => {
-    assert.match(
-      await endOf([['n1', 'call', { value: 'Date.now()' }]]),
-      /real time.*use context\.clock\.monotonic\(\)/,
-    );
-    assert.match(
-      await endOf([['n1', 'call', { value: 'setTimeout()' }]]),
-      /timer.*use context\.timers\.after\(ms, run\)\.$/,
-    );
-    assert.match(
-      await endOf([['n1', 'call', { value: 'Math.random()' }]]),
-      /use context\.random\.next\(\)\.$/,
-    );
     assert.match(await endOf([['n1', 'call', { value: 'fs.existsSync()' }]]), /use context\.disk\.$/);
     assert.match(await endOf([['n1', 'call', { value: 'fetch()' }]]), /use context\.network/);
   });
@@ -99,7 +89,8 @@ describe('simulator: guard', () => {
   it('should refuse code that continues after a real event', async () => {
     const cluster = clusterOf(FIXTURE);
     await cluster.start();
-    await cluster.call('n1', 'wait-for-thread', {}, 1000);
+    await cluster.call('n1', 'wait-for-peer', { wake: false }, 1000);
+    setImmediate(Refusal.waitingNodes.pop());
     const refusal = /forbidden-node\.ts:\d+: n1 resumed outside the simulator's control/;
     await assert.rejects(async () => {
       while ((await cluster.state('n1')) === 'running') await realSleep(1);
@@ -129,74 +120,100 @@ describe('simulator: guard', () => {
     await cluster.stop();
   });
 
-  it('should restore everything when the last simulation ends', async () => {
-    const now = (): unknown[] =>
-      forbidden().map(({ holder, name }) => Object.getOwnPropertyDescriptor(holder, name));
-    await realSleep(1);
-    const before = now();
-    const cluster = clusterOf(FIXTURE);
-    const starting = cluster.start();
-    await new Promise((resolve) => setImmediate(resolve));
-    assert.notDeepEqual(now(), before);
-    await starting;
-    await Promise.all([cluster.time.sleep(5), cluster.time.sleep(7)]);
-    await realSleep(1);
-    assert.deepEqual(now(), before);
+  // In a new process, because a simulated application leaves the replacements in place.
+  it('should restore everything when the last simulation ends', () => {
+    const script = `
+      import { World } from '${moduleBeside(import.meta.url, '../../../../../../harness/runtimes/sim/world')}';
+      const holders = [globalThis, Date, Date.prototype, Math, performance, fs, os, timers, child_process];
+      const look = () => holders.map((holder) => Object.getOwnPropertyDescriptors(holder))
+        .flatMap((all) => Object.values(all).map(({ value }) => value)).filter(util.types.isProxy).length;
+      const { now } = Date;
+      const sleeps = [new World('1').time.sleep(5), new World('2').time.sleep(7)];
+      const during = look();
+      await Promise.all(sleeps);
+      await timers.promises.setImmediate();
+      console.log(JSON.stringify([during > 100, look(), Date.now === now]));`;
+    const output = execFileSync(process.execPath, ['--no-warnings', '--input-type=module', '-e', script]);
+    assert.equal(String(output), '[true,0,true]\n');
   });
 });
 
-describe('simulator: guard, while a program is loaded', () => {
+describe("simulator: Node's own modules in a node program", () => {
   afterEach(stopSimulations);
 
   const directory = mkdtempSync(join(tmpdir(), 'splitbrain-guard-'));
   after(() => rmSync(directory, { recursive: true }));
 
-  async function startWith(name: string, ...lines: string[]): Promise<string> {
+  /** The lines must define `ask`. */
+  async function startWith(name: string, lines: readonly string[], seed?: string): Promise<SimCluster> {
     const file = join(directory, name);
-    writeFileSync(
-      file,
-      `${lines.join('\n')}\nexport const node = { start: () => ({ status: () => ({}) }) };\n`,
-    );
-    const cluster = clusterOf(pathToFileURL(file).href);
-    return cluster.start().then(
-      () => 'started',
-      (error: unknown) => {
-        assert.ok(error instanceof UsageError);
-        return error.message;
-      },
-    );
+    const node =
+      'export const node = { start: (c) => (c.clients.serve({ ask: () => ask(c) }), { status: () => ({}) }) };';
+    writeFileSync(file, [...lines, node].join('\n'));
+    const cluster = clusterOf(pathToFileURL(file).href, seed);
+    await cluster.start();
+    return cluster;
   }
 
-  it('should refuse calls at the top level of a program, even if it catches the error', async () => {
-    const thrown = await startWith('thrown.js', '', 'export const born = Date.now();');
-    assert.match(
-      thrown,
-      /thrown\.js cannot be loaded: .*thrown\.js:2: the program's top-level code calls Date\.now\(\)/,
-    );
-    const swallowed = await startWith('swallowed.js', 'try { Math.random() } catch {}');
-    assert.match(swallowed, /swallowed\.js:1: .* calls Math\.random\(\)/);
-  });
+  async function ask(cluster: SimCluster, node = 'n1'): Promise<unknown> {
+    const reply = await cluster.call(node, 'ask', {}, 10_000);
+    assert.equal(reply.kind, 'answer', JSON.stringify(reply));
+    return reply.body;
+  }
 
-  it('should load a program that calls nothing, requires a module, or uses a package that does', async () => {
-    assert.equal(await startWith('plain.js', 'export const epoch = new Date(0);'), 'started');
-    writeFileSync(join(directory, 'beside.cjs'), 'module.exports = 1;\n');
-    const required =
-      "import { createRequire } from 'node:module'; createRequire(import.meta.url)('./beside.cjs');";
-    assert.equal(await startWith('requires.js', required), 'started');
-    const installed = join(directory, 'node_modules/clock');
+  it('should seed randomness for each node, also in a package that has bound it early', async () => {
+    const installed = join(directory, 'node_modules/ids');
     mkdirSync(installed, { recursive: true });
-    writeFileSync(join(installed, 'index.mjs'), 'export const loaded = Date.now();\n');
-    const imported = "import { loaded } from './node_modules/clock/index.mjs'; export { loaded };";
-    assert.equal(await startWith('imports.js', imported), 'started');
+    writeFileSync(join(installed, 'index.mjs'), 'export const fill = crypto.getRandomValues.bind(crypto);');
+    const lines = [
+      "import { fill } from './node_modules/ids/index.mjs';",
+      'const early = Math.random(), ask = () => [early, Math.random(), ...fill(new Uint32Array(1))];',
+    ];
+    const pick = async (seed: string, node: string): Promise<unknown> =>
+      ask(await startWith('random.js', lines, seed), node);
+    const first = await pick('1', 'n1');
+    assert.deepEqual(await pick('1', 'n1'), first);
+    assert.equal(new Set([first, await pick('1', 'n2'), await pick('2', 'n1')].flat()).size, 9);
   });
 
-  it('should catch functions later that were stored at the top level', async () => {
-    const file = join(directory, 'kept.js');
-    writeFileSync(
-      file,
-      'const now = Date.now;\nexport const node = { start: () => { now(); return { status: () => ({}) }; } };\n',
-    );
-    const cluster = clusterOf(pathToFileURL(file).href);
-    await assert.rejects(cluster.start(), /kept\.js:2: n\d calls Date\.now\(\)/);
+  it("should give the node's own time", async () => {
+    const cluster = await startWith('time.js', [
+      'const { now } = Date, ask = (c) => [now(), Math.floor(c.clock.wall())];',
+    ]);
+    const [now, wall] = (await ask(cluster)) as number[];
+    assert.equal(now, wall);
+    assert.ok(now - EPOCH_MS < 1000);
+  });
+
+  it('should hold timers during a pause, and drop them at a kill', async () => {
+    const cluster = await startWith('timers.js', [
+      'let ticks = 0;',
+      'const ask = (c) => (ticks || setInterval(() => ++ticks > 6 && c.never(), 1000), ticks);',
+    ]);
+    await ask(cluster);
+    await cluster.time.sleep(3500);
+    await cluster.pause('n1');
+    await cluster.time.sleep(60_000);
+    await cluster.resume('n1');
+    assert.equal(await ask(cluster), 4);
+    await cluster.kill('n1');
+    await cluster.restart('n1');
+    await cluster.time.sleep(60_000);
+    assert.equal(await ask(cluster), 0);
+  });
+
+  it('should let the top level read files, but nothing later', async () => {
+    const cluster = await startWith('reads.js', [
+      "import fs from 'node:fs';",
+      'const file = import.meta.filename, ask = () => fs.readFileSync(file).length;',
+      'ask(); await fs.promises.readFile(file); await new Promise((done) => fs.stat(file, done));',
+    ]);
+    await cluster.call('n1', 'ask', {}, 1000);
+    await assert.rejects(cluster.stop(), /reads\.js:2: n1 calls fs\.readFileSync\(\)/);
+  });
+
+  it('should refuse a socket at the top level, even if the error is caught', async () => {
+    const lines = ["import net from 'node:net';", 'try { net.createServer() } catch {}'];
+    await assert.rejects(startWith('socket.js', lines), /socket\.js:2: n\d calls net\.createServer\(\)/);
   });
 });
