@@ -21,6 +21,8 @@ import { rewriteInfo } from './redis-info.ts';
 const TURN_LIMIT_MS = 30_000;
 /** After so many turns in one event, time passes. Processes that keep waking each other would otherwise stop it. */
 const TURNS_AT_ONCE = 1000;
+/** Redis 8 on Arm reads the time from a register, which no library can replace. */
+const READS_REAL_CLOCK = /\* monotonic clock: (?!POSIX)/;
 const NOTHING: Input = { kind: 'nothing' };
 
 export interface ServerOptions {
@@ -166,7 +168,11 @@ export class SimulatedServer {
     } finally {
       this.#isBusy = false;
     }
-    const { output, exited, fail } = this.#options;
+    this.#report();
+  }
+
+  #report(): void {
+    const { id, output, exited, fail } = this.#options;
     const ending = this.#ending;
     const lines = this.#log.slice(0, this.#log.lastIndexOf('\n') + 1);
     this.#ending = undefined;
@@ -174,6 +180,11 @@ export class SimulatedServer {
     if (lines !== '') output(lines);
     if (ending?.kind === 'exited') exited(`exit code ${ending.subject}`);
     else if (ending !== undefined) fail(explainFailure(ending, this.#options));
+    else if (READS_REAL_CLOCK.test(lines)) {
+      this.kill();
+      const problem = "this Redis reads the CPU's own clock, which cannot be simulated";
+      fail(new HarnessError(`${id}: ${problem}; put Redis 7 on PATH, or use --runtime process`));
+    }
   }
 
   #wake(pid: number, inputs: readonly Input[] = []): void {

@@ -2,8 +2,10 @@
 import { Duplex } from 'node:stream';
 import pg from 'pg';
 import { postgres, redis } from '../../../../harness/outside/app/databases.ts';
+import { Keeper } from '../../../../harness/outside/simulated/servers/keeper.ts';
 import { SimulatedServer } from '../../../../harness/outside/simulated/servers/server.ts';
 import { EVENT, World } from '../../../../harness/runtimes/sim/world.ts';
+import { requirePrograms } from '../../../support/programs.ts';
 
 export async function startRig(kind, { seed = '1', settings = {}, ...options } = {}) {
   const rig = new Rig(seed, { program: { postgres, redis }[kind]({ settings }).findServer(), ...options });
@@ -43,7 +45,7 @@ class Rig {
 
   async start() {
     this.server.start();
-    await this.sleep(100);
+    await this.sleep(200);
   }
 
   /** A function that passes segments on, late and in order. */
@@ -67,11 +69,12 @@ class Rig {
       if (typeof segment === 'string') socket.destroy(new Error(`connection: ${segment}`));
       else socket.push(segment);
     });
-    const end = { send: respond, close: () => respond('end') };
+    const end = { receive() {}, send: respond, close: () => respond('end') };
     this.server.accept(end);
     socket.on('error', () => undefined);
     const exchange = (bytes) =>
       this.world.wait(({ resolve, reject }) => {
+        if (socket.errored) reject(socket.errored);
         socket.once('error', reject).once('data', (data) => {
           socket.off('error', reject);
           resolve(data.toString('latin1'));
@@ -105,4 +108,12 @@ class Rig {
   [Symbol.asyncDispose]() {
     return this.server.close();
   }
+}
+
+/** Skips the suite without the servers, and ends its keepers afterwards. */
+export function useServers() {
+  before(function () {
+    requirePrograms(this, 'cc', 'pg_createcluster', 'redis-server');
+  });
+  after(() => Keeper.dismissIdle());
 }

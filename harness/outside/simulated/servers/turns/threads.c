@@ -17,6 +17,12 @@ static sem_t main_may_run;
 int is_helper_thread(void) { return current != NULL; }
 void forget_threads(void) { count = 0; }
 
+// The watchdog must not take this thread for blocked while the other waits for a core.
+static void let_go(sem_t *may_run) {
+  shared->running_thread = 0;
+  REAL(sem_post)(may_run);
+}
+
 static void await_go(sem_t *may_run) {
   while (REAL(sem_wait)(may_run)) continue;
   shared->running_thread = syscall(SYS_gettid);
@@ -26,7 +32,7 @@ static void await_go(sem_t *may_run) {
 int switch_threads(void) {
   struct helper *caller = current;
   if (caller) {
-    REAL(sem_post)(&main_may_run);
+    let_go(&main_may_run);
     await_go(&caller->may_run);
     return 1;
   }
@@ -35,7 +41,7 @@ int switch_threads(void) {
     if (!current->is_ready) continue;
     current->is_ready = 0;
     has_switched = 1;
-    REAL(sem_post)(&current->may_run);
+    let_go(&current->may_run);
     await_go(&main_may_run);
   }
   current = NULL;
@@ -46,7 +52,7 @@ static void *run_helper(void *argument) {
   struct helper *helper = argument;
   await_go(&helper->may_run);
   void *result = helper->run(helper->argument);
-  REAL(sem_post)(&main_may_run);
+  let_go(&main_may_run);
   return result;
 }
 
