@@ -133,6 +133,6 @@ module.exports = {
     tsPreCompilationDeps: true,
     tsConfig: { fileName: 'tsconfig.json' },
     doNotFollow: { path: 'node_modules' },
-    exclude: { path: '^(dist|store)/' },
+    exclude: { path: '^(dist|store|test/libraries)/' },
   },
 };

@@ -335,7 +335,7 @@ export class SimCluster implements SimulatedCluster {
     throw new HarnessError(`cannot replace the disk of ${node}: the node is ${state}, and must be down`);
   }
 
-  /** Throws a UsageError if the program did something that makes runs unrepeatable (guard.ts). */
+  /** Throws a UsageError if the program did something that makes runs unrepeatable. */
   #requireRepeatable(): void {
     const { refusal } = this.world;
     if (refusal !== undefined) throw refusal;

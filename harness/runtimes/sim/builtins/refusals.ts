@@ -170,7 +170,9 @@ function refuseRealWork(): void {
 function reportRealWork(host: Host, type: string): void {
   const stack = stackHere().filter(({ file }) => file !== '' && file !== import.meta.filename);
   const outside = stack.findIndex((frame) => !isOfNode(frame));
-  const entry = stack.at(Math.max(outside, 0) - 1);
+  const entry = stack
+    .slice(0, outside < 0 ? undefined : outside)
+    .findLast(({ file }) => !file.endsWith('/task_queues'));
   const why = `that starts real work (${type}), which is not simulated`;
   host.refuse(createRefusal(host, `${entry?.function ?? ''}() of ${entry?.file ?? 'Node.js'}`, why));
 }

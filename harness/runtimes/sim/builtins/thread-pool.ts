@@ -39,8 +39,21 @@ export function replaceThreadPool(): void {
     replace(subtle, name, (host, args, self, real) =>
       host.awaitReal(() => real.apply(self, args) as Promise<unknown>),
     );
+  replace(Blob.prototype, 'stream', (_, __, self) => streamBlob(self as Blob));
   replaceCompression();
   replaceWasm();
+}
+
+/** Node's own stream waits for the real event loop between its chunks. */
+function streamBlob(blob: Blob): ReadableStream {
+  return new ReadableStream({
+    type: 'bytes',
+    async pull(controller) {
+      if (blob.size > 0) controller.enqueue(await blob.bytes());
+      controller.close();
+      controller.byobRequest?.respond(0);
+    },
+  });
 }
 
 function replaceCompression(): void {
