@@ -44,6 +44,11 @@ export function findCallingScript(callee: (...given: never[]) => unknown): strin
   return captureCallSites(callee).at(0)?.getFileName() ?? '';
 }
 
+/** V8 hides the function of a frame in strict mode. */
+export function isCalledByStrictCode(callee: (...given: never[]) => unknown): boolean {
+  return captureCallSites(callee).at(0)?.getFunction() === undefined;
+}
+
 /** The current stack, innermost frame first, without this function. */
 export function stackHere(): StackFrame[] {
   return captureCallSites(stackHere).map((site) => ({

@@ -1,74 +1,123 @@
 /**
- * Gives each host its own global object, within one realm. Its modules get an overlay of the real one as `globalThis`.
+ * Gives each host its own globals, within one realm. Its modules get an overlay of the real global object as
+ * `globalThis`. But V8 looks up a bare name on the real one, so while programs run, that leads to the overlay too:
+ * - A name that the real one lacks reaches a proxy among its prototypes.
+ * - A name that it has becomes an accessor, once a host has a value of its own.
  */
-import { type Host, perHost } from '../../guard/host.ts';
+import { tryReadFile } from '../../../../base/attempt.ts';
+import { stackHere, isCalledByStrictCode } from '../../../../base/stack.ts';
+import { type Host, currentHost, perHost } from '../../guard/host.ts';
+import { type Key, createOverlay, isMark } from './overlay.ts';
+import { afterLastProgram } from './patches.ts';
+import { outsideHost } from './resolve.ts';
 
-type Key = string | symbol;
+type Global = typeof globalThis;
 
 /** The enumerable globals of Node.js. Any other was set by code that the harness has loaded, such as the target. */
-const ENUMERABLE =
-  /^(global|(set|clear)(Immediate|Interval|Timeout)|queueMicrotask|structuredClone|atob|btoa|performance|fetch|navigator|crypto|(local|session)Storage)$/;
+const ENUMERABLE = new Set([
+  ...['Immediate', 'Interval', 'Timeout'].flatMap((timer) => [`set${timer}`, `clear${timer}`]),
+  ...'global queueMicrotask structuredClone atob btoa performance fetch navigator crypto'.split(' '),
+  'localStorage',
+  'sessionStorage',
+]);
 
-interface OverlayOptions {
-  readonly isHidden?: (key: Key) => boolean;
-  readonly onChange?: (key: Key) => void;
-}
+/** The accessors need these themselves. */
+const NEVER_DIVERTED = new Set(['globalThis', 'Object', 'Reflect', 'Symbol']);
 
-/** An object that reads like the real one, and keeps all changes to itself. */
-export function createOverlay<T extends object>(
-  real: T,
-  { isHidden = isMark, onChange }: OverlayOptions = {},
-): T {
-  const changed = new Set<Key>();
-  const isReal = (key: Key): boolean => !changed.has(key) && Object.hasOwn(real, key) && !isHidden(key);
-  const describe = (own: T, key: Key): PropertyDescriptor | undefined => {
-    if (!isReal(key)) return Reflect.getOwnPropertyDescriptor(own, key);
-    const found = { ...Reflect.getOwnPropertyDescriptor(real, key), configurable: true };
-    if ('value' in found) return found;
-    // Node's accessors would change the real object, and some accept no other receiver.
-    const set = (value: unknown): boolean => Reflect.defineProperty(overlay, key, { value, writable: true });
-    return { ...found, get: () => Reflect.get(real, key), set };
-  };
-  const copy = (own: T, key: Key): T => {
-    if (isReal(key)) Reflect.defineProperty(own, key, describe(own, key) ?? {});
-    changed.add(key);
-    return own;
-  };
-  const report = (key: Key, isDone: boolean): boolean => {
-    onChange?.(key);
-    return isDone;
-  };
-  const prototype = real === globalThis ? Object.prototype : Reflect.getPrototypeOf(real);
-  const overlay: T = new Proxy(Object.create(prototype) as T, {
-    get: (own, key, receiver) => (isReal(key) ? Reflect.get(real, key) : Reflect.get(own, key, receiver)),
-    has: (own, key) => isReal(key) || key in own,
-    ownKeys: (own) => [...Reflect.ownKeys(real).filter(isReal), ...Reflect.ownKeys(own)],
-    getOwnPropertyDescriptor: describe,
-    set: (own, key, value, receiver) =>
-      Reflect.set(receiver === overlay ? copy(own, key) : own, key, value, receiver),
-    defineProperty: (own, key, given) => report(key, Reflect.defineProperty(copy(own, key), key, given)),
-    deleteProperty: (own, key) => report(key, Reflect.deleteProperty(copy(own, key), key)),
+/** The hosts that run a program. The harness's host uses the real globals. */
+const programs = new WeakSet<Host>();
+/** The real properties behind the accessors. */
+let diverted: object | undefined;
+
+export const getGlobal = perHost((host): Global => {
+  const global = createOverlay(globalThis, {
+    isHidden: isForeign,
+    read: (key) => Reflect.get(diverted && key in diverted ? diverted : globalThis, key, globalThis),
+    onChange(key) {
+      if (programs.has(host) && typeof key === 'string') divert(key);
+    },
   });
-  return overlay;
+  return Object.assign(global, { global, globalThis: global });
+});
+
+/** From now on, the host's code finds its own globals by their bare names too. */
+export function isolateGlobals(host: Host, given: object): Global {
+  if (diverted === undefined) interceptNames();
+  if (programs.has(host)) return getGlobal(host);
+  const global = Object.assign(getGlobal(host), given, { Reflect: copyReflect() });
+  programs.add(host);
+  return global;
 }
 
-/** Packages leave registered symbols to find their other copies, which here would be those of the harness. */
-function isMark(key: Key): boolean {
-  return typeof key === 'symbol' && Symbol.keyFor(key) !== undefined;
+/** If the harness has loaded reflect-metadata, the real `Reflect` has a registry that would keep every host alive. */
+function copyReflect(): object {
+  const all = Object.entries(Object.getOwnPropertyDescriptors(Reflect));
+  const standard = all.filter(([name]) => !/metadata|decorate/i.test(name));
+  return Object.defineProperties({}, Object.fromEntries(standard));
 }
 
 function isForeign(key: Key): boolean {
   if (typeof key === 'symbol') return isMark(key);
-  return Object.prototype.propertyIsEnumerable.call(globalThis, key) && !ENUMERABLE.test(key);
+  return Object.prototype.propertyIsEnumerable.call(globalThis, key) && !ENUMERABLE.has(key);
 }
 
-export const getGlobal = perHost((): typeof globalThis => {
-  const global = createOverlay(globalThis, { isHidden: isForeign });
-  return Object.assign(global, { global, globalThis: global });
-});
+function findOwnGlobal(): Global | undefined {
+  const host = currentHost();
+  return host !== undefined && programs.has(host) ? getGlobal(host) : undefined;
+}
 
-export function isolateGlobals(host: Host, given: object): typeof globalThis {
-  const names = Object.getOwnPropertyNames(Reflect).filter((name) => !/metadata|decorate/i.test(name));
-  const reflect = Object.fromEntries(names.map((name) => [name, Reflect.get(Reflect, name)]));
-  return Object.assign(getGlobal(host), given, { Reflect: reflect });
+function interceptNames(): void {
+  const real = (diverted = Object.create(null) as object);
+  const prototype = Reflect.getPrototypeOf(globalThis) ?? {};
+  Reflect.setPrototypeOf(prototype, missingNames);
+  // A test runner's functions stay, since a target may be defined in a test file.
+  for (const key of Object.keys(globalThis))
+    if (isForeign(key) && typeof Reflect.getOwnPropertyDescriptor(globalThis, key)?.value !== 'function')
+      divert(key);
+  afterLastProgram(() => {
+    Reflect.setPrototypeOf(prototype, Object.prototype);
+    Object.defineProperties(globalThis, Object.getOwnPropertyDescriptors(real));
+    diverted = undefined;
+  });
+}
+
+const missingNames = new Proxy(
+  {},
+  {
+    has: (plain, key) => key in (findOwnGlobal() ?? plain),
+    get: (plain, key): unknown => Reflect.get(findOwnGlobal() ?? plain, key),
+    set: function set(plain, key, value, receiver): boolean {
+      const own = receiver === globalThis ? findOwnGlobal() : undefined;
+      if (own === undefined) return Reflect.set(plain, key, value, receiver);
+      // V8 leaves out this check when it meets a proxy, and that would hide a bug.
+      if (typeof key === 'string' && !(key in own) && isCalledByStrictCode(set) && isWrittenBare(key))
+        throw new ReferenceError(`${key} is not defined`);
+      return Reflect.set(own, key, value);
+    },
+  },
+);
+
+/** Whether the running assignment is `name = …`, and not `root.name = …`. Only the source tells. */
+function isWrittenBare(name: string): boolean {
+  const { file = '', line = 0 } = stackHere().find((frame) => frame.file !== import.meta.filename) ?? {};
+  const lines = outsideHost(() => tryReadFile(file)).split('\n');
+  const words = lines.at(line - 1)?.split(/[^\p{ID_Continue}$.'"]+/u);
+  return words?.includes(name) === true;
+}
+
+function divert(key: string): void {
+  const real = diverted;
+  if (real === undefined || key in real || NEVER_DIVERTED.has(key) || !Object.hasOwn(globalThis, key)) return;
+  // Node's lazy properties redefine themselves when they are first read.
+  outsideHost((): unknown => Reflect.get(globalThis, key));
+  const original = Reflect.getOwnPropertyDescriptor(globalThis, key);
+  if (original?.configurable !== true) return;
+  Reflect.defineProperty(real, key, original);
+  Reflect.defineProperty(globalThis, key, {
+    get(): unknown {
+      const own = findOwnGlobal();
+      return own === undefined ? Reflect.get(real, key, globalThis) : Reflect.get(own, key);
+    },
+    set: (value) => Reflect.set(findOwnGlobal() ?? real, key, value),
+  });
 }

@@ -15,7 +15,9 @@ import { readParam } from '../../../../base/loading/parameters.ts';
 import type { Host } from '../../guard/host.ts';
 import { CommonJs, type CommonJsModule } from './commonjs.ts';
 import { EsModule, ForeignModule, type Importable } from './es-module.ts';
-import { createOverlay, isolateGlobals } from './globals.ts';
+import { isolateGlobals } from './globals.ts';
+import { createOverlay } from './overlay.ts';
+import { type Patches, getPatches, watchMembers } from './patches.ts';
 import { codedError, outsideHost, resolveImport, resolveRequire } from './resolve.ts';
 import { IMPORT } from './rewrite.ts';
 import { type EsScript, OWN_GLOBALS, compileGenerated, loadScript } from './scripts.ts';
@@ -28,6 +30,7 @@ export class ModuleRegistry {
   readonly #process: NodeJS.Process;
   readonly #globals: readonly unknown[];
   readonly #commonJs: CommonJs;
+  readonly #patches: Patches;
   readonly #builtins = new Map<string, unknown>();
   /** By URL. */
   readonly #imported = new Map<string, Importable>();
@@ -38,6 +41,7 @@ export class ModuleRegistry {
 
   /** The given `process` gets this registry's `getBuiltinModule` and `mainModule`. */
   constructor(host: Host, globals: { readonly process?: NodeJS.Process; readonly console?: Console } = {}) {
+    this.#patches = getPatches(host);
     this.#commonJs = new CommonJs({
       host,
       getBuiltin: this.#getBuiltin.bind(this),
@@ -117,6 +121,7 @@ export class ModuleRegistry {
 
   #createEsModule(url: string, script: EsScript): EsModule {
     const { file, unwrapsDefault } = script;
+    this.#patches.expect(script.assigned);
     const meta = {
       dirname: dirname(file),
       filename: file,
@@ -134,6 +139,7 @@ export class ModuleRegistry {
   #run(module: CommonJsModule, file: string, text?: string): void {
     const script = text === undefined ? loadScript(file, this.#param) : compileGenerated(text, file);
     if (script.format === 'commonjs') {
+      this.#patches.expect(script.assigned);
       const { exports } = module;
       const require = this.#commonJs.createRequire(module);
       script.run.call(
@@ -169,6 +175,7 @@ export class ModuleRegistry {
   #getBuiltin(name: string): unknown {
     return getOrInsert(this.#builtins, name.replace(/^node:/, ''), () => {
       const real = outsideHost(() => process.getBuiltinModule(name));
+      watchMembers(real);
       // A class, such as that of `node:events`, must keep its identity.
       return typeof real === 'object' ? createOverlay(real) : real;
     });

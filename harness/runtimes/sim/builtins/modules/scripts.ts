@@ -19,6 +19,7 @@ import { compileUserModule, setCompiledSource } from '../../../../base/loading/l
 import { withParam } from '../../../../base/loading/parameters.ts';
 import { moduleBeside } from '../../../../base/module-url.ts';
 import { isOfPackage } from '../../../../base/stack.ts';
+import { type Property, findAssigned } from './patches.ts';
 import { codedError, isFile, outsideHost } from './resolve.ts';
 import { IMPORT, type Imported, LINK, type Outline, applyEdits, outlineModule } from './rewrite.ts';
 
@@ -31,6 +32,7 @@ export type Script =
 
 export interface CommonJsScript {
   readonly format: 'commonjs';
+  readonly assigned: readonly Property[];
   /** Takes the values of `COMMONJS_VARIABLES`. */
   readonly run: (...values: unknown[]) => unknown;
 }
@@ -112,7 +114,7 @@ function compileCommonJs(text: string, filename: string): CommonJsScript {
       return compile(variables.with(variables.indexOf(taken), LINK + taken));
     }
   };
-  return { format: 'commonjs', run: compile(COMMONJS_VARIABLES) };
+  return { format: 'commonjs', assigned: findAssigned(text), run: compile(COMMONJS_VARIABLES) };
 }
 
 /** What the function of an ES module gets from its host. */
@@ -134,6 +136,7 @@ export class EsScript {
   readonly format = 'module';
   readonly file: string;
   readonly outline: Outline;
+  readonly assigned: readonly Property[];
   readonly exports: ReadonlyMap<string, Imported | number>;
   /** As in tsc and esbuild, only a CommonJS project unwraps the default export of a compiled ES module. */
   readonly unwrapsDefault: boolean;
@@ -144,6 +147,7 @@ export class EsScript {
   constructor(text: string, url: string, isCompiled: boolean) {
     this.file = fileURLToPath(url);
     this.outline = readOutline(text, this.file, 'module');
+    this.assigned = findAssigned(text);
     this.exports = new Map(this.outline.exports);
     this.unwrapsDefault = isCompiled && !isDeclaredEsm(this.file);
     this.#body = applyEdits(text, this.outline.edits);
