@@ -45,7 +45,7 @@ export function parameters<Defaults extends Readonly<Record<string, Value>>>(
   const script = findCallingScript(parameters);
   const url = required !== undefined && realPath(required) === pathOf(script) ? required : script;
   const key = keyOf(url);
-  // A query marks a target with values, or the simulator's bundle of a node program.
+  // A query marks a target with values, or a module of a simulated node.
   if (loading.length > 0 && !loading.includes(key) && !URL.parse(url)?.search)
     throw new UsageError(
       `${pathOf(script)} calls parameters(), but another file has imported it, so it would keep its first values. ` +

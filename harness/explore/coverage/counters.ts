@@ -8,17 +8,19 @@
 import { readFileSync } from 'node:fs';
 import type { Profiler } from 'node:inspector';
 import { Session } from 'node:inspector/promises';
-import { pathToFileURL } from 'node:url';
 import { getOrInsert } from '../../base/collections.ts';
 import { UsageError } from '../../base/errors.ts';
 import { getCompiledSource } from '../../base/loading/loader.ts';
-import { bundleUrl, loadProgram } from '../../runtimes/sim/instances.ts';
-import { type Counted, scanProgram } from './program.ts';
+import { realPath } from '../../base/loading/parameters.ts';
+import { pathOf } from '../../base/stack.ts';
+import { hasSimulatedTwin } from '../../runtimes/sim/builtins/modules/scripts.ts';
+import { loadProgram } from '../../runtimes/sim/instances.ts';
+import { type Counted, scanPoints } from './program.ts';
 import { Bundle, type ProbedPoint } from './syntax.ts';
 import { keyOf, packed } from './tally.ts';
 
-/** For each script, the offsets that stand for points, the lowest first. */
-type Probes = ReadonlyMap<string, readonly { readonly offset: number; readonly index: number }[]>;
+/** The offsets that stand for points in the script with this URL, the lowest first. */
+type Probes = (url: string) => readonly { readonly offset: number; readonly index: number }[];
 
 /** Finds the offset of a point in a script as V8 runs it. */
 type Locator = (point: ProbedPoint) => number | undefined;
@@ -44,7 +46,7 @@ export class Counters {
 
   /** Makes a run, and adds the points that it has reached to its result. */
   async during<T>(counted: Counted, run: () => Promise<T>): Promise<T & { readonly covered: string }> {
-    const { probes, loaded } = this.#programs.get(counted.nodeModule) ?? (await this.#prepare(counted));
+    const { probes, loaded } = this.#programs.get(JSON.stringify(counted)) ?? (await this.#prepare(counted));
     const result = await run().catch(async (error: unknown) => {
       // Otherwise the next run would get these counts.
       await this.#take();
@@ -53,15 +55,16 @@ export class Counters {
     return { ...result, covered: packed(reachedIn(await this.#take(), probes, loaded)) };
   }
 
-  async #prepare({ nodeModule, digest }: Counted): Promise<Prepared> {
-    await loadProgram(nodeModule);
+  async #prepare(counted: Counted): Promise<Prepared> {
+    const { nodeModule, entries, digest } = counted;
+    if (entries === undefined) await loadProgram(nodeModule);
     this.#loads.push(...(await this.#take()));
-    const program = await scanProgram(nodeModule, true);
+    const program = await scanPoints(counted);
     if (program.counted.digest !== digest)
       throw new UsageError(
-        `The node program ${nodeModule} has changed during the search; restart the search`,
+        `The ${entries ? 'application of' : 'node program'} ${nodeModule} has changed during the search; restart the search`,
       );
-    const probes = locateProbes(nodeModule, program.probed);
+    const probes = locateProbes(counted, program.probed);
     const prepared = {
       probes,
       loaded: reachedIn(
@@ -70,7 +73,7 @@ export class Counters {
         program.probed.map(() => false),
       ),
     };
-    this.#programs.set(nodeModule, prepared);
+    this.#programs.set(JSON.stringify(counted), prepared);
     return prepared;
   }
 
@@ -80,18 +83,23 @@ export class Counters {
   }
 }
 
-function locateProbes(nodeModule: string, points: readonly ProbedPoint[]): Probes {
-  const bundle = bundleUrl(nodeModule);
-  const locators = new Map<string, Locator>();
-  const probes = points.flatMap((point, index) => {
-    const url = getCompiledSource(bundle) === undefined ? pathToFileURL(point.probe.file).href : bundle;
-    const offset = getOrInsert(locators, url, () => createLocator(url))(point);
-    return offset === undefined ? [] : [{ url, offset, index }];
-  });
-  return Map.groupBy(
-    probes.sort((left, right) => left.offset - right.offset),
-    ({ url }) => url,
-  );
+/** A script is located when it first runs, since a program may load it late. */
+function locateProbes({ nodeModule, entries }: Counted, points: readonly ProbedPoint[]): Probes {
+  const byFile = Map.groupBy(points.entries(), ([, { probe }]) => probe.file);
+  const byUrl = new Map<string, ReturnType<Probes>>();
+  const locate: Probes = (url) => {
+    const own = byFile.get(pathOf(url));
+    if (own === undefined) return [];
+    const findOffset = createLocator(url);
+    const probes = own.flatMap(([index, point]) => {
+      const offset = findOffset(point);
+      return offset === undefined ? [] : [{ offset, index }];
+    });
+    return probes.sort((left, right) => left.offset - right.offset);
+  };
+  // What clients run does not count. But the file with an application's `start` also has the points of its clients.
+  const target = entries && realPath(nodeModule);
+  return (url) => (hasSimulatedTwin(url) && pathOf(url) !== target ? [] : getOrInsert(byUrl, url, () => locate(url)));
 }
 
 function createLocator(url: string): Locator {
@@ -116,13 +124,12 @@ function reachedIn(
 ): boolean[] {
   const reached = [...before];
   for (const { url, functions } of scripts) {
-    const own = probes.get(url);
-    if (own === undefined) continue;
+    const own = probes(url); if (own.length === 0) continue;
     const ran = new Uint8Array(own[own.length - 1].offset + 1);
     for (const { ranges } of functions) {
       for (const [place, { startOffset, endOffset, count }] of ranges.entries()) {
         // The first character of a function belongs to the code that defines it.
-        const start = place === 0 && startOffset > 0 ? startOffset + 1 : startOffset;
+        const start = place === 0 && startOffset > 0 ? startOffset + 1 : Math.max(0, startOffset);
         ran.fill(Math.min(count, 1), start, endOffset);
       }
     }

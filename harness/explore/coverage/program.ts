@@ -11,14 +11,18 @@ import { UsageError, didYouMean, messageOf } from '../../base/errors.ts';
 import { keepLocations } from '../../base/loading/compile.ts';
 import { fromHere } from '../../base/shell.ts';
 import type { Target } from '../../run/target.ts';
-import { AS_NODE_LOADS, leavingOutside } from '../../runtimes/sim/instances.ts';
+import type { Testbed } from '../testbed.ts';
+import { AS_NODE_LOADS, leavingOutside } from './bundling.ts';
 import type { Bundle, ProbedPoint } from './syntax.ts';
 import { type Assertion, type FilePoints, byPlace, keyOf } from './tally.ts';
 
 /** Names a program and its points. The flags of a run mean something only for the same points. */
 export interface Counted {
-  readonly nodeModule: string;
-  readonly digest: string;
+  /** For an application, the target's module. */
+readonly nodeModule: string;
+/** The files at which an application starts. */
+readonly entries?: readonly string[];
+readonly digest: string;
 }
 
 export interface ScannedProgram {
@@ -64,6 +68,21 @@ export function scanProgram(nodeModule: string, withPoints = false): Promise<Sca
   return scanned;
 }
 
+/** Like `scanProgram`, for a target that may be an application. */
+export async function scanTarget({ target, modules }: Testbed, variant: string | undefined, withPoints: boolean): Promise<ScannedProgram> {
+  const system = target.variants?.[variant ?? '']?.system ?? target.system;
+  if (system?.kind !== 'roles' || !withPoints) return scanProgram(programOf(target, variant), withPoints);
+  const { findEntries } = await import('./application.ts');
+  return scanPoints({ nodeModule: modules.targetModule, entries: findEntries(system.roles, modules.targetModule) });
+}
+
+/** Rejects with a UsageError if the program cannot be read. */
+export async function scanPoints({ nodeModule, entries }: Omit<Counted, 'digest'>): Promise<ScannedProgram> {
+  if (entries === undefined) return scanProgram(nodeModule, true);
+  const { findPoints } = await import('./application.ts');
+  return { ...NOTHING, ...arrangePoints(await findPoints(entries), { nodeModule, entries }) };
+}
+
 /** For lists that only inform. If the program cannot be loaded, its runs say why. */
 export async function writtenAssertions(nodeModule: string): Promise<Assertion[]> {
   return (await scanProgram(nodeModule).catch(() => NOTHING)).assertions;
@@ -105,7 +124,12 @@ async function scan(nodeModule: string, withPoints: boolean): Promise<ScannedPro
     ? bundle.pointsIn(code).filter(({ probe }) => !probe.file.endsWith('<stdin>'))
     : [];
   if (withPoints && found.length === 0) throw new Error('all its code is in packages, so it has no coverage');
-  const byFile = [...Map.groupBy(found, ({ probe }) => probe.file)].map(([path, all]) => ({
+  const nodes = code.flatMap((node) => allIn(node));
+return { ...assertionsIn(bundle, nodes), ...arrangePoints(found, { nodeModule }) };
+}
+
+function arrangePoints(found: readonly ProbedPoint[], program: Omit<Counted, 'digest'>): Pick<ScannedProgram, 'files' | 'probed' | 'counted'> {
+const byFile = [...Map.groupBy(found, ({ probe }) => probe.file)].map(([path, all]) => ({
     file: fromHere(path),
     own: [...Map.groupBy(all, ({ point }) => keyOf(point)).values()]
       .map(([first]) => first)
@@ -113,15 +137,10 @@ async function scan(nodeModule: string, withPoints: boolean): Promise<ScannedPro
   }));
   const probed = byFile.flatMap(({ own }) => own);
   return {
-    ...assertionsIn(
-      bundle,
-      code.flatMap((node) => allIn(node)),
-    ),
     files: byFile.map(({ file, own }) => ({ file, points: own.map(({ point }) => point) })),
     probed,
     counted: {
-      nodeModule,
-      digest: createHash('sha256')
+...program, digest: createHash('sha256')
         .update(JSON.stringify(probed.map(({ point }) => point)))
         .digest('hex'),
     },

@@ -5,6 +5,8 @@
 import module, { type SourceMapPayload, type SourceMapping } from 'node:module';
 import { fileURLToPath } from 'node:url';
 import { type AnyNode, type Function as FunctionNode, type Program, parse } from 'acorn';
+import { attempt } from '../../base/attempt.ts';
+import { childrenOf } from '../../base/loading/syntax-tree.ts';
 import type { Point, PointKind } from './tally.ts';
 
 /** A position in a source file and in the bundle. Lines and columns count from 1. */
@@ -28,25 +30,27 @@ const CODE =
 export class Bundle {
   readonly program: Program;
   readonly #text: string;
-  readonly #map: module.SourceMap;
+  readonly #map: module.SourceMap | undefined;
   readonly #url: string;
 
-  /** @param text has an inline source map, whose paths are relative to `url` */
-  constructor(text: string, url: string) {
-    const map = text.slice(text.lastIndexOf('//# sourceMappingURL=')).split(/[,\n]/)[1];
-    this.#map = new module.SourceMap(JSON.parse(Buffer.from(map, 'base64').toString()) as SourceMapPayload);
+  /** @param isMapped whether the text has an inline source map, whose paths are relative to `url` */
+  constructor(text: string, url: string, isMapped = true) {
+    this.#map = isMapped ? readInlineMap(text) : undefined;
     this.#text = text;
     this.#url = url;
-    this.program = parse(text, { ecmaVersion: 'latest', sourceType: 'module', locations: true });
+    const read = (sourceType: 'module' | 'commonjs'): Program => parse(text, { ecmaVersion: 'latest', sourceType, locations: true });
+this.program = attempt(() => read('module')) ?? read('commonjs');
   }
+
+  /** esbuild writes exports apart from their declarations, so this leaves out no code. */
+get statements(): AnyNode[] { return this.program.body.filter(({ type }) => !/^(Import|Export)/.test(type)); }
 
   /**
    * The statements that run for their effects, and the declarations that they need. esbuild keeps more: it cannot drop
    * `export default defineTarget(…)`, because a call may have effects.
    */
   reachable(): AnyNode[] {
-    const statements = this.program.body.filter(({ type }) => !/^(Import|Export)/.test(type));
-    const parts = statements.flatMap((node): AnyNode[] =>
+    const parts = this.statements.flatMap((node): AnyNode[] =>
       node.type === 'VariableDeclaration' ? node.declarations : [node],
     );
     const declared = new Map(
@@ -63,7 +67,8 @@ export class Bundle {
   /** Undefined for code that esbuild has added. */
   placeOf({ loc, start }: AnyNode): (Place & { readonly name?: string | undefined }) | undefined {
     const { line = 0, column = 0 } = loc?.start ?? {};
-    const entry = this.#map.findEntry(line - 1, column) as SourceMapping & { readonly name?: string };
+    if (this.#map === undefined) return { file: fileURLToPath(this.#url), line, column: column + 1, offset: start };
+const entry = this.#map.findEntry(line - 1, column) as SourceMapping & { readonly name?: string };
     if (entry.generatedLine !== line - 1) return undefined;
     return {
       file: fileURLToPath(new URL(entry.originalSource, this.#url)),
@@ -106,17 +111,9 @@ export class Bundle {
   }
 }
 
-function childrenOf(node: AnyNode): AnyNode[] {
-  const children: AnyNode[] = [];
-  for (const value of Object.values(node) as unknown[]) {
-    if (Array.isArray(value)) children.push(...value.filter(isNode));
-    else if (isNode(value)) children.push(value);
-  }
-  return children;
-}
-
-function isNode(value: unknown): value is AnyNode {
-  return typeof value === 'object' && value !== null && 'type' in value;
+function readInlineMap(text: string): module.SourceMap {
+  const map = text.slice(text.lastIndexOf('//# sourceMappingURL=')).split(/[,\n]/)[1];
+  return new module.SourceMap(JSON.parse(Buffer.from(map, 'base64').toString()) as SourceMapPayload);
 }
 
 /** The node and all nodes in it. */

@@ -10,6 +10,7 @@ import { pathOf, sourceOf } from '../../base/stack.ts';
 import type { CodePlace } from '../../history/code-place.ts';
 import { placeAt } from '../../run/checks/places.ts';
 import { getCompiledSource } from '../../base/loading/loader.ts';
+import { hasSimulatedTwin } from '../../runtimes/sim/builtins/modules/scripts.ts';
 import type { SimJournal } from '../../runtimes/sim/world.ts';
 import { isOfProgram } from '../coverage/program.ts';
 import type { Handled } from './events.ts';
@@ -84,11 +85,11 @@ export class CallCounter implements SimJournal {
       if (error === null) scripts = answer.result;
     });
     return scripts
-      .filter(({ url }) => url.startsWith('file:') && isOfProgram(pathOf(url)))
+      .filter(({ url }) => url.startsWith('file:') && isOfProgram(pathOf(url)) && !hasSimulatedTwin(url))
       .flatMap(({ url, functions }) =>
         functions.flatMap(
           ({ functionName: name, ranges: [{ startOffset: start, endOffset: end, count }] }) => {
-            if (count === 0 || name.startsWith('<')) return [];
+            if (count === 0 || name.startsWith('<') || isOfLoader(url, name, start)) return [];
             const called = this.#functions.get(`${url} ${start}`) ?? { url, name, start, end, calls: 0 };
             this.#functions.set(`${url} ${start}`, called);
             called.calls += count;
@@ -114,6 +115,11 @@ function handlerAmong(functions: readonly Called[], type: string, alike: number)
   return named.find(({ name }) => !/^#(?!on|handle)/.test(name)) ?? named.at(0) ?? largest;
 }
 
+/** The top level of a module, and the functions that the simulator puts before its first line. */
+function isOfLoader(url: string, name: string, start: number): boolean {
+  return name === '' && start <= (getCompiledSource(url)?.search(/\S/) ?? 0);
+}
+
 function sizeOf({ start, end }: Called): number {
   return end - start;
 }
@@ -126,7 +132,7 @@ function lettersOf(name: string): string {
   return name.toLowerCase().replaceAll(/[^a-z]/g, '');
 }
 
-/** Empty for a function that the bundler has added. */
+/** Empty for a function that esbuild has added. */
 function placeOf({ url, name, start }: Called): CodePlace[] {
   const compiled = getCompiledSource(url);
   if (compiled !== undefined && name.startsWith('__')) return [];

@@ -1,6 +1,6 @@
 /**
  * Shows a debugger the built-in targets as they were written. Otherwise it would see blanks in place of all types in a
- * checkout, and compiled JavaScript in the installed package. A user's program has a source map anyway (instances.ts).
+ * checkout, and compiled JavaScript in the installed package. A user's program has a source map anyway.
  */
 import { readFileSync } from 'node:fs';
 import module from 'node:module';

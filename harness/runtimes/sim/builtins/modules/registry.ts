@@ -22,10 +22,6 @@ import { codedError, outsideHost, resolveImport, resolveRequire } from './resolv
 import { IMPORT } from './rewrite.ts';
 import { type EsScript, OWN_GLOBALS, compileGenerated, loadScript } from './scripts.ts';
 
-/** Preloads whose work is done here anyway. */
-const COMPILERS =
-  /^(tsx|ts-node|tsconfig-paths|esbuild-register|@swc-node\/register|source-map-support)(\/|$)/;
-
 export class ModuleRegistry {
   readonly #process: NodeJS.Process;
   readonly #globals: readonly unknown[];
@@ -82,7 +78,7 @@ export class ModuleRegistry {
     const directory = this.#process.cwd();
     const importer = join(directory, '[command]');
     this.#main = this.#entry = resolveRequire(resolve(directory, file), importer);
-    for (const preload of preloads) if (!COMPILERS.test(preload)) await this.#createImport(importer)(preload);
+    for (const preload of preloads)  await this.#createImport(importer)(preload);
     await this.#find(pathToFileURL(this.#main).href).evaluate();
   }
 

@@ -12,10 +12,11 @@ import { attempt } from '../../../../base/attempt.ts';
 import { getOrInsert } from '../../../../base/collections.ts';
 import { messageOf } from '../../../../base/errors.ts';
 import { readCached, writeCached } from '../../../../base/loading/cache.ts';
+import { compileAsModule } from '../../../../base/loading/compile.ts';
 import { isSplitbrainFile } from '../../../../base/loading/entry-points.ts';
 import { isDeclaredEsm } from '../../../../base/loading/interop.ts';
 import { recordLoadedFile } from '../../../../base/loading/loaded-files.ts';
-import { compileUserModule, setCompiledSource } from '../../../../base/loading/loader.ts';
+import { compileUserModule, isUserFile, setCompiledSource } from '../../../../base/loading/loader.ts';
 import { withParam } from '../../../../base/loading/parameters.ts';
 import { moduleBeside } from '../../../../base/module-url.ts';
 import { isOfPackage } from '../../../../base/stack.ts';
@@ -50,7 +51,7 @@ const COMMONJS_VARIABLES = [
 ];
 
 /** Tells the script of a user's ES module from the one that the harness has imported, whose offsets differ. */
-export const SIMULATED = '?simulated';
+const SIMULATED = '?simulated';
 
 /** Skips the lines of comments, where types are imported. */
 const MAY_IMPORT = /^(?![ \t]*(?:\/\/|\/?\*(?!.*\*\/.*import))).*\bimport\s*\(/m;
@@ -58,6 +59,7 @@ const MAY_IMPORT = /^(?![ \t]*(?:\/\/|\/?\*(?!.*\*\/.*import))).*\bimport\s*\(/m
 const CACHED_LENGTH_MIN = 4000;
 
 const scripts = new Map<string | undefined, Map<string, Script>>();
+const twins = new Set<string>();
 const generated = new Map<string, CommonJsScript>();
 /** Node.js keeps a source map for as long as its module lives. */
 const mapHolders: Module[] = [];
@@ -68,6 +70,11 @@ export function loadScript(file: string, param: string | undefined): Script {
   const own = param === undefined || isOfPackage({ file }) ? undefined : param;
   const known = getOrInsert(scripts, own, () => new Map<string, Script>());
   return getOrInsert(known, file, () => outsideHost(() => readScript(file, own)));
+}
+
+/** Whether this is the harness's own copy of a module that hosts run too. */
+export function hasSimulatedTwin(url: string): boolean {
+  return twins.has(url);
 }
 
 /** For code that a program passes to `module._compile`. */
@@ -86,19 +93,26 @@ function readScript(file: string, param: string | undefined): Script {
   const compiled = compileUserModule(url);
   const text = (compiled?.source ?? readFileSync(file, 'utf8')).replace(/^\uFEFF/, ' ').replace(/^#!/, '//');
   if (file.endsWith('.json')) return { format: 'json', text };
-  if (compiled?.format === 'module') return new EsScript(text, withParam(url + SIMULATED, param), true);
+  if (compiled?.format === 'module') return createUserScript(text, url, param);
   const mayBeModule = compiled === undefined && !file.endsWith('.cjs');
-  if (mayBeModule && isDeclaredEsm(file)) return new EsScript(text, url, false);
+  // A user's ES module without a line that begins with `import` or `export` has not been compiled yet.
+  const asModule = (): EsScript => isUserFile(file) ? createUserScript(compileAsModule(file, text), url, param) : new EsScript(text, url, false);
+  if (mayBeModule && isDeclaredEsm(file)) return asModule();
   // `parameters()` reads the values from the name of its caller. Libraries that look at their caller expect a path.
   const name = param !== undefined && /\bparameters\b/.test(text) ? withParam(url, param) : file;
   if (compiled !== undefined) registerSource(name === file ? url : name, text);
   try {
     return compileCommonJs(text, name);
   } catch (error) {
-    const script = mayBeModule ? attempt(() => new EsScript(text, url, false)) : undefined;
+    const script = mayBeModule ? attempt(asModule) : undefined;
     if (script === undefined) throw error;
     return script;
   }
+}
+
+function createUserScript(compiled: string, url: string, param: string | undefined): EsScript {
+  twins.add(url).add(withParam(url, param));
+  return new EsScript(compiled, withParam(url + SIMULATED, param), true);
 }
 
 function compileCommonJs(text: string, filename: string): CommonJsScript {
