@@ -4,9 +4,9 @@
  */
 import RealModule from 'node:module';
 import { dirname, extname } from 'node:path';
-import { UsageError } from '../../../../base/errors.ts';
-import { isOfHarness, pathOf, placeName, stackHere } from '../../../../base/stack.ts';
+import { pathOf } from '../../../../base/stack.ts';
 import type { Host } from '../../guard/host.ts';
+import { refuse } from '../replace.ts';
 import { resolveRequire } from './resolve.ts';
 
 export interface CommonJsModule {
@@ -34,21 +34,12 @@ export class CommonJs {
 
   constructor(loader: Loader) {
     this.Module = createModuleClass(loader, (main) => (this.main = main));
-    const refuseHooks = (): never => {
-      const place = placeName(stackHere().find((frame) => !isOfHarness(frame)));
-      const error = new UsageError(
-        `${place}: ${loader.host.id} registers module hooks, which are not simulated. The simulator compiles ` +
-          'TypeScript itself, so leave the loader out, or use --runtime process.',
-      );
-      loader.host.refuse(error);
-      throw error;
-    };
+    const refuseHooks = (name: string) => (): never => refuse(loader.host, `module.${name}()`, 'module hooks are not simulated');
     const own = {
       Module: this.Module,
       createRequire: (file: string | URL) =>
         this.createRequire(new this.Module(pathOf(String(file)).replace(/\/$/, '/noop.js'))),
-      register: refuseHooks,
-      registerHooks: refuseHooks,
+      register: refuseHooks('register'), registerHooks: refuseHooks('registerHooks'),
       // These would change the harness's own modules.
       syncBuiltinESMExports: () => undefined,
       setSourceMapsSupport: () => undefined,
