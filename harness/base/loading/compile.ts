@@ -51,7 +51,12 @@ export function compileModule(file: string): Compiled | undefined {
 
 /** For a file that is an ES module, although its lines do not show that. */
 export function compileAsModule(file: string, text: string): string {
-  return transform(file, text, { ...compileOptions(file), keepNames: true, banner: REQUIRE_BANNER, format: 'esm' });
+  return transform(file, text, {
+    ...compileOptions(file),
+    keepNames: true,
+    banner: REQUIRE_BANNER,
+    format: 'esm',
+  });
 }
 
 /** Lets each file in a bundle keep its own `__dirname` and `import.meta.url`. */

@@ -47,12 +47,9 @@ let isRegistered = false;
 /**
  * Imports a user's module. Rejects like `import`, and also if the module calls `process.exit()` or never finishes
  * loading.
- *
- * @param source output of esbuild to run instead of the file
  */
-export async function importUserModule(url: string, source?: string): Promise<Exports> {
+export async function importUserModule(url: string): Promise<Exports> {
   registerLoader();
-  if (source !== undefined) modules.set(url, { format: 'module', source });
   // Node.js runs a CommonJS file only once, whatever the query of its URL.
   if (readParam(url) !== undefined && isCommonJs(url)) {
     const { cache } = createRequire(import.meta.url);

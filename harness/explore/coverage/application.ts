@@ -25,7 +25,10 @@ export function findEntries(roles: Readonly<Record<string, Role>>, targetModule:
     if (role.start !== undefined) return [target];
     return inventPlacements(roles, name).flatMap((placement) => {
       const { args = [], env = {} } = launchOf(role, placement);
-      const { script, preloads, cwd } = parseNodeCommand([role.command ?? '', ...args], { env, cwd: dirname(target) });
+      const { script, preloads, cwd } = parseNodeCommand([role.command ?? '', ...args], {
+        env,
+        cwd: dirname(target),
+      });
       return [...preloads.filter((path) => /^[./]/.test(path)).map((path) => resolve(cwd, path)), script];
     });
   });
@@ -36,9 +39,20 @@ export function findEntries(roles: Readonly<Record<string, Role>>, targetModule:
 function inventPlacements(roles: Readonly<Record<string, Role>>, own: string): Placement[] {
   const reach = { [INSTANCE_PORT]: '127.0.0.1:1' };
   const listNodes = (name: string): Placement['nodes'] =>
-    Array.from({ length: roles[name].count ?? 1 }, (_, index) => ({ id: `${name}-${index + 1}`, index, reach }));
+    Array.from({ length: roles[name].count ?? 1 }, (_, index) => ({
+      id: `${name}-${index + 1}`,
+      index,
+      reach,
+    }));
   const all = Object.fromEntries(Object.keys(roles).map((name) => [name, listNodes(name)]));
-  return all[own].map((node) => ({ ...node, listen: reach, data: '', config: '', nodes: all[own], roles: all }));
+  return all[own].map((node) => ({
+    ...node,
+    listen: reach,
+    data: '',
+    config: '',
+    nodes: all[own],
+    roles: all,
+  }));
 }
 
 /** Rejects with a UsageError if the files cannot be read, or if none is the user's. */
@@ -48,7 +62,11 @@ export async function findPoints(entries: readonly string[]): Promise<ProbedPoin
   };
   const points = (await listFiles(entries).catch(refuse)).flatMap((file) => {
     const compiled = compileModule(file)?.source;
-    const code = new Bundle(compiled ?? readFileSync(file, 'utf8'), pathToFileURL(file).href, compiled !== undefined);
+    const code = new Bundle(
+      compiled ?? readFileSync(file, 'utf8'),
+      pathToFileURL(file).href,
+      compiled !== undefined,
+    );
     return code.pointsIn(code.statements);
   });
   return points.length > 0 ? points : refuse('all its code is in packages; search without coverage');
@@ -61,7 +79,12 @@ async function listFiles(entries: readonly string[]): Promise<string[]> {
     absWorkingDir: '/',
     sourcemap: false,
     metafile: true,
-    plugins: [leavingOutside((file) => isOfPackage({ file }) || isSplitbrainFile(file) || !SCRIPT.test(file))],
+    plugins: [
+      leavingOutside((file) => isOfPackage({ file }) || isSplitbrainFile(file) || !SCRIPT.test(file)),
+    ],
   });
-  return Object.keys(metafile.inputs).filter((path) => SCRIPT.test(path)).map((path) => join('/', path)).sort();
+  return Object.keys(metafile.inputs)
+    .filter((path) => SCRIPT.test(path))
+    .map((path) => join('/', path))
+    .sort();
 }

@@ -99,7 +99,8 @@ function locateProbes({ nodeModule, entries }: Counted, points: readonly ProbedP
   };
   // What clients run does not count. But the file with an application's `start` also has the points of its clients.
   const target = entries && realPath(nodeModule);
-  return (url) => (hasSimulatedTwin(url) && pathOf(url) !== target ? [] : getOrInsert(byUrl, url, () => locate(url)));
+  return (url) =>
+    hasSimulatedTwin(url) && pathOf(url) !== target ? [] : getOrInsert(byUrl, url, () => locate(url));
 }
 
 function createLocator(url: string): Locator {
@@ -124,7 +125,8 @@ function reachedIn(
 ): boolean[] {
   const reached = [...before];
   for (const { url, functions } of scripts) {
-    const own = probes(url); if (own.length === 0) continue;
+    const own = probes(url);
+    if (own.length === 0) continue;
     const ran = new Uint8Array(own[own.length - 1].offset + 1);
     for (const { ranges } of functions) {
       for (const [place, { startOffset, endOffset, count }] of ranges.entries()) {

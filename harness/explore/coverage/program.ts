@@ -19,10 +19,10 @@ import { type Assertion, type FilePoints, byPlace, keyOf } from './tally.ts';
 /** Names a program and its points. The flags of a run mean something only for the same points. */
 export interface Counted {
   /** For an application, the target's module. */
-readonly nodeModule: string;
-/** The files at which an application starts. */
-readonly entries?: readonly string[];
-readonly digest: string;
+  readonly nodeModule: string;
+  /** The files at which an application starts. */
+  readonly entries?: readonly string[];
+  readonly digest: string;
 }
 
 export interface ScannedProgram {
@@ -69,11 +69,18 @@ export function scanProgram(nodeModule: string, withPoints = false): Promise<Sca
 }
 
 /** Like `scanProgram`, for a target that may be an application. */
-export async function scanTarget({ target, modules }: Testbed, variant: string | undefined, withPoints: boolean): Promise<ScannedProgram> {
+export async function scanTarget(
+  { target, modules }: Testbed,
+  variant: string | undefined,
+  withPoints: boolean,
+): Promise<ScannedProgram> {
   const system = target.variants?.[variant ?? '']?.system ?? target.system;
   if (system?.kind !== 'roles' || !withPoints) return scanProgram(programOf(target, variant), withPoints);
   const { findEntries } = await import('./application.ts');
-  return scanPoints({ nodeModule: modules.targetModule, entries: findEntries(system.roles, modules.targetModule) });
+  return scanPoints({
+    nodeModule: modules.targetModule,
+    entries: findEntries(system.roles, modules.targetModule),
+  });
 }
 
 /** Rejects with a UsageError if the program cannot be read. */
@@ -125,11 +132,14 @@ async function scan(nodeModule: string, withPoints: boolean): Promise<ScannedPro
     : [];
   if (withPoints && found.length === 0) throw new Error('all its code is in packages, so it has no coverage');
   const nodes = code.flatMap((node) => allIn(node));
-return { ...assertionsIn(bundle, nodes), ...arrangePoints(found, { nodeModule }) };
+  return { ...assertionsIn(bundle, nodes), ...arrangePoints(found, { nodeModule }) };
 }
 
-function arrangePoints(found: readonly ProbedPoint[], program: Omit<Counted, 'digest'>): Pick<ScannedProgram, 'files' | 'probed' | 'counted'> {
-const byFile = [...Map.groupBy(found, ({ probe }) => probe.file)].map(([path, all]) => ({
+function arrangePoints(
+  found: readonly ProbedPoint[],
+  program: Omit<Counted, 'digest'>,
+): Pick<ScannedProgram, 'files' | 'probed' | 'counted'> {
+  const byFile = [...Map.groupBy(found, ({ probe }) => probe.file)].map(([path, all]) => ({
     file: fromHere(path),
     own: [...Map.groupBy(all, ({ point }) => keyOf(point)).values()]
       .map(([first]) => first)
@@ -140,7 +150,8 @@ const byFile = [...Map.groupBy(found, ({ probe }) => probe.file)].map(([path, al
     files: byFile.map(({ file, own }) => ({ file, points: own.map(({ point }) => point) })),
     probed,
     counted: {
-...program, digest: createHash('sha256')
+      ...program,
+      digest: createHash('sha256')
         .update(JSON.stringify(probed.map(({ point }) => point)))
         .digest('hex'),
     },

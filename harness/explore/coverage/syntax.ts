@@ -38,12 +38,15 @@ export class Bundle {
     this.#map = isMapped ? readInlineMap(text) : undefined;
     this.#text = text;
     this.#url = url;
-    const read = (sourceType: 'module' | 'commonjs'): Program => parse(text, { ecmaVersion: 'latest', sourceType, locations: true });
-this.program = attempt(() => read('module')) ?? read('commonjs');
+    const read = (sourceType: 'module' | 'commonjs'): Program =>
+      parse(text, { ecmaVersion: 'latest', sourceType, locations: true });
+    this.program = attempt(() => read('module')) ?? read('commonjs');
   }
 
   /** esbuild writes exports apart from their declarations, so this leaves out no code. */
-get statements(): AnyNode[] { return this.program.body.filter(({ type }) => !/^(Import|Export)/.test(type)); }
+  get statements(): AnyNode[] {
+    return this.program.body.filter(({ type }) => !/^(Import|Export)/.test(type));
+  }
 
   /**
    * The statements that run for their effects, and the declarations that they need. esbuild keeps more: it cannot drop
@@ -67,8 +70,9 @@ get statements(): AnyNode[] { return this.program.body.filter(({ type }) => !/^(
   /** Undefined for code that esbuild has added. */
   placeOf({ loc, start }: AnyNode): (Place & { readonly name?: string | undefined }) | undefined {
     const { line = 0, column = 0 } = loc?.start ?? {};
-    if (this.#map === undefined) return { file: fileURLToPath(this.#url), line, column: column + 1, offset: start };
-const entry = this.#map.findEntry(line - 1, column) as SourceMapping & { readonly name?: string };
+    if (this.#map === undefined)
+      return { file: fileURLToPath(this.#url), line, column: column + 1, offset: start };
+    const entry = this.#map.findEntry(line - 1, column) as SourceMapping & { readonly name?: string };
     if (entry.generatedLine !== line - 1) return undefined;
     return {
       file: fileURLToPath(new URL(entry.originalSource, this.#url)),

@@ -6,7 +6,7 @@ import { createHash } from 'node:crypto';
 import { relative, resolve } from 'node:path';
 import { UsageError } from '../../base/errors.ts';
 import { defined } from '../../base/json.ts';
-import { programOf, requiredOf, scanProgram, writtenAssertions } from '../../explore/coverage/program.ts';
+import { programOf, requiredOf, scanTarget, writtenAssertions } from '../../explore/coverage/program.ts';
 import type { Extras } from '../../explore/evaluate/evaluate.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import type { Testbed } from '../../explore/testbed.ts';
@@ -107,11 +107,11 @@ export function toJournalRequirements(
 /** What the entry's runs are to reach. A variant that must be caught stops early, so its assertions are not listed. */
 async function planCoverage(
   { variant, expect, coverage = false, requireSometimes = false }: Entry,
-  { target }: Testbed,
+  testbed: Testbed,
 ): Promise<Pick<JournalEntry, 'assertions' | 'required' | 'points'> & Pick<Extras, 'counted'>> {
-  const nodeModule = programOf(target, variant);
+  const nodeModule = programOf(testbed.target, variant);
   const program =
-    coverage || requireSometimes !== false ? await scanProgram(nodeModule, coverage) : undefined;
+    coverage || requireSometimes !== false ? await scanTarget(testbed, variant, coverage) : undefined;
   const assertions =
     expect === 'caught' ? [] : (program?.assertions ?? (await writtenAssertions(nodeModule)));
   return {

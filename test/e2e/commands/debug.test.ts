@@ -22,8 +22,8 @@ const LONG_PAUSE = `{
   process.getBuiltinModule('module').createRequire(${RUN_AWAY})(${RUN_AWAY}).limitEvents(0);
   let user = 0;
   process.threadCpuUsage = () => ({ user: (user += 3.6e9), system: 0 });
-  globalThis.inFunction = () => {
-    delete globalThis.inFunction;
+  Atomics.inFunction = () => {
+    delete Atomics.inFunction;
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 500);
   };
   Date.now() + Math.random();

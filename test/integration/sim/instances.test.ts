@@ -32,12 +32,12 @@ describe('the modules of a simulated program', () => {
   }
   const answers = async (cluster) => [await answer(cluster, 'n1', 'ask'), await answer(cluster, 'n2', 'ask')];
 
-  it('should have their own files of every kind, and share packages', async () => {
+  it('should have their own files of every kind, and their own packages', async () => {
     const cluster = await start(
-      `import path from 'node:path'; import shared from 'counter'; import old from './old.cjs';
+      `import path from 'node:path'; import count from 'counter'; import old from './old.cjs';
       import data from './data.json' with { type: 'json' };
       const text = \`\nimport "x";\n\`;`,
-      '() => [++data.n, old(), shared(), path.sep, text, path.basename(import.meta.filename)]',
+      '() => [++data.n, old(), count(), path.sep, text, path.basename(import.meta.filename)]',
       {
         'data.json': '{"n":0}',
         'old.cjs': "require('node:util'); require('counter'); let n = 0; module.exports = () => ++n;",
@@ -47,8 +47,29 @@ describe('the modules of a simulated program', () => {
     const rest = ['/', '\nimport "x";\n', 'node.ts'];
     assert.deepEqual(await answers(cluster), [
       [1, 1, 1, ...rest],
-      [1, 1, 2, ...rest],
+      [1, 1, 1, ...rest],
     ]);
+  });
+
+  it('should have their own globals, and lose them when they die', async () => {
+    const cluster = await start('globalThis.likes ??= 0;', '() => ++likes');
+    await answers(cluster);
+    await cluster.kill('n1');
+    await cluster.restart('n1');
+    assert.deepEqual(await answers(cluster), [1, 2]);
+    await cluster.stop();
+    delete globalThis.likes;
+  });
+
+  it('should give seeded numbers to a package that binds getRandomValues as it loads', async () => {
+    const files = {
+      'node_modules/ids/index.js': `const fill = crypto.getRandomValues.bind(crypto);
+        const early = fill(new Uint32Array(1))[0]; module.exports = () => [early, ...fill(new Uint32Array(1))];`,
+    };
+    const run = async () => answers(await start("import ids from 'ids';", 'ids', files));
+    const first = await run();
+    assert.equal(new Set(first.flat()).size, 4);
+    assert.deepEqual(await run(), first);
   });
 
   it('should share the classes of splitbrain, and name the line of an error', async () => {

@@ -57,7 +57,10 @@ describe('parameters', () => {
       );
       for (const { nodeModule, options } of targets) {
         const instantiate = await loadProgram(nodeModule);
-        assert.deepEqual((await instantiate()).start(), options);
+        const cleanups = new Set();
+        const program = await instantiate({ cleanups });
+        for (const cleanup of cleanups) cleanup();
+        assert.deepEqual(program.start(), options);
       }
     });
 

@@ -34,12 +34,14 @@ export class CommonJs {
 
   constructor(loader: Loader) {
     this.Module = createModuleClass(loader, (main) => (this.main = main));
-    const refuseHooks = (name: string) => (): never => refuse(loader.host, `module.${name}()`, 'module hooks are not simulated');
+    const refuseHooks = (name: string) => (): never =>
+      refuse(loader.host, `module.${name}()`, 'module hooks are not simulated');
     const own = {
       Module: this.Module,
       createRequire: (file: string | URL) =>
         this.createRequire(new this.Module(pathOf(String(file)).replace(/\/$/, '/noop.js'))),
-      register: refuseHooks('register'), registerHooks: refuseHooks('registerHooks'),
+      register: refuseHooks('register'),
+      registerHooks: refuseHooks('registerHooks'),
       // These would change the harness's own modules.
       syncBuiltinESMExports: () => undefined,
       setSourceMapsSupport: () => undefined,

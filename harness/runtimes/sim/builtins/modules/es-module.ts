@@ -72,10 +72,10 @@ export class EsModule {
   /** Runs a module that a cycle has linked early. */
   #resume: (() => Promise<void> | undefined) | undefined;
   #hasBegun = false;
-/** The number of importers above it, while `evaluate` runs. */
-#depth = Infinity;
-/** A module of the same cycle that has begun earlier, and so runs later. */
-#cycle: EsModule | undefined;
+  /** The number of importers above it, while `evaluate` runs. */
+  #depth = Infinity;
+  /** A module of the same cycle that has begun earlier, and so runs later. */
+  #cycle: EsModule | undefined;
   #pending: Promise<void> | undefined;
   #failure: { readonly error: unknown } | undefined;
 
@@ -117,7 +117,8 @@ export class EsModule {
     try {
       const awaited = this.#dependencies.flatMap((one) => {
         const pending = one.evaluate(depth + 1);
-        if (one instanceof EsModule && one.#findRoot().#depth < this.#findRoot().#depth) this.#cycle = one.#findRoot();
+        if (one instanceof EsModule && one.#findRoot().#depth < this.#findRoot().#depth)
+          this.#cycle = one.#findRoot();
         return pending ?? [];
       });
       this.#pending = awaited.length === 0 ? this.#run() : Promise.all(awaited).then(() => this.#run());
@@ -125,16 +126,23 @@ export class EsModule {
       this.#pending?.catch(() => undefined);
       return this.#pending;
     } catch (error) {
-      this.#failure = { error }; throw error; } finally { this.#depth = Infinity; } }
+      this.#failure = { error };
+      throw error;
+    } finally {
+      this.#depth = Infinity;
+    }
+  }
 
-/** An importer outside a cycle waits for all of it. */
-#waitForCycle(): Promise<void> | undefined {
-const root = this.#findRoot();
-const last = root.#depth === Infinity ? root : this;
-return last.hasRun ? undefined : last.#pending;
-}
+  /** An importer outside a cycle waits for all of it. */
+  #waitForCycle(): Promise<void> | undefined {
+    const root = this.#findRoot();
+    const last = root.#depth === Infinity ? root : this;
+    return last.hasRun ? undefined : last.#pending;
+  }
 
-#findRoot(): EsModule { return this.#cycle === undefined ? this : this.#cycle.#findRoot(); }
+  #findRoot(): EsModule {
+    return this.#cycle === undefined ? this : this.#cycle.#findRoot();
+  }
 
   listExports(seen = new Set<EsModule>()): string[] {
     if (seen.has(this)) return [];

@@ -67,7 +67,7 @@ function findOwnGlobal(): Global | undefined {
 }
 
 function interceptNames(): void {
-  const real = (diverted = Object.create(null) as object);
+  diverted = Object.create(null) as object;
   const prototype = Reflect.getPrototypeOf(globalThis) ?? {};
   Reflect.setPrototypeOf(prototype, missingNames);
   // A test runner's functions stay, since a target may be defined in a test file.
@@ -76,7 +76,6 @@ function interceptNames(): void {
       divert(key);
   afterLastProgram(() => {
     Reflect.setPrototypeOf(prototype, Object.prototype);
-    Object.defineProperties(globalThis, Object.getOwnPropertyDescriptors(real));
     diverted = undefined;
   });
 }
@@ -113,11 +112,16 @@ function divert(key: string): void {
   const original = Reflect.getOwnPropertyDescriptor(globalThis, key);
   if (original?.configurable !== true) return;
   Reflect.defineProperty(real, key, original);
+  const get = (): unknown => {
+    const own = findOwnGlobal();
+    return own === undefined ? Reflect.get(real, key, globalThis) : Reflect.get(own, key);
+  };
   Reflect.defineProperty(globalThis, key, {
-    get(): unknown {
-      const own = findOwnGlobal();
-      return own === undefined ? Reflect.get(real, key, globalThis) : Reflect.get(own, key);
-    },
+    get,
     set: (value) => Reflect.set(findOwnGlobal() ?? real, key, value),
+  });
+  afterLastProgram(() => {
+    if (Reflect.getOwnPropertyDescriptor(globalThis, key)?.get === get)
+      Reflect.defineProperty(globalThis, key, Reflect.getOwnPropertyDescriptor(real, key) ?? original);
   });
 }

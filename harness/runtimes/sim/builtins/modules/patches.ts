@@ -10,8 +10,7 @@ import { EventEmitter } from 'node:events';
 import { isBuiltin } from 'node:module';
 import { runInNewContext } from 'node:vm';
 import { type Culprit, culpritNow, watchCulprit } from '../../guard/blame.ts';
-import { type Host, perHost } from '../../guard/host.ts';
-import { replacements } from '../replace.ts';
+import { type Host, currentHost, perHost } from '../../guard/host.ts';
 
 export type Property = readonly [holder: object, key: PropertyKey];
 /** Undefined for an absent property. */
@@ -24,6 +23,9 @@ const ASSIGNMENT =
 
 /** `Promise = require('bluebird')`. */
 const BARE_ASSIGNMENT = /(?:^|[;)])[ \t]*(\w+) = /gm;
+
+/** In a snapshot, marks a property that is not restored. */
+const KEPT: State = {};
 
 /** The watched objects, as they were before any program ran. */
 const snapshots = new Map<object, Map<PropertyKey, State>>();
@@ -152,7 +154,13 @@ const DEFINERS = {
 
 /** A property is permanent by default, and the next start would fail to define it again. */
 function makeReversible(holder: object, key: PropertyKey, given: PropertyDescriptor): PropertyDescriptor {
-  if (active === undefined || !snapshots.has(holder)) return given;
+  const snapshot = snapshots.get(holder);
+  if (snapshot === undefined) return given;
+  if (active === undefined || currentHost() === undefined) {
+    // The simulator's own replacements must outlast the programs.
+    snapshot.set(key, KEPT);
+    return given;
+  }
   active.expect([[holder, key]]);
   // The harness has loaded the same code, whose definition must then do.
   return describe(holder, key)?.configurable === false ? {} : { ...given, configurable: true };
@@ -166,10 +174,9 @@ function watch(value: unknown): void {
 
 function restore(holder: object, snapshot: ReadonlyMap<PropertyKey, State>): void {
   const reset = (key: PropertyKey, before: State): void => {
-    const now = describe(holder, key);
-    // Node's lazy properties replace their getters, and the simulator may have replaced a function meanwhile.
-    if (isSame(before, now) || before?.get !== undefined) return;
-    if (!replacements.some(({ replaced }) => isSame(replaced, now))) put(holder, key, before);
+    // Node's lazy properties replace their getters.
+    if (before !== KEPT && before?.get === undefined && !isSame(before, describe(holder, key)))
+      put(holder, key, before);
   };
   for (const [key, before] of snapshot) reset(key, before);
   for (const key of Reflect.ownKeys(holder)) if (!snapshot.has(key)) reset(key, undefined);

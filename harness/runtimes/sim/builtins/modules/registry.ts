@@ -78,7 +78,7 @@ export class ModuleRegistry {
     const directory = this.#process.cwd();
     const importer = join(directory, '[command]');
     this.#main = this.#entry = resolveRequire(resolve(directory, file), importer);
-    for (const preload of preloads)  await this.#createImport(importer)(preload);
+    for (const preload of preloads) await this.#createImport(importer)(preload);
     await this.#find(pathToFileURL(this.#main).href).evaluate();
   }
 

@@ -96,7 +96,10 @@ function readScript(file: string, param: string | undefined): Script {
   if (compiled?.format === 'module') return createUserScript(text, url, param);
   const mayBeModule = compiled === undefined && !file.endsWith('.cjs');
   // A user's ES module without a line that begins with `import` or `export` has not been compiled yet.
-  const asModule = (): EsScript => isUserFile(file) ? createUserScript(compileAsModule(file, text), url, param) : new EsScript(text, url, false);
+  const asModule = (): EsScript =>
+    isUserFile(file)
+      ? createUserScript(compileAsModule(file, text), url, param)
+      : new EsScript(text, url, false);
   if (mayBeModule && isDeclaredEsm(file)) return asModule();
   // `parameters()` reads the values from the name of its caller. Libraries that look at their caller expect a path.
   const name = param !== undefined && /\bparameters\b/.test(text) ? withParam(url, param) : file;

@@ -41,7 +41,10 @@ describe("a host's globals", () => {
       const [a, b, c] = [await startOn(url), await startOn(url), await startOn(url)];
       await a.set('a');
       await b.set('b');
-      assert.deepEqual([await a.get(), await b.get(), await c.get(), harness.get()], ['a', 'b', before, before]);
+      assert.deepEqual(
+        [await a.get(), await b.get(), await c.get(), harness.get()],
+        ['a', 'b', before, before],
+      );
       endAll();
       assert.deepEqual([harness.get(), await (await startOn(url)).get()], [before, before]);
     });

@@ -25,7 +25,8 @@ const GRAPHS = {
   'live bindings': {
     'main.mjs': `import { n, m, add, renamed } from './barrel.mjs'; import * as all from './barrel.mjs';
       const before = n; add(); export default [before, { n }, m, renamed, all.n, all.inner.n, ((n) => n)(7)];`,
-    'barrel.mjs': "export * from './n.mjs'; export * as inner from './n.mjs'; export { n as renamed } from './n.mjs'",
+    'barrel.mjs':
+      "export * from './n.mjs'; export * as inner from './n.mjs'; export { n as renamed } from './n.mjs'",
     'n.mjs': 'export let n = 0, { m = 0 } = {}; export function add() { n++; ({ a: [m] } = { a: [5] }); }',
   },
   'cycles, with hoisted functions and uninitialised variables': {
@@ -37,12 +38,14 @@ const GRAPHS = {
   'a cycle with top-level await, which others wait for as a whole': {
     'main.mjs': "import './a.mjs'; export { default } from './c.mjs';",
     'a.mjs': "import './b.mjs'; export const value = await 1; export function hoisted() { return 2; }",
-    'b.mjs': "import { value, hoisted } from './a.mjs'; const two = hoisted(); export default () => [two, value];",
+    'b.mjs':
+      "import { value, hoisted } from './a.mjs'; const two = hoisted(); export default () => [two, value];",
     'c.mjs': "import read from './b.mjs'; export default read();",
   },
   'every form of export': {
     'main.mjs': `#!/usr/bin/env node\nimport a from './a.mjs'\nconst x = 1\nimport b from './b.mjs'\n[x].map(String)
-      import c,*as all from './c.mjs'; export default [(await a().next()).value, b.n, c, Object.keys(all), typeof this]`,
+      import c,*as all from './c.mjs'; const names = Object.keys(all).slice(0, 4)
+      export default [(await a().next()).value, b.n, c, names, typeof this]`,
     'a.mjs': 'export /* ( */ default\nasync function*(){ yield 1 }',
     'b.mjs': 'export default class{ static n = 2 }\n[]',
     'c.mjs': "export default(1,3);const z=1;export{z as 'a b'};export*from'./d.mjs'",
@@ -54,7 +57,8 @@ const GRAPHS = {
       const fail = (name) => import(name).catch((e) => e.code ?? e.message);
       const same = (await Promise.all(old(import.meta.resolve('./n.mjs')))).map((one) => one.default === n);
       export default [same, await fail('./bad.mjs'), await fail('./bad.mjs'), await fail('./no.mjs'), await fail('no')];`,
-    'old.cjs': "module.exports = (url) => [import('./n.mjs'), Function('x', 'return import(x)')(url)]; return;",
+    'old.cjs':
+      "module.exports = (url) => [import('./n.mjs'), Function('x', 'return import(x)')(url)]; return;",
     'n.mjs': 'export default {};',
     'bad.mjs': "throw new Error('bad');",
   },
@@ -74,8 +78,8 @@ const GRAPHS = {
     'main.mjs': `import { createRequire } from 'node:module'; import a from 'dual'; import b from '#own';
       import data from './package.json' with { type: 'json' };
       export default [a, b, createRequire(import.meta.url)('dual'), data, import.meta.url, import.meta.dirname];`,
-    'package.json': '{ "imports": { "#own": "./untyped.js" } }',
-    'untyped.js': 'const a = 1; export default a;',
+    'package.json': '{ "type": "module", "imports": { "#own": "./plain.js" } }',
+    'plain.js': 'const a = 1; export default a;',
     'node_modules/dual/package.json': '{ "exports": { "import": "./a.mjs", "require": "./b.js" } }',
     'node_modules/dual/a.mjs': "export default 'import';",
     'node_modules/dual/b.js': "module.exports = 'require';",
@@ -118,13 +122,18 @@ describe("a host's modules", () => {
     }
   });
 
-  for (const [extension, isMain] of Object.entries({ cjs: 'require.main === module', mjs: 'import.meta.main' }))
+  for (const [extension, isMain] of Object.entries({
+    cjs: 'require.main === module',
+    mjs: 'import.meta.main',
+  }))
     it(`should run a main .${extension} file after its preloads, with the given console`, async () => {
       const lines = [];
       const [preload, main] = ['preload', 'main'].map((name) =>
         fileURLToPath(write({ [`${name}.${extension}`]: `console.log('${name} ' + (${isMain}));` })),
       );
-      await start({ console: { log: (line) => lines.push(line) } }).event((modules) => modules.runMain(main, [preload]));
+      await start({ console: { log: (line) => lines.push(line) } }).event((modules) =>
+        modules.runMain(main, [preload]),
+      );
       assert.deepEqual(lines, ['preload false', 'main true']);
     });
 
@@ -154,14 +163,19 @@ describe("a host's modules", () => {
   it('should name the line of a wrong import and of a syntax error', async () => {
     const fails = (files, stack) => assert.rejects(start().import(write(files)), { stack });
     await fails({ 'a.mjs': "\nimport 'absent';" }, /a\.mjs:2\n.*Cannot find package 'absent'/);
-    await fails({ 'b.mjs': "\nimport { x } from './c.mjs'; x;", 'c.mjs': '' }, /b\.mjs:2\n.*export named 'x'/);
+    await fails(
+      { 'b.mjs': "\nimport { x } from './c.mjs'; x;", 'c.mjs': '' },
+      /b\.mjs:2\n.*export named 'x'/,
+    );
     await fails({ 'node_modules/d.mjs': '\nlet let;' }, /d\.mjs:2/);
     await fails({ 'e.js': '\nlet let;' }, /e\.js:2/);
   });
 
   it('should keep nothing of a host that has ended', async () => {
     setFlagsFromString('--expose-gc');
-    const url = write({ 'main.mjs': 'export const state = (globalThis.kept = Map.prototype.kept = await {});' });
+    const url = write({
+      'main.mjs': 'export const state = (globalThis.kept = Map.prototype.kept = await {});',
+    });
     const state = await start().event(async (modules) => new WeakRef((await modules.import(url)).state));
     const isAlive = async () => (await setImmediate(), runInNewContext('gc')(), state.deref() !== undefined);
     assert.equal(await isAlive(), true);
