@@ -131,7 +131,7 @@ function reachedIn(
     for (const { ranges } of functions) {
       for (const [place, { startOffset, endOffset, count }] of ranges.entries()) {
         // The first character of a function belongs to the code that defines it.
-        const start = place === 0 && startOffset > 0 ? startOffset + 1 : Math.max(0, startOffset);
+        const start = place === 0 && startOffset > 0 ? startOffset + 1 : startOffset;
         ran.fill(Math.min(count, 1), start, endOffset);
       }
     }

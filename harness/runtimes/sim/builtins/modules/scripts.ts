@@ -229,6 +229,7 @@ function registerSource(url: string, source: string): void {
   Module.setSourceMapsSupport(true, Module.getSourceMapsSupport());
   const holder = new Module(url) as Module & { _compile(text: string, name: string, format: string): void };
   const comment = source.slice(source.lastIndexOf('//# sourceMappingURL='));
-  holder._compile(comment, url, 'commonjs');
+  // V8 reports it under another name, or coverage would take it for a run of the whole file.
+  holder._compile(`//# sourceURL=splitbrain:source-map\n${comment}`, url, 'commonjs');
   mapHolders.push(holder);
 }
