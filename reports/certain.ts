@@ -10,6 +10,7 @@ const VALUE_MAX = 30;
 /** `n2 handled vote-request from n1`. */
 export function describeEvent({ node, what, name = '', from = '' }: NodeEvent): string {
   if (what === 'answer') return `a client handled ${node}'s response to ${name}`;
+  if (what === 'loss') return `the ${name} from ${from} to ${node} was lost`;
   const done = {
     message: `handled ${name} from ${from}`,
     request: `handled the request ${name}`,

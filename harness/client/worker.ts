@@ -11,6 +11,7 @@ import { describeValue, isProgrammingError, describeThrown } from '../base/mista
 import type { NodeId } from '../node/program.ts';
 import type { Random } from '../base/random.ts';
 import { Bell, NANOS_PER_MS } from '../base/time.ts';
+import { type Caller, callers, followedRuns } from './caller.ts';
 import type { Client, ClientFactory, Completion, Invocation } from './client.ts';
 import type { Disturbance, Impatience } from './impatience.ts';
 import type { TargetBugDetector } from './mistakes.ts';
@@ -73,6 +74,7 @@ export class ClientWorker {
   #pinned: NodeId | undefined;
   /** What happens to the requests of the latest operation. */
   #disturbance: Disturbance | undefined;
+  readonly #caller: Caller = {};
   readonly #onClose: (() => void)[] = [];
 
   constructor(thread: number, options: WorkerOptions) {
@@ -232,11 +234,19 @@ export class ClientWorker {
       if (!finished.aborted) resolve({ type: 'info', error: `timed out after ${timeoutMs} ms` });
     });
     try {
-      Promise.resolve(client.invoke(invocation, timeoutMs)).then(resolve, reject);
+      Promise.resolve(this.#invoke(client, invocation, timeoutMs)).then(resolve, reject);
       return await promise;
     } finally {
+      this.#caller.operation = undefined;
       finished.ring();
     }
+  }
+
+  #invoke(client: Client, invocation: Invocation, timeoutMs: number): Promise<Completion> {
+    const { time } = this.#options.cluster;
+    if (!followedRuns.has(time)) return client.invoke(invocation, timeoutMs);
+    this.#caller.operation = { process: this.#process, invocation, invokedNs: time.now() };
+    return callers.run(this.#caller, () => client.invoke(invocation, timeoutMs));
   }
 }
 

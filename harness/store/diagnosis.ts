@@ -14,14 +14,20 @@ const nodeEvent = z.object({
   /** Nanoseconds since the start of the test. */
   time: z.number(),
   node: z.string(),
-  /** An `answer` comes from the node, and a client handles it. Only runs of earlier releases have one. */
-  what: z.enum(['message', 'request', 'timer', 'start', 'answer']),
+  /**
+   * A `loss` is a fault's strike at a message for the node. An `answer` comes from the node, and a client handles it;
+   * only runs of earlier releases have one.
+   */
+  what: z.enum(['message', 'request', 'timer', 'start', 'loss', 'answer']),
   /** The type of the message, or the name of the request. */
   name: z.string().exactOptional(),
   from: z.string().exactOptional(),
   /** The message or request as JSON. A long one is cut. */
   content: z.string().exactOptional(),
-  /** The program's functions that ran: the handler, and then the others, the rarest first. */
+  /**
+   * The program's functions that ran: the handler, and then the others, the rarest first. For a statement or its
+   * reply, the code that sent the statement.
+   */
   code: z.array<z.ZodType<CodePlace>>(codePlaceShape),
 });
 
@@ -40,6 +46,8 @@ const sighting = z.object({
   /** The few events that led to it, the oldest first. */
   earlier: z.array(nodeEvent),
   states: z.array(nodeState),
+  /** In an application: where an instance sent the event's statement. A debugger cannot stop in a database. */
+  sent: z.object({ node: z.string(), time: z.number(), line: count.exactOptional() }).exactOptional(),
 });
 
 export const certainShape = sighting.extend({

@@ -13,6 +13,9 @@ import { markup, scrolling, type Child, type Markup } from './markup.ts';
 
 const STEPS_MAX = 50;
 const WORDS_MAX = 200;
+const APPLICATION_RERUNS =
+  'Reruns stall each connection for a random time, and half of them lose no more statements or replies. ' +
+  'A statement and its reply are shown with the code that ran last before the statement was sent.';
 
 export function smallRunSection(record: RunRecord): Child {
   const diagnosis = buildStory(record)?.diagnosis;
@@ -44,7 +47,8 @@ function moment(certain: Certain): Markup {
     ];
   });
   return markup`<p><strong>${describeCertain(certain)}</strong> ${describeFutures(certain)}</p>
-    <p class="hint">Reruns drop or delay later events at random. The bug may also be in an earlier or a later event.</p>
+    <p class="hint">${certain.states.length === 0 ? APPLICATION_RERUNS : 'Reruns drop or delay later events at random.'}
+      The bug may also be in an earlier or a later event.</p>
     ${codeFrame(event.code.at(0))}
     ${table('The events that led to this event', ['Time', 'Event', 'Message', 'Handler'], rows)}
     ${states(certain)}`;

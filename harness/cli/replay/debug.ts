@@ -133,18 +133,18 @@ function listChoices({ path, file, repro }: StoredRun, rehearsal: Rehearsal, jud
 
 /** Finds and announces the stop of the first choice that has one. */
 async function findStop(choices: readonly Choice[], rehearsal: Rehearsal, testbed: Testbed): Promise<Stop> {
-  for (const { turns, why } of choices) {
-    const stop = await withoutEventLimit(() => findFirstLine(turns, rehearsal, testbed));
+  for (const choice of choices) {
+    const stop = await withoutEventLimit(() => findFirstLine(choice, rehearsal, testbed));
     if (stop === undefined) continue;
     const { turn, place } = stop;
-    say(`the debugger will stop ${why}`);
+    say(`the debugger will stop ${choice.why}`);
     say(`at ${formatBreakTime(turn.time)}, ${turn.node} ${turn.does}: ${fromHere(place.file)}:${place.line}`);
     if (isOfPackage(place))
       say('Chrome ignores node_modules: turn that rule off under Settings, "Ignore list", and debug again');
     return stop;
   }
   throw unreachedPointError(
-    'the node program runs no code after that point; choose an earlier time or operation',
+    `the ${rehearsal.isApplication ? 'application' : 'node program'} runs no code after that point; choose an earlier time or operation`,
   );
 }
 

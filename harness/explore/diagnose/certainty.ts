@@ -4,6 +4,7 @@
  * after which at most one does.
  */
 import { UsageError } from '../../base/errors.ts';
+import { problemKind } from '../../history/problem-kind.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import type { Certain } from '../../store/diagnosis.ts';
 import type { Evaluator } from '../evaluate/evaluate.ts';
@@ -16,17 +17,21 @@ const ESCAPES_MAX = 1;
 /** Undefined if no event makes the difference, or if the time is over. Rejects like the evaluator. */
 export async function findCertain(
   scenario: Scenario,
-  { small: { checker, problem }, turns, wrongRead }: Witnessed,
+  { small: { checker, problem }, turns, wrongRead, isApplication }: Witnessed,
   evaluator: Evaluator,
   isOver: () => boolean,
 ): Promise<Certain | undefined> {
   // A problem in the nodes' logs shows without a client that looks, so the trouble need not end for one.
   const isEndless =
-    problem.place !== undefined || (problem.culprit ?? problem.operations?.at(0)) === undefined;
+    !isApplication &&
+    (problem.place !== undefined || (problem.culprit ?? problem.operations?.at(0)) === undefined);
+  // One checker judges all the invariants of an application.
+  const isSame = (kind: string): boolean =>
+    isApplication ? kind === `${checker}: ${problemKind(problem)}` : kind.startsWith(`${checker}: `);
   const trials = new Trials(evaluator.width, async (kept, number) => {
     const future = { kept, number, isEndless, wrongRead };
     const outcome = await evaluator.evaluate(scenario, { future }).catch(ignoreUsageError);
-    return outcome?.symptoms?.kinds.some((kind) => kind.startsWith(`${checker}: `)) === true;
+    return outcome?.symptoms?.kinds.some(isSame) === true;
   });
   const isCertain = (kept: number): Promise<boolean> =>
     isEndless ? trials.fails(kept, WORST) : trials.isCertain(kept);
@@ -47,6 +52,8 @@ export async function findCertain(
     trials.failures(turn.number),
   ]);
   if (FUTURES - after > ESCAPES_MAX) return undefined;
+  // Any statement uses up the stall of its connection, and so may tip a single future.
+  if (isApplication && after - before < 2) return undefined;
   return sighting && { ...sighting, futures: { drawn: FUTURES, before, after } };
 }
 

@@ -33,6 +33,13 @@ const CAUSES = [
   'real I/O or a real timer.',
 ];
 
+const APPLICATION_CAUSES = [
+  'Each start of an instance gets its own modules, globals, time and randomness, and each run gets fresh databases.',
+  "So look for state outside them: a change to a built-in prototype or to one of Node's own modules, a real file that",
+  'changes between the runs, or a module-level variable that a workload, an invariant, `setup` or `env` uses.',
+  "A query can also read the real machine, as PostgreSQL's statistics and file functions do.",
+];
+
 interface Side {
   readonly journal: Journal;
   readonly history: History;
@@ -48,7 +55,8 @@ export async function verifyDeterminism(
   const first = await sideOf(scenario, testbed, signal);
   const second = await sideOf(scenario, testbed, signal);
   const report = differenceOf(first, second);
-  if (report !== undefined) return { repeatable: false, report: [...report, '', ...CAUSES].join('\n') };
+  const causes = testbed.target.system === undefined ? CAUSES : APPLICATION_CAUSES;
+  if (report !== undefined) return { repeatable: false, report: [...report, '', ...causes].join('\n') };
   return {
     repeatable: true,
     events: first.journal.length,

@@ -29,7 +29,7 @@ import { type AssertionsReached, assertedIn } from '../coverage/tally.ts';
 import { TypesSent } from '../../runtimes/sim/late.ts';
 import type { Sighting } from '../../store/diagnosis.ts';
 import { EventLog } from './events.ts';
-import { createFuture, type FuturePlan } from './future.ts';
+import { createApplicationFuture, createFuture, type FuturePlan } from './future.ts';
 import type { Witnessed } from './witness.ts';
 import { Behaviours } from './behaviours.ts';
 import { requireDeterminism } from './determinism.ts';
@@ -212,7 +212,11 @@ export function evaluatorHere(testbed: Testbed, onChecking?: () => void): Evalua
     async evaluate(scenario, extras = {}) {
       if (extras.verifyDeterminism === true) await requireDeterminism(scenario, testbed);
       if (extras.witness !== undefined) return witness(scenario, testbed, extras.witness);
-      const future = extras.future && createFuture(extras.future, scenario);
+      const future =
+        extras.future &&
+        (testbed.target.system === undefined
+          ? createFuture(extras.future, scenario)
+          : createApplicationFuture(extras.future));
       const observer = extras.features === true ? new Behaviours() : undefined;
       const sent = extras.messageTypes === true ? new TypesSent() : undefined;
       const run = await simulate(scenario, testbed, defined({ observer: observer ?? sent, future }));
@@ -227,7 +231,10 @@ export function evaluatorHere(testbed: Testbed, onChecking?: () => void): Evalua
 
 async function witness(scenario: Scenario, testbed: Testbed, turn: true | number): Promise<Outcome> {
   const { witnessEvent, witnessRun } = await import('./witness.ts');
-  const log = new EventLog();
+  const log = new EventLog({
+    isApplication: testbed.target.system !== undefined,
+    readsStacks: turn !== true,
+  });
   const run = await simulate(scenario, testbed, { observer: log, journal: log });
   const judgement = await judge(run, testbed, CHECK_MS);
   const outcome = outcomeOf(run, judgement, {});

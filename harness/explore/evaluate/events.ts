@@ -1,8 +1,13 @@
 /**
  * Follows a simulated run, and keeps what its nodes handled: each message, request, timer and start, with its sender
  * and the node's status afterwards. A handler that waits for the disk takes several turns, which count as one event.
+ *
+ * In an application, databases handle statements too. Its requests have nothing to do with each other, so only what has
+ * sent a message counts as its cause.
  */
+import { isAbsolute } from 'node:path';
 import { isJsonObject, type Json } from '../../base/json.ts';
+import { isOfHarness, isOfPackage, stackHere, type StackFrame } from '../../base/stack.ts';
 import { typeOf } from '../../node/message-type.ts';
 import type { SimEvent } from '../../runtimes/sim/event-queue.ts';
 import type { SimEntry, SimObserver } from '../../runtimes/sim/observer.ts';
@@ -15,12 +20,21 @@ export interface Handled extends Omit<NodeEvent, 'code'> {
   readonly turns: number[];
   /** The event that sent the message, or else the last one at this node that was no timer. */
   readonly cause: Handled | undefined;
+  /** In an application: the sending of the statement that this event runs, answers or loses. */
+  readonly sent?: Sending | undefined;
+}
+
+interface Sending extends Pick<Handled, 'node' | 'time' | 'cause'> {
+  /** Absent if none of the user's lines was on the stack. */
+  readonly frame: StackFrame | undefined;
 }
 
 type Fields = Record<string, string>;
 
 const TEXT_MAX = 300;
 const FIELDS_MAX = 30;
+/** The messages with which an application's connections come and go. */
+const ROUTINE = /^(?:connect|login|close)$/;
 
 /** Whether the harness sent this message or request, to confirm a fault. */
 export function isProbe({ content }: Pick<SimEvent, 'content'>): boolean {
@@ -31,34 +45,36 @@ export function isProbe({ content }: Pick<SimEvent, 'content'>): boolean {
 export class EventLog implements SimObserver, SimJournal {
   /** In the order of the turns. */
   readonly byTurn = new Map<number, Handled>();
-  readonly #messages = new Map<number, Pick<Handled, 'name' | 'content' | 'cause'>>();
+  readonly #messages = new Map<number, Pick<Handled, 'name' | 'content' | 'cause' | 'sent'>>();
   readonly #lastInput = new Map<string, Handled>();
   readonly #statuses: { readonly turn: number; readonly node: string; readonly status?: Fields }[] = [];
   readonly #said: { readonly time: number; readonly node: string; readonly words: string }[] = [];
   readonly #stops: { readonly time: number; readonly node: string }[] = [];
   #turn = 0;
   #parent = 0;
+  readonly isApplication: boolean;
+  readonly #readsStacks: boolean;
+
+  constructor({ isApplication = false, readsStacks = false }) {
+    this.isApplication = isApplication;
+    this.#readsStacks = readsStacks;
+  }
 
   event({ time, kind, subject, parent, content }: SimEvent): void {
     this.#turn++;
     this.#parent = parent;
     const node = subject.name;
     if (kind === EVENT.boot && content === TURN) this.#begin({ time, node, what: 'start' });
+    const before = this.isApplication && kind === EVENT.disk ? this.byTurn.get(parent) : undefined;
+    if (before?.node === node) this.#goOn(before);
   }
 
   note(entry: SimEntry): void {
     const { time } = entry;
     switch (entry.what) {
-      case 'send': {
-        const name = typeOf(entry.message);
-        this.#messages.set(entry.id, {
-          name,
-          content: textOf(entry.message),
-          cause: this.byTurn.get(this.#turn),
-        });
-        this.#said.push({ time, node: entry.from, words: `${name} to ${entry.to}` });
+      case 'send':
+        this.#noteSend(entry);
         break;
-      }
       case 'deliver':
         this.#begin({
           time,
@@ -96,11 +112,20 @@ export class EventLog implements SimObserver, SimJournal {
         this.#statuses.push({ turn: this.#turn, node: entry.node, status: fieldsOf(entry.status) });
         break;
       case 'drop':
+        if (this.isApplication && entry.why === 'lost')
+          this.#begin({
+            time,
+            node: entry.to,
+            what: 'loss',
+            from: entry.from,
+            ...this.#messages.get(entry.id),
+          });
     }
   }
 
   /** The nodes' states after this turn of the event. A node that the event has ended shows its last status. */
   statesAfter(event: Handled, last: number, nodes: readonly string[]): Sighting['states'] {
+    if (this.isApplication) return [];
     return nodes.map((node) => {
       const own = this.#statuses.filter((one) => one.node === node);
       const at = (turn: number): Fields | undefined => own.findLast((one) => one.turn <= turn)?.status;
@@ -123,9 +148,31 @@ export class EventLog implements SimObserver, SimJournal {
     return next < 1 ? undefined : [own[next - 1].words, own[next].words];
   }
 
+  /** Whether the event is left out among those that led to another. */
+  isRoutine({ what, name = '' }: Pick<Handled, 'what' | 'name'>): boolean {
+    return this.isApplication && what === 'message' && ROUTINE.test(name);
+  }
+
+  #noteSend({ time, id, from: node, to, message, replyTo }: Extract<SimEntry, { what: 'send' }>): void {
+    const name = typeOf(message);
+    const cause = this.byTurn.get(this.#turn);
+    const text = this.isApplication && isJsonObject(message) ? message['text'] : undefined;
+    if (!this.isRoutine({ what: 'message', name }))
+      this.#said.push({ time, node, words: `${name} to ${to}` });
+    if (typeof text !== 'string') {
+      this.#messages.set(id, { name, cause, ...(!this.isApplication && { content: textOf(message) }) });
+      return;
+    }
+    const sent =
+      replyTo === undefined
+        ? { node, time, cause, frame: this.#readsStacks ? stackHere().find(isOfUser) : undefined }
+        : this.#messages.get(replyTo)?.sent;
+    this.#messages.set(id, { name, content: text, cause, sent });
+  }
+
   #begin(about: Omit<Handled, 'turns' | 'cause'> & Partial<Handled>): void {
     const event = { ...about, turns: [], cause: about.cause ?? this.#lastInput.get(about.node) };
-    if (event.what !== 'timer') this.#lastInput.set(event.node, event);
+    if (event.what !== 'timer' && !this.isApplication) this.#lastInput.set(event.node, event);
     this.#goOn(event);
   }
 
@@ -134,6 +181,10 @@ export class EventLog implements SimObserver, SimJournal {
     event.turns.push(this.#turn);
     this.byTurn.set(this.#turn, event);
   }
+}
+
+function isOfUser(frame: StackFrame): boolean {
+  return isAbsolute(frame.file) && !isOfHarness(frame) && !isOfPackage(frame);
 }
 
 function textOf(value: Json): string {

@@ -6,10 +6,12 @@
  * Damage shows only if a client looks at it. So the trouble ends before the wrong read and the final operations. The
  * read may still come late: if that fixes it, nothing was damaged before the read.
  */
+import { getOrInsert } from '../../base/collections.ts';
 import { isJsonObject } from '../../base/json.ts';
 import { createRandom } from '../../base/random.ts';
 import { NANOS_PER_MS } from '../../base/time.ts';
 import { isProbe } from './events.ts';
+import type { PacketLabel } from '../../runtimes/sim/application/tap.ts';
 import type { SimEvent } from '../../runtimes/sim/event-queue.ts';
 import { EVENT, TURN, type SimFuture } from '../../runtimes/sim/world.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
@@ -40,6 +42,8 @@ const NEVER_NS = 1e14;
 const LATE_MS = 3000;
 /** The longest delay of the wrong read, and the most of the clients' timeout that it may take. */
 const READ = { ms: 600, share: 0.2 };
+/** The longest stall of an application's connection. It stays below the usual timeouts. */
+const STALL_MS = 800;
 const LOST: readonly number[] = [EVENT.message, EVENT.request, EVENT.timer, EVENT.thaw];
 
 export function createFuture(
@@ -49,7 +53,7 @@ export function createFuture(
   const lots = new Map<string, number>();
   // A subject has the same lot wherever the future begins. So two neighbouring moments differ by one event alone.
   const drawLot = (name: string): number => {
-    const lot = lots.get(name) ?? createRandom(name).shuffle([...Array(FUTURES).keys()])[number] / FUTURES;
+    const lot = lots.get(name) ?? pickLot(name, number);
     lots.set(name, lot);
     return lot;
   };
@@ -69,6 +73,32 @@ export function createFuture(
       return isRead ? Math.round(lot * Math.min(READ.ms, READ.share * operationTimeoutMs) * NANOS_PER_MS) : 0;
     },
   };
+}
+
+/**
+ * An application loses nothing in its futures. Any failure can be escaped by losing the last COMMIT, which would
+ * therefore always be to blame. Instead, each connection stalls once, so the requests go on in another order. And in
+ * half of the futures, the faults of statements break no more connections.
+ */
+export function createApplicationFuture({ kept, number }: FuturePlan): SimFuture {
+  const stalledUntil = new Map<string, number>();
+  let isCalm = false;
+  return {
+    kept,
+    sparesConnections: number % 2 === 1,
+    calmDown: () => (isCalm = true),
+    delay({ time, content }) {
+      const { connection } = (content ?? {}) as PacketLabel;
+      if (connection === undefined || isCalm) return 0;
+      const stall = (): number => time + pickLot(connection, number) * STALL_MS * NANOS_PER_MS;
+      return Math.max(0, getOrInsert(stalledUntil, connection, stall) - time);
+    },
+  };
+}
+
+/** From 0 to below 1, and different in each future. */
+function pickLot(subject: string, future: number): number {
+  return createRandom(subject).shuffle([...Array(FUTURES).keys()])[future] / FUTURES;
 }
 
 function canMeetTrouble(event: SimEvent): boolean {

@@ -1,7 +1,8 @@
 /** The two runs that describe a small failure: one tells the whole run, and the other one event with its code. */
 import { defined } from '../../base/json.ts';
+import type { CodePlace } from '../../history/code-place.ts';
 import { callsAt, pairCalls } from '../../history/operation.ts';
-import { addCodeLocations } from '../../run/checks/places.ts';
+import { addCodeLocations, placeAt } from '../../run/checks/places.ts';
 import type { Need, NodeEvent, Sighting } from '../../store/diagnosis.ts';
 import { findDecidingCheck, type Diagnosis, type FaultRecord } from '../../store/results.ts';
 import { simulate, type Judgement, type SimulatedRun } from './simulate.ts';
@@ -21,6 +22,7 @@ export interface Witnessed {
   /** The events of the simulated world in which a node program ran, after the start of the test. */
   readonly turns: readonly Turn[];
   readonly wrongRead: WrongRead | undefined;
+  readonly isApplication: boolean;
 }
 
 /** A longer run keeps only the operations that its problem names. */
@@ -69,6 +71,7 @@ export async function witnessRun(
       .filter(([, { time }]) => time > startedNs)
       .map(([number, { what }]) => ({ number, what })),
     wrongRead: read && { f: read.f, time: startedNs + read.time },
+    isApplication: log.isApplication,
   };
 }
 
@@ -91,27 +94,46 @@ export async function witnessEvent(
 ): Promise<Sighting | undefined> {
   const event = log.byTurn.get(turn);
   if (event === undefined) return undefined;
-  const earlier: Handled[] = [];
-  for (let one = event.cause; one !== undefined && earlier.length < EARLIER_MAX; one = one.cause)
-    earlier.unshift(one);
-  const counter = new CallCounter([
-    turn,
-    ...[event, ...earlier].flatMap(({ turns }) => turns.slice(0, TURNS_MAX)),
-  ]);
+  const earlier = listCauses(event.cause, log).reverse();
+  const counted = [event, ...earlier].flatMap((one) => [one, ...listSenders(one, log)]);
+  const counter = new CallCounter([turn, ...counted.flatMap(({ turns }) => turns.slice(0, TURNS_MAX))]);
   const again = await simulate(scenario, testbed, { journal: counter }).finally(() => counter.stop());
   if (again.checksum !== checksum) return undefined;
   const all = [...new Set(log.byTurn.values())];
-  const describe = (one: Handled): NodeEvent => {
-    const { turns: _turns, cause: _cause, time, ...about } = one;
+  const codeOf = (one: Handled): CodePlace[] => {
     // Timers have no type.
     const alike = all.filter(({ what, name }) => what !== 'timer' && what === one.what && name === one.name);
-    return { ...about, time: time - startedNs, code: counter.codeOf(one, alike.length) };
+    return counter.codeOf(one, alike.length);
   };
+  const findSender = (one: Handled): Handled | undefined =>
+    listSenders(one, log).find((sender) => codeOf(sender).length > 0);
+  const describe = (one: Handled): NodeEvent => {
+    const { turns: _turns, cause: _cause, sent, time, ...about } = one;
+    const code = sent?.frame ? [placeAt(sent.frame, performance.timeOrigin)] : codeOf(findSender(one) ?? one);
+    return { ...about, time: time - startedNs, code };
+  };
+  const sent = findSender(event) ?? event.sent;
+  const line = event.sent?.frame?.line;
   const last = event.what === 'start' ? Math.max(...event.turns) : turn;
   return {
     event: describe(event),
     tied: all.filter(({ node, time }) => node === event.node && time === event.time).indexOf(event),
     earlier: earlier.map(describe),
     states: log.statesAfter(event, last, [...scenario.nodes, ...(scenario.spares ?? [])]),
+    ...(sent && { sent: { node: sent.node, time: sent.time - startedNs, ...defined({ line }) } }),
   };
+}
+
+/** This event and the few that led to it, the latest first. */
+function listCauses(latest: Handled | undefined, log: EventLog): Handled[] {
+  const causes: Handled[] = [];
+  for (let one = latest; one !== undefined && causes.length < EARLIER_MAX; one = one.cause)
+    if (!log.isRoutine(one)) causes.push(one);
+  return causes;
+}
+
+/** Where to look for the code behind a statement that a driver has sent from a queue, with no user's line on the stack. */
+function listSenders({ sent }: Handled, log: EventLog): Handled[] {
+  if (sent === undefined || sent.frame !== undefined) return [];
+  return listCauses(sent.cause, log).filter(({ node, what }) => node === sent.node && what !== 'start');
 }

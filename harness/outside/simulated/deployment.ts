@@ -15,12 +15,14 @@ import type { NodeId } from '../../node/program.ts';
 import { SimInstance } from '../../runtimes/sim/application/instance.ts';
 import type { Simulation } from '../../runtimes/sim/application/simulation.ts';
 import { HARNESS } from '../../runtimes/sim/application/tcp.ts';
+import { supervisor } from '../../runtimes/sim/guard/supervisor.ts';
 import { loadDriver } from '../app/queries.ts';
 import type { Deployment, Site } from '../deployment.ts';
 import { portNames } from '../launch.ts';
 import { type PlacedRole, listClientNodes, listPeers } from '../roles.ts';
 import { StatementProxy } from '../statements/proxy.ts';
 import type { Role, ServerProgram } from '../system.ts';
+import { Narrator } from './narration/narrator.ts';
 import { type ProgramHooks, SimulatedNode } from './node.ts';
 import { type TargetSource, createInstanceProgram } from './program.ts';
 import { SimulatedServer } from './servers/server.ts';
@@ -73,6 +75,7 @@ export class SimulatedDeployment extends NodeGroup<SimulatedNode> implements Dep
   }
 
   async start(): Promise<void> {
+    this.#narrateIfFollowed();
     for (const { nodes, spec, server } of this.#options.roles)
       for (const id of nodes) {
         const create = (hooks: ProgramHooks): SimInstance | SimulatedServer =>
@@ -155,6 +158,15 @@ export class SimulatedDeployment extends NodeGroup<SimulatedNode> implements Dep
   #assertValid(): void {
     const error = this.simulation.world.refusal ?? this.#failure;
     if (error !== undefined) throw error;
+  }
+
+  #narrateIfFollowed(): void {
+    const { world, tcp } = this.simulation;
+    if ((world.observer ?? world.journal ?? world.future ?? supervisor) === undefined) return;
+    const roles = this.#options.roles.flatMap(({ nodes, spec }) => nodes.map((id) => [id, spec] as const));
+    const narrator = new Narrator(world, new Map(roles));
+    tcp.tap = narrator;
+    for (const proxy of this.#proxies.values()) proxy.mayBreak = narrator.mayBreak;
   }
 
   #addProxy(to: NodeId, wire: NonNullable<Role['protocol']>, port: number): void {

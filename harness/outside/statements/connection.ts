@@ -14,7 +14,7 @@ import { ByteFraming, type Framing } from './framing.ts';
 import { PostgresFraming } from './postgres.ts';
 import { RedisFraming } from './redis.ts';
 
-const FRAMINGS: Readonly<Record<Wire, new () => Framing>> = {
+export const FRAMINGS: Readonly<Record<Wire, new () => Framing>> = {
   postgres: PostgresFraming,
   redis: RedisFraming,
   bytes: ByteFraming,

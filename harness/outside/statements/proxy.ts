@@ -42,6 +42,8 @@ interface Active {
 }
 
 export class StatementProxy {
+  /** In a simulation: is asked before a trouble breaks a connection. */
+  mayBreak: (() => boolean) | undefined;
   readonly #wire: Wire;
   readonly #database: Address;
   readonly #entrances: readonly Entrance[];
@@ -147,6 +149,7 @@ export class StatementProxy {
       if (trouble.kind !== kind || !trouble.from.includes(from)) continue;
       const isTooSoon = kind !== 'delay' && performance.now() - lastMs < BREAK_GAP_MS;
       if (shapes.has(shape) && (isTooSoon || !this.#random.chance(trouble.share))) continue;
+      if (kind !== 'delay' && this.mayBreak?.() === false) continue;
       shapes.add(shape);
       active.affected++;
       active.lastMs = performance.now();

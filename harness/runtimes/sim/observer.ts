@@ -24,9 +24,9 @@ type RequestEntry = { readonly id: number; readonly node: NodeId; readonly path:
 
 /** An event. `time` is in virtual nanoseconds since the start of the simulation, which precedes the test. */
 export type SimEntry = { readonly time: number } &
-  /** A message was sent. `id` is unique in the run, and each copy has its own. */
+  /** A message was sent. `id` is unique in the run, and each copy has its own. A database's reply names its statement. */
   (
-    | (MessageEntry & { readonly what: 'send'; readonly message: Json })
+    | (MessageEntry & { readonly what: 'send'; readonly message: Json; readonly replyTo?: number })
     | (MessageEntry & { readonly what: 'deliver' })
     | (MessageEntry & { readonly what: 'drop'; readonly why: LossReason })
     /** A timer of the program fired. */

@@ -82,6 +82,8 @@ export interface SimFuture {
   readonly kept: number;
   /** Nanoseconds by which a later event comes late. */
   delay(event: SimEvent): number;
+  /** Whether the faults of an application's statements stop breaking connections. */
+  readonly sparesConnections?: boolean;
   /** Call when the clients' work has ended. */
   calmDown(): void;
 }

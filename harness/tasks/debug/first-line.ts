@@ -13,9 +13,14 @@ import { startThread } from '../../base/threads/thread.ts';
 import { simulate } from '../../explore/evaluate/simulate.ts';
 import type { Testbed } from '../../explore/testbed.ts';
 import { supervised, type Supervisor } from '../../runtimes/sim/guard/supervisor.ts';
+import type { Choice } from './points.ts';
 import { replayTimeouts, type Rehearsal, type Turn } from './rehearsal.ts';
 import { TARGETS } from './sources.ts';
-import type { FirstFrame, StepPlan } from './stepper-main.ts';
+import type { StepPlan, Steps } from './stepper-main.ts';
+
+/** Most turns of an application run only packages. After this many, a package is taken for the application itself. */
+const PACKAGE_TURNS_MAX = 500;
+const STEPS_MAX = 500;
 
 /** The debugger stops when this turn first comes to this location. */
 export interface Stop {
@@ -26,8 +31,8 @@ export interface Stop {
 
 /** The stop in the first of these turns that runs code of the program. */
 export async function findFirstLine(
-  turns: readonly Turn[],
-  { run, timeouts }: Rehearsal,
+  { turns, line }: Choice,
+  { run, timeouts, isApplication }: Rehearsal,
   testbed: Testbed,
 ): Promise<Stop | undefined> {
   const inTurn = sharedFlag();
@@ -35,7 +40,6 @@ export async function findFirstLine(
   const over = new AbortController();
   let number = 0;
   let passed = 0;
-  let turn = turns[0];
   const stepping: Supervisor = {
     isInteractive: false,
     call: replayTimeouts(timeouts),
@@ -43,29 +47,34 @@ export async function findFirstLine(
       if (over.signal.aborted || number++ !== turns.at(passed)?.number) return begin();
       passed++;
       // One event can end several disk operations. The stepping covers all of them.
-      if (Atomics.load(inTurn, 0) === 1) return begin();
-      turn = turns[passed - 1];
+      if (Atomics.load(inTurn, 0) > 0) return begin();
       world.whenSettled(() => {
         Atomics.store(inTurn, 0, 0);
-        if (passed === turns.length || Atomics.load(found, 0) === 1) over.abort();
+        const enough = isApplication && passed < PACKAGE_TURNS_MAX ? 2 : 1;
+        if (passed === turns.length || Atomics.load(found, 0) >= enough) over.abort();
       });
-      Atomics.store(inTurn, 0, 1);
+      Atomics.store(inTurn, 0, passed);
       runInThisContext('debugger', { filename: '' });
       return begin();
     },
   };
   const plan = { inTurn, found, targets: TARGETS, isBuiltIn: testbed.target.nodeModule.startsWith(TARGETS) };
-  const frame = await withStepper(plan, () =>
+  const steps = await withStepper({ ...plan, steps: line === undefined ? 1 : STEPS_MAX }, () =>
     supervised(stepping, () => simulate(run.scenario, testbed, { signal: over.signal })),
   );
-  return frame && { turn, location: frame.location, place: sourceOf(frame.file, frame.location) };
+  const stops = steps.map(({ turn, file, location }) => ({
+    turn: turns[turn - 1],
+    location,
+    place: sourceOf(file, location),
+  }));
+  return stops.find(({ place }) => place.line === line) ?? stops.at(0);
 }
 
 function sharedFlag(): Int32Array {
   return new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
 }
 
-async function withStepper(plan: StepPlan, work: () => Promise<unknown>): Promise<FirstFrame> {
+async function withStepper(plan: StepPlan, work: () => Promise<unknown>): Promise<Steps> {
   const events = new EventEmitter();
   const thread = startThread(moduleBeside(import.meta.url, './stepper-main'), {
     data: plan,
@@ -77,8 +86,8 @@ async function withStepper(plan: StepPlan, work: () => Promise<unknown>): Promis
     await once(events, 'message');
     await work();
     thread.post(undefined);
-    const [frame] = (await once(events, 'message')) as [FirstFrame];
-    return frame;
+    const [steps] = (await once(events, 'message')) as [Steps];
+    return steps;
   } finally {
     await thread.end();
   }

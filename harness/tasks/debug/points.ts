@@ -22,6 +22,8 @@ export interface Choice {
   readonly turns: readonly Turn[];
   /** Completes "stops …". */
   readonly why: string;
+  /** The line to prefer to the turn's first. */
+  readonly line?: number | undefined;
 }
 
 /** Throws a UsageError unless the text is a value of `--break-at`. */
@@ -53,7 +55,8 @@ export function chooseTurns(point: Point, rehearsal: Rehearsal): Choice {
   const last = turns.at(-1);
   if (last === undefined) {
     const nodes = new Set(rehearsal.turns.map((turn) => turn.node));
-    throw unreachedPointError(`it starts no node "${node ?? ''}", only ${[...nodes].sort().join(', ')}`);
+    const what = rehearsal.isApplication ? 'instance' : 'node';
+    throw unreachedPointError(`it starts no ${what} "${node ?? ''}", only ${[...nodes].sort().join(', ')}`);
   }
   if ('index' in point) return chooseAtOperation(point.index, node, { ...rehearsal, turns });
   const whose = node ?? 'any node';
@@ -95,7 +98,8 @@ export function chooseDefaultTurns(
   const choices = [
     {
       turns: from.filter(({ number }) => number >= (tied?.number ?? 0)),
-      why: 'at the event after which at least 7 of 8 reruns fail',
+      why: `${rehearsal.isApplication ? 'in the code behind' : 'at'} the event after which at least 7 of 8 reruns fail`,
+      line: certain?.line,
     },
     ...(problem === undefined ? [] : chooseAtProblem(problem, rehearsal)),
     start,
@@ -107,7 +111,9 @@ export function chooseDefaultTurns(
 function chooseAtProblem(problem: Problem, rehearsal: Rehearsal): Choice[] {
   const { plan, history, startedMs } = rehearsal.run;
   const run = { plan, history, results: { startedMs } };
-  const { culprit, period, nodes, figures } = buildScene(problem, run);
+  const { period, nodes, figures, ...scene } = buildScene(problem, run);
+  // An application's data is checked only now and then, so the time of a problem says less than its suspects.
+  const culprit = scene.culprit ?? (rehearsal.isApplication ? scene.calls.at(-1) : undefined);
   const marks = figures
     .slice(0, 1)
     .flatMap((figure) => (figure.shape === 'lanes' ? figure.lanes : []))
@@ -136,7 +142,11 @@ function findHandlingTurns({ invoke, completion }: Call, { run, turns }: Rehears
   const begun = run.history.filter(
     ({ process, type, index }) => process === invoke.process && type === 'invoke' && index <= invoke.index,
   ).length;
-  const all = turns.filter(({ request }) => request?.process === invoke.process && request.begun === begun);
+  const all = turns.filter(
+    ({ request }) =>
+      request?.process === invoke.process &&
+      (request.begun === begun || request.invokedNs === run.startedNs + invoke.time),
+  );
   const taken = all.filter(({ request }) => request?.reply !== 'refused');
   const answering = taken.filter(({ node }) => node === completion?.node);
   return [answering, taken].find(({ length }) => length > 0) ?? all;

@@ -2,7 +2,7 @@
  * Runs a scenario before any debugger is attached, under all guards and deadlines. Runs repeat, so the rehearsal tells
  * which turns every later run will have, and which calls of functions exceed their deadlines.
  */
-import { isJsonObject } from '../../base/json.ts';
+import { defined, isJsonObject } from '../../base/json.ts';
 import { plainClient, type ClientContext, type ClientFactory } from '../../client/client.ts';
 import type { Reply } from '../../cluster/cluster.ts';
 import { simulate, type SimulatedRun } from '../../explore/evaluate/simulate.ts';
@@ -11,7 +11,9 @@ import { typeOf } from '../../node/message-type.ts';
 import type { FunctionOutcome, NodeId } from '../../node/program.ts';
 import { findWorkload } from '../../run/load-target.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
+import type { SimEvent } from '../../runtimes/sim/event-queue.ts';
 import { supervised, type Supervisor, type TurnCause } from '../../runtimes/sim/guard/supervisor.ts';
+import { EVENT, type SimJournal } from '../../runtimes/sim/world.ts';
 
 /** Equal requests overtake each other, so each carries its number in this field until it reaches its node. */
 const MARK = 'splitbrain: request';
@@ -19,7 +21,9 @@ const MARK = 'splitbrain: request';
 interface Request {
   readonly process: number;
   /** The number of operations that the process had begun, including the one that made this request. */
-  readonly begun: number;
+  readonly begun?: number;
+  /** In an application, instead: the virtual time at which that operation began. */
+  readonly invokedNs?: number;
   reply?: Reply['kind'];
 }
 
@@ -38,6 +42,7 @@ export interface Turn {
 
 export interface Rehearsal {
   readonly run: SimulatedRun;
+  readonly isApplication: boolean;
   /** The turns of nodes. */
   readonly turns: readonly Turn[];
   /** The turns of clients, each under the node whose answer it handles. */
@@ -51,10 +56,11 @@ export async function rehearse(scenario: Scenario, testbed: Testbed): Promise<Re
   const turns: Turn[] = [];
   const answers: Turn[] = [];
   const timeouts: (FunctionOutcome | undefined)[] = [];
+  const lineage = testbed.target.system === undefined ? undefined : new Lineage();
   const recording: Supervisor = {
     isInteractive: false,
     turn({ id, world }, cause, run) {
-      const request = unmark(cause, requests);
+      const request = lineage === undefined ? unmark(cause, requests) : lineage.follow(cause);
       (cause.what === 'answer' ? answers : turns).push({
         number: turns.length + answers.length,
         node: id,
@@ -71,10 +77,28 @@ export async function rehearse(scenario: Scenario, testbed: Testbed): Promise<Re
       return outcome;
     },
   };
-  const marked = withClients(scenario, testbed, (factory) => markRequests(factory, requests));
-  const run = await supervised(recording, () => simulate(scenario, marked));
+  const marked = lineage
+    ? testbed
+    : withClients(scenario, testbed, (factory) => markRequests(factory, requests));
+  const run = await supervised(recording, () => simulate(scenario, marked, defined({ journal: lineage })));
   for (const turn of [...turns, ...answers]) turn.time -= run.startedNs;
-  return { run, turns, answers, timeouts };
+  return { run, isApplication: lineage !== undefined, turns, answers, timeouts };
+}
+
+/** The request from which each event of an application follows. Middleware may wait for a database before the handler. */
+class Lineage implements SimJournal {
+  /** By the number of the event, from 1. */
+  readonly #requests: (Request | undefined)[] = [undefined];
+
+  event({ parent, kind }: SimEvent): void {
+    this.#requests.push(kind === EVENT.reply ? undefined : this.#requests[parent]);
+  }
+
+  /** Returns the request of the running event. */
+  follow(cause: TurnCause): Request | undefined {
+    if (cause.what === 'request') this.#requests.splice(-1, 1, cause.body as unknown as Request);
+    return this.#requests.at(-1);
+  }
 }
 
 /** Calls the functions of a later run without deadlines. A call that timed out in the rehearsal does so at once. */
@@ -91,6 +115,8 @@ function describeCause(cause: TurnCause): string {
       return 'handles a timer';
     case 'disk':
       return 'resumes after a disk operation';
+    case 'io':
+      return 'resumes';
     case 'message':
       return `handles a message from ${cause.from} (${typeOf(cause.message)})`;
     case 'answer':

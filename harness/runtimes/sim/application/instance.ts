@@ -5,7 +5,7 @@ import type { NodeId } from '../../../node/program.ts';
 import { NodeFiles } from '../builtins/files/node-files.ts';
 import { ModuleRegistry } from '../builtins/modules/registry.ts';
 import { createProcess } from '../builtins/process.ts';
-import { EventLoop } from '../event-loop.ts';
+import { type Cause, EventLoop } from '../event-loop.ts';
 import { type Subject, subjectOf } from '../event-queue.ts';
 import { type Culprit, runFor } from '../guard/blame.ts';
 import { runOnHost } from '../guard/host.ts';
@@ -72,7 +72,7 @@ export class SimInstance implements Culprit {
   start(): void {
     const { id, simulation, program, wall } = this.#options;
     const { world, tcp, settings } = simulation;
-    const host = new SimHost({ id, world, tcp, wall, perform: (cause, run) => this.#loop.take(cause, run) });
+    const host = new SimHost({ id, world, tcp, wall, perform: (cause, run) => this.#take(cause, run) });
     const own = createProcess(host, {
       ...program,
       pid: PIDS.first + host.random.int(PIDS.count),
@@ -87,7 +87,7 @@ export class SimInstance implements Culprit {
         program.main(new ModuleRegistry(host, own), own.process).catch((error: unknown) => this.crash(error));
       });
     const boot = (): void => {
-      if (!host.hasEnded) this.#loop.take('io', main);
+      if (!host.hasEnded) this.#take('start', main);
     };
     world.after(drawMs(settings.bootMs, this.#random.here()), EVENT.boot, boot, this.#subject, TURN);
   }
@@ -129,6 +129,11 @@ export class SimInstance implements Culprit {
 
   refuse(error: UsageError): void {
     this.#options.simulation.world.refuse(error);
+  }
+
+  #take(what: Cause | 'start', run: () => void): void {
+    const { tap } = this.#options.simulation.tcp;
+    this.#loop.take(what === 'start' ? 'io' : what, tap?.turn(this.id, what, run) ?? run);
   }
 
   #runEvent(code: () => void): void {

@@ -12,6 +12,7 @@ import type { SimNetwork, StreamRoute } from '../network.ts';
 import { type SimSettings, drawMs } from '../options.ts';
 import type { Segment, SocketEnd } from '../stream-end.ts';
 import { EVENT, type World } from '../world.ts';
+import type { EndTap, PacketLabel, Tap } from './tap.ts';
 
 /** The place of the clients, the probes and the proxies. No fault of a link reaches it. */
 export const HARNESS = 'harness';
@@ -37,6 +38,7 @@ interface Direction extends StreamRoute {
 }
 
 export class SimTcp {
+  tap: Tap | undefined;
   readonly #world: World;
   readonly #network: SimNetwork;
   readonly #settings: SimSettings;
@@ -85,6 +87,7 @@ export class SimTcp {
     const far = new TcpEnd(this.#world, this.#findDirection({ from: to, to: from }), port);
     near.peer = far;
     far.peer = near;
+    if (this.tap !== undefined) [near.tap, far.tap] = this.tap.dialled({ from, to });
     far.receive = (segment) => {
       const accept = segment === 'open' ? this.#ports.get(port)?.accept : undefined;
       far.send(accept === undefined ? 'refused' : 'open');
@@ -135,9 +138,10 @@ class Packet {
   segment: Segment;
   readonly sentNs: number;
 
-  constructor(segment: Segment, sentNs: number) {
+  constructor(segment: Segment, sentNs: number, label: PacketLabel | undefined) {
     this.segment = segment;
     this.sentNs = sentNs;
+    if (label !== undefined) Object.assign(this, label);
   }
 
   toJSON(): string {
@@ -149,6 +153,7 @@ class TcpEnd implements SocketEnd {
   receive: SocketEnd['receive'] = () => undefined;
   drained: (() => void) | undefined;
   peer: TcpEnd = this;
+  tap: EndTap | undefined;
   readonly port: number;
   readonly #world: World;
   readonly #direction: Direction;
@@ -175,9 +180,10 @@ class TcpEnd implements SocketEnd {
 
   send(segment: Segment): void {
     if (this.#sending === 'reset' || (this.#sending === 'ended' && segment !== 'reset')) return;
+    const label = this.tap?.sent(segment);
     if (typeof segment === 'string') {
       if (segment !== 'open') this.#sending = segment === 'end' ? 'ended' : 'reset';
-      this.#enqueue(segment);
+      this.#enqueue(segment, label);
       return;
     }
     this.#bytes += segment.length;
@@ -189,7 +195,7 @@ class TcpEnd implements SocketEnd {
         return;
       }
     for (let at = 0; at < segment.length; at += SEGMENT_BYTES)
-      this.#enqueue(segment.subarray(at, at + SEGMENT_BYTES));
+      this.#enqueue(segment.subarray(at, at + SEGMENT_BYTES), label);
   }
 
   setReading(isReading: boolean): void {
@@ -200,6 +206,7 @@ class TcpEnd implements SocketEnd {
   close(): void {
     this.#isClosed = true;
     this.drained = undefined;
+    this.tap?.closed();
     this.send('end');
     this.setReading(true);
     this.#forgetIfDone();
@@ -216,8 +223,8 @@ class TcpEnd implements SocketEnd {
     this.send('reset');
   }
 
-  #enqueue(segment: Segment): void {
-    const packet = new Packet(segment, this.#world.now);
+  #enqueue(segment: Segment, label: PacketLabel | undefined): void {
+    const packet = new Packet(segment, this.#world.now, label);
     this.#packets.push(packet);
     this.#direction.senders.add(this);
     this.#schedule(this.#direction.travelMs(segment.length), packet);
@@ -242,9 +249,14 @@ class TcpEnd implements SocketEnd {
     this.#forgetIfDone();
     // An RST must get past bytes that the peer does not read, or a peer that only writes would wait for ever.
     if (this.#sending === 'reset') this.retransmit();
-    if (!peer.#isClosed) peer.receive(segment);
+    if (!peer.#isClosed) peer.#deliver(segment);
     else if (typeof segment !== 'string') peer.send('reset');
   };
+
+  #deliver(segment: Segment): void {
+    if (this.tap === undefined) this.receive(segment);
+    else this.tap.receive(segment, () => this.receive(segment));
+  }
 
   #forgetIfDone(): void {
     if (this.#isClosed && this.#packets.length === 0) this.#direction.senders.delete(this);

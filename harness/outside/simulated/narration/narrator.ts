@@ -1,0 +1,152 @@
+/**
+ * Tells observers and the debugger what a simulated application does, in the terms of node programs: requests, messages
+ * and timers. It only listens, and exists only in runs that somebody follows.
+ *
+ * The harness's proxies count as part of the network: a statement arrives when the server gets it. A proxy dials in
+ * the event in which it accepts, and that tells which two connections belong together.
+ */
+import { callers, followedRuns } from '../../../client/caller.ts';
+import type { Link } from '../../../cluster/cluster.ts';
+import type { NodeId } from '../../../node/program.ts';
+import type { EndTap, Tap } from '../../../runtimes/sim/application/tap.ts';
+import { HARNESS } from '../../../runtimes/sim/application/tcp.ts';
+import { type TurnCause, supervisor } from '../../../runtimes/sim/guard/supervisor.ts';
+import type { Segment } from '../../../runtimes/sim/stream-end.ts';
+import type { World } from '../../../runtimes/sim/world.ts';
+import type { Role } from '../../system.ts';
+import { type Flow, MessageFlow, RequestFlow, type Stage } from './flows.ts';
+import { Dialogue } from './words.ts';
+
+interface Connection {
+  readonly name: string;
+  readonly forth: Flow;
+  readonly back: Flow;
+}
+
+/** Who holds an end of TCP. A proxy accepts at its `entrance`, and dials from its `exit`. */
+type Holder = 'client' | 'instance' | 'entrance' | 'exit' | 'server';
+
+/** Bytes are told at the programs. Opening and closing are told as an instance sees them, and so end at its proxy. */
+function tells(holder: Holder, segment: Segment): boolean {
+  return holder !== 'exit' && holder !== (typeof segment === 'string' ? 'server' : 'entrance');
+}
+
+function isProbing({ forth }: Connection): boolean {
+  return forth instanceof RequestFlow && forth.operation === undefined;
+}
+
+interface Arrival {
+  readonly holder: Holder;
+  readonly connection: Connection;
+  readonly flow: Flow;
+  readonly segment: Segment;
+  /** The number of bytes that the end has received. */
+  readonly position: number;
+}
+
+export class Narrator implements Tap, Stage {
+  readonly world: World;
+  readonly #roles: ReadonlyMap<NodeId, Role>;
+  readonly #ids = new WeakMap<object, number>();
+  #lastId = 0;
+  #connections = 0;
+  #arrival: Arrival | undefined;
+  /** Most timers only look around, so a timer is told when its event sends something. */
+  #timer: { readonly node: NodeId; readonly event: number } | undefined;
+
+  constructor(world: World, roles: ReadonlyMap<NodeId, Role>) {
+    this.world = world;
+    this.#roles = roles;
+    followedRuns.add(world.time);
+  }
+
+  idOf(thing: object): number {
+    if (!this.#ids.has(thing)) this.#ids.set(thing, ++this.#lastId);
+    return this.#ids.get(thing) as number;
+  }
+
+  dialled({ from, to }: Link): ReturnType<Tap['dialled']> {
+    const role = this.#roles.get(to);
+    const isToInstance = role !== undefined && role.protocol === undefined;
+    if (from !== HARNESS && (role === undefined || from === to)) return [];
+    const arrival = this.#arrival;
+    const isRelayed = arrival?.holder === 'entrance' && arrival.segment === 'open';
+    const connection = isRelayed ? arrival.connection : this.#open({ from, to });
+    const { forth, back } = connection;
+    if (forth instanceof RequestFlow && isToInstance)
+      forth.instance = { node: to, hasStart: role.start !== undefined };
+    const near = isRelayed ? 'exit' : from === HARNESS ? 'client' : 'instance';
+    const far = isToInstance ? 'instance' : isRelayed && forth instanceof MessageFlow ? 'server' : 'entrance';
+    return [this.#tap(connection, back, near, far), this.#tap(connection, forth, far, near)];
+  }
+
+  turn(node: NodeId, what: 'start' | 'timer' | 'io', run: () => void): () => void {
+    const { world } = this;
+    // A paused instance gets its input only later.
+    const arrival = this.#arrival;
+    this.#arrival = undefined;
+    return () => {
+      const cause: TurnCause = arrival?.flow.arrived?.(arrival.segment) ?? { what };
+      if (what === 'timer') this.#timer = { node, event: world.events };
+      if (supervisor === undefined) run();
+      else supervisor.turn({ id: node, world }, cause, run);
+    };
+  }
+
+  /** Call when a statement proxy is about to break a connection. Another future may do without that. */
+  readonly mayBreak = (): boolean => {
+    const { future, events } = this.world;
+    if (future?.sparesConnections === true && events > future.kept) return false;
+    this.#arrival?.flow.struck?.(this.#arrival.position);
+    return true;
+  };
+
+  #open({ from, to }: Link): Connection {
+    const name = `connection ${++this.#connections}`;
+    if (from === HARNESS) {
+      // A fault sends the copy of a request while the original reaches the proxy.
+      const original = this.#arrival?.flow instanceof RequestFlow ? this.#arrival.flow.operation : undefined;
+      const forth = new RequestFlow(this, () => original ?? callers.getStore()?.operation);
+      return { name, forth, back: forth.responses };
+    }
+    const dialogue = new Dialogue(this.#roles.get(to)?.protocol);
+    return {
+      name,
+      forth: new MessageFlow(this, { from, to }, (bytes) => dialogue.ask(bytes)),
+      back: new MessageFlow(this, { from: to, to: from }, (bytes) => dialogue.answer(bytes)),
+    };
+  }
+
+  /** @param flow the direction that this end receives */
+  #tap(connection: Connection, flow: Flow, holder: Holder, peer: Holder): EndTap {
+    const { forth, back, name } = connection;
+    let position = 0;
+    return {
+      sent: (segment) => {
+        if (holder === 'instance' && !isProbing(connection)) this.#tellTimer();
+        const kind = tells(holder, segment) ? (flow === forth ? back : forth).sent(segment) : undefined;
+        const isInput = (peer === 'instance' || peer === 'server') && !isProbing(connection);
+        return { kind, connection: isInput && typeof segment !== 'string' ? name : undefined };
+      },
+      receive: (segment, deliver) => {
+        if (typeof segment !== 'string') position += segment.length;
+        // The kernel accepts or refuses a connection without the program.
+        const awaitsTurn = holder === 'instance' && !(segment === 'open' && flow === forth);
+        if (!awaitsTurn && tells(holder, segment)) flow.arrived?.(segment);
+        this.#arrival = { holder, connection, flow, segment, position };
+        deliver();
+        this.#arrival = undefined;
+      },
+      closed: () => {
+        if (holder === 'instance' || holder === 'server') flow.closed?.();
+      },
+    };
+  }
+
+  #tellTimer(): void {
+    const timer = this.#timer;
+    this.#timer = undefined;
+    if (timer?.event === this.world.events)
+      this.world.note({ time: this.world.now, what: 'timer', node: timer.node });
+  }
+}

@@ -1,0 +1,83 @@
+/**
+ * Puts the bytes of a connection into words. Traces get published, so no byte is shown as it is: statements pass the
+ * framings that hide passwords, and of HTTP only the method, the path and the status are read.
+ */
+import { attempt, tryParseJson } from '../../../base/attempt.ts';
+import { type Json, type JsonObject, isJsonObject } from '../../../base/json.ts';
+import type { Wire } from '../../../cluster/application.ts';
+import { FRAMINGS } from '../../statements/connection.ts';
+import type { Framing } from '../../statements/framing.ts';
+
+const HEAD_BYTES = 2000;
+const REQUEST_LINE = /^([A-Z]+ \/[!-~]*?)(?:\?\S*)? HTTP\/1/;
+const STATUS_LINE = /^HTTP\/1\.\d (101|[2-5]\d\d)/;
+
+export interface Said {
+  /** Types are counted and filtered by, so they have no values in them. */
+  readonly message: JsonObject & { readonly type: string };
+  readonly replyTo?: Said;
+}
+
+/** `POST /orders`, if the bytes begin a request. */
+export function readRequestLine(bytes: Buffer): string | undefined {
+  return REQUEST_LINE.exec(bytes.toString('latin1', 0, HEAD_BYTES))?.[1];
+}
+
+export function readStatus(bytes: Buffer): string | undefined {
+  return STATUS_LINE.exec(bytes.toString('latin1', 0, HEAD_BYTES))?.[1];
+}
+
+/** The response of an instance with `start`. Its status is always 200, and its body goes into the history anyway. */
+export function readOutcome(bytes: Buffer): Json {
+  const outcome = tryParseJson(bytes.toString('utf8', bytes.indexOf('\r\n\r\n')).trim());
+  if (!isJsonObject(outcome)) return { bytes: bytes.length };
+  return outcome['type'] === 'ok' ? (outcome['value'] ?? null) : { error: outcome['message'] };
+}
+
+const HTTP: Framing = {
+  isInTransaction: false,
+  sent: (bytes) => [readRequestLine(bytes) ?? []].flat(),
+  received: (bytes) => [readStatus(bytes) ?? []].flat().map((outcome) => ({ outcome, isCommit: false })),
+};
+
+/** The two directions of a connection between nodes. Each write says at least one thing. */
+export class Dialogue {
+  #framing: Framing | undefined;
+  readonly #unanswered: Said[] = [];
+  #isLogin: boolean;
+
+  /** @param wire undefined between two instances */
+  constructor(wire: Wire | undefined) {
+    this.#framing = wire === undefined ? HTTP : new FRAMINGS[wire]();
+    this.#isLogin = wire === 'postgres';
+  }
+
+  ask(bytes: Buffer): Said[] {
+    return this.#read(bytes, (framing) =>
+      framing.sent(bytes).map((text) => {
+        const verb = /^(?:\/\*.*?\*\/|[ (])*([a-z]+)/i.exec(text)?.[1].toUpperCase();
+        const said = { message: { type: verb ?? 'statement', text } };
+        this.#isLogin = false;
+        this.#unanswered.push(said);
+        return said;
+      }),
+    );
+  }
+
+  answer(bytes: Buffer): Said[] {
+    return this.#read(bytes, (framing) =>
+      framing.received(bytes).flatMap(({ outcome: text }) => {
+        const replyTo = this.#unanswered.shift();
+        const kind = text.startsWith('error') ? 'error reply' : 'reply';
+        return replyTo ? { message: { type: `${kind} to ${replyTo.message.type}`, text }, replyTo } : [];
+      }),
+    );
+  }
+
+  #read(bytes: Buffer, parse: (framing: Framing) => Said[]): Said[] {
+    const said = attempt(() => this.#framing && parse(this.#framing));
+    if (said === undefined) this.#framing = undefined;
+    else if (said.length > 0) return said;
+    return [{ message: { type: this.#isLogin ? 'login' : 'data', bytes: bytes.length } }];
+  }
+}
