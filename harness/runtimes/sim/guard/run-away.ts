@@ -17,7 +17,14 @@ import { moduleBeside } from '../../../base/module-url.ts';
 import { formatDuration, NANOS_PER_MS } from '../../../base/time.ts';
 import { beginEvent, culpritNow, pulse } from './blame.ts';
 import { runOnHost } from './host.ts';
-import { isOfHarness, isOfNode, sourceOf, placeName, type ScriptLocation } from '../../../base/stack.ts';
+import {
+  isOfHarness,
+  isOfNode,
+  isOfPackage,
+  sourceOf,
+  placeName,
+  type ScriptLocation,
+} from '../../../base/stack.ts';
 import { exitNow } from '../../../base/threads/exit-guard.ts';
 import { startThread } from '../../../base/threads/thread.ts';
 
@@ -111,6 +118,14 @@ function ended(stack: readonly PausedFrame[]): void {
   const own = stack
     .map((frame) => ({ function: frame.function, ...sourceOf(frame.file, frame.location) }))
     .filter((place) => !isOfNode(place) && !isOfHarness(place));
+  // A user's loop that calls a package is mostly caught inside the package.
+  const called = own
+    .splice(
+      0,
+      own.findIndex((place) => !isOfPackage(place)),
+    )
+    .at(0);
+  const inside = called === undefined ? '' : `, which has called ${placeName(called)}`;
   const node = culprit.id;
   const atMs = culprit.now / NANOS_PER_MS;
   const where = `${own[0]?.function ?? ''} (${placeName(own[0])})`.trimStart();
@@ -120,7 +135,7 @@ function ended(stack: readonly PausedFrame[]): void {
       atMs,
       summary:
         `${node} is blocking the event loop: since ${formatDuration(atMs)} of simulated time it has been ` +
-        `running without returning, in ${where}. Look for an infinite loop there.`,
+        `running without returning, in ${where}${inside}. Look for an infinite loop there.`,
       stack: own.slice(0, STACK_SHOWN).map((place) => `${place.function} (${placeName(place)})`.trimStart()),
     });
   } catch (error) {

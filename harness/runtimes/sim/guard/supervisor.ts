@@ -7,7 +7,7 @@ import type { FunctionOutcome, NodeId } from '../../../node/program.ts';
 
 /** Why a program gets a turn. */
 export type TurnCause =
-  | { readonly what: 'start' | 'timer' | 'disk' }
+  | { readonly what: 'start' | 'timer' | 'disk' | 'io' }
   | { readonly what: 'message'; readonly from: NodeId; readonly message: Json }
   /** The turn is of the client that gets this node's answer. */
   | { readonly what: 'answer'; readonly path: string }

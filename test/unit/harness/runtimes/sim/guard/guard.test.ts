@@ -165,6 +165,8 @@ describe("simulator: Node's own modules in a node program", () => {
     const installed = join(directory, 'node_modules/ids');
     mkdirSync(installed, { recursive: true });
     writeFileSync(join(installed, 'index.mjs'), 'export const fill = crypto.getRandomValues.bind(crypto);');
+    // As the file of a target does, before any simulation.
+    await import(join(installed, 'index.mjs'));
     const lines = [
       "import { fill } from './node_modules/ids/index.mjs';",
       'const early = Math.random(), ask = () => [early, Math.random(), ...fill(new Uint32Array(1))];',
