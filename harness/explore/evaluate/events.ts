@@ -8,6 +8,7 @@
 import { isAbsolute } from 'node:path';
 import { isJsonObject, type Json } from '../../base/json.ts';
 import { isOfHarness, isOfPackage, stackHere, type StackFrame } from '../../base/stack.ts';
+import type { SavedStatement } from '../../history/statement.ts';
 import { typeOf } from '../../node/message-type.ts';
 import type { SimEvent } from '../../runtimes/sim/event-queue.ts';
 import type { SimEntry, SimObserver } from '../../runtimes/sim/observer.ts';
@@ -45,6 +46,7 @@ export function isProbe({ content }: Pick<SimEvent, 'content'>): boolean {
 export class EventLog implements SimObserver, SimJournal {
   /** In the order of the turns. */
   readonly byTurn = new Map<number, Handled>();
+  readonly statements: SavedStatement[] = [];
   readonly #messages = new Map<number, Pick<Handled, 'name' | 'content' | 'cause' | 'sent'>>();
   readonly #lastInput = new Map<string, Handled>();
   readonly #statuses: { readonly turn: number; readonly node: string; readonly status?: Fields }[] = [];

@@ -3,6 +3,7 @@ import { defined } from '../../base/json.ts';
 import type { CodePlace } from '../../history/code-place.ts';
 import { callsAt, pairCalls } from '../../history/operation.ts';
 import { addCodeLocations, placeAt } from '../../run/checks/places.ts';
+import { withStatements } from '../../run/checks/statements.ts';
 import type { Need, NodeEvent, Sighting } from '../../store/diagnosis.ts';
 import { findDecidingCheck, type Diagnosis, type FaultRecord } from '../../store/results.ts';
 import { simulate, type Judgement, type SimulatedRun } from './simulate.ts';
@@ -58,7 +59,7 @@ export async function witnessRun(
       nodes: scenario.nodes.length,
       concurrency: scenario.concurrency,
       checker: check.checker,
-      problem,
+      problem: await withStatements(problem, log.statements, run),
       history: entries.sort((a, b) => a.index - b.index),
       faults,
       startedMs,

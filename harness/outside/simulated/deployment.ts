@@ -166,7 +166,11 @@ export class SimulatedDeployment extends NodeGroup<SimulatedNode> implements Dep
     const roles = this.#options.roles.flatMap(({ nodes, spec }) => nodes.map((id) => [id, spec] as const));
     const narrator = new Narrator(world, new Map(roles));
     tcp.tap = narrator;
-    for (const proxy of this.#proxies.values()) proxy.mayBreak = narrator.mayBreak;
+    for (const [to, proxy] of this.#proxies)
+      proxy.follower = {
+        mayBreak: narrator.mayBreak,
+        record: (statement) => world.observer?.statements?.push({ ...statement, to }),
+      };
   }
 
   #addProxy(to: NodeId, wire: NonNullable<Role['protocol']>, port: number): void {

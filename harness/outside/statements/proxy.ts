@@ -42,8 +42,8 @@ interface Active {
 }
 
 export class StatementProxy {
-  /** In a simulation: is asked before a trouble breaks a connection. */
-  mayBreak: (() => boolean) | undefined;
+  /** Follows a simulated run, and is asked before a trouble breaks a connection. */
+  follower: { mayBreak(): boolean; record(statement: Statement): void } | undefined;
   readonly #wire: Wire;
   readonly #database: Address;
   readonly #entrances: readonly Entrance[];
@@ -136,7 +136,10 @@ export class StatementProxy {
       route,
       random: this.#random,
       take: (kind, shape) => this.#take(kind, from, shape),
-      record: (statement) => this.#statements.push(statement),
+      record: (statement) => {
+        this.#statements.push(statement);
+        this.follower?.record(statement);
+      },
     });
     accepted?.(connection);
     connection.open(this.#database.port, this.#database.host);
@@ -149,7 +152,7 @@ export class StatementProxy {
       if (trouble.kind !== kind || !trouble.from.includes(from)) continue;
       const isTooSoon = kind !== 'delay' && performance.now() - lastMs < BREAK_GAP_MS;
       if (shapes.has(shape) && (isTooSoon || !this.#random.chance(trouble.share))) continue;
-      if (kind !== 'delay' && this.mayBreak?.() === false) continue;
+      if (kind !== 'delay' && this.follower?.mayBreak() === false) continue;
       shapes.add(shape);
       active.affected++;
       active.lastMs = performance.now();

@@ -34,17 +34,33 @@ export async function addStatements(
 ): Promise<readonly CheckResult[]> {
   const file = join(directory, STATEMENTS_FILE);
   if (startedMs === undefined || !existsSync(file)) return checks;
-  const add = async (problem: Problem, position: number): Promise<Problem> => {
-    const calls = position < SHOWN.problems ? chooseCalls(problem, history) : [];
-    if (calls.length === 0) return problem;
-    const statements = compare(calls, await readStatements(file, startedMs, calls), history);
-    return statements.rows.length === 0 ? problem : { ...problem, statements };
-  };
+  const add = async (problem: Problem, position: number): Promise<Problem> =>
+    position < SHOWN.problems
+      ? withStatements(problem, readStatements(file), { history, startedMs })
+      : problem;
   return Promise.all(
     checks.map(async (check) =>
       check.valid === false ? { ...check, problems: await Promise.all(check.problems.map(add)) } : check,
     ),
   );
+}
+
+export async function withStatements(
+  problem: Problem,
+  all: Iterable<SavedStatement> | AsyncIterable<SavedStatement>,
+  { history, startedMs }: { readonly history: History; readonly startedMs: number },
+): Promise<Problem> {
+  const calls = chooseCalls(problem, history);
+  if (calls.length === 0) return problem;
+  const found: Timed[] = [];
+  for await (const statement of all) {
+    const time = Math.round((statement.atMs - startedMs) * NANOS_PER_MS);
+    if (calls.some((call) => nodeOf(call) === statement.from && isAtWork(call, time)))
+      found.push({ ...statement, time });
+  }
+  found.sort((a, b) => a.time - b.time);
+  const statements = compare(calls, found, history);
+  return statements.rows.length === 0 ? problem : { ...problem, statements };
 }
 
 function chooseCalls({ operations = [], culprit }: Problem, history: History): Call[] {
@@ -63,18 +79,12 @@ function isAtWork({ invoke, completion }: Call, time: number): boolean {
   return invoke.time - SLACK_NS <= time && time <= end;
 }
 
-/** The statements of the calls' instances during the calls, in order. The file may be large, and is read once. */
-async function readStatements(file: string, startedMs: number, calls: readonly Call[]): Promise<Timed[]> {
-  const found: Timed[] = [];
+/** The file may be large. */
+async function* readStatements(file: string): AsyncIterable<SavedStatement> {
   for await (const line of createInterface({ input: createReadStream(file) })) {
     const parsed = tryParseJson(line);
-    if (!isJsonObject(parsed) || typeof parsed['text'] !== 'string') continue;
-    const statement = parsed as unknown as SavedStatement;
-    const time = Math.round((statement.atMs - startedMs) * NANOS_PER_MS);
-    if (calls.some((call) => nodeOf(call) === statement.from && isAtWork(call, time)))
-      found.push({ ...statement, time });
+    if (isJsonObject(parsed) && typeof parsed['text'] === 'string') yield parsed as unknown as SavedStatement;
   }
-  return found.sort((a, b) => a.time - b.time);
 }
 
 function groupTransactions(statements: readonly Timed[]): Timed[][] {

@@ -4,6 +4,7 @@
  * the same with and without one.
  */
 import { equal, type Json } from '../../base/json.ts';
+import type { SavedStatement } from '../../history/statement.ts';
 import type { NodeId, NodeStatus } from '../../node/program.ts';
 
 /** Why a message does not arrive. */
@@ -77,6 +78,8 @@ export type SimEntry = { readonly time: number } &
 export interface SimObserver {
   /** If true, a `state` has only role and epoch. Comparing and copying whole statuses slows a run down. */
   readonly rolesOnly?: boolean;
+  /** If present, it collects the statements of an application, as a run's directory would. */
+  readonly statements?: SavedStatement[];
   note(entry: SimEntry): void;
 }
 
