@@ -184,7 +184,10 @@ export class Explorer {
       caughtBy !== undefined && symptoms?.kinds.some((kind) => kind.startsWith(`${caughtBy}: `)) === true;
     const before = this.#found.get(failure.kind);
     const own = { scenario, failure, after: this.#runs, ...(symptoms && { names: symptoms.names }) };
-    const first = isCaught && before?.isCaught !== true ? { ...own, isCaught } : (before ?? own);
+    // Runs end in any order, and a shorter one is easier to read and to shrink.
+    const isShorter = before?.isCaught !== true && scenario.timeLimitMs < (before?.scenario.timeLimitMs ?? 0);
+    const kept = isShorter && !keepGoing ? own : (before ?? own);
+    const first = isCaught && before?.isCaught !== true ? { ...own, isCaught } : kept;
     this.#found.set(failure.kind, { ...first, count: (before?.count ?? 0) + 1 });
     if (!keepGoing && (caughtBy === undefined || isCaught)) this.#over = true;
   }

@@ -65,7 +65,7 @@ export const WEIGHTS = {
     application: {
       turns: [{ faults: 'first' }, { faults: 'deaths' }, { faults: 'any' }, { faults: 'short' }],
       simulatedTurns: [
-        { faults: 'delays', ms: 500, ...BRIEF },
+        { faults: 'delays', ms: 1000, ...BRIEF },
         { faults: 'connections', ms: 2000, ...BRIEF },
         { faults: 'first', ...LIGHT },
         { faults: 'connections', ms: 4000, ...BRIEF },

@@ -6,6 +6,7 @@ import { onRunAway } from '../../runtimes/sim/guard/run-away.ts';
 import { HarnessError, messageOf, UsageError } from '../../base/errors.ts';
 import { shortenOwnImports } from '../../base/loading/own-imports.ts';
 import { exitNow, onUserExit } from '../../base/threads/exit-guard.ts';
+import { NANOS_PER_MS, type Time } from '../../base/time.ts';
 import type { Counters } from '../coverage/counters.ts';
 import type { Evaluator, Extras, Outcome } from './evaluate.ts';
 import type { Testbed, TestbedModules } from '../testbed.ts';
@@ -20,9 +21,19 @@ shortenOwnImports();
 const { evaluatorHere } = await import('./evaluate.ts');
 const { loadTestbed } = await import('../testbed.ts');
 
+const ADVANCE = { leastNs: 100 * NANOS_PER_MS, everyMs: 250 };
+
 /** Loaded testbeds, by the URL of the target's module. */
 const testbeds = new Map<string, Promise<Testbed>>();
 let counting: Promise<Counters> | undefined;
+let watched: { readonly time: Time; toldNs: number } | undefined;
+
+/** An application may cost any multiple of its simulated time. Its run hangs only if that time hardly passes. */
+function reportAdvance(): void {
+  if (watched === undefined || watched.time.now() - watched.toldNs < ADVANCE.leastNs) return;
+  watched.toldNs = watched.time.now();
+  send({ kind: 'advanced' });
+}
 
 function getTestbed(modules: TestbedModules): Promise<Testbed> {
   const testbed = testbeds.get(modules.targetModule) ?? loadTestbed(modules);
@@ -52,7 +63,12 @@ async function handleRequest(request: WorkerRequest): Promise<WorkerResponse> {
 }
 
 async function createEvaluator(loaded: Testbed, { written }: Extras): Promise<Evaluator> {
-  if (written === undefined) return evaluatorHere(loaded, () => send({ kind: 'checking' }));
+  if (written === undefined) {
+    const started = (time: Time): void => {
+      watched = loaded.target.system === undefined ? undefined : { time, toldNs: 0 };
+    };
+    return evaluatorHere(loaded, () => send({ kind: 'checking' }), started);
+  }
   const { evaluatorOn } = await import('./real-evaluator.ts');
   return evaluatorOn(loaded, { ...written, reporters: [] });
 }
@@ -72,4 +88,5 @@ function send(response: WorkerResponse): void {
 process.on('message', (request) => {
   void handleRequest(request as WorkerRequest).then(send);
 });
+setInterval(reportAdvance, ADVANCE.everyMs).unref();
 onRunAway(({ summary }) => send({ kind: 'run-away', summary }));

@@ -78,6 +78,8 @@ export type WorkerResponse =
   /** Also sent when something could not be loaded: the first scenario then gets the error. */
   | { readonly kind: 'loaded' }
   | { readonly kind: 'outcome'; readonly outcome: Outcome }
+  /** The simulated time of an application has advanced, so its run does not hang. */
+  | { readonly kind: 'advanced' }
   /** The run is over, and its checks begin. */
   | { readonly kind: 'checking' }
   /** A user's code is ending the process. */
@@ -149,7 +151,7 @@ class SimulatorProcess extends PoolWorker<WorkerRequest, Outcome | Death> {
       stderr = (stderr + text).slice(-STDERR_MAX);
     });
     child.on('message', (message: WorkerResponse) => {
-      if (message.kind === 'loaded') {
+      if (message.kind === 'loaded' || message.kind === 'advanced') {
         isLoaded = true;
         if (this.pending !== undefined) this.#killAfter(child, this.#limitMs);
       } else if (message.kind === 'checking') isChecking = true;
