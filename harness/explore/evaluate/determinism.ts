@@ -3,12 +3,13 @@
  * This finds causes that the guard cannot see, above all state that outlives nodes and runs.
  */
 import { UsageError } from '../../base/errors.ts';
+import { defined } from '../../base/json.ts';
 import { formatLine } from '../../history/formats/jsonl.ts';
 import type { History } from '../../history/operation.ts';
 import { Journal } from './journal.ts';
 import type { Testbed } from '../testbed.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
-import { simulate } from './simulate.ts';
+import { simulate, type SimulateOptions } from './simulate.ts';
 
 export type Determinism =
   | {
@@ -51,9 +52,10 @@ export async function verifyDeterminism(
   scenario: Scenario,
   testbed: Testbed,
   signal?: AbortSignal,
+  started?: SimulateOptions['started'],
 ): Promise<Determinism> {
-  const first = await sideOf(scenario, testbed, signal);
-  const second = await sideOf(scenario, testbed, signal);
+  const first = await sideOf(scenario, testbed, defined({ signal, started }));
+  const second = await sideOf(scenario, testbed, defined({ signal, started }));
   const report = differenceOf(first, second);
   const causes = testbed.target.system === undefined ? CAUSES : APPLICATION_CAUSES;
   if (report !== undefined) return { repeatable: false, report: [...report, '', ...causes].join('\n') };
@@ -70,8 +72,9 @@ export async function requireDeterminism(
   scenario: Scenario,
   testbed: Testbed,
   signal?: AbortSignal,
+  started?: SimulateOptions['started'],
 ): Promise<string> {
-  const found = await verifyDeterminism(scenario, testbed, signal);
+  const found = await verifyDeterminism(scenario, testbed, signal, started);
   // Runs that were interrupted end at different moments.
   if (signal?.aborted === true) return 'interrupted before two runs could be compared';
   if (!found.repeatable)
@@ -80,12 +83,9 @@ export async function requireDeterminism(
   return `repeatable: two runs had the same ${events} events and ${operations} history entries (checksum ${checksum})`;
 }
 
-async function sideOf(scenario: Scenario, testbed: Testbed, signal: AbortSignal | undefined): Promise<Side> {
+async function sideOf(scenario: Scenario, testbed: Testbed, options: SimulateOptions): Promise<Side> {
   const journal = new Journal();
-  const { history, checksum } = await simulate(scenario, testbed, {
-    journal,
-    ...(signal === undefined ? {} : { signal }),
-  });
+  const { history, checksum } = await simulate(scenario, testbed, { ...options, journal });
   return { journal, history, checksum };
 }
 

@@ -36,7 +36,7 @@ import { requireDeterminism } from './determinism.ts';
 import type { Testbed, TestbedModules } from '../testbed.ts';
 import { operationsOf } from '../../run/operations.ts';
 import { asRecorded, type Scenario } from '../../run/repro/scenario.ts';
-import { judge, simulate, type Judgement, type SimulatedRun } from './simulate.ts';
+import { judge, simulate, type Judgement, type SimulateOptions, type SimulatedRun } from './simulate.ts';
 import { measure, type TrialResult } from '../trial.ts';
 import type { WriteRunOptions } from './write-run.ts';
 import { isKnownFailure } from '../../history/failure-name.ts';
@@ -206,12 +206,16 @@ function whyUnknown({ checks, claims, problems, doubts }: Judgement): string | u
 }
 
 /** Evaluates in this thread, one scenario at a time. `onChecking` is called between a run and its checks. */
-export function evaluatorHere(testbed: Testbed, onChecking?: () => void): Evaluator {
+export function evaluatorHere(
+  testbed: Testbed,
+  onChecking?: () => void,
+  started?: SimulateOptions['started'],
+): Evaluator {
   return {
     width: 1,
     async evaluate(scenario, extras = {}) {
-      if (extras.verifyDeterminism === true) await requireDeterminism(scenario, testbed);
-      if (extras.witness !== undefined) return witness(scenario, testbed, extras.witness);
+      if (extras.verifyDeterminism === true) await requireDeterminism(scenario, testbed, undefined, started);
+      if (extras.witness !== undefined) return witness(scenario, testbed, extras.witness, started);
       const future =
         extras.future &&
         (testbed.target.system === undefined
@@ -219,7 +223,7 @@ export function evaluatorHere(testbed: Testbed, onChecking?: () => void): Evalua
           : createApplicationFuture(extras.future));
       const observer = extras.features === true ? new Behaviours() : undefined;
       const sent = extras.messageTypes === true ? new TypesSent() : undefined;
-      const run = await simulate(scenario, testbed, defined({ observer: observer ?? sent, future }));
+      const run = await simulate(scenario, testbed, defined({ observer: observer ?? sent, future, started }));
       onChecking?.();
       const judgement = await judge(run, testbed, extras.checkMs ?? CHECK_MS);
       const outcome = outcomeOf(run, judgement, extras, observer?.of(run));
@@ -229,18 +233,23 @@ export function evaluatorHere(testbed: Testbed, onChecking?: () => void): Evalua
   };
 }
 
-async function witness(scenario: Scenario, testbed: Testbed, turn: true | number): Promise<Outcome> {
+async function witness(
+  scenario: Scenario,
+  testbed: Testbed,
+  turn: true | number,
+  started: SimulateOptions['started'],
+): Promise<Outcome> {
   const { witnessEvent, witnessRun } = await import('./witness.ts');
   const log = new EventLog({
     isApplication: testbed.target.system !== undefined,
     readsStacks: turn !== true,
   });
-  const run = await simulate(scenario, testbed, { observer: log, journal: log });
+  const run = await simulate(scenario, testbed, { observer: log, journal: log, started });
   const judgement = await judge(run, testbed, CHECK_MS);
   const outcome = outcomeOf(run, judgement, {});
   return turn === true
     ? { ...outcome, witnessed: await witnessRun(run, judgement, log, testbed) }
-    : { ...outcome, sighting: await witnessEvent(run, turn, log, testbed) };
+    : { ...outcome, sighting: await witnessEvent(run, turn, log, testbed, started) };
 }
 
 export function outcomeOf(

@@ -60,7 +60,7 @@ export interface SimulateOptions {
   readonly journal?: SimJournal;
   readonly signal?: AbortSignal;
   /** Gets the run's clock before the cluster starts. */
-  readonly started?: (time: Time) => void;
+  readonly started?: ((time: Time) => void) | undefined;
 }
 
 /**

@@ -6,7 +6,7 @@ import { addCodeLocations, placeAt } from '../../run/checks/places.ts';
 import { withStatements } from '../../run/checks/statements.ts';
 import type { Need, NodeEvent, Sighting } from '../../store/diagnosis.ts';
 import { findDecidingCheck, type Diagnosis, type FaultRecord } from '../../store/results.ts';
-import { simulate, type Judgement, type SimulatedRun } from './simulate.ts';
+import { simulate, type Judgement, type SimulateOptions, type SimulatedRun } from './simulate.ts';
 import type { Testbed } from '../testbed.ts';
 import type { EventLog, Handled } from './events.ts';
 import type { WrongRead } from './future.ts';
@@ -92,13 +92,16 @@ export async function witnessEvent(
   turn: number,
   log: EventLog,
   testbed: Testbed,
+  started: SimulateOptions['started'],
 ): Promise<Sighting | undefined> {
   const event = log.byTurn.get(turn);
   if (event === undefined) return undefined;
   const earlier = listCauses(event.cause, log).reverse();
   const counted = [event, ...earlier].flatMap((one) => [one, ...listSenders(one, log)]);
   const counter = new CallCounter([turn, ...counted.flatMap(({ turns }) => turns.slice(0, TURNS_MAX))]);
-  const again = await simulate(scenario, testbed, { journal: counter }).finally(() => counter.stop());
+  const again = await simulate(scenario, testbed, { journal: counter, started }).finally(() =>
+    counter.stop(),
+  );
   if (again.checksum !== checksum) return undefined;
   const all = [...new Set(log.byTurn.values())];
   const codeOf = (one: Handled): CodePlace[] => {

@@ -50,6 +50,8 @@ export interface Repro extends Pick<RunRepro, 'shrunk'> {
     readonly time: number;
     readonly tied?: number;
     readonly isAnswer?: boolean;
+    /** In an application: the line that sends the deciding statement. */
+    readonly line?: number;
   };
   /** In a regression: the name of its failure, and the requirements that the failing run met. */
   readonly kept?: { readonly failure: string; readonly met?: readonly string[] };
@@ -88,6 +90,7 @@ const shape = z.looseObject({
       node: z.string(),
       time: z.number(),
       tied: z.int().min(0).exactOptional(),
+      line: z.int().exactOptional(),
       isAnswer: z.boolean().exactOptional(),
     })
     .optional(),

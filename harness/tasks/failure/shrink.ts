@@ -88,8 +88,8 @@ function hasShrunk(
 
 function locateCertainEvent({ diagnosis }: Diagnosed): Pick<Repro, 'certain'> {
   if (diagnosis?.certain === undefined) return {};
-  const { event, tied } = diagnosis.certain;
-  return { certain: { node: event.node, time: event.time, tied } };
+  const { event, tied, sent } = diagnosis.certain;
+  return { certain: sent ?? { node: event.node, time: event.time, tied } };
 }
 
 function shrinkSimulated(found: FoundFailure, shrinking: Shrinking): Promise<Diagnosed> {
