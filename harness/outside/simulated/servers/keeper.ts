@@ -2,8 +2,8 @@
  * The real side of a simulated server: its directory, its keeper process (turns/keeper.c), and the messages of
  * turns/turns.h. A turn is one write, one signal and one blocking read, so it fits into an ordinary event.
  *
- * Setting all this up costs more than a small run, so a keeper serves one run after another. It ends with the harness,
- * or when no run has wanted it for a while.
+ * Setting all this up costs more than a small run, so a keeper serves one run after another. It ends when no run has
+ * wanted it for a while, or just after the harness, which therefore does not wait for the removal of the files.
  */
 import { spawn, spawnSync } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
@@ -51,12 +51,6 @@ export interface Moment {
 const scratch = Buffer.allocUnsafeSlow(1 << 20);
 const turnHead = new Float64Array(scratch.buffer, 0, TURN_HEAD / 8);
 const idle = new Map<Keeper, NodeJS.Timeout>();
-const unremoved = new Set<RunMarks>();
-
-/** The keepers would do this too, but only after the command has returned. */
-function removeFiles(): void {
-  for (const marks of unremoved) attempt(() => marks.remove());
-}
 
 export class Keeper {
   readonly #key: string;
@@ -76,7 +70,8 @@ export class Keeper {
   static acquire(program: ServerProgram, turnLimitMs: number): Keeper {
     const key = JSON.stringify([program, turnLimitMs]);
     const keeper =
-      idle.keys().find((one) => one.#key === key && !one.#isLost) ?? new Keeper(key, program, turnLimitMs);
+      [...idle.keys()].find((one) => one.#key === key && !one.#isLost) ??
+      new Keeper(key, program, turnLimitMs);
     clearTimeout(idle.get(keeper));
     idle.delete(keeper);
     try {
@@ -94,7 +89,6 @@ export class Keeper {
 
   private constructor(key: string, program: ServerProgram, turnLimitMs: number) {
     this.#key = key;
-    if (unremoved.add(this.#marks).size === 1) process.on('exit', removeFiles);
     try {
       const home = this.#marks.privateDirectory();
       writeLibrary(join(home, 'turns.so'));
@@ -198,8 +192,6 @@ export class Keeper {
     idle.delete(this);
     this.#marks.remove();
     this.#close(...this.#descriptors);
-    unremoved.delete(this.#marks);
-    if (unremoved.size === 0) process.off('exit', removeFiles);
   }
 
   /** A named pipe, because Node.js has no blocking read on those that `spawn` makes. */

@@ -158,7 +158,10 @@ export class SimulatedServer {
 
   /** Makes a change, and gives turns until all processes wait. Callbacks come last, since they may call back. */
   #act(change: () => void): void {
-    if (this.#isBusy) return change();
+    if (this.#isBusy) {
+      change();
+      return;
+    }
     this.#isBusy = true;
     try {
       runOnHost(undefined, () => {
@@ -225,7 +228,8 @@ export class SimulatedServer {
       if (note.kind === 'left') leaving.push(note.subject);
       else if (!this.#apply(note, running)) {
         this.#ending = note;
-        return this.#stop();
+        this.#stop();
+        return;
       }
     }
     this.#connections.flush();

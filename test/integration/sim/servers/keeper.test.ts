@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, writeFileSync } from 'node:fs';
+import { existsSync, globSync, mkdirSync, mkdtempSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { listProcesses } from '../../../../harness/engine/process-table.ts';
 import { Keeper } from '../../../../harness/outside/simulated/servers/keeper.ts';
@@ -15,8 +15,7 @@ import { tour } from './tour.ts';
 /** Makes the program an ordinary user that can still read this checkout. */
 const AS_USER = ['--map-user=65534', '--map-group=65534'];
 const exists = (pid) => existsSync(`/proc/${pid}`);
-const listLeftovers = (directory) =>
-  readdirSync(directory, { recursive: true }).filter((path) => path.includes('server-'));
+const listLeftovers = (directory) => globSync('splitbrain-*/*', { cwd: directory });
 
 /** Each process comes before its children. */
 function listDescendants(root, table = listProcesses()) {
@@ -51,7 +50,7 @@ describe('simulated servers', () => {
     const env = { PATH: process.env.PATH, TMPDIR, TZ: 'Asia/Tokyo' };
     const repeated = JSON.parse(String(execFileSync(command, args, { env, maxBuffer: Infinity })));
     assert.deepEqual(repeated.join().split('\n'), transcripts.join().split('\n'));
-    assert.deepEqual(listLeftovers(TMPDIR), []);
+    await until(() => listLeftovers(TMPDIR).length === 0);
   });
 
   it('should end a turn that spins, but not while the harness stands at a breakpoint', async () => {
@@ -113,7 +112,7 @@ describe('simulated servers', () => {
     const [, ...processes] = listDescendants(harness.pid);
     assert.ok(processes.length > 2 && listLeftovers(TMPDIR).length > 0);
     harness.kill('SIGKILL');
-    await until(() => readdirSync(join(TMPDIR, `splitbrain-${process.geteuid()}`)).length === 0);
+    await until(() => listLeftovers(TMPDIR).length === 0);
     assert.deepEqual(processes.filter(exists), []);
   });
 

@@ -60,4 +60,5 @@ export async function tour(kind, seed) {
   return [...rig.trace, rig.log, rig.world.checksum].join('\n');
 }
 
-if (import.meta.main) console.log(JSON.stringify([await tour('postgres', '1'), await tour('redis', '1')]));
+if (import.meta.main)
+  process.stdout.write(JSON.stringify([await tour('postgres', '1'), await tour('redis', '1')]));
