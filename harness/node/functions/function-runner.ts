@@ -25,21 +25,27 @@ export interface FunctionCall {
 export class FunctionRunner {
   readonly #functions: Readonly<Record<string, NodeFunction>>;
   readonly #steps: Uint32Array;
+  readonly #readCpuMs: () => number;
   readonly #memory = new Map<string, unknown>();
 
   /** @param steps receives, in its first element, how often the latest call has called `step` */
-  constructor(functions: Readonly<Record<string, NodeFunction>>, steps: Uint32Array) {
+  constructor(
+    functions: Readonly<Record<string, NodeFunction>>,
+    steps: Uint32Array,
+    readCpuMs: () => number = usedCpuMs,
+  ) {
     this.#functions = functions;
     this.#steps = steps;
+    this.#readCpuMs = readCpuMs;
   }
 
   run(call: FunctionCall): FunctionOutcome {
     if (call.deadlineMs === Infinity) return this.#try(call);
     for (let limitMs = Math.max(1, FIRST_LIMIT * call.deadlineMs); ; limitMs *= 2) {
-      const before = usedCpuMs();
+      const before = this.#readCpuMs();
       const outcome = within(limitMs, () => this.#try(call));
       if (outcome !== undefined) return outcome;
-      if (usedCpuMs() - before >= call.deadlineMs) {
+      if (this.#readCpuMs() - before >= call.deadlineMs) {
         const error = `did not end within ${formatDuration(call.deadlineMs)}`;
         return { kind: 'timed-out', error, steps: this.#steps[0] };
       }

@@ -2,9 +2,11 @@
  * The functions of a simulated node. A function really runs within one event, under the same guard as the program. Its
  * outcome arrives after a virtual time that depends only on its steps, and the node goes on meanwhile.
  */
+import { usedCpuMs } from '../../node/clock.ts';
 import { copyOf, FunctionRunner } from '../../node/functions/function-runner.ts';
 import type { FunctionOutcome, NodeFunction, NodeFunctions } from '../../node/program.ts';
 import { runUnwatched } from './guard/blame.ts';
+import { runOnHost } from './guard/host.ts';
 import { supervisor } from './guard/supervisor.ts';
 
 /** Processor time of a call, and of each of its steps. */
@@ -16,7 +18,8 @@ export function simulatedFunctions(
   spend: (cpuMs: number, then: () => void) => void,
 ): NodeFunctions {
   const steps = new Uint32Array(1);
-  const runner = new FunctionRunner(functions, steps);
+  // On a host, the CPU time is always 0.
+  const runner = new FunctionRunner(functions, steps, () => runOnHost(undefined, usedCpuMs));
   let last: Promise<unknown> = Promise.resolve();
   return {
     run(name, given, deadlineMs) {

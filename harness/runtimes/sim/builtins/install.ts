@@ -7,6 +7,7 @@ import { interceptExit } from '../../../base/threads/exit-guard.ts';
 import { runOnHost } from '../guard/host.ts';
 import { replaceClocks } from './clocks.ts';
 import { replaceFiles } from './files/replace-files.ts';
+import { setRealImmediate } from './internals.ts';
 import { replaceLifetimes } from './lifetimes.ts';
 import { replaceMachine } from './machine.ts';
 import { replaceMessageChannel } from './message-channel.ts';
@@ -61,7 +62,8 @@ export async function guardedLoad<T>(load: () => Promise<T>): Promise<T> {
   try {
     return await load();
   } finally {
-    releaseBuiltins();
+    // By then the simulation has begun and holds them too, which saves restoring and replacing them for each run.
+    setRealImmediate(releaseBuiltins);
   }
 }
 
