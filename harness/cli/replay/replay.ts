@@ -11,6 +11,7 @@ import {
   assertRuntimeSupports,
   defaultReplayRuntime,
 } from '../../explore/replay.ts';
+import { slowDown } from '../../explore/slow-down.ts';
 import { toFlag } from '../../plan/options.ts';
 import { wholeNumber } from '../../plan/values.ts';
 import { countRepeats, summarizeRecipe } from '../../run/repro/recipe.ts';
@@ -107,7 +108,9 @@ async function runOnClusters(request: Replay, { json }: ReplayOptions): Promise<
   const runtime = request.runtime.name;
   assertRuntimeSupports(stored, testbed, request.runtime);
   const ignored = messages.listIgnoredSettings(stored.scenario.settings).join(', ');
-  if (ignored !== '')
+  const slowed = slowDown(stored, testbed, request.runtime);
+  if (slowed) printNote('real timing varies, so this replay lengthens faults and may delay statements');
+  else if (ignored !== '')
     printNote(
       `${runtime} has a real network and real disks, so it ignores these settings of the simulator: ${ignored}`,
     );
@@ -116,7 +119,7 @@ async function runOnClusters(request: Replay, { json }: ReplayOptions): Promise<
   if (recipe) printNote(`this repro generates load: ${describeRecipe(recipe)}`);
   if (fails) printNote(`during shrinking, this repro failed in ${fails.times} of ${plural(fails.of, 'run')}`);
   const { runs, error } = await replayOnClusters(
-    request,
+    { ...request, stored: { ...stored, scenario: slowed ?? stored.scenario } },
     ({ directory, record: { plan, results } }, number) => {
       const label = `run ${number} of ${times}`.padEnd(16);
       const verdict =

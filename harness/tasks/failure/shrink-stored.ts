@@ -2,6 +2,7 @@
 import { realpathSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { UsageError } from '../../base/errors.ts';
+import { defined } from '../../base/json.ts';
 import { poolEvaluator } from '../../explore/evaluate/pool.ts';
 import {
   type StoredRun,
@@ -9,6 +10,7 @@ import {
   assertRuntimeSupports,
   defaultReplayRuntime,
 } from '../../explore/replay.ts';
+import { slowDown } from '../../explore/slow-down.ts';
 import type { Validity } from '../../history/checker.ts';
 import { duration, prepareOutDirectory, parseJobs } from '../../plan/values.ts';
 import { writeRepro } from '../../run/repro/repro.ts';
@@ -121,7 +123,8 @@ async function tryClusters(
   const given = record
     ? { scenario: { ...toScenario(record.plan, stored.file), target: scenario.target } }
     : repro;
-  const found = { scenario, ...given, failure, directory: path, record };
+  const slowed = defined({ scenario: slowDown(stored, testbed, runtime) });
+  const found = { scenario, ...given, ...slowed, failure, directory: path, record };
   const budgetMs = duration('--budget', options.budget ?? SHRINK_BUDGET.real);
   try {
     return await shrinkFailure(found, { testbed, runtime, budgetMs, watch });

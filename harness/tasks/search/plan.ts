@@ -2,7 +2,7 @@
 import { randomInt } from 'node:crypto';
 import { join } from 'node:path';
 import { UsageError } from '../../base/errors.ts';
-import { type ScannedProgram, programOf, requiredOf, scanProgram } from '../../explore/coverage/program.ts';
+import { type ScannedProgram, requiredOf, scanTarget } from '../../explore/coverage/program.ts';
 import { countTurns } from '../../explore/swarm.ts';
 import type { RunOptions } from '../../plan/options.ts';
 import { type Subject, loadSubject } from '../../plan/plan.ts';
@@ -118,11 +118,11 @@ function refuseSimulatorFlags({ testbed: { target }, runtime }: Subject, flags: 
 }
 
 async function planCoverage(
-  { testbed: { target } }: Subject,
+  { testbed }: Subject,
   { coverage, requireSometimes, variant, out }: ExploreOptions,
 ): Promise<Pick<PreparedExploration, 'required' | 'coverage'>> {
   if (coverage === undefined && requireSometimes === undefined) return {};
-  const program = await scanProgram(programOf(target, variant), coverage !== undefined);
+  const program = await scanTarget(testbed, variant, coverage !== undefined);
   const required = requireSometimes === undefined ? {} : { required: requiredOf(program, requireSometimes) };
   if (coverage === undefined) return required;
   const file = coverage === true ? join(out, LCOV) : coverage;
