@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ROOT, splitbrain, temporaryDirectory } from '../../support/e2e/cli.ts';
+import { requirePrograms } from '../../support/programs.ts';
 
 const [TARGET, SUMS] = ['target.ts', 'sums.js'].map((name) => `test/fixtures/coverage/${name}`);
 const SEARCH = ['--nemesis=none', '--time-limit=1s', '--rate=20', '--jobs=1', '--json'];
@@ -72,4 +73,29 @@ describe('the coverage of a search', () => {
     assert.deepEqual([code, unmet.map(({ name }) => name)], [2, ['a negative count', 'a reset']]);
     assert.equal(assertions.find(({ name }) => name === 'a second add').runs, 1);
   });
+});
+
+describe('the coverage of a simulated application', () => {
+  const directory = temporaryDirectory();
+  const inApp = (name) => `test/fixtures/coverage/app/${name}`;
+  after(() => directory.remove());
+
+  for (const [by, entry] of Object.entries({ start: 'target.ts', command: 'server.cjs' }))
+    it(`should count the user's files in every run, by ${by}`, async function () {
+      requirePrograms(this, 'redis-server', 'cc');
+      const out = join(directory.path, by);
+      const asked = ['--runtime=sim', '--seeds=2', '--coverage', `--param=by=${by}`, `--out=${out}`];
+      const { stdout, stderr } = await splitbrain(
+        ['explore', `./${inApp('target.ts')}`, ...SEARCH, ...asked],
+        { cwd: ROOT },
+      );
+      assert.notEqual(stdout, '', stderr);
+      const records = readFileSync(join(out, 'lcov.info'), 'utf8').split('end_of_record').slice(0, -1);
+      const byFile = new Map(records.map((record) => [/^SF:(.*)/m.exec(record)[1], record]));
+      const used = ['handler.ts', 'sign.cjs'].map(inApp);
+      assert.deepEqual(new Set(byFile.keys()), new Set([inApp(entry), ...used]));
+      for (const file of used)
+        assert.deepEqual(byFile.get(file).match(/^DA:\d+,[^2]/gm), [`DA:${linesWith(file, ' unreached')},0`]);
+      assert.match(byFile.get(inApp(entry)), /^DA:6,2$/m);
+    });
 });

@@ -2,12 +2,13 @@
  * `require` and `node:module` for one host. Loading passes through the same undocumented functions as in Node.js,
  * because packages for aliases and instrumentation replace them.
  */
+import { readFileSync } from 'node:fs';
 import RealModule from 'node:module';
 import { dirname, extname } from 'node:path';
 import { pathOf } from '../../../../base/stack.ts';
 import type { Host } from '../../guard/host.ts';
 import { refuse } from '../replace.ts';
-import { resolveRequire } from './resolve.ts';
+import { outsideHost, resolveRequire } from './resolve.ts';
 
 export interface CommonJsModule {
   id: string;
@@ -17,6 +18,7 @@ export interface CommonJsModule {
   loaded: boolean;
   readonly children: CommonJsModule[];
   require(specifier: string): unknown;
+  _compile(text: string, file: string): void;
 }
 
 interface Loader {
@@ -67,7 +69,15 @@ export class CommonJs {
 }
 
 function createModuleClass(loader: Loader, setMain: (main: CommonJsModule) => void) {
-  const run = (module: CommonJsModule, file: string): void => loader.run(module, file);
+  const run = (module: CommonJsModule, file: string): void => {
+    // A package that transforms code has replaced this method.
+    if (Object.hasOwn(module, '_compile'))
+      module._compile(
+        outsideHost(() => readFileSync(file, 'utf8')),
+        file,
+      );
+    else loader.run(module, file);
+  };
   return class Module implements CommonJsModule {
     static _cache = Object.create(null) as NodeJS.Dict<CommonJsModule>;
     static _extensions: NodeJS.Dict<typeof run> = { '.js': run, '.json': run, '.node': run };

@@ -47,7 +47,8 @@ export class ForeignModule {
 
   listExports(): string[] {
     this.evaluate();
-    return Object.keys(this.#exports ?? {});
+    const all = this.#exports ?? {};
+    return Object.hasOwn(all, '__esModule') ? ['__esModule', ...Object.keys(all)] : Object.keys(all);
   }
 
   findExport(name: string): Binding {

@@ -111,11 +111,10 @@ export function afterLastProgram(undo: () => void): void {
 }
 
 /** Watches the classes of a built-in module. */
-export function watchMembers(module: object | undefined): void {
-  if (module === undefined || living.size === 0 || snapshots.has(module)) return;
+export function watchMembers(module: unknown): void {
+  if (!isObject(module) || living.size === 0 || snapshots.has(module)) return;
   watch(module);
   for (const name of Object.keys(module)) if (/^[A-Z]/.test(name)) watch(readData(module, name));
-  if ('promises' in module) watch(module.promises);
 }
 
 function activate(patches: Patches | undefined): void {

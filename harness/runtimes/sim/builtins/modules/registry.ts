@@ -13,21 +13,27 @@ import { messageOf } from '../../../../base/errors.ts';
 import { type Exports, unwrapCommonJs } from '../../../../base/loading/loader.ts';
 import { readParam } from '../../../../base/loading/parameters.ts';
 import type { Host } from '../../guard/host.ts';
+import { isNodeProgram } from '../replace.ts';
 import { CommonJs, type CommonJsModule } from './commonjs.ts';
 import { EsModule, ForeignModule, type Importable } from './es-module.ts';
 import { isolateGlobals } from './globals.ts';
-import { createOverlay } from './overlay.ts';
+import { type Key, createOverlay } from './overlay.ts';
 import { type Patches, getPatches, watchMembers } from './patches.ts';
 import { codedError, outsideHost, resolveImport, resolveRequire } from './resolve.ts';
 import { IMPORT } from './rewrite.ts';
 import { type EsScript, OWN_GLOBALS, compileGenerated, loadScript } from './scripts.ts';
 
+/** `fs.promises` is the same object as `node:fs/promises`. */
+const SUBMODULES = new Set<Key>(['promises', 'posix', 'types']);
+
 export class ModuleRegistry {
+  readonly #host: Host;
   readonly #process: NodeJS.Process;
   readonly #globals: readonly unknown[];
   readonly #commonJs: CommonJs;
   readonly #patches: Patches;
   readonly #builtins = new Map<string, unknown>();
+  readonly #overlays = new Map<object, object>();
   /** By URL. */
   readonly #imported = new Map<string, Importable>();
   readonly #unwrapped = new Map<string, Importable>();
@@ -37,6 +43,7 @@ export class ModuleRegistry {
 
   /** The given `process` gets this registry's `getBuiltinModule` and `mainModule`. */
   constructor(host: Host, globals: { readonly process?: NodeJS.Process; readonly console?: Console } = {}) {
+    this.#host = host;
     this.#patches = getPatches(host);
     this.#commonJs = new CommonJs({
       host,
@@ -45,7 +52,7 @@ export class ModuleRegistry {
     });
     const getBuiltinModule = (name: string): unknown =>
       isBuiltin(name) ? this.#getBuiltin(name) : undefined;
-    this.#process = Object.defineProperties(globals.process ?? createOverlay(process), {
+    this.#process = Object.defineProperties(globals.process ?? coverProcess(), {
       getBuiltinModule: { configurable: true, writable: true, value: getBuiltinModule },
       mainModule: { configurable: true, get: () => this.#commonJs.main },
     });
@@ -169,13 +176,35 @@ export class ModuleRegistry {
   }
 
   #getBuiltin(name: string): unknown {
-    return getOrInsert(this.#builtins, name.replace(/^node:/, ''), () => {
-      const real = outsideHost(() => process.getBuiltinModule(name));
-      watchMembers(real);
-      // A class, such as that of `node:events`, must keep its identity.
-      return typeof real === 'object' ? createOverlay(real) : real;
-    });
+    return getOrInsert(this.#builtins, name.replace(/^node:/, ''), () =>
+      this.#cover(outsideHost(() => process.getBuiltinModule(name))),
+    );
   }
+
+  #cover(real: unknown): unknown {
+    watchMembers(real);
+    // A class, such as that of `node:events`, must keep its identity.
+    if (typeof real !== 'object' || real === null) return real;
+    const read = (key: Key): unknown =>
+      SUBMODULES.has(key) ? this.#cover(Reflect.get(real, key)) : Reflect.get(real, key);
+    const onChange = (key: Key): void => {
+      // Node's own code reads it, and the simulated network keeps one for each host.
+      if (
+        key === 'globalAgent' &&
+        real === process.getBuiltinModule('node:http') &&
+        !isNodeProgram(this.#host)
+      )
+        Reflect.set(real, key, Reflect.get(overlay, key));
+    };
+    const overlay = getOrInsert(this.#overlays, real, () => createOverlay(real, { read, onChange }));
+    return overlay;
+  }
+}
+
+/** For a host without a process of its own. Its listeners would otherwise pile up on the real one. */
+function coverProcess(): NodeJS.Process {
+  const own = { env: createOverlay(process.env), _events: Object.create(null) as object, _eventsCount: 0 };
+  return Object.assign(createOverlay(process), own);
 }
 
 function parseJson(text: string, file: string): unknown {

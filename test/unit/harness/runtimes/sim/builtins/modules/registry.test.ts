@@ -74,6 +74,15 @@ const GRAPHS = {
     'as.mjs': "const a = 3; export { a as 'module.exports' };",
     'waits.mjs': 'await 1;',
   },
+  'hooks for aliases and transformations': {
+    'main.cjs': `const Module = require('module'), { _resolveFilename: find } = Module, js = require.extensions['.js'];
+      Module._resolveFilename = (name, ...rest) => find(name.replace('@', '.'), ...rest);
+      require.extensions['.js'] = (one, file) => {
+        one._compile = (text) => Module.prototype._compile.call(one, text.replace('1', '2'), file); js(one, file); };
+      try { module.exports = [require('@/a')]; }
+      finally { Module._resolveFilename = find; require.extensions['.js'] = js; }`,
+    'a.js': 'module.exports = 1;',
+  },
   'conditions and import.meta': {
     'main.mjs': `import { createRequire } from 'node:module'; import a from 'dual'; import b from '#own';
       import data from './package.json' with { type: 'json' };
