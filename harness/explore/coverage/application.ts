@@ -24,7 +24,7 @@ export function findEntries(roles: Readonly<Record<string, Role>>, targetModule:
   const entries = own.flatMap(([name, role]) => {
     if (role.start !== undefined) return [target];
     return inventPlacements(roles, name).flatMap((placement) => {
-      const { args = [], env = {} } = launchOf(role, placement);
+      const { args = [], env } = launchOf(role, placement);
       const { script, preloads, cwd } = parseNodeCommand([role.command ?? '', ...args], {
         env,
         cwd: dirname(target),

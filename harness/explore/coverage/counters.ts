@@ -62,7 +62,8 @@ export class Counters {
     const program = await scanPoints(counted);
     if (program.counted.digest !== digest)
       throw new UsageError(
-        `The ${entries ? 'application of' : 'node program'} ${nodeModule} has changed during the search; restart the search`,
+        `The ${entries ? 'application of' : 'node program'} ${nodeModule} has changed during the search; ` +
+          'restart the search',
       );
     const probes = locateProbes(counted, program.probed);
     const prepared = {

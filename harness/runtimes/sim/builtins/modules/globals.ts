@@ -32,7 +32,7 @@ let diverted: object | undefined;
 export const getGlobal = perHost((host): Global => {
   const global = createOverlay(globalThis, {
     isHidden: isForeign,
-    read: (key) => Reflect.get(diverted && key in diverted ? diverted : globalThis, key, globalThis),
+    read: (key): unknown => Reflect.get(diverted && key in diverted ? diverted : globalThis, key, globalThis),
     onChange(key) {
       if (programs.has(host) && typeof key === 'string') divert(key);
     },
@@ -118,7 +118,9 @@ function divert(key: string): void {
   };
   Reflect.defineProperty(globalThis, key, {
     get,
-    set: (value) => Reflect.set(findOwnGlobal() ?? real, key, value),
+    set(value) {
+      Reflect.set(findOwnGlobal() ?? real, key, value);
+    },
   });
   afterLastProgram(() => {
     if (Reflect.getOwnPropertyDescriptor(globalThis, key)?.get === get)

@@ -56,12 +56,12 @@ export function findAssigned(text: string): Property[] {
     .filter((name) => Object.hasOwn(globalThis, name))
     .map((name): Property => [globalThis, name]);
   const members = [...text.matchAll(ASSIGNMENT)].flatMap((match): Property[] => {
-    const [module = '', name = '', prototype, key = match[5]]: (string | undefined)[] = match.slice(1);
+    const [module = '', name = '', prototype = '', key = match[5]]: (string | undefined)[] = match.slice(1);
     const isOfModule = isBuiltin(module) && module !== 'domain';
     const owner = isOfModule
       ? readData(process.getBuiltinModule(module), name)
       : listSharedGlobals().get(name);
-    const holder = prototype === undefined ? owner : readData(owner, 'prototype');
+    const holder = prototype === '' ? owner : readData(owner, 'prototype');
     return isObject(holder) && !text.includes(`function ${name}(`) ? [[holder, key]] : [];
   });
   return [...globals, ...members];

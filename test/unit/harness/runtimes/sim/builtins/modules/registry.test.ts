@@ -56,7 +56,8 @@ const GRAPHS = {
     'main.mjs': `import old from './old.cjs'; import n from './n.mjs';
       const fail = (name) => import(name).catch((e) => e.code ?? e.message);
       const same = (await Promise.all(old(import.meta.resolve('./n.mjs')))).map((one) => one.default === n);
-      export default [same, await fail('./bad.mjs'), await fail('./bad.mjs'), await fail('./no.mjs'), await fail('no')];`,
+      export default [same, await fail('./bad.mjs'), await fail('./bad.mjs'), await fail('./no.mjs'),
+        await fail('no')];`,
     'old.cjs':
       "module.exports = (url) => [import('./n.mjs'), Function('x', 'return import(x)')(url)]; return;",
     'n.mjs': 'export default {};',
