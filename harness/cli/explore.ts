@@ -25,6 +25,7 @@ Examples:
   splitbrain explore raft --variant stale-vote        a broken Raft, to see how it is caught and shrunk
   splitbrain explore ./my-target.ts --nemesis kill    your own system, with kills only
   splitbrain explore ./my-target.ts --coverage        also names the code that no run has reached
+  splitbrain explore ./shop.ts --runtime sim          a Node application, in the simulator
   splitbrain explore ./etcd.ts --budget 10m           an external system, on real clusters
 
 Each run picks at random everything that you do not set: the faults, their density and length, the workload, the

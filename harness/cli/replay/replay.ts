@@ -16,6 +16,7 @@ import { toFlag } from '../../plan/options.ts';
 import { wholeNumber } from '../../plan/values.ts';
 import { countRepeats, summarizeRecipe } from '../../run/repro/recipe.ts';
 import type { Share } from '../../run/repro/repro.ts';
+import type { Target } from '../../run/target.ts';
 import { canSimulate, resolveRuntime } from '../../stock/registry.ts';
 import { loadStoredTestbed } from '../../stock/testbed.ts';
 import { findDecidingCheck } from '../../store/results.ts';
@@ -50,7 +51,7 @@ export async function replay(path: string, options: ReplayOptions, realTimes: nu
     runtime: options.runtime ?? defaultReplayRuntime(stored, testbed),
     variant: stored.scenario.variant,
   });
-  if (!runtime.simulates) refuseSimulatorFlags(options, !canSimulate(testbed.target));
+  if (!runtime.simulates) refuseSimulatorFlags(options, testbed.target);
   else if (testbed.target.system !== undefined) assertRuntimeSupports(stored, testbed, runtime);
   for (const note of stored.notes) printNote(note);
   if (options.debug === true) return debug(stored, testbed, options);
@@ -67,14 +68,14 @@ function findFailureRate(stored: StoredRun, runtime: string): Share | undefined 
   return stored.file === stored.path && stored.runtime === runtime ? stored.repro?.fails : undefined;
 }
 
-function refuseSimulatorFlags(options: ReplayOptions, isExternal: boolean): void {
+function refuseSimulatorFlags(options: ReplayOptions, target: Target): void {
   const name = SIMULATOR_ONLY.find((one) => options[one] !== undefined);
   if (name === undefined) return;
-  const change =
-    options.runtime === undefined ? 'add --runtime sim' : `leave out --runtime ${options.runtime}`;
-  const remedy = isExternal
-    ? `an external system cannot be simulated, so omit ${toFlag(name)} and read the nodes' logs in the report`
-    : change;
+  const other = target.system === undefined ? `leave out --runtime ${options.runtime}` : 'use --runtime sim';
+  const change = options.runtime === undefined ? 'add --runtime sim' : other;
+  const remedy = canSimulate(target)
+    ? change
+    : `an external system cannot be simulated, so omit ${toFlag(name)} and read the nodes' logs in the report`;
   throw new UsageError(`${toFlag(name)} works only in the simulator; ${remedy}`);
 }
 

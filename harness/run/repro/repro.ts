@@ -191,7 +191,9 @@ function list([name, items]: [string, readonly unknown[]]): string {
   return `    "${name}": [\n${lines.join(',\n')}\n    ]`;
 }
 
-function testText({ scenario, failure, versions }: Repro, name: string): string {
+function testText({ scenario, failure, versions, runtime }: Repro, name: string): string {
+  // Only an application names its runtime, and its runs cost far more.
+  const timeout = runtime === undefined ? '60_000' : '600_000';
   const variant = scenario.variant === undefined ? '' : `, variant ${scenario.variant}`;
   const target = isPath(scenario.target) ? basename(scenario.target) : scenario.target;
   return `/**
@@ -202,7 +204,7 @@ function testText({ scenario, failure, versions }: Repro, name: string): string 
 import { assertMended } from 'splitbrain/explore';
 
 describe(${quoted(`${target}${variant}`)}, function () {
-  this.timeout(60_000);
+  this.timeout(${timeout});
 
   it(${quoted(`should pass the checker "${failure.kind}" in the run of ${REPRO_FILE}`)}, async () => {
     await assertMended(new URL(${quoted(`./${REPRO_FILE}`)}, import.meta.url));

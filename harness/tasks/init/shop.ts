@@ -7,6 +7,8 @@ export const SHOP_PACKAGES = ['pg', '@types/pg', 'fast-check'];
 export const listShopTests = (target: string): string[] => [
   '// One run of 30 s, with the faults that applications meet.',
   `{ target: './${target}' },`,
+  '// On Linux, the simulator makes many more runs in that time, and shrinks a failure:',
+  `// { target: './${target}', runtime: 'sim', runs: 20 },`,
 ];
 
 export const createShop = (path: string): Template => ({

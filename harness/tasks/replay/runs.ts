@@ -9,7 +9,12 @@ import { CHECK_MS, recordedOf } from '../../explore/evaluate/evaluate.ts';
 import { type Diagnosis, type RunResults, findDecidingCheck } from '../../store/results.ts';
 import { judge, simulate } from '../../explore/evaluate/simulate.ts';
 import type { WrittenRun } from '../../explore/evaluate/write-run.ts';
-import { type Comparison, type StoredRun, compareHistories } from '../../explore/replay.ts';
+import {
+  type Comparison,
+  type StoredRun,
+  compareHistories,
+  defaultReplayRuntime,
+} from '../../explore/replay.ts';
 import type { Testbed } from '../../explore/testbed.ts';
 import { formatLine } from '../../history/formats/jsonl.ts';
 import { loadRun } from '../../store/load.ts';
@@ -49,7 +54,12 @@ function summarize(results: Pick<RunResults, 'valid' | 'checks' | 'claims'>): Ju
 
 export async function replaySimulated(replay: Replay, trace: boolean): Promise<SimulatedReplay> {
   const { stored, testbed, times, store, watch } = replay;
-  const { scenario, requested, command = `npx splitbrain replay ${quoted(fromHere(stored.path))}` } = stored;
+  const flag = defaultReplayRuntime(stored, testbed) === 'sim' ? '' : ' --runtime sim';
+  const {
+    scenario,
+    requested,
+    command = `npx splitbrain replay ${quoted(fromHere(stored.path))}${flag}`,
+  } = stored;
   const first = await runAndStore(scenario, testbed, { store, requested, trace, command }, watch);
   const { history, results } = first.record;
   const isWhole = !watch.signal.aborted;

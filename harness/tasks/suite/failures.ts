@@ -60,6 +60,10 @@ export async function followUpFirstFailures(
     });
     if (stored === undefined) continue;
     const failure = await followUp(stored, { ...context, budgetMs: isShrunk ? shrinkMs : undefined });
+    if (failure.unrepeatable)
+      watch.observer.phase(
+        'the run did not fail when it was repeated; set verifyDeterminism to find out why',
+      );
     journal.add(keptLine(place, summarizeFailure(failure, simRuntime), store));
   }
 }
