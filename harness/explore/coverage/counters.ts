@@ -14,7 +14,7 @@ import { getCompiledSource } from '../../base/loading/loader.ts';
 import { realPath } from '../../base/loading/parameters.ts';
 import { pathOf } from '../../base/stack.ts';
 import { hasSimulatedTwin } from '../../runtimes/sim/builtins/modules/scripts.ts';
-import { loadProgram } from '../../runtimes/sim/instances.ts';
+import { loadProgram, startsSimulations } from '../../runtimes/sim/instances.ts';
 import { type Counted, scanPoints } from './program.ts';
 import { Bundle, type ProbedPoint } from './syntax.ts';
 import { keyOf, packed } from './tally.ts';
@@ -100,8 +100,9 @@ function locateProbes({ nodeModule, entries }: Counted, points: readonly ProbedP
   };
   // What clients run does not count. But the file with an application's `start` also has the points of its clients.
   const target = entries && realPath(nodeModule);
-  return (url) =>
-    hasSimulatedTwin(url) && pathOf(url) !== target ? [] : getOrInsert(byUrl, url, () => locate(url));
+  const isShared = entries === undefined && startsSimulations(nodeModule);
+  const isOfClients = (url: string): boolean => !isShared && hasSimulatedTwin(url) && pathOf(url) !== target;
+  return (url) => (isOfClients(url) ? [] : getOrInsert(byUrl, url, () => locate(url)));
 }
 
 function createLocator(url: string): Locator {

@@ -34,7 +34,7 @@ export async function loadProgram(nodeModule: string): Promise<Instantiate> {
 }
 
 /** Whether the user's files import `splitbrain/explore`, as a test does. Each incarnation would run that test again. */
-function startsSimulations(nodeModule: string): boolean {
+export function startsSimulations(nodeModule: string): boolean {
   const entry = fileURLToPath(nodeModule);
   const urls = new Set([resolveImport(entry, entry)]);
   // The loop also visits what it adds.

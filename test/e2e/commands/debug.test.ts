@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
 import { sleep } from '../../../harness/base/time.ts';
 import { chooseTurns, parsePoint, chooseDefaultTurns } from '../../../harness/tasks/debug/points.ts';
 import { rehearse, type Rehearsal } from '../../../harness/tasks/debug/rehearsal.ts';
@@ -21,7 +22,7 @@ const SAME = /^Debugged +the same history as without a debugger, byte for byte: 
 const LONG_PAUSE = `{
   process.getBuiltinModule('module').createRequire(${RUN_AWAY})(${RUN_AWAY}).limitEvents(0);
   let user = 0;
-  process.threadCpuUsage = () => ({ user: (user += 3.6e9), system: 0 });
+  Function('return process')().threadCpuUsage = () => ({ user: (user += 3.6e9), system: 0 });
   Atomics.inFunction = () => {
     delete Atomics.inFunction;
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 500);
@@ -84,7 +85,7 @@ describe('replay --debug', function () {
     const { url, ended } = await startDebugging([directory, '--break-at', String(read?.index)]);
     const attached = await Attached.to(url);
     assert.deepEqual(await attached.paused(), {
-      file: 'debugged-target.ts',
+      file: pathToFileURL(TARGET).href,
       text: 'read: (): number => count,',
     });
     assert.equal(await attached.evaluate('count++'), read?.value);

@@ -50,6 +50,9 @@ const COMMONJS_VARIABLES = [
   ...OWN_GLOBALS,
 ];
 
+/** Ends each script. V8 drops a variable that no closure uses, and a debugger's console would then lack it. */
+const KEEP_GLOBALS = `\n;()=>[${OWN_GLOBALS.join()}]`;
+
 /** Tells the script of a user's ES module from the one that the harness has imported, whose offsets differ. */
 const SIMULATED = '?simulated';
 
@@ -59,7 +62,8 @@ const MAY_IMPORT = /^(?![ \t]*(?:\/\/|\/?\*(?!.*\*\/.*import))).*\bimport\s*\(/m
 const CACHED_LENGTH_MIN = 4000;
 
 const scripts = new Map<string | undefined, Map<string, Script>>();
-const twins = new Set<string>();
+/** The scripts of users' ES modules, by the URL of the harness's copy. */
+const twins = new Map<string, EsScript>();
 const generated = new Map<string, CommonJsScript>();
 /** Node.js keeps a source map for as long as its module lives. */
 const mapHolders: Module[] = [];
@@ -74,7 +78,7 @@ export function loadScript(file: string, param: string | undefined): Script {
 
 /** Whether this is the harness's own copy of a module that hosts run too. */
 export function hasSimulatedTwin(url: string): boolean {
-  return twins.has(url);
+  return twins.get(url)?.isUsed === true;
 }
 
 /** For code that a program passes to `module._compile`. */
@@ -114,8 +118,9 @@ function readScript(file: string, param: string | undefined): Script {
 }
 
 function createUserScript(compiled: string, url: string, param: string | undefined): EsScript {
-  twins.add(url).add(withParam(url, param));
-  return new EsScript(compiled, withParam(url + SIMULATED, param), true);
+  const script = new EsScript(compiled, withParam(url + SIMULATED, param), true);
+  twins.set(url, script).set(withParam(url, param), script);
+  return script;
 }
 
 function compileCommonJs(text: string, filename: string): CommonJsScript {
@@ -123,7 +128,7 @@ function compileCommonJs(text: string, filename: string): CommonJsScript {
   const body = mayImport ? applyEdits(text, readOutline(text, filename, 'commonjs').edits) : text;
   const compile = (variables: string[]): CommonJsScript['run'] => {
     try {
-      return compileFunction(body, variables, { filename }) as CommonJsScript['run'];
+      return compileFunction(body + KEEP_GLOBALS, variables, { filename }) as CommonJsScript['run'];
     } catch (error) {
       // `const process = …` cannot shadow a parameter, and an outer function would move all offsets.
       const taken = /^Identifier '(\w+)' has already been declared/.exec(messageOf(error))?.[1] ?? '';
@@ -174,11 +179,19 @@ export class EsScript {
     if (isCompiled) registerSource(url, ' '.repeat(length) + text);
   }
 
+  get isUsed(): boolean {
+    return this.#linkers.size > 0;
+  }
+
   /** Returns the module's top level. */
   link(link: Link): ReturnType<Linker> {
     const live = Object.getOwnPropertyNames(link.live);
     const compile = (): Linker =>
-      compileFunction(`${this.#writeHead(live)}${this.#body}\n}}}`, [LINK], this.#options) as Linker;
+      compileFunction(
+        `${this.#writeHead(live)}${this.#body}${KEEP_GLOBALS}}}}`,
+        [LINK],
+        this.#options,
+      ) as Linker;
     return getOrInsert(this.#linkers, live.join(), () => outsideHost(compile))(link);
   }
 
