@@ -31,6 +31,7 @@ import { printLabelled } from '../common/print.ts';
 import { formatComparison, formatDebugged, formatFailure } from '../../tasks/replay/messages.ts';
 import { parsePort, runAttached } from '../../tasks/debug/attach.ts';
 import { findFirstLine, type Stop } from '../../tasks/debug/first-line.ts';
+import { findOwnLine } from '../../tasks/debug/own-line.ts';
 import {
   chooseTurns,
   unreachedPointError,
@@ -134,7 +135,11 @@ function listChoices({ path, file, repro }: StoredRun, rehearsal: Rehearsal, jud
 /** Finds and announces the stop of the first choice that has one. */
 async function findStop(choices: readonly Choice[], rehearsal: Rehearsal, testbed: Testbed): Promise<Stop> {
   for (const choice of choices) {
-    const stop = await withoutEventLimit(() => findFirstLine(choice, rehearsal, testbed));
+    const stop = await withoutEventLimit(() =>
+      rehearsal.isApplication
+        ? findOwnLine(choice, rehearsal, testbed)
+        : findFirstLine(choice.turns, rehearsal, testbed),
+    );
     if (stop === undefined) continue;
     const { turn, place } = stop;
     say(`the debugger will stop ${choice.why}`);

@@ -4,6 +4,7 @@
  * after which at most one does.
  */
 import { UsageError } from '../../base/errors.ts';
+import { INVARIANTS } from '../../history/background.ts';
 import { problemKind } from '../../history/problem-kind.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import type { Certain } from '../../store/diagnosis.ts';
@@ -27,7 +28,9 @@ export async function findCertain(
     (problem.place !== undefined || (problem.culprit ?? problem.operations?.at(0)) === undefined);
   // One checker judges all the invariants of an application.
   const isSame = (kind: string): boolean =>
-    isApplication ? kind === `${checker}: ${problemKind(problem)}` : kind.startsWith(`${checker}: `);
+    checker === INVARIANTS && isApplication
+      ? kind === `${checker}: ${problemKind(problem)}`
+      : kind.startsWith(`${checker}: `);
   const trials = new Trials(evaluator.width, async (kept, number) => {
     const future = { kept, number, isEndless, wrongRead };
     const outcome = await evaluator.evaluate(scenario, { future }).catch(ignoreUsageError);

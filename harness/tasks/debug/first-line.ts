@@ -13,14 +13,9 @@ import { startThread } from '../../base/threads/thread.ts';
 import { simulate } from '../../explore/evaluate/simulate.ts';
 import type { Testbed } from '../../explore/testbed.ts';
 import { supervised, type Supervisor } from '../../runtimes/sim/guard/supervisor.ts';
-import type { Choice } from './points.ts';
 import { replayTimeouts, type Rehearsal, type Turn } from './rehearsal.ts';
 import { TARGETS } from './sources.ts';
-import type { StepPlan, Steps } from './stepper-main.ts';
-
-/** Most turns of an application run only packages. After this many, a package is taken for the application itself. */
-const PACKAGE_TURNS_MAX = 500;
-const STEPS_MAX = 500;
+import type { FirstFrame, StepPlan } from './stepper-main.ts';
 
 /** The debugger stops when this turn first comes to this location. */
 export interface Stop {
@@ -31,8 +26,8 @@ export interface Stop {
 
 /** The stop in the first of these turns that runs code of the program. */
 export async function findFirstLine(
-  { turns, line }: Choice,
-  { run, timeouts, isApplication }: Rehearsal,
+  turns: readonly Turn[],
+  { run, timeouts }: Rehearsal,
   testbed: Testbed,
 ): Promise<Stop | undefined> {
   const inTurn = sharedFlag();
@@ -40,6 +35,7 @@ export async function findFirstLine(
   const over = new AbortController();
   let number = 0;
   let passed = 0;
+  let turn = turns[0];
   const stepping: Supervisor = {
     isInteractive: false,
     call: replayTimeouts(timeouts),
@@ -47,34 +43,29 @@ export async function findFirstLine(
       if (over.signal.aborted || number++ !== turns.at(passed)?.number) return begin();
       passed++;
       // One event can end several disk operations. The stepping covers all of them.
-      if (Atomics.load(inTurn, 0) > 0) return begin();
+      if (Atomics.load(inTurn, 0) === 1) return begin();
+      turn = turns[passed - 1];
       world.whenSettled(() => {
         Atomics.store(inTurn, 0, 0);
-        const enough = isApplication && passed < PACKAGE_TURNS_MAX ? 2 : 1;
-        if (passed === turns.length || Atomics.load(found, 0) >= enough) over.abort();
+        if (passed === turns.length || Atomics.load(found, 0) === 1) over.abort();
       });
-      Atomics.store(inTurn, 0, passed);
+      Atomics.store(inTurn, 0, 1);
       runInThisContext('debugger', { filename: '' });
       return begin();
     },
   };
   const plan = { inTurn, found, targets: TARGETS, isBuiltIn: testbed.target.nodeModule.startsWith(TARGETS) };
-  const steps = await withStepper({ ...plan, steps: line === undefined ? 1 : STEPS_MAX }, () =>
+  const frame = await withStepper(plan, () =>
     supervised(stepping, () => simulate(run.scenario, testbed, { signal: over.signal })),
   );
-  const stops = steps.map(({ turn, file, location }) => ({
-    turn: turns[turn - 1],
-    location,
-    place: sourceOf(file, location),
-  }));
-  return stops.find(({ place }) => place.line === line) ?? stops.at(0);
+  return frame && { turn, location: frame.location, place: sourceOf(frame.file, frame.location) };
 }
 
 function sharedFlag(): Int32Array {
   return new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
 }
 
-async function withStepper(plan: StepPlan, work: () => Promise<unknown>): Promise<Steps> {
+async function withStepper(plan: StepPlan, work: () => Promise<unknown>): Promise<FirstFrame> {
   const events = new EventEmitter();
   const thread = startThread(moduleBeside(import.meta.url, './stepper-main'), {
     data: plan,
@@ -86,8 +77,8 @@ async function withStepper(plan: StepPlan, work: () => Promise<unknown>): Promis
     await once(events, 'message');
     await work();
     thread.post(undefined);
-    const [steps] = (await once(events, 'message')) as [Steps];
-    return steps;
+    const [frame] = (await once(events, 'message')) as [FirstFrame];
+    return frame;
   } finally {
     await thread.end();
   }

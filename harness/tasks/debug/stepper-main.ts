@@ -7,28 +7,25 @@ import { insideThread } from '../../base/threads/thread.ts';
 import type { PausedFrame } from '../../runtimes/sim/guard/run-away.ts';
 
 export interface StepPlan {
-  /** While a chosen turn runs, its position among them, from 1. The main thread writes it. */
+  /** 1 while a chosen turn runs. The main thread writes it. */
   readonly inTurn: Int32Array;
-  /** 1 once such a turn has run a library, and 2 once it has run the program's own code. This thread writes it. */
+  /** 1 once such a turn has run code of the program. This thread writes it. */
   readonly found: Int32Array;
   /** The URL of the built-in targets' folder. */
   readonly targets: string;
   readonly isBuiltIn: boolean;
-  /** How many steps in the program's own code to list. */
-  readonly steps: number;
 }
 
 /** The thread answers twice: with nothing when it is ready, and with its result when it is asked. */
-export type Steps = (PausedFrame & { readonly location: Debugger.Location; readonly turn: number })[];
+export type FirstFrame = (PausedFrame & { readonly location: Debugger.Location }) | undefined;
 
 const HARNESS = new URL('../../', import.meta.url).href;
 const WHOLE_SCRIPT = [{ lineNumber: 0, columnNumber: 0 }];
 
-const { data, post, listen } = insideThread<StepPlan, undefined, Steps>();
+const { data, post, listen } = insideThread<StepPlan, undefined, FirstFrame>();
 const session = new Session();
 const urls = new Map<string, string>();
-const own: Steps = [];
-const inLibrary: Steps = [];
+let first: FirstFrame;
 
 /** A library may only pass a message on, so its line counts only if the turn comes to no other. */
 function isLibrary(url: string): boolean {
@@ -40,17 +37,12 @@ function isLibrary(url: string): boolean {
 
 /** Looks at the top frame of a pause, and returns whether to step on. */
 function needsStep({ location, functionName }: Debugger.CallFrame): boolean {
-  const turn = Atomics.load(data.inTurn, 0);
-  if (turn === 0 || own.length === data.steps) return false;
+  if (Atomics.load(data.inTurn, 0) === 0 || (first !== undefined && !isLibrary(first.file))) return false;
   const file = urls.get(location.scriptId) ?? '';
   if (file.startsWith('file:') && !file.startsWith(HARNESS)) {
-    const step = { function: functionName, file, location, turn };
-    if (!isLibrary(file)) {
-      Atomics.store(data.found, 0, 2);
-      return own.push(step) < data.steps;
-    }
-    Atomics.compareExchange(data.found, 0, 0, 1);
-    inLibrary[0] ??= step;
+    Atomics.store(data.found, 0, 1);
+    if (first === undefined || !isLibrary(file)) first = { function: functionName, file, location };
+    if (!isLibrary(file)) return false;
   }
   // Later steps skip this script. The one that begins the stepping has no name, and is needed again.
   if (file !== '')
@@ -59,11 +51,11 @@ function needsStep({ location, functionName }: Debugger.CallFrame): boolean {
 }
 
 listen(() => {
-  session.post('Debugger.disable', () => post([...own, ...inLibrary]));
+  session.post('Debugger.disable', () => post(first));
 });
 session.connectToMainThread();
 session.on('Debugger.scriptParsed', ({ params }) => urls.set(params.scriptId, params.url));
 session.on('Debugger.paused', ({ params }) => {
   session.post(needsStep(params.callFrames[0]) ? 'Debugger.stepInto' : 'Debugger.resume');
 });
-session.post('Debugger.enable', () => post([]));
+session.post('Debugger.enable', () => post(undefined));
