@@ -1,22 +1,21 @@
 /** Makes runs in a new process, which has none of this one's caches. */
-import { execFile } from 'node:child_process';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
+import { createInterface } from 'node:readline';
+import { V8_FLAGS } from '../groups/v8-flags.ts';
 import type { Job, Transcript } from './transcript.ts';
 
 const MAIN = join(import.meta.dirname, 'child-main.ts');
 
-export async function transcribeInChild(
-  jobs: readonly Job[],
-  node = process.execPath,
-): Promise<Transcript[]> {
-  const { stdout } = await promisify(execFile)(node, [MAIN, JSON.stringify(jobs)], {
-    maxBuffer: Infinity,
-  }).catch(({ code, signal, stderr }) =>
-    Promise.reject(new Error(`the runs ended with ${signal ?? code}:\n${stderr}`)),
-  );
-  const lines = stdout.match(/.+/g) ?? [];
-  if (lines.length !== jobs.length)
-    throw new Error(`expected ${jobs.length} transcripts, got ${lines.length} lines`);
+export async function transcribeInChild(jobs: readonly Job[], otherNode?: string): Promise<Transcript[]> {
+  const [node, ...flags] = otherNode === undefined ? [process.execPath, ...V8_FLAGS] : [otherNode];
+  const child = spawn(node, [...flags, MAIN, JSON.stringify(jobs)], { stdio: ['ignore', 'pipe', 'inherit'] });
+  const [lines, [code, signal]] = await Promise.all([
+    Array.fromAsync(createInterface(child.stdout)),
+    once(child, 'close'),
+  ]);
+  if (code !== 0 || lines.length !== jobs.length)
+    throw new Error(`the process ended with ${signal ?? code} after ${lines.length} of ${jobs.length} runs`);
   return lines.map((line) => JSON.parse(line));
 }
