@@ -43,8 +43,8 @@ Examples:
   splitbrain test raft --runtime sim --shrink 20s               more time to shrink a failure and find its cause
   splitbrain test raft --nemesis none --rate 100 --json         no faults, 100 operations a second, results as JSON
 
-In the simulator, a node whose code never returns ends the command with exit code 1. A node that uses real time,
-randomness, files or sockets ends it with 254.
+In the simulator, a node whose code never returns ends the command with exit code 1. A node that needs something
+that is not simulated, such as a thread, ends it with 254.
 
 Exit codes: 0 pass, 1 fail, 2 unknown, 254 bad usage or configuration, 255 the harness failed.`;
 

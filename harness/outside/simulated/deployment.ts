@@ -187,13 +187,7 @@ export class SimulatedDeployment extends NodeGroup<SimulatedNode> implements Dep
     const { world, tcp } = this.simulation;
     const fail = (error: Error): void => void (this.#failure ??= error);
     const server = new SimulatedServer({ ...hooks, world, program, fail });
-    tcp.listen(HARNESS, requireNode(this.#ports, hooks.id).port, (end) => {
-      if (server.isListening) server.accept(end);
-      else {
-        end.send('reset');
-        end.close();
-      }
-    });
+    tcp.listen(HARNESS, requireNode(this.#ports, hooks.id).port, (end) => server.accept(end));
     return server;
   }
 

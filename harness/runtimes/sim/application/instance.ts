@@ -1,5 +1,5 @@
 /** One instance of a simulated application, across restarts. Each start has its own host, process and modules. */
-import type { UsageError } from '../../../base/errors.ts';
+import { UsageError } from '../../../base/errors.ts';
 import type { NodeState } from '../../../cluster/cluster.ts';
 import type { NodeId } from '../../../node/program.ts';
 import { NodeFiles } from '../builtins/files/node-files.ts';
@@ -124,6 +124,8 @@ export class SimInstance implements Culprit {
 
   crash(error: unknown): void {
     const current = this.#current;
+    // A native add-on that the program cannot do without is a limit of the simulator, and no bug of the program.
+    if (error instanceof UsageError && 'code' in error) this.refuse(error);
     if (current !== undefined) runOnHost(current.host, () => current.uncaught(error));
   }
 

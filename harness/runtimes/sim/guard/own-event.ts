@@ -16,7 +16,7 @@ export function isInEventOf(culprit: Culprit): boolean {
   const why =
     running === undefined
       ? "outside the simulator's control: it awaited something that is not simulated (a file, a socket, a " +
-        "thread, import()), so the run is not repeatable. Use only the APIs of the node's context"
+        "thread), so the run is not repeatable. Use only the APIs of the node's context"
       : `during an event of ${running.id}: the two nodes share a promise or a callback, for example through a ` +
         'global variable. Create all state inside start()';
   culprit.refuse(new UsageError(`${place}: ${culprit.id} resumed ${why}.`));

@@ -125,7 +125,10 @@ function accept(server: InnerServer, handle: SocketHandle): void {
   }
   const { allowHalfOpen, pauseOnConnect: pauseOnCreate, highWaterMark } = server;
   const options = { handle, allowHalfOpen, pauseOnCreate, highWaterMark };
-  const socket = Object.assign(new net.Socket(options), { server, _server: server });
+  const socket = Object.assign(new net.Socket(options as net.SocketConstructorOpts), {
+    server,
+    _server: server,
+  });
   handle.attach(socket);
   server._connections++;
   server.emit('connection', socket);

@@ -66,6 +66,12 @@ describe('the simulated network', () => {
     assert.match(refusal, /dns\.lookup\(ip6-localhost\), but only the instances/);
   });
 
+  it('should refuse a native add-on only if nothing catches the error', async () => {
+    const load = "process.dlopen({}, 'fast.node')";
+    assert.match((await runSimulated(load)).refusal, /native add-ons are not simulated/);
+    assert.equal((await runSimulated(`try { ${load} } catch {}`)).refusal, undefined);
+  });
+
   it('should bind no real port', async () => {
     const source = withPorts(
       "await once(net.createServer().unref().listen(TCP, '127.0.0.1'), 'listening'); log('free')",
