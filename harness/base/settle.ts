@@ -1,6 +1,11 @@
 /** Waits until work has ended, even if it failed, so that nothing continues in the background. */
 import { sleep } from './time.ts';
 
+/** Runs a synchronous action at once, for a contract that wants a promise. An exception becomes a rejection. */
+export async function asPromise<T>(act: () => T): Promise<T> {
+  return Promise.resolve(act());
+}
+
 /** Waits for all promises. Then it rejects with the first error, if any. */
 export async function settleAll(work: readonly Promise<void>[]): Promise<void> {
   const failed = (await Promise.allSettled(work)).find((outcome) => outcome.status === 'rejected');

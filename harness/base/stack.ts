@@ -124,11 +124,6 @@ export function isOfPackage({ file }: Pick<StackFrame, 'file'>): boolean {
   return file.includes(`${sep}node_modules${sep}`);
 }
 
-/** The innermost frame outside Node.js. */
-export function callerIn(stack: readonly StackFrame[]): StackFrame | undefined {
-  return stack.find((place) => place.file !== '' && !isOfNode(place));
-}
-
 /** Formats a place for people: `/home/me/node.ts:12`. */
 export function placeName(place: StackFrame | undefined): string {
   return place === undefined ? 'somewhere' : `${place.file}:${place.line}`;

@@ -69,7 +69,7 @@ export function exploreCommand(): Command {
     )
     .option(
       '--coverage [file]',
-      'measure code coverage of the simulated code and write an lcov file (default: lcov.info in the results directory)',
+      'measure coverage of the simulated code and write an lcov file (default: lcov.info in the results directory)',
     )
     .option(
       '--require-sometimes [names...]',

@@ -6,9 +6,9 @@ import type { Link, NodeState, Reply } from './cluster.ts';
 
 export interface GroupMember {
   state(): NodeState | Promise<NodeState>;
-  kill(): Promise<void>;
-  pause(): Promise<void>;
-  resume(): Promise<void>;
+  kill(): void | Promise<void>;
+  pause(): void | Promise<void>;
+  resume(): void | Promise<void>;
 }
 
 export abstract class NodeGroup<Member extends GroupMember> {

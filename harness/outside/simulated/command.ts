@@ -27,7 +27,7 @@ const COMPILER = /^(?:tsx|ts-node)(?:\/|$)/;
 const TAKES_VALUE = /^(?:-r|--require|--import|--env-file(?:-if-exists)?|--disable-warning)$/;
 /** These change nothing that a simulated program could notice. */
 const HARMLESS =
-  /^--(?:enable-source-maps|no-(?:warnings|deprecation)|disable-warning|trace-.*|max.\w+.space.size|experimental-\w+-types)$/;
+  /^--(?:enable-source-maps|no-warnings|no-deprecation|disable-warning|trace-.*|.*space.size|.*-types)$/;
 const SHELL_SYNTAX = /[&|;<>$`"'*\\()]/;
 
 /** Throws a UsageError if the words do not start a script for Node. */

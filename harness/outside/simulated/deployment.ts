@@ -5,7 +5,7 @@
  */
 import { join } from 'node:path';
 import type { JsonObject } from '../../base/json.ts';
-import { settleAll } from '../../base/settle.ts';
+import { asPromise, settleAll } from '../../base/settle.ts';
 import type { Addresses, NodeAddresses } from '../../cluster/access.ts';
 import { type ClusterPlan, type NodeState, type Parts, linkName } from '../../cluster/cluster.ts';
 import { NodeGroup, requireNode } from '../../cluster/node-group.ts';
@@ -44,7 +44,7 @@ export class SimulatedDeployment extends NodeGroup<SimulatedNode> implements Dep
   readonly simulation: Simulation;
   readonly entries: readonly NodeId[];
   readonly links: Parts['links'];
-  readonly clocks: Parts['clocks'] = { skew: (node, skew) => this.member(node).skew(skew) };
+  readonly clocks: Parts['clocks'] = { skew: (node, skew) => asPromise(() => this.member(node).skew(skew)) };
   readonly shutdowns: Parts['shutdowns'] = {
     terminate: (node, graceMs) => this.member(node).terminate(graceMs),
   };
@@ -98,7 +98,7 @@ export class SimulatedDeployment extends NodeGroup<SimulatedNode> implements Dep
 
   async restart(node: NodeId): Promise<void> {
     this.#assertValid();
-    await this.member(node).start();
+    return asPromise(() => this.member(node).start());
   }
 
   statements(database: NodeId): Remote<StatementProxy> {
@@ -113,19 +113,20 @@ export class SimulatedDeployment extends NodeGroup<SimulatedNode> implements Dep
 
   async isListening(node: NodeId): Promise<boolean> {
     const { program } = this.member(node);
-    if (program instanceof SimulatedServer) return program.isListening;
-    return this.simulation.tcp.listeningPorts(node).includes(requireNode(this.#ports, node).port);
+    if (program instanceof SimulatedServer) return Promise.resolve(program.isListening);
+    const { port } = requireNode(this.#ports, node);
+    return Promise.resolve(this.simulation.tcp.listeningPorts(node).includes(port));
   }
 
   async hint(node: NodeId): Promise<string | undefined> {
     const found = this.#proxies.has(node) ? [] : this.simulation.tcp.listeningPorts(node);
     const { port } = requireNode(this.#ports, node);
     if (found.length === 0 || found.includes(port)) return undefined;
-    return `it listens on port ${found.join(', ')}, and not on ${port}: pass it \`port\``;
+    return Promise.resolve(`it listens on port ${found.join(', ')}, and not on ${port}: pass it \`port\``);
   }
 
   async ending(node: NodeId): Promise<string> {
-    return this.member(node).ending;
+    return Promise.resolve(this.member(node).ending);
   }
 
   readClock(node: NodeId): number {
@@ -141,6 +142,7 @@ export class SimulatedDeployment extends NodeGroup<SimulatedNode> implements Dep
     const { directory } = this.#options.plan;
     for (const { id, program } of this.members.values())
       if (disks && program instanceof SimInstance) program.disk.copyTo(join(directory, 'nodes', id, 'data'));
+    return Promise.resolve();
   }
 
   async stop(): Promise<void> {

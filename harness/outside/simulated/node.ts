@@ -50,7 +50,7 @@ export class SimulatedNode implements GroupMember {
     return this.program.state;
   }
 
-  async start(): Promise<void> {
+  start(): void {
     if (this.state() !== 'down')
       throw new HarnessError(`cannot restart ${this.id}: the node is ${this.state()}, and must be down`);
     this.#terminating = undefined;
@@ -60,7 +60,7 @@ export class SimulatedNode implements GroupMember {
     this.#note('up');
   }
 
-  async kill(): Promise<void> {
+  kill(): void {
     if (this.state() === 'down') return;
     this.program.kill();
     this.#noteEnd('SIGKILL');
@@ -69,25 +69,25 @@ export class SimulatedNode implements GroupMember {
   async terminate(graceMs: number): Promise<void> {
     if (this.state() === 'down') return;
     const down = (this.#terminating ??= new Bell());
-    await this.resume();
+    this.resume();
     this.program.terminate();
     await this.#simulation.time.sleep(graceMs, down);
-    if (!down.aborted) await this.kill();
+    if (!down.aborted) this.kill();
   }
 
-  async pause(): Promise<void> {
+  pause(): void {
     if (this.state() === 'down') throw new HarnessError(`${this.id} is down: it cannot be paused`);
     this.#note('pause');
     this.program.pause();
   }
 
-  async resume(): Promise<void> {
+  resume(): void {
     if (this.state() !== 'paused') return;
     this.#note('resume');
     this.program.resume();
   }
 
-  async skew(skew: ClockSkew): Promise<void> {
+  skew(skew: ClockSkew): void {
     this.#note('clock', JSON.stringify(skew));
     this.#clock.set(skew);
   }

@@ -5,6 +5,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { HarnessError } from '../../base/errors.ts';
+import { asPromise } from '../../base/settle.ts';
 import { plural } from '../../base/words.ts';
 import { received, type JsonObject } from '../../base/json.ts';
 import type { AllParts } from '../../cluster/full-cluster.ts';
@@ -99,11 +100,11 @@ export class SimCluster implements SimulatedCluster {
   #stopped = false;
 
   readonly links: AllParts['links'] = {
-    cut: (links) => this.#act(() => this.#network.cut(links)),
-    heal: (links) => this.#act(() => this.#network.heal(links)),
-    reset: (links) => this.#act(() => this.#network.reset(links)),
-    forget: (links) => this.#act(() => this.#network.forget(links)),
-    shape: (links, shape) => this.#act(() => this.#network.shape(links, shape)),
+    cut: (links) => asPromise(() => this.#network.cut(links)),
+    heal: (links) => asPromise(() => this.#network.heal(links)),
+    reset: (links) => asPromise(() => this.#network.reset(links)),
+    forget: (links) => asPromise(() => this.#network.forget(links)),
+    shape: (links, shape) => asPromise(() => this.#network.shape(links, shape)),
   };
 
   readonly disks: AllParts['disks'] = {
@@ -116,8 +117,8 @@ export class SimCluster implements SimulatedCluster {
       const id = this.#savedDisks.push(node.disk.contents()) - 1;
       return { node: node.id, id };
     }),
-    load: ({ node, id }) => this.#act(() => this.#diskOfDead(node).load(this.#savedDisks[id] ?? new Map())),
-    wipe: (node) => this.#act(() => this.#diskOfDead(node).load(new Map())),
+    load: ({ node, id }) => asPromise(() => this.#diskOfDead(node).load(this.#savedDisks[id] ?? new Map())),
+    wipe: (node) => asPromise(() => this.#diskOfDead(node).load(new Map())),
   };
 
   readonly clocks: AllParts['clocks'] = { skew: this.#onNode((node, skew) => node.skew(skew)) };
@@ -248,14 +249,14 @@ export class SimCluster implements SimulatedCluster {
   }
 
   state(node: NodeId): Promise<NodeState> {
-    return this.#act(() => {
+    return asPromise(() => {
       this.#requireRepeatable();
       return this.#member(node).state;
     });
   }
 
   kill(node: NodeId): Promise<void> {
-    return this.#act(() => this.#member(node).kill());
+    return asPromise(() => this.#member(node).kill());
   }
 
   async restart(node: NodeId, version?: string): Promise<void> {
@@ -264,11 +265,11 @@ export class SimCluster implements SimulatedCluster {
   }
 
   pause(node: NodeId): Promise<void> {
-    return this.#act(() => this.#member(node).pause());
+    return asPromise(() => this.#member(node).pause());
   }
 
   resume(node: NodeId): Promise<void> {
-    return this.#act(() => this.#member(node).resume());
+    return asPromise(() => this.#member(node).resume());
   }
 
   /** The node's log so far, with one JSON line for each entry. */
@@ -286,7 +287,7 @@ export class SimCluster implements SimulatedCluster {
   }
 
   collect({ disks }: { readonly disks: boolean }): Promise<void> {
-    return this.#act(() => {
+    return asPromise(() => {
       const { now, events, checksum } = this.world;
       this.#plan.progress(
         `simulated ${formatDuration(now / NANOS_PER_MS)} in ${events} events, checksum ${checksum}`,
@@ -304,7 +305,7 @@ export class SimCluster implements SimulatedCluster {
   }
 
   stop(): Promise<void> {
-    return this.#act(() => {
+    return asPromise(() => {
       this.#stopped = true;
       // Detached first, so that the trace does not show messages in transit at the end as lost.
       this.world.observer = undefined;
@@ -345,12 +346,7 @@ export class SimCluster implements SimulatedCluster {
   #onNode<Parameters extends unknown[], T>(
     act: (node: SimNode, ...parameters: Parameters) => T,
   ): (node: NodeId, ...parameters: Parameters) => Promise<T> {
-    return (node, ...parameters) => this.#act(() => act(this.#member(node), ...parameters));
-  }
-
-  /** Runs a synchronous action as an async method, so that an exception becomes a rejection. */
-  async #act<T>(act: () => T): Promise<T> {
-    return Promise.resolve(act());
+    return (node, ...parameters) => asPromise(() => act(this.#member(node), ...parameters));
   }
 
   #member(node: NodeId): SimNode {

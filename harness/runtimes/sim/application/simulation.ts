@@ -7,7 +7,7 @@
 import { setImmediate } from 'node:timers/promises';
 import { HarnessError } from '../../../base/errors.ts';
 import type { JsonObject } from '../../../base/json.ts';
-import { within } from '../../../base/settle.ts';
+import { asPromise, within } from '../../../base/settle.ts';
 import type { ClusterTime } from '../../../base/time.ts';
 import type { ClusterPlan, Parts } from '../../../cluster/cluster.ts';
 import { HeardProbes, numberNonces, tallyProbes } from '../../../node/network/heard-probes.ts';
@@ -38,15 +38,15 @@ export class Simulation {
   readonly #ended = Promise.withResolvers<undefined>();
 
   readonly links: Parts['links'] = {
-    cut: async (links) => this.#network.cut(links),
-    shape: async (links, shape) => this.#network.shape(links, shape),
-    heal: async (links) => {
+    cut: (links) => asPromise(() => this.#network.cut(links)),
+    shape: (links, shape) => asPromise(() => this.#network.shape(links, shape)),
+    heal: (links) => {
       this.#network.heal(links);
-      this.tcp.retransmit(links);
+      return asPromise(() => this.tcp.retransmit(links));
     },
-    reset: async (links) => {
+    reset: (links) => {
       this.#network.reset(links);
-      this.tcp.reset(links);
+      return asPromise(() => this.tcp.reset(links));
     },
   };
 

@@ -125,7 +125,7 @@ function accept(server: InnerServer, handle: SocketHandle): void {
   }
   const { allowHalfOpen, pauseOnConnect: pauseOnCreate, highWaterMark } = server;
   const options = { handle, allowHalfOpen, pauseOnCreate, highWaterMark };
-  const socket = Object.assign(new net.Socket(options as net.SocketConstructorOpts), {
+  const socket = Object.assign(new net.Socket(options as object), {
     server,
     _server: server,
   });

@@ -21,7 +21,7 @@ const ATTEMPTS = [
     /UDP is not simulated/,
   ],
   [
-    `const resolver = new dns.promises.Resolver({ timeout: 1, tries: 1 }); ${RESOLVER} await resolver.resolve4('db.test')`,
+    `const resolver = new dns.promises.Resolver({ timeout: 1, tries: 1 }); ${RESOLVER} resolver.resolve4('db.test')`,
     /dns\./,
   ],
 ];
