@@ -19,9 +19,10 @@ result is a repro.json, which "splitbrain replay" repeats, and a test for mocha 
 are written into the run's directory, or next to the given repro.json. The run's report then has the new repro.
 In the simulator, it also names the faults that the failure needs, and the event after which nearly all reruns fail.
 
-An external system is shrunk on real clusters. So is a node program with --runtime, or if it failed on real nodes and
-does not fail in the simulator. A failure there does not show every time, so each candidate is tried several times, and
-the result says how often it fails. It has no test for mocha. Ctrl-C keeps the smallest run so far.
+An application is shrunk where it failed, and another external system on real clusters. So is a node program with
+--runtime, or if it failed on real nodes and does not fail in the simulator. A failure there does not show every time,
+so each candidate is tried several times, and the result says how often it fails. It has no test for mocha. Ctrl-C keeps
+the smallest run so far.
 
 Exit codes: 0 the run does not fail, so there is nothing to shrink, 1 it fails, 2 unknown,
             254 bad usage or configuration, 255 the harness failed.`;

@@ -10,7 +10,6 @@ import type { Scenario } from '../run/repro/scenario.ts';
 import type { StoredRun } from './replay.ts';
 import { withFaults } from './shrink/simplify/faults.ts';
 import { lengthOf, paced } from './shrink/simplify/times.ts';
-import type { Testbed } from './testbed.ts';
 
 const STATEMENTS = 'statements';
 const DELAY_MS = 150;
@@ -20,13 +19,11 @@ const REQUEST_MS = 2000;
 /** Undefined unless the stored run is of a simulated application, and lists its operations. */
 export function slowDown(
   stored: Pick<StoredRun, 'scenario' | 'runtime'>,
-  { target }: Pick<Testbed, 'target'>,
   runtime: Pick<Runtime, 'abilities'>,
 ): Scenario | undefined {
-  if (target.system === undefined || stored.runtime !== 'sim' || stored.scenario.operations === undefined)
+  if (!isApplication(runtime) || stored.runtime !== 'sim' || stored.scenario.operations === undefined)
     return undefined;
   const scenario = paced(stored.scenario, Infinity);
-  if (!isApplication(runtime)) return scenario;
   const end = Math.min(scenario.timeLimitMs, lengthOf(scenario) + REQUEST_MS);
   const isOfStatements = ({ plan }: ScheduledFault): boolean => plan.family === STATEMENTS;
   const faults = scenario.faults.filter((fault) => !isOfStatements(fault) || fault.plan.kind !== 'delay');

@@ -41,7 +41,7 @@ const DATA_LOSS = [
 export function planSearch(subject: Subject, given: RunOptions): PlannedSearch {
   const { simulates = false, name } = subject.runtime;
   // Commands name the runtime, unless it is the default of node programs.
-  const runtime = simulates && subject.testbed.target.system === undefined ? undefined : name;
+  const runtime = simulates && !isApplication(subject.runtime) ? undefined : name;
   // An application's run has several stretches of faults, and needs as much time as a test.
   const timeLimit =
     given.timeLimit ?? (isApplication(subject.runtime) ? RUN_OPTIONS.timeLimit.default : undefined);
@@ -65,8 +65,6 @@ export function createSpace(plan: Plan, families: Families): SearchSpace {
     round: runtime.simulates === true || isApplication(runtime) ? undefined : planRealRound(plan, families),
     isOutside: target.system !== undefined,
   };
-  // The simulator also takes an application that has no database.
-  const hasTurns = isApplication(runtime) || (real.isOutside && runtime.simulates === true);
   return {
     ...families,
     fixed,
@@ -77,11 +75,13 @@ export function createSpace(plan: Plan, families: Families): SearchSpace {
     rate: values.rate,
     rates: Object.fromEntries(plan.workloads.map(({ name, rate }) => [name, rate])),
     allowsPatience:
-      real.isOutside && !hasTurns && plan.options.operationTimeout === RUN_OPTIONS.operationTimeout.default,
+      real.isOutside &&
+      !isApplication(runtime) &&
+      plan.options.operationTimeout === RUN_OPTIONS.operationTimeout.default,
     isTimely: target.needsTimelyMessages,
     hasNoElections: target.hasNoElections,
     options: rangesByWorkload(target),
-    application: hasTurns ? nodes : undefined,
+    application: isApplication(runtime) ? nodes : undefined,
     real: runtime.simulates === true ? undefined : real,
   };
 }
@@ -153,7 +153,7 @@ function chooseFamilies({ testbed: { target, families }, runtime, nodes, values 
     (sparesData && DAMAGING.includes(ability)) ||
     // A scenario must not cut the power of a system that does not claim to survive that.
     (target.system !== undefined && ability === 'power' && countClaims('power') < countClaims(family));
-  const isLone = (runtime.simulates !== true || target.system !== undefined) && nodes.length === 1;
+  const isLone = runtime.simulates !== true && nodes.length === 1;
   const able = ableFamilies(families, runtime, target).flatMap((family) => {
     const kinds = supportedKinds(family, runtime.abilities)
       .filter((kind) => !requiredAbilities(family, kind).some((ability) => spares(ability, family.name)))

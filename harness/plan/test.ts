@@ -40,7 +40,7 @@ export function planTest(subject: Subject, given: RunOptions): PlannedTest {
   const spares = values.spares ?? (runtime.abilities.has('spares') ? sparesWanted(planned.nemesis) : 0);
   if (spares > 0 && !runtime.abilities.has('spares'))
     throw new UsageError(`--spares: the ${runtime.name} runtime cannot start nodes later; remove the option`);
-  const isSimulatedApplication = runtime.simulates === true && plan.testbed.target.system !== undefined;
+  const isSimulatedApplication = runtime.simulates === true && isApplication(runtime);
   const clients = {
     workload: workload.name,
     concurrency: values.concurrency(nodes.length),

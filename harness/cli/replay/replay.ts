@@ -109,7 +109,7 @@ async function runOnClusters(request: Replay, { json }: ReplayOptions): Promise<
   const runtime = request.runtime.name;
   assertRuntimeSupports(stored, testbed, request.runtime);
   const ignored = messages.listIgnoredSettings(stored.scenario.settings).join(', ');
-  const slowed = slowDown(stored, testbed, request.runtime);
+  const slowed = slowDown(stored, request.runtime);
   if (slowed) printNote('real timing varies, so this replay lengthens faults and may delay statements');
   else if (ignored !== '')
     printNote(

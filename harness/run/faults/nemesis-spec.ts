@@ -164,9 +164,9 @@ function partOf(words: string, environment: FaultEnvironment): NemesisPart {
   if (text === undefined) {
     const kinds = supportedKinds(family, environment.runtime.abilities);
     requireAble(`--nemesis ${name}`, family, kinds.at(0) ?? Object.keys(family.kinds)[0], environment);
-    const { nodes, runtime, target } = environment;
-    // For a simulated node program, a seed keeps the faults that it has always had.
-    const isLone = nodes.length === 1 && (runtime.simulates !== true || target?.system !== undefined);
+    const { nodes, runtime } = environment;
+    // In the simulator, a seed keeps the faults that it has always had.
+    const isLone = nodes.length === 1 && runtime.simulates !== true;
     const useful = kinds.filter((kind) => !isLone || !needsPeers(family, kind));
     // If none is left, the nemesis skips each fault and says why.
     return { family, kinds: useful.length > 0 ? useful : kinds };

@@ -123,7 +123,7 @@ async function tryClusters(
   const given = record
     ? { scenario: { ...toScenario(record.plan, stored.file), target: scenario.target } }
     : repro;
-  const slowed = defined({ scenario: slowDown(stored, testbed, runtime) });
+  const slowed = defined({ scenario: slowDown(stored, runtime) });
   const found = { scenario, ...given, ...slowed, failure, directory: path, record };
   const budgetMs = duration('--budget', options.budget ?? SHRINK_BUDGET.real);
   try {

@@ -56,8 +56,7 @@ function stopMainThread(): void {
   let steps = 0;
   session.on('Debugger.scriptParsed', ({ params }) => files.set(params.scriptId, params.url));
   session.on('Debugger.paused', ({ params }) => {
-    const innermost = params.callFrames.at(0);
-    if (innermost === undefined) return;
+    if (params.callFrames.length === 0) return;
     const stack = params.callFrames.map((frame) => frameOf(frame, files));
     // Between two microtasks, no code of the program is running.
     if (!stack.some(isOfProgram) && steps++ < STEPS_MAX) {
@@ -65,7 +64,8 @@ function stopMainThread(): void {
       return;
     }
     const expression = `globalThis[${JSON.stringify(ended)}](${JSON.stringify(stack)})`;
-    session.post('Debugger.evaluateOnCallFrame', { callFrameId: innermost.callFrameId, expression }, () => {
+    // Not in the paused frame, where `globalThis` is the node's own.
+    session.post('Runtime.evaluate', { expression }, () => {
       // The call has returned, so it was a false alarm.
       session.disconnect();
       clearTimeout(stopping);

@@ -16,6 +16,12 @@ const load = (options, name = 'jobs') =>
   loadSubject(join(ROOT, `test/fixtures/outside/app/${name}.ts`), options);
 const listFamilies = (runs) => new Set(runs.flatMap(({ faults }) => faults.map(({ plan }) => plan.family)));
 
+async function runInPool(param) {
+  const { testbed, createScenario } = planSearch(await load({ runtime: 'sim', param }, 'asks'), { param });
+  const pool = poolEvaluator(testbed.modules, { jobs: 1 });
+  return pool.evaluate(createScenario('1')).finally(() => pool.close());
+}
+
 describe('the plan of a simulated application', () => {
   let simulated;
   let real;
@@ -73,7 +79,7 @@ describe('the plan of a simulated application', () => {
     const adapt = (runtime, ...faults) =>
       slowDown(
         { runtime, scenario: { ...drawRound({})[0], timeLimitMs: 4, operations, faults } },
-        real.testbed,
+
         real.runtime,
       )?.faults.map(({ plan, end }) => `${plan.kind} until ${end}`);
     assert.deepEqual(adapt('sim'), ['delay until 2000']);
@@ -86,12 +92,11 @@ describe('the plan of a simulated application', () => {
   it('should hand a refusal from the pool to the user', async () => {
     await using server = createServer().listen(0, '127.0.0.1');
     await once(server, 'listening');
-    const options = { runtime: 'sim', param: `does=dials,port=${server.address().port}` };
-    const { testbed, createScenario } = planSearch(await load(options, 'asks'), options);
-    const pool = poolEvaluator(testbed.modules, { jobs: 1 });
-    await assert.rejects(
-      pool.evaluate(createScenario('1')).finally(() => pool.close()),
-      { name: 'UsageError' },
-    );
+    await assert.rejects(runInPool(`does=dials,port=${server.address().port}`), { name: 'UsageError' });
+  });
+
+  it('should name the line of an endless loop', async () => {
+    const { failure } = await runInPool('does=loops');
+    assert.match(failure.summary, /^app-\d is blocking the event loop.* look \(.*asks\.ts:\d+/);
   });
 });
