@@ -13,6 +13,7 @@ import type { ClusterPlan, Parts } from '../../../cluster/cluster.ts';
 import { HeardProbes, numberNonces, tallyProbes } from '../../../node/network/heard-probes.ts';
 import type { NodeId } from '../../../node/program.ts';
 import { installBuiltins } from '../builtins/install.ts';
+import { holdStackLimit } from '../builtins/machine.ts';
 import { releaseIdleParsers } from '../builtins/network/http.ts';
 import { installNetwork } from '../builtins/network/install.ts';
 import { checkNetwork } from '../builtins/network/self-test.ts';
@@ -61,6 +62,7 @@ export class Simulation {
     this.#network = new SimNetwork(this.world, nodes, this.settings);
     this.tcp = new SimTcp(this.world, this.#network, this.settings);
     this.harness = new SimHost({ id: HARNESS, world: this.world, tcp: this.tcp });
+    this.harness.cleanups.add(holdStackLimit());
     for (const node of nodes) {
       this.#network.attach(node);
       this.#network.connect(node, {

@@ -9,6 +9,9 @@ const MIB = 2 ** 20;
 const MEMORY = { rss: 128 * MIB, heapTotal: 64 * MIB, heapUsed: 32 * MIB, external: 0, arrayBuffers: 0 };
 const FREE_BYTES = 4096 * MIB;
 const LOOPBACK = { address: '127.0.0.1', netmask: '255.0.0.0', family: 'IPv4', internal: true };
+const STACK_FRAMES = 10;
+
+const stackLimit = { holders: 0, real: STACK_FRAMES };
 
 function fixResults(holder: object, results: Record<string, unknown>): void {
   for (const [name, result] of Object.entries(results)) replace(holder, name, () => structuredClone(result));
@@ -19,6 +22,18 @@ function zeroed(figures: unknown): object {
   return JSON.parse(JSON.stringify(figures), (_, value: unknown) =>
     typeof value === 'number' ? 0 : value,
   ) as object;
+}
+
+/**
+ * Gives stack traces Node's default length, until the returned function is called. Test runners raise it, and programs
+ * send stack traces to their clients and databases.
+ */
+export function holdStackLimit(): () => void {
+  if (stackLimit.holders++ === 0) stackLimit.real = Error.stackTraceLimit;
+  Error.stackTraceLimit = STACK_FRAMES;
+  return () => {
+    if (--stackLimit.holders === 0) Error.stackTraceLimit = stackLimit.real;
+  };
 }
 
 export function replaceMachine(): void {
