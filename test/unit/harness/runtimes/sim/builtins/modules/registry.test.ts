@@ -186,7 +186,10 @@ describe("a host's modules", () => {
     const url = write({
       'main.mjs': 'export const state = (globalThis.kept = Map.prototype.kept = await {});',
     });
-    const state = await start().event(async (modules) => new WeakRef((await modules.import(url)).state));
+    // A WeakRef that is made on a host never clears.
+    const state = await start()
+      .import(url)
+      .then((module) => new WeakRef(module.state));
     const isAlive = async () => (await setImmediate(), runInNewContext('gc')(), state.deref() !== undefined);
     assert.equal(await isAlive(), true);
     endAll();
