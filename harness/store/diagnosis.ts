@@ -47,7 +47,9 @@ const sighting = z.object({
   earlier: z.array(nodeEvent),
   states: z.array(nodeState),
   /** In an application: where an instance sent the event's statement. A debugger cannot stop in a database. */
-  sent: z.object({ node: z.string(), time: z.number(), line: count.exactOptional() }).exactOptional(),
+  sent: z
+    .object({ node: z.string(), time: z.number(), tied: count, line: count.exactOptional() })
+    .exactOptional(),
 });
 
 export const certainShape = sighting.extend({

@@ -56,7 +56,7 @@ function table({ title, columns, rows }: TableFigure, record: RunRecord): Markup
   const content = (cell: Cell): Child => {
     if (typeof cell !== 'object') return typeof cell === 'number' ? formatCount(cell) : cut(cell, TEXT_MAX);
     return 'at' in cell
-      ? seconds(timeOf(cell.at, record))
+      ? markup`<span class="moment">${seconds(timeOf(cell.at, record))}</span>`
       : markup`<span class="mark wrong">✗ ${content(cell.wrong)}</span>`;
   };
   const head = columns.map((name) => (name === '' ? markup`<td></td>` : markup`<th>${name}</th>`));

@@ -9,6 +9,7 @@ import { describeCertain, describeEvent, describeFutures } from '../certain.ts';
 import { buildStory } from '../story.ts';
 import { cut, seconds } from '../words.ts';
 import { codeFrame } from './code-frame.ts';
+import { drawFigure } from './figures.ts';
 import { markup, scrolling, type Child, type Markup } from './markup.ts';
 
 const STEPS_MAX = 50;
@@ -18,8 +19,10 @@ const APPLICATION_RERUNS =
   'A statement and its reply are shown with the code that ran last before the statement was sent.';
 
 export function smallRunSection(record: RunRecord): Child {
-  const diagnosis = buildStory(record)?.diagnosis;
-  if (diagnosis === undefined) return undefined;
+  const story = buildStory(record);
+  if (story?.diagnosis === undefined) return undefined;
+  const { diagnosis } = story;
+  const { statements } = diagnosis.problem;
   const { certain } = diagnosis;
   const none = markup`<p>Rerunning found no single event that makes the failure almost certain.
     <code>npx splitbrain shrink repro.json</code> searches longer for one.</p>`;
@@ -29,6 +32,7 @@ export function smallRunSection(record: RunRecord): Child {
       <p class="hint">Nodes, times and values here and above are those of repro.json. The sections below show the
         whole run.</p>
       ${certain === undefined ? none : moment(certain)}
+      ${statements && drawFigure(statements, story, story.run)}
       ${steps(diagnosis)}
     </section>`;
 }

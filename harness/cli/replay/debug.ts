@@ -148,9 +148,10 @@ async function findStop(choices: readonly Choice[], rehearsal: Rehearsal, testbe
       say('Chrome ignores node_modules: turn that rule off under Settings, "Ignore list", and debug again');
     return stop;
   }
-  throw unreachedPointError(
-    `the ${rehearsal.isApplication ? 'application' : 'node program'} runs no code after that point; choose an earlier time or operation`,
-  );
+  const what = rehearsal.isApplication
+    ? 'the application runs none of its own code'
+    : 'the node program runs no code';
+  throw unreachedPointError(`${what} after that point; choose an earlier time or operation`);
 }
 
 function printVerdict(stored: StoredRun, run: SimulatedRun, judged: Judgement): void {

@@ -116,15 +116,28 @@ export async function witnessEvent(
     const code = sent?.frame ? [placeAt(sent.frame, performance.timeOrigin)] : codeOf(findSender(one) ?? one);
     return { ...about, time: time - startedNs, code };
   };
-  const sent = findSender(event) ?? event.sent;
+  const countTied = ({ node, time }: Pick<Handled, 'node' | 'time'>, own: Handled | undefined): number =>
+    Math.max(
+      0,
+      all.filter((one) => one.node === node && one.time === time).findIndex((one) => one === own),
+    );
+  const sender = findSender(event);
+  const sent = sender === undefined ? event.sent : { ...sender, cause: sender };
   const line = event.sent?.frame?.line;
   const last = event.what === 'start' ? Math.max(...event.turns) : turn;
   return {
     event: describe(event),
-    tied: all.filter(({ node, time }) => node === event.node && time === event.time).indexOf(event),
+    tied: countTied(event, event),
     earlier: earlier.map(describe),
     states: log.statesAfter(event, last, [...scenario.nodes, ...(scenario.spares ?? [])]),
-    ...(sent && { sent: { node: sent.node, time: sent.time - startedNs, ...defined({ line }) } }),
+    ...(sent && {
+      sent: {
+        node: sent.node,
+        time: sent.time - startedNs,
+        tied: countTied(sent, sent.cause),
+        ...defined({ line }),
+      },
+    }),
   };
 }
 
@@ -136,7 +149,7 @@ function listCauses(latest: Handled | undefined, log: EventLog): Handled[] {
   return causes;
 }
 
-/** Where to look for the code behind a statement that a driver has sent from a queue, with no user's line on the stack. */
+/** Where to look for the code behind a statement that a driver has queued, and sent without the user's stack. */
 function listSenders({ sent }: Handled, log: EventLog): Handled[] {
   if (sent === undefined || sent.frame !== undefined) return [];
   return listCauses(sent.cause, log).filter(({ node, what }) => node === sent.node && what !== 'start');

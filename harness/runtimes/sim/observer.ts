@@ -25,7 +25,7 @@ type RequestEntry = { readonly id: number; readonly node: NodeId; readonly path:
 
 /** An event. `time` is in virtual nanoseconds since the start of the simulation, which precedes the test. */
 export type SimEntry = { readonly time: number } &
-  /** A message was sent. `id` is unique in the run, and each copy has its own. A database's reply names its statement. */
+  /** A message was sent. `id` is unique in the run, and each copy has its own. `replyTo` is a statement's. */
   (
     | (MessageEntry & { readonly what: 'send'; readonly message: Json; readonly replyTo?: number })
     | (MessageEntry & { readonly what: 'deliver' })

@@ -93,12 +93,13 @@ export function chooseDefaultTurns(
     ({ node, time }) => node === certain?.node && time >= certain.time,
   );
   const tied = from
-    .filter(({ time, what }) => time === certain?.time && what !== 'disk')
+    .filter(({ time, what }) => time === certain?.time && what !== 'disk' && what !== 'io')
     .at(certain?.tied ?? 0);
+  const where = rehearsal.isApplication ? 'in the code behind' : 'at';
   const choices = [
     {
       turns: from.filter(({ number }) => number >= (tied?.number ?? 0)),
-      why: `${rehearsal.isApplication ? 'in the code behind' : 'at'} the event after which at least 7 of 8 reruns fail`,
+      why: `${where} the event after which at least 7 of 8 reruns fail`,
       line: certain?.line,
     },
     ...(problem === undefined ? [] : chooseAtProblem(problem, rehearsal)),

@@ -85,7 +85,7 @@ export async function rehearse(scenario: Scenario, testbed: Testbed): Promise<Re
   return { run, isApplication: lineage !== undefined, turns, answers, timeouts };
 }
 
-/** The request from which each event of an application follows. Middleware may wait for a database before the handler. */
+/** The request from which each event of an application follows. Its handler may run only in a later one. */
 class Lineage implements SimJournal {
   /** By the number of the event, from 1. */
   readonly #requests: (Request | undefined)[] = [undefined];

@@ -17,6 +17,7 @@ ${uplotFile('dist/uPlot.min.css')}
 .controls label, .controls select { max-width: 100%; min-width: 0; }
 #timeline-canvas, #walk-picture { scroll-margin: 12px; }
 #walk-title, .chosen, .tip { overflow-wrap: anywhere; }
+#log-lines td:nth-child(2) { white-space: nowrap; }
 #log-lines td:nth-child(4) { min-width: 9em; overflow-wrap: anywhere; }
 
 #walk .controls { gap: 8px; }

@@ -35,7 +35,8 @@ figure { margin: 14px 0 10px; font-size: 13px; line-height: 1.3; print-color-adj
 figcaption { font-weight: 600; font-size: 14px; margin-bottom: 6px; }
 figcaption .hint { font-weight: 400; font-size: 13px; margin-left: 6px; }
 .figure-table td { overflow-wrap: anywhere; } .figure-table .mark { display: inline-block; text-align: left; }
-.figure-table thead td { border: 0; }
+.figure-table thead td { border: 0; } .figure-table .moment { white-space: nowrap; }
+#small-run figure { margin-top: 16px; } #small-run figure thead th { white-space: normal; }
 .code-frame figcaption { overflow-wrap: anywhere; }
 .code-frame pre { margin: 0; padding: 6px 0; white-space: pre; width: max-content; min-width: 100%; }
 .code-frame pre > * { display: block; padding: 0 10px; }

@@ -121,7 +121,8 @@ export function stretchTo(
   [from, to]: readonly [from: number, to: number],
   { least, most }: { readonly least: number; readonly most: number },
 ): readonly [number, number] {
-  const earlier = all.filter(({ time }) => time <= to);
+  // The nodes of an application start long before their first message.
+  const earlier = all.filter(({ time, kind }) => time <= to && (time >= 0 || kind !== 'life'));
   const latest = earlier.slice(-least).at(0)?.time ?? from;
   const earliest = earlier.at(-most)?.time ?? -Infinity;
   return [Math.max(Math.min(from, latest), earliest), to];
