@@ -37,6 +37,8 @@ export interface Series {
 
 /** The shrinking that nobody has asked for. Each process has to warm up, so more of them gain little in this time. */
 const QUICK = { budgetMs: 4000, limitMs: 4300, jobs: 4 };
+/** The first run of an application would use up half of that. */
+const QUICK_APPLICATION = { budgetMs: 15_000, limitMs: 20_000 };
 
 export async function runSeries(test: PlannedTest, settings: SeriesSettings, watch: Watch): Promise<Series> {
   const { seeds, store } = settings;
@@ -88,7 +90,8 @@ export async function runOnce(
   const failure = findDecidingCheck(run.record.results, false);
   if (failure === undefined || watch.signal.aborted) return run;
   const stored = { ...run, scenario, failure };
-  const budget = shrinkMs === undefined && runtime.simulates ? QUICK : { budgetMs: shrinkMs || undefined };
+  const quick = testbed.target.system === undefined ? QUICK : QUICK_APPLICATION;
+  const budget = shrinkMs === undefined && runtime.simulates ? quick : { budgetMs: shrinkMs || undefined };
   const context = { testbed, runtime, watch, ...budget };
   if (!runtime.simulates || shrinkMs === false) return followUp(stored, context);
   const jobs = Math.min(availableParallelism(), shrinkMs === undefined ? QUICK.jobs : Infinity);
