@@ -65,6 +65,15 @@ describe('exploring', () => {
     );
   });
 
+  it('should report the shortest of the runs that fail side by side', async () => {
+    const draw = (seed) => ({ ...scenario('none', seed), timeLimitMs: seed === '1' ? 2000 : 1000 });
+    const { found } = await explore(
+      evaluatorOf(() => WRONG, 3),
+      { draw },
+    );
+    assert.deepEqual([found[0].scenario.seed, found[0].count], ['2', 3]);
+  });
+
   it('should count known failures and go on, until a new one', async () => {
     const failing = (name, isKnown) => ({ ...WRONG, isKnown, symptoms: { names: [name], kinds: [name] } });
     const { runs, known, found } = await explore(
