@@ -15,7 +15,7 @@ import { markup, scrolling, type Child, type Markup } from './markup.ts';
 const STEPS_MAX = 50;
 const WORDS_MAX = 200;
 const APPLICATION_RERUNS =
-  'Reruns stall each connection for a random time, and half of them lose no more statements or replies. ' +
+  'Reruns stall each connection for a random time, and in half of them faults spare all statements and steps. ' +
   'A statement and its reply are shown with the code that ran last before the statement was sent.';
 
 export function smallRunSection(record: RunRecord): Child {

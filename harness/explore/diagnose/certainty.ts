@@ -31,11 +31,13 @@ export async function findCertain(
     checker === INVARIANTS && isApplication
       ? kind === `${checker}: ${problemKind(problem)}`
       : kind.startsWith(`${checker}: `);
-  const trials = new Trials(evaluator.width, async (kept, number) => {
-    const future = { kept, number, isEndless, wrongRead };
-    const outcome = await evaluator.evaluate(scenario, { future }).catch(ignoreUsageError);
-    return outcome?.symptoms?.kinds.some(isSame) === true;
-  });
+  const createTrials = (isSlow: boolean): Trials =>
+    new Trials(evaluator.width, async (kept, number) => {
+      const future = { kept, number, isEndless, isSlow, wrongRead };
+      const outcome = await evaluator.evaluate(scenario, { future }).catch(ignoreUsageError);
+      return outcome?.symptoms?.kinds.some(isSame) === true;
+    });
+  const trials = createTrials(false);
   const isCertain = (kept: number): Promise<boolean> =>
     isEndless ? trials.fails(kept, WORST) : trials.isCertain(kept);
   let open = -1;
@@ -57,6 +59,8 @@ export async function findCertain(
   if (FUTURES - after > ESCAPES_MAX) return undefined;
   // Any statement uses up the stall of its connection, and so may tip a single future.
   if (isApplication && after - before < 2) return undefined;
+  // From some innocent event on, the remaining stalls are too short to outlast a fault. Longer ones still escape.
+  if (isApplication && !(await createTrials(true).isCertain(turn.number))) return undefined;
   return sighting && { ...sighting, futures: { drawn: FUTURES, before, after } };
 }
 

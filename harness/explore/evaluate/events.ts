@@ -51,7 +51,7 @@ export class EventLog implements SimObserver, SimJournal {
   readonly #lastInput = new Map<string, Handled>();
   readonly #statuses: { readonly turn: number; readonly node: string; readonly status?: Fields }[] = [];
   readonly #said: { readonly time: number; readonly node: string; readonly words: string }[] = [];
-  readonly #stops: { readonly time: number; readonly node: string }[] = [];
+  readonly #stops: Extract<SimEntry, { what: 'life' }>[] = [];
   #turn = 0;
   #parent = 0;
   readonly isApplication: boolean;
@@ -142,9 +142,15 @@ export class EventLog implements SimObserver, SimJournal {
     });
   }
 
+  findStop(node: string, from: number): Extract<SimEntry, { what: 'life' }> | undefined {
+    return this.#stops.find((one) => one.node === node && one.time >= from);
+  }
+
   /** What the node sent last before its first death or pause from this time on, and first after that. */
   aroundStop(node: string, from: number): [string, string] | undefined {
-    const stop = this.#stops.find((one) => one.node === node && one.time >= from)?.time ?? Infinity;
+    const { time: stop = Infinity, change } = this.findStop(node, from) ?? {};
+    // The first words of a restarted instance are only its driver's greeting.
+    if (this.isApplication && change === 'down') return undefined;
     const own = this.#said.filter((one) => one.node === node);
     const next = own.findIndex(({ time }) => time > stop);
     return next < 1 ? undefined : [own[next - 1].words, own[next].words];

@@ -28,6 +28,8 @@ export interface FuturePlan {
   readonly number: number;
   /** Whether the trouble lasts through the final operations. */
   readonly isEndless: boolean;
+  /** Whether the stalls of an application last twice as long. */
+  readonly isSlow?: boolean;
   readonly wrongRead?: WrongRead | undefined;
 }
 
@@ -78,19 +80,20 @@ export function createFuture(
 /**
  * An application loses nothing in its futures. Any failure can be escaped by losing the last COMMIT, which would
  * therefore always be to blame. Instead, each connection stalls once, so the requests go on in another order. And in
- * half of the futures, the faults of statements break no more connections.
+ * half of the futures, faults break no more statements and catch no more steps.
  */
-export function createApplicationFuture({ kept, number }: FuturePlan): SimFuture {
+export function createApplicationFuture({ kept, number, isSlow }: FuturePlan): SimFuture {
+  const stallNs = (isSlow === true ? 2 : 1) * STALL_MS * NANOS_PER_MS;
   const stalledUntil = new Map<string, number>();
   let isCalm = false;
   return {
     kept,
-    sparesConnections: number % 2 === 1,
+    isSparing: number % 2 === 1,
     calmDown: () => (isCalm = true),
     delay({ time, content }) {
       const { connection } = (content ?? {}) as PacketLabel;
       if (connection === undefined || isCalm) return 0;
-      const stall = (): number => time + pickLot(connection, number) * STALL_MS * NANOS_PER_MS;
+      const stall = (): number => time + pickLot(connection, number) * stallNs;
       return Math.max(0, getOrInsert(stalledUntil, connection, stall) - time);
     },
   };

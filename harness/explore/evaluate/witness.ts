@@ -61,7 +61,7 @@ export async function witnessRun(
       checker: check.checker,
       problem: await withStatements(problem, log.statements, run),
       history: entries.sort((a, b) => a.index - b.index),
-      faults,
+      faults: log.isApplication ? faults.map((fault) => withTrueStart(fault, run, log)) : faults,
       startedMs,
     },
     faults: faults.map((fault, place) => ({
@@ -74,6 +74,14 @@ export async function witnessRun(
     wrongRead: read && { f: read.f, time: startedNs + read.time },
     isApplication: log.isApplication,
   };
+}
+
+/** A kill or a pause at a step comes only when the instance reaches one. */
+function withTrueStart(fault: FaultRecord, { startedNs }: SimulatedRun, log: EventLog): FaultRecord {
+  const { family, nodes, start, effect, confirmed } = fault;
+  const isLate = family === 'steps' && effect?.stops === true && confirmed;
+  const stop = isLate ? log.findStop(nodes[0], startedNs + start) : undefined;
+  return stop === undefined ? fault : { ...fault, start: stop.time - startedNs };
 }
 
 function between(

@@ -48,11 +48,15 @@ interface LoadedTarget {
 
 type Report = (event: string, value: Json | undefined) => void;
 
-/** The simulator passes the instance's own `process`, and loads the target into the instance's own modules. */
+/**
+ * The simulator passes the instance's own `process`, and loads the target into the instance's own modules. In its
+ * search for a cause, it may spare the steps from faults.
+ */
 export async function runInstance(
   { targetModule, variant, place }: InstanceConfig,
   process = globalThis.process,
   load = (url: string) => loadWithParameters(url, () => importUserModule(url)),
+  isSpared = (): boolean => false,
 ): Promise<void> {
   // Standard output is synchronous for pipes, so an event that was reported survives a kill.
   const report: Report = (event, value) =>
@@ -76,7 +80,7 @@ export async function runInstance(
   const operations = await start?.({
     ...place,
     ran: (job: Json) => report(RAN, job),
-    step: instance.step,
+    step: () => (isSpared() ? Promise.resolve() : instance.step()),
   } as never);
   assertOperations(operations, target);
   instance.operations = operations;

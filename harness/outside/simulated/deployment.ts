@@ -198,7 +198,8 @@ export class SimulatedDeployment extends NodeGroup<SimulatedNode> implements Dep
     const peers = listPeers(roles, hooks.id, (peer) => this.#reach(hooks.id, peer));
     // `app` passes neither directory on to the user.
     const placement = { ...peers, listen: peers.reach, data: '', config: '' };
-    return new SimInstance({ ...hooks, simulation, program: createInstanceProgram(role, placement, target) });
+    const program = createInstanceProgram(role, placement, target, () => simulation.world.isSparing);
+    return new SimInstance({ ...hooks, simulation, program });
   }
 
   #reach(from: NodeId, to: NodeId): Addresses {

@@ -16,6 +16,7 @@ export function createInstanceProgram(
   role: Role,
   placement: Placement,
   target: TargetSource,
+  isSpared: () => boolean,
 ): InstanceProgram {
   const { command = '', stopSignal = 'SIGTERM' } = role;
   const launch = launchOf(role, placement);
@@ -24,7 +25,7 @@ export function createInstanceProgram(
   if (role.start !== undefined) {
     const config = { ...target, place: describePlace(placement) };
     const main: InstanceProgram['main'] = (modules, own) =>
-      runInstance(config, own, (url) => modules.import(url));
+      runInstance(config, own, (url) => modules.import(url), isSpared);
     return { ...place, stopSignal, argv: [process.execPath, 'splitbrain'], execArgv: [], main };
   }
   const { script, args, preloads, ...rest } = parseNodeCommand([command, ...(launch.args ?? [])], place);

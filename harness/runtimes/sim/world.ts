@@ -82,8 +82,8 @@ export interface SimFuture {
   readonly kept: number;
   /** Nanoseconds by which a later event comes late. */
   delay(event: SimEvent): number;
-  /** Whether the faults of an application's statements stop breaking connections. */
-  readonly sparesConnections?: boolean;
+  /** Whether an application's faults stop breaking its statements and catching its steps. */
+  readonly isSparing?: boolean;
   /** Call when the clients' work has ended. */
   calmDown(): void;
 }
@@ -144,6 +144,11 @@ export class World {
 
   get isRunning(): boolean {
     return this.#running;
+  }
+
+  /** Whether a sparing future has begun. */
+  get isSparing(): boolean {
+    return this.#forked?.isSparing === true;
   }
 
   /** Checksum of all draws and events so far. */

@@ -95,8 +95,7 @@ export class Narrator implements Tap, Stage {
 
   /** Call when a statement proxy is about to break a connection. Another future may do without that. */
   readonly mayBreak = (): boolean => {
-    const { future, events } = this.world;
-    if (future?.sparesConnections === true && events > future.kept) return false;
+    if (this.world.isSparing) return false;
     this.#arrival?.flow.struck?.(this.#arrival.position);
     return true;
   };

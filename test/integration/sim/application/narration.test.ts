@@ -1,5 +1,6 @@
 /** What observers are told of a simulated application. */
 import assert from 'node:assert/strict';
+import { withParam } from '../../../../harness/base/loading/parameters.ts';
 import { evaluatorHere } from '../../../../harness/explore/evaluate/evaluate.ts';
 import { Journal } from '../../../../harness/explore/evaluate/journal.ts';
 import { simulate } from '../../../../harness/explore/evaluate/simulate.ts';
@@ -11,7 +12,8 @@ import { temporaryDirectory } from '../../../support/e2e/cli.ts';
 import { requirePrograms } from '../../../support/programs.ts';
 import { testbedOf } from '../../../support/simulate.ts';
 
-const load = (name) => testbedOf(import.meta.resolve(`../../../fixtures/outside/app/${name}.ts`));
+const load = (name, param) =>
+  testbedOf(withParam(import.meta.resolve(`../../../fixtures/outside/app/${name}.ts`), param));
 const counting = (...faults) => listedScenario('server', [COUNT], faults);
 
 /** Each entry about a message also has the message's fields. */
@@ -81,6 +83,25 @@ describe('the narration of a simulated application', () => {
       if (what === 'life') states.set(node, change);
       else if (what === 'deliver' || what === 'request') assert.notEqual(states.get(to), 'pause');
     assert.ok(entries.some(({ change }) => change === 'pause'));
+  });
+
+  it('should tell the true time of a kill at a step, and let other futures spare the step', async () => {
+    const evaluator = evaluatorHere(await load('jobs', 'bug=pops'));
+    const parameters = { aim: 'all', nodes: ['app-1'] };
+    const kill = { id: 0, start: 50, end: 50, plan: { family: 'steps', kind: 'kill', parameters } };
+    const jobs = [0, 20, 100, 120, 140].map((at, value) => ({ at, thread: 1, f: 'enqueue', value }));
+    const scenario = {
+      ...listedScenario('jobs', jobs, [kill]),
+      workload: 'background-jobs',
+      timeLimitMs: 3000,
+    };
+    const { small, turns } = (await evaluator.evaluate(scenario, { witness: true })).witnessed;
+    assert.ok(small.faults[0].start > 100e6);
+    const kept = turns.filter(({ what }) => what === 'request')[2].number;
+    const fails = async (number) => !(await evaluator.evaluate(scenario, { future: { kept, number } })).valid;
+    const failing = [];
+    for (let number = 0; number < 8; number++) if (await fails(number)) failing.push(number);
+    assert.deepEqual(new Set(failing.map((number) => number % 2)), new Set([0]));
   });
 
   it('should show neither passwords nor raw bytes', () => {
