@@ -6,7 +6,7 @@ import { defined } from '../../../base/json.ts';
 import type { ClientOperation } from '../../../client/caller.ts';
 import type { Link } from '../../../cluster/cluster.ts';
 import type { TurnCause } from '../../../runtimes/sim/guard/supervisor.ts';
-import type { Segment } from '../../../runtimes/sim/stream-end.ts';
+import type { Segment } from '../../../runtimes/sim/builtins/network/stream-end.ts';
 import type { World } from '../../../runtimes/sim/world.ts';
 import { type Said, readOutcome, readRequestLine, readStatus } from './words.ts';
 

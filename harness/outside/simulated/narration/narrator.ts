@@ -11,7 +11,7 @@ import type { NodeId } from '../../../node/program.ts';
 import type { EndTap, Tap } from '../../../runtimes/sim/application/tap.ts';
 import { HARNESS } from '../../../runtimes/sim/application/tcp.ts';
 import { type TurnCause, supervisor } from '../../../runtimes/sim/guard/supervisor.ts';
-import type { Segment } from '../../../runtimes/sim/stream-end.ts';
+import type { Segment } from '../../../runtimes/sim/builtins/network/stream-end.ts';
 import type { World } from '../../../runtimes/sim/world.ts';
 import type { Role } from '../../system.ts';
 import { type Flow, MessageFlow, RequestFlow, type Stage } from './flows.ts';

@@ -2,7 +2,7 @@
  * The kernel's part in the connections of one start of a server: which processes hold each, and which one reads it.
  * PostgreSQL accepts a connection in one process, and serves it in a child.
  */
-import type { Segment, StreamEnd } from '../../../runtimes/sim/stream-end.ts';
+import type { Segment, StreamEnd } from '../../../runtimes/sim/builtins/network/stream-end.ts';
 import { INPUT_MAX, type Input } from './keeper.ts';
 
 interface Connection {

@@ -11,7 +11,7 @@ import type { NodeState } from '../../../cluster/cluster.ts';
 import { type SimEvent, type Subject, subjectOf } from '../../../runtimes/sim/event-queue.ts';
 import { runOnHost } from '../../../runtimes/sim/guard/host.ts';
 import type { MomentRandom } from '../../../runtimes/sim/moment-random.ts';
-import type { StreamEnd } from '../../../runtimes/sim/stream-end.ts';
+import type { StreamEnd } from '../../../runtimes/sim/builtins/network/stream-end.ts';
 import { EPOCH_MS, EVENT, type World } from '../../../runtimes/sim/world.ts';
 import type { ServerProgram } from '../../system.ts';
 import { Connections } from './connections.ts';

@@ -1,7 +1,7 @@
 /** The contract of a listener on simulated TCP and on instances. See harness/outside/simulated/narration. */
 import type { Link } from '../../../cluster/cluster.ts';
 import type { NodeId } from '../../../node/program.ts';
-import type { Segment } from '../stream-end.ts';
+import type { Segment } from '../builtins/network/stream-end.ts';
 
 /** Part of the content of a packet's event. */
 export interface PacketLabel {

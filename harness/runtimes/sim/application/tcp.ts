@@ -10,7 +10,7 @@ import type { NodeId } from '../../../node/program.ts';
 import { subjectOf } from '../event-queue.ts';
 import type { SimNetwork, StreamRoute } from '../network.ts';
 import { type SimSettings, drawMs } from '../options.ts';
-import type { Segment, SocketEnd } from '../stream-end.ts';
+import type { Segment, SocketEnd } from '../builtins/network/stream-end.ts';
 import { EVENT, type World } from '../world.ts';
 import type { EndTap, PacketLabel, Tap } from './tap.ts';
 

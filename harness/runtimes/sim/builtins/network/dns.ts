@@ -3,7 +3,7 @@ import dns, { type LookupAddress, type LookupOptions } from 'node:dns';
 import { isIP } from 'node:net';
 import { LOOPBACK } from '../../../../cluster/ports.ts';
 import type { Host } from '../../guard/host.ts';
-import { refuse, replace } from '../replace.ts';
+import { refuse, replaceForApplications as replace } from '../replace.ts';
 
 export const UNDECLARED =
   'only the instances and the databases in `uses` exist here, at the addresses that they are given';

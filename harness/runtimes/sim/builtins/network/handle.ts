@@ -7,7 +7,7 @@ import type { Socket } from 'node:net';
 import { constants } from 'node:os';
 import { LOOPBACK } from '../../../../cluster/ports.ts';
 import type { Host } from '../../guard/host.ts';
-import type { Segment, SocketEnd } from '../../stream-end.ts';
+import type { Segment, SocketEnd } from './stream-end.ts';
 import { releaseParser } from './http.ts';
 import { UserBuffer } from './user-buffer.ts';
 

@@ -8,7 +8,7 @@ import { compileFunction } from 'node:vm';
 import { perHost, runOnHost } from '../../guard/host.ts';
 import { loadBuiltin, setRealImmediate, withoutWarnings } from '../internals.ts';
 import { getGlobal } from '../modules/globals.ts';
-import { replace, replaceValue } from '../replace.ts';
+import { isNodeProgram, replaceForApplications as replace, replaceValue } from '../replace.ts';
 
 interface Parser {
   readonly socket: Socket | null;
@@ -52,7 +52,10 @@ export function replaceHttp(): void {
     Reflect.apply(getUndici(host)['fetch'] as typeof fetch, null, args),
   );
   for (const name of FROM_UNDICI)
-    if (name in globalThis) replaceValue(globalThis, name, (host) => getUndici(host)[name]);
+    if (name in globalThis)
+      replaceValue(globalThis, name, (host, readReal) =>
+        isNodeProgram(host) ? readReal() : getUndici(host)[name],
+      );
   replaceValue(loadBuiltin('_http_agent'), 'globalAgent', getAgent);
   // Node.js takes the header `Date` from a cache that the real clock fills.
   replace(http.ServerResponse.prototype, '_storeHeader', (host, args, self, real) => {

@@ -5,7 +5,7 @@ import inspector from 'node:inspector';
 import { syncBuiltinESMExports } from 'node:module';
 import net from 'node:net';
 import tls from 'node:tls';
-import { refuse, replace } from '../replace.ts';
+import { refuse, replaceForApplications as replace } from '../replace.ts';
 import { replaceDns } from './dns.ts';
 import { replaceHttp } from './http.ts';
 import { NO_TLS, replaceNet } from './net.ts';

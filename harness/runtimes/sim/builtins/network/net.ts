@@ -8,7 +8,7 @@ import net, { type Server, type Socket } from 'node:net';
 import tls from 'node:tls';
 import { LOOPBACK } from '../../../../cluster/ports.ts';
 import type { Host } from '../../guard/host.ts';
-import type { SocketEnd } from '../../stream-end.ts';
+import type { SocketEnd } from './stream-end.ts';
 import { refuse, replace } from '../replace.ts';
 import { UNDECLARED, isLocalName } from './dns.ts';
 import { Handle, type NetworkHost, SocketHandle, createSystemError } from './handle.ts';

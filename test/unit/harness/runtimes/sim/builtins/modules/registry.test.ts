@@ -7,6 +7,7 @@ import { runInNewContext } from 'node:vm';
 import { importUserModule } from '../../../../../../../harness/base/loading/loader.ts';
 import { withParam } from '../../../../../../../harness/base/loading/parameters.ts';
 import { Refusal } from '../../../../../../../harness/node/program.ts';
+import { until } from '../../../../../../support/until.ts';
 import { useHosts } from './hosts.ts';
 
 const LOG = { 'log.mjs': 'export default [];' };
@@ -193,6 +194,7 @@ describe("a host's modules", () => {
     const isAlive = async () => (await setImmediate(), runInNewContext('gc')(), state.deref() !== undefined);
     assert.equal(await isAlive(), true);
     endAll();
-    assert.equal(await isAlive(), false);
+    // V8's compiler threads hold objects for as long as they work.
+    await until(async () => !(await isAlive()));
   });
 });
