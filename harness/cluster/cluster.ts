@@ -246,8 +246,8 @@ export interface Cluster extends Partial<Parts> {
   readonly notes?: readonly string[];
   /** Present if sockets and timers are simulated only for work that is passed to this function. */
   readonly enter?: (<T>(work: () => Promise<T>) => Promise<T>) | undefined;
-  /** Within `enter`: loads the target anew, so that its client's packages keep nothing from earlier runs. */
-  readonly reloadTarget?: () => Promise<unknown>;
+  /** Present if `start` has loaded a copy of the target, which this run must use. */
+  readonly target?: unknown;
   /** Starts all nodes. Resolves when each responds on its client port. */
   start(): Promise<void>;
   /**

@@ -68,7 +68,8 @@ export class OutsideCluster implements Cluster {
   readonly #startup: Startup;
   readonly #supervisor: Supervisor;
   readonly #application: ApplicationControl | undefined;
-  readonly #http: HttpClient;
+  /** Created on first use, because a simulation loads the target's settings anew as it starts. */
+  #http: HttpClient | undefined;
   readonly #watch = new ClientWatch((error) => this.#report({ f: UNCAUGHT, value: describeUncaught(error) }));
   readonly #proxies: ClientProxies | undefined;
   readonly #logs = new Map<NodeId, OutputLog>();
@@ -110,7 +111,6 @@ export class OutsideCluster implements Cluster {
     this.#supervisor = new Supervisor(
       roles.flatMap(({ nodes, spec }) => (spec.supervised === true ? nodes : [])),
     );
-    this.#http = new HttpClient(protocol.http);
     this.nodes = plan.nodes;
     const deployment = deploy({
       log: (node) => this.#log(node),
@@ -275,7 +275,7 @@ export class OutsideCluster implements Cluster {
     await Promise.allSettled(this.#beforeStop.splice(0).map((close) => close()));
     this.#proxies?.close();
     if (this.#starting !== undefined) await settledWithin(this.#starting, START_SETTLE_MS);
-    await this.#deployment.stop().finally(() => this.#http.close());
+    await this.#deployment.stop().finally(() => this.#http?.close());
   }
 
   #enter<T>(work: () => Promise<T>): Promise<T> {
@@ -435,6 +435,7 @@ export class OutsideCluster implements Cluster {
     const accessOf = (id: NodeId): NodeAccess => {
       const addresses = this.#deployment.addresses(id);
       const reach = strictly((isClient ? this.#proxies?.reach(id) : undefined) ?? addresses.reach);
+      this.#http ??= new HttpClient(this.#protocol.http);
       const http = this.#http.to((port) => {
         // A proxy would accept the request, and leave its outcome unknown.
         if (isClient && this.#killed.has(id)) throw new NeverSent(`${id} is down`);

@@ -128,11 +128,11 @@ export async function drive(
   const { observer } = request;
   const phase = AsyncLocalStorage.bind(observer.phase.bind(observer));
   const live = AsyncLocalStorage.bind(observer.live.bind(observer));
-  return cluster.enter(async () => {
-    const target = ((await cluster.reloadTarget?.()) ?? request.target) as Target;
-    const workload = target.workloads.find(({ name }) => name === request.workload.name) ?? request.workload;
-    return new Drive({ ...request, target, workload, observer: { phase, live } }, cluster, recorder).run();
-  });
+  const target = (cluster.target ?? request.target) as Target;
+  const workload = target.workloads.find(({ name }) => name === request.workload.name) ?? request.workload;
+  return cluster.enter(() =>
+    new Drive({ ...request, target, workload, observer: { phase, live } }, cluster, recorder).run(),
+  );
 }
 
 class Drive {

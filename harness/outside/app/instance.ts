@@ -37,7 +37,7 @@ const PAUSE_MS = 500;
 const TERMINATED = 143;
 
 /** What an instance reads of the target, which the harness has validated. */
-interface LoadedTarget {
+export interface LoadedTarget {
   readonly system?: System;
   readonly variants?: Readonly<Partial<Record<string, { readonly system?: System }>>>;
   readonly workloads: readonly {

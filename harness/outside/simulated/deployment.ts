@@ -37,6 +37,8 @@ export interface SimulatedOptions {
   readonly roles: readonly SimulatedRole[];
   readonly target: TargetSource;
   readonly plan: ClusterPlan;
+  /** Gives the roles the user's functions for this run. */
+  readonly loadTarget: () => Promise<void>;
 }
 
 export class SimulatedDeployment extends NodeGroup<SimulatedNode> implements Deployment {
@@ -76,6 +78,7 @@ export class SimulatedDeployment extends NodeGroup<SimulatedNode> implements Dep
 
   async start(): Promise<void> {
     this.#narrateIfFollowed();
+    await this.#options.loadTarget();
     for (const { nodes, spec, server } of this.#options.roles)
       for (const id of nodes) {
         const create = (hooks: ProgramHooks): SimInstance | SimulatedServer =>

@@ -1,11 +1,12 @@
 /** The runtime `sim` of an application: ordinary Node programs on the simulator, with real PostgreSQL and Redis. */
 import { UsageError } from '../../base/errors.ts';
-import { type Ability, type Runtime, native } from '../../cluster/cluster.ts';
+import { type Ability, type ClusterPlan, type Runtime, native } from '../../cluster/cluster.ts';
 import { processRuntime } from '../../runtimes/process/runtime.ts';
 import { Simulation, testSimulator } from '../../runtimes/sim/application/simulation.ts';
 import { ModuleRegistry } from '../../runtimes/sim/builtins/modules/registry.ts';
 import { SIM_ABILITIES, type SimulatedCluster } from '../../runtimes/sim/cluster.ts';
 import { simRuntime } from '../../runtimes/sim/runtime.ts';
+import type { LoadedTarget } from '../app/instance.ts';
 import { OutsideCluster } from '../cluster.ts';
 import { type PlacedRole, mergeProtocols, placeRoles, withRoles } from '../roles.ts';
 import type { Role, Roles, Service } from '../system.ts';
@@ -39,23 +40,36 @@ export async function simulateApplication(system: Service | Roles, target: Targe
         `it is not simulated for applications; ${USE_PROCESSES} or docker`,
       ]),
     ),
-    create(plan): SimulatedCluster {
-      const simulation = new Simulation(plan);
-      const cluster = new OutsideCluster(
-        plan,
-        mergeProtocols(roles),
-        (site) => new SimulatedDeployment({ simulation, roles, target, plan }, site),
-        roles,
-      );
-      const reloadTarget = async (): Promise<unknown> =>
-        (await new ModuleRegistry(simulation.harness, {}).import(target.targetModule))['default'];
-      // With `start`, the user's operations run in the instances.
-      const hasOwnClient = roles.every(({ spec }) => spec.start === undefined);
-      return Object.assign(cluster, { world: simulation.world }, hasOwnClient && { reloadTarget });
-    },
+    create: (plan) => createCluster(plan, roles, target),
     reap: () => processRuntime.reap(),
   };
   return withRoles(runtime, roles);
+}
+
+/**
+ * The client of a `command` runs in the harness, and its packages must keep nothing from earlier runs. So each run
+ * loads the target anew. All its functions then come from that copy, since `setup` may leave a login for the client.
+ */
+function createCluster(
+  plan: ClusterPlan,
+  planned: readonly SimulatedRole[],
+  target: TargetSource,
+): SimulatedCluster {
+  const simulation = new Simulation(plan);
+  const roles = planned.map((role) => ({ ...role }));
+  const protocol = mergeProtocols(roles);
+  const loadTarget = async (): Promise<void> => {
+    if (roles.some(({ spec }) => spec.start !== undefined)) return;
+    const module = await new ModuleRegistry(simulation.harness).import(target.targetModule);
+    const fresh = module['default'] as LoadedTarget;
+    const system = (fresh.variants?.[target.variant]?.system ?? fresh.system) as Roles;
+    for (const [at, { spec }] of placeRoles(system).entries()) roles[at].spec = spec;
+    Object.assign(protocol, mergeProtocols(roles));
+    Object.assign(cluster, { target: fresh });
+  };
+  const options = { simulation, roles, target, plan, loadTarget };
+  const cluster = new OutsideCluster(plan, protocol, (site) => new SimulatedDeployment(options, site), roles);
+  return Object.assign(cluster, { world: simulation.world });
 }
 
 function findServer({ name, spec }: PlacedRole<Role>): SimulatedRole['server'] {
