@@ -32,8 +32,8 @@ export function smallRunSection(record: RunRecord): Child {
       <p class="hint">Nodes, times and values here and above are those of repro.json. The sections below show the
         whole run.</p>
       ${certain === undefined ? none : moment(certain)}
-      ${statements && drawFigure(statements, story, story.run)}
       ${steps(diagnosis)}
+      ${statements && drawFigure(statements, story, story.run)}
     </section>`;
 }
 

@@ -1,7 +1,9 @@
 /** The two runs that describe a small failure: one tells the whole run, and the other one event with its code. */
 import { defined } from '../../base/json.ts';
+import { NANOS_PER_MS } from '../../base/time.ts';
 import type { CodePlace } from '../../history/code-place.ts';
 import { callsAt, pairCalls } from '../../history/operation.ts';
+import type { SavedStatement } from '../../history/statement.ts';
 import { addCodeLocations, placeAt } from '../../run/checks/places.ts';
 import { withStatements } from '../../run/checks/statements.ts';
 import type { Need, NodeEvent, Sighting } from '../../store/diagnosis.ts';
@@ -59,7 +61,7 @@ export async function witnessRun(
       nodes: scenario.nodes.length,
       concurrency: scenario.concurrency,
       checker: check.checker,
-      problem: await withStatements(problem, log.statements, run),
+      problem: await withStatements(problem, orderStatements(log, run), run),
       history: entries.sort((a, b) => a.index - b.index),
       faults: log.isApplication ? faults.map((fault) => withTrueStart(fault, run, log)) : faults,
       startedMs,
@@ -74,6 +76,19 @@ export async function witnessRun(
     wrongRead: read && { f: read.f, time: startedNs + read.time },
     isApplication: log.isApplication,
   };
+}
+
+/** A shrunk run has statements in the same nanosecond, and only its events tell which of them ran first. */
+function orderStatements(log: EventLog, { startedMs, startedNs }: SimulatedRun): SavedStatement[] {
+  const events = Map.groupBy(log.byTurn.values(), ({ content }) => content);
+  const findTurn = ({ text, from, atMs }: SavedStatement): number => {
+    const forwardedNs = startedNs + (atMs - startedMs) * NANOS_PER_MS;
+    const event = events.get(text)?.find((one) => one.from === from && one.time >= forwardedNs);
+    return event?.turns[0] ?? Number.MAX_SAFE_INTEGER;
+  };
+  // Statements that travel together have one event, so each connection keeps its own order.
+  const batches = Map.groupBy(log.statements, ({ to, connection, atMs }) => `${to} ${connection} ${atMs}`);
+  return [...batches.values()].sort(([a], [b]) => a.atMs - b.atMs || findTurn(a) - findTurn(b)).flat();
 }
 
 /** A kill or a pause at a step comes only when the instance reaches one. */

@@ -119,7 +119,7 @@ function compare(shown: readonly Call[], statements: readonly Timed[], history: 
   );
   /** By the index of the invocation: its transactions so far. */
   const taken = new Map<number, { text: string; end: number }[]>();
-  const rows: { time: number; cells: Cell[] }[] = [];
+  const rows = new Map<Timed, Cell[]>();
   for (const transaction of groupTransactions(statements)) {
     const text = transaction.map((statement) => statement.text).join('\n');
     const candidates = rivals
@@ -141,20 +141,21 @@ function compare(shown: readonly Call[], statements: readonly Timed[], history: 
     getOrInsert(taken, best.index, () => []).push({ text, end: transaction[transaction.length - 1].time });
     if (!shown.some(({ invoke }) => invoke.index === best.index)) continue;
     for (const statement of transaction)
-      rows.push({
-        time: statement.time,
-        cells: shown.map(({ invoke }) => (invoke.index === best.index ? toCell(statement) : '')),
-      });
+      rows.set(
+        statement,
+        shown.map(({ invoke }) => (invoke.index === best.index ? toCell(statement) : '')),
+      );
   }
   return {
     shape: 'table',
     title:
       'Their statements, in the order in which the database got them (matched by instance, time and values)',
     columns: ['time', ...shown.map((call) => `${callWords(call)} on ${nodeOf(call) ?? '?'}`)],
-    rows: rows
-      .sort((a, b) => a.time - b.time)
+    // Simultaneous statements keep the order in which they were recorded.
+    rows: statements
+      .filter((statement) => rows.has(statement))
       .slice(-SHOWN.rows)
-      .map(({ time, cells }) => [{ at: time }, ...cells]),
+      .map((statement) => [{ at: statement.time }, ...(rows.get(statement) ?? [])]),
   };
 }
 

@@ -86,7 +86,7 @@ describe('the small run of a failure', function () {
     const { node, name } = record.results.diagnosis.certain.event;
     const { url, ended } = await startDebugging([directory, '--debug']);
     const attached = await Attached.to(url);
-    assert.equal((await attached.paused()).file, 'voting-target.ts');
+    assert.match((await attached.paused()).file, /\/voting-target\.ts$/);
     attached.detach();
     const { stdout, stderr } = await ended;
     assert.match(stderr, new RegExp(`reruns fail\\n.* ${node} handles .*${name}`));

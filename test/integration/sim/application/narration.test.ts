@@ -104,6 +104,23 @@ describe('the narration of a simulated application', () => {
     assert.deepEqual(new Set(failing.map((number) => number % 2)), new Set([0]));
   });
 
+  it('should list simultaneous statements in the order in which they ran', async () => {
+    const evaluator = evaluatorHere(await load('server', 'command=HINCRBY'));
+    const twice = {
+      ...listedScenario('server', [COUNT, { ...COUNT, thread: 1 }]),
+      settings: { latencyMs: { constant: 1 } },
+    };
+    for (const seed of '123456') {
+      const { witnessed } = await evaluator.evaluate({ ...twice, seed }, { witness: true });
+      const { rows } = witnessed.small.problem.statements;
+      assert.deepEqual(rows[0][0], rows[1][0]);
+      assert.deepEqual(
+        rows.map((row) => row.slice(1).join('').at(-1)),
+        ['1', '2'],
+      );
+    }
+  });
+
   it('should show neither passwords nor raw bytes', () => {
     const say = (wire, text) => new Dialogue(wire).ask(Buffer.from(text))[0].message;
     assert.equal(say('redis', '*2\r\n$3\r\nGET\r\n$3\r\nabc\r\n').text, 'GET abc');
