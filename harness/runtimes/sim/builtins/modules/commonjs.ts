@@ -21,6 +21,16 @@ export interface CommonJsModule {
   _compile(text: string, file: string): void;
 }
 
+interface ModuleClass {
+  new (id: string): CommonJsModule;
+  readonly _cache: object;
+  readonly _extensions: object;
+  _load(specifier: string, parent?: CommonJsModule | null, isMain?: boolean): unknown;
+  _resolveFilename(
+    ...given: [string, CommonJsModule, boolean, NodeJS.RequireResolveOptions | undefined]
+  ): string;
+}
+
 interface Loader {
   readonly host: Host;
   getBuiltin(name: string): unknown;
@@ -32,7 +42,7 @@ const internals = RealModule as unknown as { _nodeModulePaths(directory: string)
 
 export class CommonJs {
   main: CommonJsModule | undefined;
-  readonly Module;
+  readonly Module: ModuleClass;
 
   constructor(loader: Loader) {
     this.Module = createModuleClass(loader, (main) => (this.main = main));
@@ -68,7 +78,7 @@ export class CommonJs {
   }
 }
 
-function createModuleClass(loader: Loader, setMain: (main: CommonJsModule) => void) {
+function createModuleClass(loader: Loader, setMain: (main: CommonJsModule) => void): ModuleClass {
   const run = (module: CommonJsModule, file: string): void => {
     // A package that transforms code has replaced this method.
     if (Object.hasOwn(module, '_compile'))
