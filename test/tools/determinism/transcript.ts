@@ -10,6 +10,8 @@ import { LIBRARIES } from '../../support/libraries.ts';
 
 const SHORT: RunOptions = { runtime: 'sim', timeLimit: '4s', interval: '1s', rate: '15', concurrency: '4' };
 const CHECK_MS = 60_000;
+/** Characters around a difference. */
+const CONTEXT = 100;
 const KINDS = new Map(Object.entries(EVENT).map(([name, kind]) => [kind, name]));
 
 export interface Job {
@@ -65,13 +67,21 @@ export async function transcribe({ target, seed, options }: Job): Promise<Transc
   };
 }
 
+/** Of long lines, only the start and the place where they part. */
+function quoteBoth(one = '(the end)', other = '(the end)'): string {
+  let at = 0;
+  while (at < one.length && one[at] === other[at]) at++;
+  const shorten = (line: string): string =>
+    at > 2 * CONTEXT ? `${line.slice(0, CONTEXT)}…${line.slice(at - CONTEXT)}` : line;
+  return [one, other].map((line) => `\n  ${shorten(line.slice(0, at + CONTEXT)).trimEnd()}`).join('');
+}
+
 /** The first line that differs in each part. */
 export function listDifferences(one: Transcript, other: Transcript): string[] {
   return Object.entries(one.lines).flatMap(([part, ours]) => {
     const theirs = other.lines[part];
     const longer = ours.length < theirs.length ? theirs : ours;
     const at = longer.findIndex((_, index) => ours[index] !== theirs[index]);
-    const quote = (lines: readonly string[]): string => `\n  ${lines[at]?.trimEnd() ?? '(the end)'}`;
-    return at === -1 ? [] : [`${part}, line ${at + 1}:${quote(ours)}${quote(theirs)}`];
+    return at === -1 ? [] : [`${part}, line ${at + 1}:${quoteBoth(ours[at], theirs[at])}`];
   });
 }

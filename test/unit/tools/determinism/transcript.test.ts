@@ -6,6 +6,11 @@ const create = (lines) => ({ lines: { events: ['a', 'b', 'c'], history: ['x\n'],
 describe('the differences of two transcripts', () => {
   it('should be none if they are equal', () => assert.deepEqual(listDifferences(create(), create()), []));
 
+  it('should show where long lines part', () => {
+    const pair = ['x', 'y'].map((middle) => create({ logs: ['a'.repeat(999) + middle + 'b'.repeat(999)] }));
+    assert.match(listDifferences(...pair)[0], / a{100}…a{100}xb{99}\n {2}a{100}…a{100}yb{99}$/);
+  });
+
   it('should be the first of each part, also where either one has ended', () => {
     assert.deepEqual(
       listDifferences(create(), create({ events: ['a', 'c', 'b'], history: [], logs: ['y'] })),
