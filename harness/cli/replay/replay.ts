@@ -111,7 +111,7 @@ async function runOnClusters(request: Replay, { json }: ReplayOptions): Promise<
   const ignored = messages.listIgnoredSettings(stored.scenario.settings).join(', ');
   const slowed = slowDown(stored, request.runtime);
   if (slowed) printNote('real timing varies, so this replay lengthens faults and may delay statements');
-  else if (ignored !== '')
+  else if (ignored !== '' && testbed.target.system === undefined)
     printNote(
       `${runtime} has a real network and real disks, so it ignores these settings of the simulator: ${ignored}`,
     );

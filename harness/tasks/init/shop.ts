@@ -76,7 +76,7 @@ export function openShop(url: string, otherWork: () => Promise<void>) {
 export const createShopTarget = (path: string, shop: string): Template => ({
   path,
   text: `// Two instances of the shop on one PostgreSQL. Replace the shop with your own application.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type InstanceCall, app, defineTarget, postgres } from 'splitbrain';
 import { randomOperations } from 'splitbrain/workloads';
 import { type Order, SCHEMA, openShop } from './${shop}';

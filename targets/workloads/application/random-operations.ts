@@ -20,11 +20,11 @@ const loadFastCheck = (): typeof fc =>
  * @example randomOperations({ buy: fc.record({ item: fc.constantFrom('tea', 'jam'), amount: fc.nat(3) }) })
  */
 export function randomOperations(
-  arbitraries: Readonly<Record<string, fc.Arbitrary<unknown>>>,
+  arbitraries: Readonly<Record<string, { generate(...given: never[]): unknown }>>,
   name = 'random',
 ): Workload {
-  const entries = Object.entries<Partial<fc.Arbitrary<unknown>> | undefined>({ ...arbitraries });
-  // The user's copy of fast-check may be another one, so `instanceof` would not do.
+  const entries = Object.entries<{ generate?: unknown } | undefined>({ ...arbitraries });
+  // The user's copy of fast-check may be another major version, so neither its type nor `instanceof` would do.
   const wrong = entries.find(([, arbitrary]) => typeof arbitrary?.generate !== 'function');
   if (entries.length === 0 || wrong !== undefined)
     throw new UsageError(
@@ -43,7 +43,8 @@ export function randomOperations(
       const { noBias, sample } = loadFastCheck();
       return fromFunction((index, { random }) => {
         const f = random.pick(names);
-        const [value] = sample(noBias(arbitraries[f]), { seed: random.int(2 ** 31), numRuns: 1 });
+        const arbitrary = arbitraries[f] as fc.Arbitrary<unknown>;
+        const [value] = sample(noBias(arbitrary), { seed: random.int(2 ** 31), numRuns: 1 });
         return { f, key: `op${index}`, value: JSON.parse(JSON.stringify(value ?? null)) as Json };
       });
     },
