@@ -31,7 +31,7 @@ async function* findAndShrink(search: Search): AsyncIterable<Measurement> {
     const { report, output, tookMs, cpuMs } = await search('--no-shrink');
     const { seed, after = 1, summary = output } = report?.found.at(0) ?? {};
     const wrong = summary.includes('"never oversold" is violated') ? undefined : summary;
-    const outcome = `seed ${seed}, ${formatCpu(cpuMs)}`;
+    const outcome = `seed ${seed}, searched for ${report?.elapsedMs.toFixed(0)} ms, ${formatCpu(cpuMs)}`;
     yield {
       name: `search ${number}: find`,
       operations: after,
