@@ -127,7 +127,7 @@ const IN_LIBRARIES: readonly Bug[] = [
     target: 'pg-boss',
     peers: { 'fast-check': '4.10.2' },
     ...versions('pg-boss', '10.1.1', '10.1.3'),
-    goodStillHas: 'a deadlock when two instances create the queue at once',
+    goodStillHas: 'a deadlock in createQueue, and an unhandled rejection when completing a job fails',
     symptom: /^invariants/,
   },
   {
