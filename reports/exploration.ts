@@ -389,6 +389,7 @@ function moreLines(count: number): string[] {
 /** Simulated time, and how many times faster than real time it passed. */
 function speedWords({ simulatedMs, elapsedMs }: ExplorationState): string {
   const times = Math.round(simulatedMs / Math.max(1, elapsedMs));
+  if (times < 1) return `${formatDuration(simulatedMs)} simulated`;
   return `${formatDuration(simulatedMs)} simulated (${formatCount(times)} times real time)`;
 }
 

@@ -88,8 +88,9 @@ export class Explorer {
   readonly #tested = new Map<string, number>();
   readonly #known = new Map<string, number>();
   readonly #behaviours = new Set<number>();
-  /** Seeds of the runs in progress. */
-  readonly #underWay = new Set<number>();
+  /** The runs in progress, by seed. */
+  readonly #underWay = new Map<number, Scenario>();
+  readonly #decided = Promise.withResolvers<undefined>();
   #started = 0;
   #runs = 0;
   #operations = 0;
@@ -103,14 +104,15 @@ export class Explorer {
   /** Searches. Rejects with a UsageError when the scenarios cannot be run. Any other error belongs to its run. */
   async run(): Promise<Exploration> {
     const { evaluator } = this.#request;
-    await Promise.all(Array.from({ length: evaluator.width }, () => this.#lane()));
+    const lanes = Array.from({ length: evaluator.width }, () => this.#lane());
+    await Promise.race([Promise.all(lanes), this.#decided.promise]);
     return this.state;
   }
 
   get state(): Exploration {
     return {
       runs: this.#runs,
-      next: Math.min(this.#request.firstSeed + this.#started, ...this.#underWay),
+      next: Math.min(this.#request.firstSeed + this.#started, ...this.#underWay.keys()),
       operations: this.#operations,
       simulatedMs: this.#simulatedMs,
       elapsedMs: performance.now() - this.#begun,
@@ -131,19 +133,27 @@ export class Explorer {
     return this.#started > 0 && leftMs <= draw(String(firstSeed + this.#started)).timeLimitMs;
   }
 
+  /** Whether a failure has ended the search, and only longer runs are in progress. Nobody waits for those. */
+  #isDecided(): boolean {
+    const shortestMs = Math.min(...[...this.#found.values()].map(({ scenario }) => scenario.timeLimitMs));
+    return this.#over && [...this.#underWay.values()].every(({ timeLimitMs }) => timeLimitMs > shortestMs);
+  }
+
   async #lane(): Promise<void> {
     const { draw, firstSeed, signal, ended } = this.#request;
     while (!this.#spent) {
       const features = this.#started % LOOK_AT === 0;
       const seed = firstSeed + this.#started++;
       const scenario = draw(String(seed));
-      this.#underWay.add(seed);
+      this.#underWay.set(seed, scenario);
       try {
         const begun = performance.now();
         const outcome = await this.#evaluate(scenario, features);
+        if (this.#isDecided()) return;
         this.#count(scenario, outcome);
         ended?.(scenario, outcome, performance.now() - begun);
         this.#underWay.delete(seed);
+        if (this.#isDecided()) this.#decided.resolve(undefined);
       } catch (error) {
         if (signal.aborted) return;
         this.#over = true;

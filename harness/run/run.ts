@@ -64,6 +64,10 @@ export interface TestRequest extends RunSetup {
   readonly standardModule: string;
   readonly reporters: readonly Reporter[];
   readonly trace?: TraceSink;
+  /** Checks a complete run in place of the checkers' own process. */
+  readonly checkHere?: (
+    run: Pick<RunRecord, 'history' | 'logs'> & Pick<DriveOutcome, 'faults' | 'startedMs'>,
+  ) => Promise<readonly CheckResult[]>;
 }
 
 export interface TraceSink {
@@ -122,7 +126,10 @@ export async function runTest(request: TestRequest): Promise<RunRecord> {
   log.phase(`checking ${packed.length} entries of history`, 'routine');
   for (const note of recorded.notes) log.phase(note, 'routine');
   const explained = downgradeExpectedErrors(logs, faults, recorded.problems);
-  const found = await check(request, { history: packed, logs: explained, faults, startedMs, watched, gaps });
+  const found =
+    request.checkHere !== undefined && startedMs !== undefined && gaps.length === 0
+      ? await request.checkHere({ history: packed.operations, logs: explained, faults, startedMs })
+      : await check(request, { history: packed, logs: explained, faults, startedMs, watched, gaps });
   // Only now, so that this process and the checkers' do not hold all entries at the same time.
   const history = packed.operations;
   releaseMemory(history);

@@ -162,17 +162,31 @@ export interface Judgement {
   readonly shown: Shown;
 }
 
-/** Checks a run as `splitbrain test` does. The time limit is for each checker. */
-export async function judge(run: SimulatedRun, testbed: Testbed, timeoutMs: number): Promise<Judgement> {
-  const checkers = listCheckers(testbed, findWorkload(testbed.target, run.scenario.workload));
-  const { startedMs, watched } = run;
-  const context = { logs: downgradeExpectedErrors(run.logs, run.faults), startedMs, watched, timeoutMs };
+/** Runs all checkers in this thread. The time limit is for each, and the logs' expected errors must be downgraded. */
+export async function checkHere(
+  run: Pick<SimulatedRun, 'plan' | 'history' | 'logs' | 'faults' | 'startedMs' | 'watched'>,
+  testbed: Testbed,
+  timeoutMs: number,
+): Promise<CheckResult[]> {
+  const { plan, history, logs, faults, startedMs, watched } = run;
+  const checkers = listCheckers(testbed, findWorkload(testbed.target, plan.workload));
+  const context = { logs, startedMs, watched, timeoutMs };
   const checks: CheckResult[] = [];
-  const { plan, history, faults, stopped } = run;
-  for (const checker of filterApplicable(checkers, history, run.logs, watched)) {
+  for (const checker of filterApplicable(checkers, history, logs, watched)) {
     const check = (entries: History): Promise<CheckResult> => runChecker(checker, entries, context);
     checks.push(await checkPastKnown(checker, { history, faults, known: plan.known }, timeoutMs, check));
   }
+  return checks;
+}
+
+/** Checks a run as `splitbrain test` does. The time limit is for each checker. */
+export async function judge(run: SimulatedRun, testbed: Testbed, timeoutMs: number): Promise<Judgement> {
+  const { plan, history, faults, stopped } = run;
+  const checks = await checkHere(
+    { ...run, logs: downgradeExpectedErrors(run.logs, faults) },
+    testbed,
+    timeoutMs,
+  );
   const judged = judgeRun({
     plan: { ...plan, final: run.scenario.final },
     target: testbed.target,

@@ -18,6 +18,8 @@ import { fromHere, quoted } from '../../base/shell.ts';
 import { RUN_FILES } from '../../store/directory.ts';
 import { type Testbed, findSimRuntime } from '../testbed.ts';
 import { toTestPlan, type RequestedFaults, type Scenario } from '../../run/repro/scenario.ts';
+import { CHECK_LIMIT_MS, asJson } from '../../run/checks/check-run.ts';
+import { checkHere } from './simulate.ts';
 import { TraceWriter } from './trace-writer.ts';
 import { defined } from '../../base/json.ts';
 import { version as ownVersion } from '../../base/version.ts';
@@ -36,6 +38,8 @@ export interface WriteRunOptions {
   /** Default: the plan names the families of the scenario's faults, and a pass needs none of them. */
   readonly requested?: RequestedFaults | undefined;
   readonly checkLimitMs?: number | undefined;
+  /** For an application's run that a pool has checked: no checker hangs on it, so they need no process of their own. */
+  readonly wasChecked?: boolean;
   /** Whether to write `trace.jsonl`; only the simulator can. */
   readonly trace?: boolean;
   readonly signal?: AbortSignal;
@@ -77,6 +81,10 @@ export async function writeRun(
     signal,
     observer,
     ...defined({ operations, trace }),
+    ...(options.wasChecked && {
+      checkHere: async (recorded) =>
+        (await checkHere({ ...recorded, plan }, testbed, CHECK_LIMIT_MS)).map(asJson),
+    }),
   });
   return { directory, record };
 }

@@ -280,3 +280,15 @@ function downgradeIfExpected(entry: LogEntry, texts: readonly string[]): LogEntr
   const isExplained = entry.event === SILENT_EXIT || texts.some((text) => line.includes(text));
   return isExplained ? { ...entry, level: 'warn' } : entry;
 }
+
+/** The result as `results.json` will hold it. Evidence that is not JSON, such as a cycle, must not lose the verdict. */
+export function asJson(result: CheckResult): CheckResult {
+  try {
+    return JSON.parse(JSON.stringify(result)) as CheckResult;
+  } catch (error) {
+    const { checker, valid, tookMs } = result;
+    const summary = `${result.summary} (Evidence omitted, because it is not valid JSON: ${messageOf(error)})`;
+    const problems = result.problems.map(({ title, explanation }) => ({ title, explanation }));
+    return { checker, valid, summary, problems, tookMs };
+  }
+}

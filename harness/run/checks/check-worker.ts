@@ -24,7 +24,7 @@ const { history, startedMs, watched, gaps = [] } = work;
 const deadline = performance.now() + data.timeoutMs;
 shortenOwnImports();
 // Static imports would be resolved before the shortcut is there.
-const { filterApplicable, runChecker } = await import('./check-run.ts');
+const { asJson, filterApplicable, runChecker } = await import('./check-run.ts');
 const { collectCheckers } = await import('./checkers.ts');
 const { findWorkload, loadTarget } = await import('../load-target.ts');
 const { checkPastKnown } = await import('./known-failures.ts');
@@ -84,16 +84,4 @@ function markUnknown(result: CheckResult, why: string): CheckResult {
     valid: 'unknown',
     summary: `The verdict is unknown, because ${why}. ${result.summary}`,
   };
-}
-
-/** The result as `results.json` will hold it. Evidence that is not JSON, such as a cycle, must not lose the verdict. */
-function asJson(result: CheckResult): CheckResult {
-  try {
-    return JSON.parse(JSON.stringify(result)) as CheckResult;
-  } catch (error) {
-    const { checker, valid, tookMs } = result;
-    const summary = `${result.summary} (Evidence omitted, because it is not valid JSON: ${messageOf(error)})`;
-    const problems = result.problems.map(({ title, explanation }) => ({ title, explanation }));
-    return { checker, valid, summary, problems, tookMs };
-  }
 }

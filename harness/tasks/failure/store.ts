@@ -46,7 +46,7 @@ export interface StoredFailure extends Omit<FoundFailure, 'shrunk'> {
   readonly isRerun?: boolean;
 }
 
-export type Destination = Pick<WriteRunOptions, 'store' | 'run' | 'command'>;
+export type Destination = Pick<WriteRunOptions, 'store' | 'run' | 'command' | 'wasChecked'>;
 type Written = Pick<StoredFailure, 'directory' | 'record'>;
 
 /** Time limit for checks in a pool process. A hanging checker must time out before the pool kills the process. */
@@ -67,7 +67,9 @@ export async function storeFailure(
     };
     return { scenario, failure, directory, record, file: keepRepro(directory, repro) };
   }
-  const written = await storeSimulated(scenario, destination, context, isFatal(failure.kind));
+  const killsProcess = isFatal(failure.kind);
+  const wasChecked = !killsProcess && context.testbed.target.system !== undefined;
+  const written = await storeSimulated(scenario, { ...destination, wasChecked }, context, killsProcess);
   const runtime = nameSimulator(context.testbed.target);
   const file = keepRepro(written.directory, { scenario, failure, runtime });
   return { scenario, failure, ...written, file, isRerun: true };

@@ -74,6 +74,13 @@ describe('exploring', () => {
     assert.deepEqual([found[0].scenario.seed, found[0].count], ['2', 3]);
   });
 
+  it('should not wait for a longer run after a failure, and leave its seed for the next search', async () => {
+    const draw = (seed) => ({ ...scenario('none', seed), timeLimitMs: seed === '1' ? 2000 : 1000 });
+    const evaluator = evaluatorOf((seed) => (seed === 1 ? Promise.withResolvers().promise : WRONG), 2);
+    const { found, runs, next } = await explore(evaluator, { draw });
+    assert.deepEqual([found[0].scenario.seed, runs, next], ['2', 1, 1]);
+  });
+
   it('should count known failures and go on, until a new one', async () => {
     const failing = (name, isKnown) => ({ ...WRONG, isKnown, symptoms: { names: [name], kinds: [name] } });
     const { runs, known, found } = await explore(
