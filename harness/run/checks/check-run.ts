@@ -8,6 +8,7 @@
  * on with the checkers after it. The slow one keeps all of its time, and the deadline stays as it is.
  */
 import { serialize } from 'node:v8';
+import { messageOf } from '../../base/errors.ts';
 import { SILENT_EXIT } from '../../cluster/silent-exit.ts';
 import type { CheckContext, Checker, LogEntry, Verdict } from '../../history/checker.ts';
 import { requireEvidence } from '../../history/examined.ts';

@@ -24,7 +24,8 @@ describe('a simulated application', () => {
   after(store.remove);
 
   it('should pass under every family of faults, and confirm each', async () => {
-    const families = 'statements,steps,kill,terminate,pause,partition,outage,clock,connections,slow-link,clients';
+    const families =
+      'statements,steps,kill,terminate,pause,partition,outage,clock,connections,slow-link,clients';
     const { faults } = await run(`jobs --nemesis ${families} --time-limit 120s`, 0);
     const confirmed = new Set(faults.filter((fault) => fault.confirmed).map(({ family }) => family));
     assert.deepEqual(confirmed, new Set(families.split(',')));
@@ -54,7 +55,10 @@ describe('a simulated application', () => {
 
   for (const node of ['app-1', 'db'])
     it(`should skew the clock of ${node}`, async () => {
-      assert.match((await run(`asks --nemesis clock:jump@${node}`, 1)).findings, /"clocks agree" is violated/);
+      assert.match(
+        (await run(`asks --nemesis clock:jump@${node}`, 1)).findings,
+        /"clocks agree" is violated/,
+      );
     });
 
   it('should refuse an undeclared server by package and line, and not reach it', async () => {
