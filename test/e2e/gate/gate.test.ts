@@ -60,7 +60,7 @@ const SITUATIONS: Record<string, Expected & { tests: object[]; more?: object; an
   },
   'a target that cannot be run': {
     tests: [QUICK],
-    answers: ['random'],
+    answers: ['exit'],
     code: 254,
     junit: ['error'],
     says: /REFUSED .* The test cannot be run/,

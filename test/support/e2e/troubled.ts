@@ -6,10 +6,11 @@ import { FORGETFUL_NODE } from './forgetful.ts';
 
 const TARGET = `
 import { clients, limit } from 'splitbrain';
+import { send } from '${ROOT}harness/engine/process/group.ts';
+import { outsideHost } from '${ROOT}harness/runtimes/sim/builtins/modules/resolve.ts';
 import { limitEvents } from '${ROOT}harness/runtimes/sim/guard/run-away.ts';
 ${FORGETFUL_NODE.replace('serve({', 'serve({ spin() { limitEvents(500); for (;;); }, die: () => die(),')}
-const kill = process.kill.bind(process);
-const die = () => kill(process.pid, 'SIGKILL');
+const die = () => outsideHost(() => send(process.pid, 'SIGKILL'));
 const verdict = (valid, more) => ({ valid, summary: 'as it is', problems: [], ...more });
 const checkers = (checks) =>
   [...Object.entries(checks).map(([name, check]) => ({ name, check })), ...register.checkers];
