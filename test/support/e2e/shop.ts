@@ -7,13 +7,11 @@ import { follow, sectionsOf } from './page-steps.ts';
 
 export const SHOP = './shop.target.ts';
 
-/** Its packages come from this checkout. */
-export async function createShop(cwd: string): Promise<void> {
+export async function createShop(cwd: string, packages = join(ROOT, 'node_modules')): Promise<void> {
   const { code, stderr } = await splitbrain(['init', '--template', 'app'], { cwd });
   assert.equal(code, 0, stderr);
   mkdirSync(join(cwd, 'node_modules'));
-  for (const name of ['pg', 'fast-check'])
-    symlinkSync(join(ROOT, 'node_modules', name), join(cwd, 'node_modules', name));
+  for (const name of ['pg', 'fast-check']) symlinkSync(join(packages, name), join(cwd, 'node_modules', name));
 }
 
 export function fixShop(cwd: string): Promise<void> {

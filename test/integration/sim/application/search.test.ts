@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { planRegression } from '../../../../harness/tasks/suite/regressions.ts';
 import { splitbrain, temporaryDirectory } from '../../../support/e2e/cli.ts';
 import { SHOP, createShop, fixShop } from '../../../support/e2e/shop.ts';
+import { PACKAGES, requireLibraries } from '../../../support/libraries.ts';
 import { requirePrograms } from '../../../support/programs.ts';
 
 const EXPLORE = `explore ${SHOP} --runtime sim --jobs 1`;
@@ -24,7 +25,9 @@ describe('the search of a simulated application', function () {
   }
   before(async function () {
     requirePrograms(this, 'pg_createcluster', 'cc');
-    await createShop(cwd);
+    requireLibraries(this);
+    // A new project gets a later major version of fast-check than splitbrain has.
+    await createShop(cwd, PACKAGES);
     [found] = (await run(`${EXPLORE} --seeds 9 --shrink-budget 8m`)).found;
   });
   after(folder.remove);
