@@ -133,7 +133,7 @@ export class Explorer {
     return this.#started > 0 && leftMs <= draw(String(firstSeed + this.#started)).timeLimitMs;
   }
 
-  /** Whether a failure has ended the search, and only longer runs are in progress. Nobody waits for those. */
+  /** Whether a failure has ended the search and only longer runs remain, which the search abandons. */
   #isDecided(): boolean {
     const shortestMs = Math.min(...[...this.#found.values()].map(({ scenario }) => scenario.timeLimitMs));
     return this.#over && [...this.#underWay.values()].every(({ timeLimitMs }) => timeLimitMs > shortestMs);

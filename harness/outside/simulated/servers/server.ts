@@ -19,7 +19,7 @@ import { type Input, Keeper, type Moment, type Note } from './keeper.ts';
 import { rewriteInfo } from './redis-info.ts';
 
 const TURN_LIMIT_MS = 30_000;
-/** After so many turns in one event, time passes. Processes that keep waking each other would otherwise stop it. */
+/** Limits the turns in one event, so that processes that keep waking each other cannot freeze simulated time. */
 const TURNS_AT_ONCE = 1000;
 /** Redis 8 on Arm reads the time from a register, which no library can replace. */
 const READS_REAL_CLOCK = /\* monotonic clock: (?!POSIX)/;

@@ -54,7 +54,7 @@ export class SimTcp {
     this.#settings = settings;
   }
 
-  /** A new port that lies at this node, whoever listens on it. */
+  /** Allocates a port that belongs to this node, even if another host listens on it. */
   declare(node: NodeId): number {
     const port = FIRST_DECLARED_PORT + this.#declared.size;
     this.#declared.set(port, node);

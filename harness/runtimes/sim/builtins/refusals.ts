@@ -143,7 +143,7 @@ export function refuseToApplications(): void {
   refuseRealWork();
 }
 
-/** The net below all replacements: any other real asynchronous work that a host starts ends the run. */
+/** Ends the run if a host starts real asynchronous work that no replaced function has caught. */
 function refuseRealWork(): void {
   const types = [...Object.keys(asyncWrapProviders), 'Timeout', 'Immediate'];
   // Creating a child process is refused with a better message.

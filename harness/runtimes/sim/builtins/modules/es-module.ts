@@ -123,7 +123,7 @@ export class EsModule {
         return pending ?? [];
       });
       this.#pending = awaited.length === 0 ? this.#run() : Promise.all(awaited).then(() => this.#run());
-      // Nobody waits for it if a later import throws.
+      // This promise is never awaited if a later import throws.
       this.#pending?.catch(() => undefined);
       return this.#pending;
     } catch (error) {
