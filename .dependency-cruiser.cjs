@@ -24,7 +24,7 @@ const LAYERS = {
   'harness/engine': 'docker',
   'harness/explore': 'coverage evaluate shrink',
   'harness/history/formats': 'entries',
-  'harness/outside': 'statements strace pods app',
+  'harness/outside': 'statements strace pods app invariants',
   'harness/runtimes/sim/builtins': 'modules',
   'harness/run': 'faults checks application',
   'harness/runtimes/sim': 'guard builtins',

@@ -62,7 +62,8 @@ export type { App, InstanceCall, InstanceContext, InstancePlace, UsedService } f
 export { app } from './outside/app/app.ts';
 export type { DatabaseOptions, PostgresOptions } from './outside/app/databases.ts';
 export { postgres, redis } from './outside/app/databases.ts';
-export type { Database, DataInvariant } from './outside/app/invariant.ts';
+export type { DataInvariant } from './outside/invariants/invariant.ts';
+export type { Database } from './outside/invariants/reads.ts';
 export type { Random } from './base/random.ts';
 export type {
   Background,

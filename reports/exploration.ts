@@ -11,6 +11,7 @@ import {
   debugLines,
   headLines,
   labelled,
+  noteLines,
   roomIn,
   wrap,
   wrapCommand,
@@ -56,6 +57,8 @@ export interface ExplorationReport extends ExplorationState {
   readonly unmet?: readonly AssertionCount[];
   /** What a pass needs and the runs have not shown, with the remedy. */
   readonly missing?: string;
+  /** What its runs have noted without a change of their verdicts. */
+  readonly notes?: readonly string[];
   readonly coverage?: CoverageReport;
   /** The pairs of workload and fault type that passing runs have tested. */
   readonly pairs?: PairCoverage;
@@ -153,6 +156,7 @@ const LINES_MAX = {
   drawn: 4,
   code: 4,
   event: 4,
+  notes: 9,
 } as const;
 const FAULTS_NAMED = 3;
 const UNREPEATABLE =
@@ -190,6 +194,7 @@ export function explorationSummary(
       ? [...claimLines(report, room), ...familyLines(report, room), ...pairLines(report, room)]
       : []),
     ...labelled('Known', wrap(knownWords(report), room, shown.length === 0 ? LINES_MAX.reason : 1)),
+    ...labelled('Note', shown.length === 0 ? noteLines(report.notes ?? [], room, LINES_MAX.notes) : []),
     ...(shown.length === 0 ? assertionLines(report.assertions ?? [], room) : []),
     ...(report.coverage === undefined ? [] : coverageLines(report.coverage, room, shown.length > 0)),
     ...labelled('Not counted', unjudgedLines(report, room)),

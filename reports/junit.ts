@@ -35,6 +35,8 @@ export interface TestCase {
   readonly name: string;
   readonly seconds: number;
   readonly outcome: Outcome;
+  /** Becomes `system-out`, which CI services also show for a case that passed. */
+  readonly output?: string | undefined;
   /** Becomes the attributes `file` and `line`, from which CI services make links and annotations. */
   readonly place?: CodePlace | undefined;
 }
@@ -160,12 +162,14 @@ function problemText(problem: Problem): string {
   return [title, ...leadLines(problem), ...placeLines(problem.place), `${explanation}${where}`].join('\n');
 }
 
-function renderCase(suite: string, { name, seconds, outcome, place }: TestCase): string {
+function renderCase(suite: string, { name, seconds, outcome, place, output }: TestCase): string {
   const head = `    <testcase classname="${escapeXml(suite)}" name="${escapeXml(name)}" time="${seconds.toFixed(3)}"`;
-  if (outcome.kind === 'passed') return `${head}/>`;
+  const printed = output === undefined ? '' : `      <system-out>${escapeXml(output)}</system-out>\n`;
+  if (outcome.kind === 'passed') return printed === '' ? `${head}/>` : `${head}>\n${printed}    </testcase>`;
   const { kind, message, text } = outcome;
   const at = place === undefined ? '' : ` file="${escapeXml(place.file)}" line="${place.line}"`;
-  return `${head}${at}>\n      <${kind} message="${escapeXml(message)}">${escapeXml(text)}</${kind}>\n    </testcase>`;
+  const told = `      <${kind} message="${escapeXml(message)}">${escapeXml(text)}</${kind}>\n`;
+  return `${head}${at}>\n${told}${printed}    </testcase>`;
 }
 
 const ENTITIES: Readonly<Record<string, string>> = { '&': '&amp;', '<': '&lt;', '>': '&gt;', '"': '&quot;' };

@@ -60,6 +60,7 @@ function render(record: RunRecord): string {
       'Evidence',
       reasonsToBelieve(record, story).map(({ words }) => words),
     ),
+    paragraph('Notes', results.notes ?? []),
     table(['Verdict', 'Claim', 'Note'], claims),
     paragraph('Repeat it', [`${setupWords(plan)}.`, ...caveats]),
     codeBlock(command),

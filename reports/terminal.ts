@@ -79,6 +79,7 @@ const BRIEF_LINES = { pass: 16, other: 23 };
 const SIGNS = { true: '✓', false: '✗', unknown: '?' } as const;
 const BUG_NOT_FOUND = "This run did not trigger the variant's bug. Try more seeds with --test-count 10.";
 const CLAIMS_MAX = 4;
+const NOTE_LINES_MAX = 3;
 const COMMAND_LINES_MAX = 7;
 /** The order in which parts are shortened when the screen is full. */
 const SHORTENED_FIRST = [
@@ -168,7 +169,7 @@ function summarizeBriefly(record: RunRecord, options: TerminalOptions): string[]
         text('Latency', latencyWords(results), 2, 1),
         text('Faults', summarizeFaults(results), 3, 2),
       ];
-  parts.push(text('Note', describeNotes(results), 2, 1));
+  parts.push(notesPart(results, room));
   const foot = [...reportLines(options), ...(valid === true ? [] : commandLines(record, options))];
   const linesMax = valid === true ? BRIEF_LINES.pass : BRIEF_LINES.other;
   return [...head, ...fitted(parts, linesMax - head.length - foot.length, BRIEF_SHORTENED_FIRST), ...foot];
@@ -222,7 +223,7 @@ function summarizeInDetail(record: RunRecord, options: TerminalOptions): string[
     text('Errors', hasFailed ? '' : frequentErrors(results), 2, 1),
     text('Stopped', stopped === undefined || isStopTold ? '' : stoppedWords(stopped), 2, 1),
     text('Latency', latencyWords(results), 2, 1),
-    text('Note', describeNotes(results), 2, 1),
+    notesPart(results, room),
     text('Faults', faultWords(results), 2, 1),
   ];
   const foot = [...reportLines(options), ...commandLines(record, options)];
@@ -241,8 +242,22 @@ function openClaimsPart(results: RunResults, label: 'NOT TESTED' | 'NOT CLAIMED'
   return { label, lines, size: [8, wrap(brief, room, 4).length] };
 }
 
-function describeNotes({ notes = [] }: RunResults): string {
-  return `${notes.at(0) ?? ''}${notes.length > 1 ? ` (1 of ${notes.length})` : ''}`;
+/** Each note begins a line. If space is short, they share it equally, and the last line counts those that are left. */
+export function noteLines(notes: readonly string[], room: number, linesMax: number): string[] {
+  if (notes.length > linesMax) {
+    const told = notes.slice(0, Math.max(1, linesMax - 1));
+    const more = `… and ${plural(notes.length - told.length, 'more note')}; --json has them all`;
+    return [...told.flatMap((note) => wrap(note, room, 1)), more].slice(0, linesMax);
+  }
+  let eachMax = NOTE_LINES_MAX;
+  while (notes.flatMap((note) => wrap(note, room, eachMax)).length > linesMax) eachMax--;
+  return notes.flatMap((note) => wrap(note, room, eachMax));
+}
+
+/** After a failure, the story needs the space. */
+function notesPart({ notes = [], valid }: RunResults, room: number): Part {
+  const size = valid === false ? ([2, 1] as const) : ([8, Math.min(7, 2 * notes.length)] as const);
+  return { label: 'Note', lines: (most) => noteLines(notes, room, most), size };
 }
 
 function reportLines({ directory }: TerminalOptions): string[] {

@@ -51,6 +51,10 @@ export function countWaitingJobs(history: History): number {
   return isMisreported(jobs) ? 0 : jobs.filter(isMissing).length;
 }
 
+export function hasRepeatedJob(history: History): boolean {
+  return listJobs(history).some(({ runs }) => runs.length > 1);
+}
+
 function explain({ value, call, runs }: Job, kind: string, sentence: string, explanation: string): Problem {
   const shown = runs.slice(0, RUNS_SHOWN);
   const workers = [...Map.groupBy(shown, ({ node = 'a worker' }) => node)].map(([node, own]): Lane => ({
@@ -149,9 +153,10 @@ function check(history: History, isExactlyOnce: boolean): Verdict {
     what: 'accepted jobs',
   });
   const waiting = jobs.filter(isMissing).length;
-  if (verdict.valid === false || waiting === 0) return verdict;
+  const isUnwatched = isExactlyOnce && accepted > 0 && drained?.watchedMs === undefined;
+  if (verdict.valid === false || (waiting === 0 && !isUnwatched)) return verdict;
   return undecided(
-    `${plural(waiting, 'job')} had not run yet`,
+    waiting > 0 ? `${plural(waiting, 'job')} had not run yet` : 'A job could still have run a second time',
     'The run ended before it could wait for the queue.',
     counts,
   );

@@ -116,7 +116,11 @@ export const assertions: Checker = {
       valid: broken.length === 0 && (doubted.length === 0 || 'unknown'),
       summary: summaryOf(problems.at(0)) ?? `${plural(tested, 'invariant')} held.`,
       problems,
-      examined: { judged: tested, what: 'invariants' },
+      examined: {
+        judged: tested,
+        what: 'invariants',
+        ...(watched.length > 0 && { invariants: Object.fromEntries(watched.map((name) => [name, true])) }),
+      },
     };
   },
 };

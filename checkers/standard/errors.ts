@@ -3,15 +3,38 @@
  * are no violation. Two kinds are no pass:
  *
  * - A client that threw is a bug of the test, and the effect of its operations is unknown.
- * - A function that mostly errs while no fault is in force. That fails the run if the nodes report the errors as their
- *   own. Time-outs and the errors of a driver may be the client's mistake, so they leave the run without a verdict.
+ * - A function with more errors than the target allows while no fault is in force. That fails the run if the nodes
+ *   report the errors as their own. Time-outs and the errors of a driver may be the client's mistake, so they leave the
+ *   run without a verdict. Fewer such errors get a note.
  */
 import { withRoundedMs } from '../../harness/history/words.ts';
 import { isJsonObject, canonical, type Json } from '../../harness/base/json.ts';
-import { type CheckContext, type Checker, type Problem, worst } from '../../harness/history/checker.ts';
-import { isClient, pairCalls, type History, type Operation } from '../../harness/history/operation.ts';
+import {
+  type CheckContext,
+  type Checker,
+  type LogEntry,
+  type Problem,
+  type Validity,
+  worst,
+} from '../../harness/history/checker.ts';
+import {
+  countOutcomes,
+  isClient,
+  pairCalls,
+  type History,
+  type Operation,
+} from '../../harness/history/operation.ts';
 import { faultSpans } from '../../harness/history/recovery.ts';
-import { isError, isServerError } from '../../harness/history/stalls.ts';
+import { isApplicationRun } from '../../harness/history/background.ts';
+import {
+  Answers,
+  USUAL_ERRORS,
+  findAllowedShare,
+  isError,
+  isRefusal,
+  isServerError,
+} from '../../harness/history/errors.ts';
+import { formatCount } from '../../harness/base/words.ts';
 import { messageTemplate } from '../../harness/history/failure-name.ts';
 
 /** The beginning of the error that the harness records if a client threw. */
@@ -20,8 +43,10 @@ const CLIENT_BUG = 'client threw:';
 const KINDS_SHOWN = 3;
 /** A fault explains errors for this long after its end, and then until the function has succeeded once. */
 const AFTERMATH_NS = 5e9;
-/** Fewer errors than this, or errors within a shorter time, may be a brief stall of the machine. */
+/** Fewer errors than this, or timeouts within a shorter time, may be a brief stall of the machine. */
 const LEAST = { errors: 10, ns: 2e9 };
+/** How the harness's clients say that they gave up. */
+const TIMEOUT = /^(?:timed out after|no answer within) /;
 
 interface ErrorGroup {
   readonly error: string;
@@ -117,52 +142,122 @@ function calmParts(history: History): History[] {
   return parts;
 }
 
-/** The completions that no fault explains, by function. */
-function calmOutcomes(history: History): Map<string, Operation[]> {
+/**
+ * The completions that no fault explains, by function.
+ *
+ * @param isByNode whether each node may take its own time to serve again after a fault
+ */
+function calmOutcomes(history: History, isByNode: boolean): Map<string, Operation[]> {
   const working = new Set(history.filter(({ type }) => type === 'ok').map(({ f }) => f));
-  const outcomes = calmParts(history).flatMap((part) => {
+  const outcomes = calmParts(history).flatMap((part, faultsBefore) => {
     const served = new Set<string>();
     return pairCalls(part).flatMap(({ completion }) => {
       if (completion === undefined) return [];
-      if (completion.type === 'ok') served.add(completion.f);
+      const { f, node, type } = completion;
+      const place = isByNode && faultsBefore > 0 && node !== undefined ? `${f} ${node}` : f;
+      if (type === 'ok') served.add(f).add(place);
       // A function that never succeeds is judged from the first success of any other function.
-      const hasBegun = working.has(completion.f) ? served.has(completion.f) : served.size > 0;
+      const hasBegun = working.has(f) ? served.has(place) : served.size > 0;
       return hasBegun ? [completion] : [];
     });
   });
   return Map.groupBy(outcomes, ({ f }) => f);
 }
 
-interface Unexplained {
-  readonly valid: false | 'unknown';
-  readonly problem: Problem & { readonly sentence: string };
+/** The calls of one function that no fault explains. */
+interface CalmCalls {
+  readonly f: string;
+  readonly outcomes: readonly Operation[];
+  readonly erred: readonly Operation[];
+  /** The errors that the system reports as its own. */
+  readonly own: readonly Operation[];
+  readonly isApplication: boolean;
 }
 
-function unexplained(f: string, outcomes: readonly Operation[], logs: CheckContext['logs']): Unexplained[] {
-  const erred = outcomes.filter((outcome) => isError(outcome) && !isClientBug(outcome));
-  if (erred.length < LEAST.errors || 2 * erred.length <= outcomes.length) return [];
+function listCalmCalls(history: History, answers: Answers, { logs, isExternal }: CheckContext): CalmCalls[] {
+  const thrown = new Set<unknown>(listFailedRequests(logs).map(({ error }) => error));
+  const isApplication = isApplicationRun(history);
+  const isOwn = (outcome: Operation): boolean => {
+    const { error = '' } = outcome;
+    if (isServerError(error) || thrown.has(error)) return true;
+    // The drivers of an application are a part of what is tested.
+    return isApplication && !isRefusal(outcome) && !TIMEOUT.test(textOf(error));
+  };
+  return [...calmOutcomes(history, isExternal === true)].map(([f, outcomes]) => {
+    const erred = outcomes.filter((one) => isError(one) && !isClientBug(one) && !answers.has(one));
+    return { f, outcomes, erred, own: erred.filter(isOwn), isApplication };
+  });
+}
+
+function listFailedRequests(logs: CheckContext['logs']): LogEntry[] {
+  return Object.values(logs).flatMap((log) => log.filter(({ event }) => event === 'request-failed'));
+}
+
+function judgeShare(calls: CalmCalls, { allowedErrors, isExternal }: CheckContext): Validity {
+  const { f, outcomes, erred, own, isApplication } = calls;
+  const given = findAllowedShare(allowedErrors, f);
+  const exceeds = ({ length }: readonly Operation[], share: number): boolean =>
+    length > share * outcomes.length && length >= (given === 0 ? 1 : LEAST.errors);
+  const isLasting = given === 0 || (erred.at(-1)?.time ?? 0) - (erred.at(0)?.time ?? 0) >= LEAST.ns;
+  if (isExternal === true && exceeds(own, given ?? USUAL_ERRORS.own)) return false;
+  const unrefused = isApplication ? erred.filter((error) => !isRefusal(error)) : [];
+  // The driver of a server throws for conflicts too, so by default only a majority of such errors counts.
+  const isTooMany =
+    exceeds(erred, given ?? USUAL_ERRORS.doubtful) || exceeds(unrefused, given ?? USUAL_ERRORS.own);
+  if (!isLasting || !isTooMany) return true;
+  return 2 * own.length > erred.length ? false : 'unknown';
+}
+
+function explainErrors(
+  { f, outcomes, erred, own }: CalmCalls,
+  valid: Validity,
+  logs: CheckContext['logs'],
+): Problem {
   const [first, last] = [erred[0], erred[erred.length - 1]];
-  if (last.time - first.time < LEAST.ns) return [];
-  const failed = Object.values(logs).flatMap((log) => log.filter(({ event }) => event === 'request-failed'));
-  const thrown = new Set<unknown>(failed.map(({ error }) => error));
-  const own = erred.filter(({ error }) => isServerError(error) || thrown.has(error));
-  const isCertain = 2 * own.length > erred.length;
-  const remedy = isCertain
-    ? "The nodes report these errors themselves: see the nodes' logs."
-    : 'The system or its client may be the cause: check the client, and raise --operation-timeout if they time out.';
+  const remedy =
+    valid === false
+      ? "The nodes report these errors themselves: see the nodes' logs."
+      : 'The system or its client may be the cause: check the client, and raise --operation-timeout if they time out.';
   const kinds = new Set(own.map(({ error = '' }) => kindOf(error)));
-  const stack = failed.find((entry) => 'stack' in entry && kinds.has(kindOf(entry['error'])))?.['stack'];
-  const problem = {
+  const stack = listFailedRequests(logs).find(
+    (entry) => 'stack' in entry && kinds.has(kindOf(entry['error'])),
+  )?.['stack'];
+  return {
     ...(typeof stack === 'string' && { stack }),
-    title: `${f} usually fails even without a fault`,
+    title: `${f} ${2 * erred.length > outcomes.length ? 'usually ' : ''}fails even without a fault`,
     kind: 'errors without a fault',
     origin: `${f}: ${messageTemplate(kindsIn(erred)[0][0])}`,
     sentence: `${erred.length} of ${outcomes.length} operations "${f}" ended in an error while no fault was active.`,
-    explanation: `The errors were ${errorWords(erred)}. No fault explains them. ${remedy}`,
-    operations: [first.index, last.index],
+    explanation:
+      `The errors were ${errorWords(erred)}. No fault explains them. ${remedy} ` +
+      "If they are expected, raise the target's `allowedErrors`.",
+    operations: [...new Set([first.index, last.index])],
     culprit: first.index,
   };
-  return [{ valid: isCertain ? false : 'unknown', problem }];
+}
+
+/** The simulator loses the messages of node programs without any fault, which explains their timeouts. */
+function noteErrors({ f, outcomes, erred, own }: CalmCalls, { isExternal }: CheckContext): string[] {
+  const told = isExternal === true ? erred : own;
+  if (told.length === 0) return [];
+  const share = `${formatCount(told.length)} of ${formatCount(outcomes.length)}`;
+  return [`Without a fault, ${share} operations "${f}" ended in an error: ${commonestError(told)}.`];
+}
+
+/** An application that mostly refuses has had few writes to get wrong. */
+function noteRefusals(history: History, answers: Answers): string[] {
+  const refused = Map.groupBy(
+    history.filter((entry) => answers.has(entry)),
+    ({ f }) => f,
+  );
+  const counts = refused.size === 0 ? {} : countOutcomes(history);
+  return [...refused].flatMap(([f, own]) => {
+    const { ok } = counts[f];
+    const error = commonestError(own);
+    return own.length > ok
+      ? `Most operations "${f}" were refused, and ${formatCount(ok)} succeeded: ${error}.`
+      : [];
+  });
 }
 
 function summaryOf(groups: readonly ErrorGroup[]): string {
@@ -181,8 +276,17 @@ export const errors: Checker = {
   check(history, context) {
     const groups = groupErrors(history);
     const bugs = groups.filter(isClientBug).map(clientBug);
-    const calm = groups.length === 0 ? [] : [...calmOutcomes(history)];
-    const found = calm.flatMap(([f, outcomes]) => unexplained(f, outcomes, context.logs));
+    const answers = new Answers();
+    for (const entry of history) answers.add(entry);
+    const calm = groups.length === 0 ? [] : listCalmCalls(history, answers, context);
+    const judged = calm.map((calls) => ({ calls, valid: judgeShare(calls, context) }));
+    const found = [false, 'unknown']
+      .flatMap((wanted) => judged.filter(({ valid }) => valid === wanted))
+      .map(({ calls, valid }) => ({ valid, problem: explainErrors(calls, valid, context.logs) }));
+    const notes = [
+      ...judged.flatMap(({ calls, valid }) => (valid === true ? noteErrors(calls, context) : [])),
+      ...noteRefusals(history, answers),
+    ];
     return {
       valid: worst([...found.map(({ valid }) => valid), bugs.length === 0 || 'unknown']),
       summary: found.at(0)?.problem.sentence ?? summaryOf(groups),
@@ -191,6 +295,7 @@ export const errors: Checker = {
         judged: history.reduce((sum, entry) => sum + Number(isClient(entry) && entry.type !== 'invoke'), 0),
         what: 'operation outcomes',
       },
+      ...(notes.length > 0 && { notes }),
       details: {
         errors: groups.map(({ error, type, operations }) => ({
           error,

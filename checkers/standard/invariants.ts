@@ -6,7 +6,7 @@
  * since the invariant last held, and among them those that share values with the rows.
  */
 import { type Json, canonical, listScalars } from '../../harness/base/json.ts';
-import { plural } from '../../harness/base/words.ts';
+import { formatList, plural } from '../../harness/base/words.ts';
 import { INVARIANTS, type InvariantOutcome, backgroundEntries } from '../../harness/history/background.ts';
 import type { Checker, Problem } from '../../harness/history/checker.ts';
 import { type Call, type History, pairCalls } from '../../harness/history/operation.ts';
@@ -82,20 +82,62 @@ function explainViolation(
   };
 }
 
-function explainDoubt({ name, hasChanged, error }: InvariantOutcome): Problem[] {
-  const why =
-    error !== undefined
-      ? `could not be checked at the end of the run: ${error}`
-      : hasChanged
-        ? undefined
-        : 'was not tested, because the data that it reads never changed';
-  if (why === undefined) return [];
-  const sentence = `The invariant "${name}" ${why}.`;
-  const remedy =
-    error === undefined
-      ? 'Add operations that change this data, or correct the query.'
-      : "See the database's log.";
-  return [{ title: `Invariant "${name}" not tested`, sentence, explanation: `${sentence} ${remedy}` }];
+/** Why the invariant counts as not tested, and the remedy. Undefined if it counts. */
+function findDoubt(outcome: InvariantOutcome): Record<'why' | 'remedy', string> | undefined {
+  const { broken, error, unclear, hasChanged, emptyTables = [] } = outcome;
+  if (broken !== undefined) return undefined;
+  if (unclear !== undefined)
+    return {
+      why: `a check gave no clear answer: ${unclear}`,
+      remedy:
+        'Read only one database, with `query` or `command`, or put the invariant inside { eventually }.',
+    };
+  if (error !== undefined)
+    return {
+      why: `it could not be checked at the end of the run: ${error}`,
+      remedy: "See the database's log.",
+    };
+  if (hasChanged) return undefined;
+  const empty = emptyTables.length === 0 ? '' : `: ${nameTables(emptyTables)} stayed empty`;
+  return {
+    why: `the data that it reads never changed${empty}`,
+    remedy: 'Add operations that change this data, or correct the query.',
+  };
+}
+
+function nameTables(tables: readonly string[]): string {
+  return `the ${tables.length === 1 ? 'table' : 'tables'} ${formatList(tables)}`;
+}
+
+function explainDoubt(outcome: InvariantOutcome): Problem[] {
+  const doubt = findDoubt(outcome);
+  if (doubt === undefined) return [];
+  const { why, remedy } = doubt;
+  const sentence = `The invariant "${outcome.name}" was not tested, because ${why}.`;
+  return [
+    { title: `Invariant "${outcome.name}" not tested`, sentence, explanation: `${sentence} ${remedy}` },
+  ];
+}
+
+/** What limits the evidence of an invariant that held. */
+function listNotes(outcome: InvariantOutcome): string[] {
+  const { name, broken, isSilent, emptyTables, refuted } = outcome;
+  if (broken !== undefined || findDoubt(outcome) !== undefined) return [];
+  return [
+    isSilent && 'returns nothing, so it may check nothing. Return its condition, or true.',
+    emptyTables && `reads ${nameTables(emptyTables)}, which stayed empty.`,
+    refuted && `held only on a second try in ${plural(refuted.count, 'check')}: ${refuted.why}.`,
+  ].flatMap((words) => (words === undefined ? [] : `The invariant "${name}" ${words}`));
+}
+
+/** One note for all invariants, because an outage keeps them all from the database. */
+function describeSkipped(outcomes: readonly InvariantOutcome[], made: number): string[] {
+  const all = outcomes.flatMap(({ skipped }) => skipped ?? []);
+  const count = all.reduce((sum, skipped) => sum + skipped.count, 0);
+  const checks = plural(count + made, 'check');
+  return all
+    .slice(0, 1)
+    .map(({ why }) => `Invariants could not read the data in ${count} of ${checks}: ${why}.`);
 }
 
 /** Fails if an invariant on the data of an application was violated. `unknown` if one was not tested. */
@@ -108,15 +150,23 @@ export const invariants: Checker & Named<'invariants'> = {
     const violations = entries.flatMap(({ time, value: { name, broken } }) =>
       broken === undefined ? [] : explainViolation(name, broken, time, history),
     );
-    const problems = violations.length > 0 ? violations : entries.flatMap(({ value }) => explainDoubt(value));
-    const checks = entries.reduce((sum, { value }) => sum + value.checks, 0);
+    const outcomes = entries.map(({ value }) => value);
+    const problems = violations.length > 0 ? violations : outcomes.flatMap(explainDoubt);
+    const checks = outcomes.reduce((sum, outcome) => sum + outcome.checks, 0);
+    const evidence = outcomes.map((outcome) => [outcome.name, findDoubt(outcome)?.why ?? true] as const);
+    const notes = [...outcomes.flatMap(listNotes), ...describeSkipped(outcomes, checks)];
     return {
       valid: violations.length === 0 && (problems.length === 0 || 'unknown'),
       summary:
         problems.at(0)?.sentence ??
         `${plural(entries.length, 'invariant')} held in ${plural(checks, 'check')}.`,
       problems,
-      examined: { judged: checks + violations.length, what: 'snapshots of the data' },
+      examined: {
+        judged: checks + violations.length,
+        what: 'snapshots of the data',
+        invariants: Object.fromEntries(evidence),
+      },
+      ...(notes.length > 0 && { notes }),
     };
   },
 };

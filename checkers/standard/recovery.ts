@@ -3,7 +3,7 @@
  * The nemesis waits for that and records the outcome (harness/history/recovery.ts). This checker decides who is to
  * blame. Unlike `progress`, it needs nothing of a workload, and it leaves the system a generous time.
  */
-import { UNCAUGHT, backgroundEntries } from '../../harness/history/background.ts';
+import { UNCAUGHT, backgroundEntries, isApplicationRun } from '../../harness/history/background.ts';
 import { type Checker, type Problem, type Verdict, worst } from '../../harness/history/checker.ts';
 import type { Lane } from '../../harness/history/figure.ts';
 import { type History, isClient, pairCalls } from '../../harness/history/operation.ts';
@@ -16,7 +16,7 @@ import {
   unhealthyIn,
   waitsIn,
 } from '../../harness/history/recovery.ts';
-import { isError } from '../../harness/history/stalls.ts';
+import { isError, isRefusal } from '../../harness/history/errors.ts';
 import { formatList, plural, spanWords } from '../../harness/base/words.ts';
 import { errorWords, isClientBug } from './errors.ts';
 import { firstAndLast } from '../common/sketch.ts';
@@ -83,14 +83,23 @@ function stillStuck({ time, value: { healed, stuck = [] } }: Marked<Wait>, histo
 /** An instance of an application has not done again what it did before the faults, though its process lives. */
 function stillLagging({ time, value: { healed, lags = [] } }: Marked<Wait>, history: History): Finding {
   const [{ f, symptom }] = lags;
-  const nodes = lags.flatMap((lag) => (lag.f === f ? lag.node : [])).sort();
+  const alike = lags.filter((lag) => lag.f === f && lag.symptom === symptom);
+  const nodes = alike.map(({ node }) => node).sort();
   const calls = pairCalls(history.filter((entry) => entry.time >= healed && entry.time <= time)).filter(
-    ({ invoke, completion }) => invoke.f === f && nodes.includes(completion?.node ?? ''),
+    ({ invoke, completion }) =>
+      invoke.f === f && completion?.type !== 'ok' && nodes.includes(completion?.node ?? ''),
   );
   const ends = calls.flatMap(({ completion }) => completion ?? []);
-  const doubt = ends.length === 0 ? undefined : doubtOf(history, ends, [f]);
-  const tried =
-    ends.length === 0 ? '' : ` Clients tried ${plural(ends.length, 'time')}: ${errorWords(ends)}.`;
+  const rates = alike.flatMap(({ rate }) => rate ?? []);
+  const sum = (field: 'errors' | 'attempts'): number => rates.reduce((all, rate) => all + rate[field], 0);
+  // A rate counts no refusals, so they cannot excuse it.
+  const errors = rates.length === 0 ? ends : ends.filter((end) => !isRefusal(end));
+  const doubt = errors.length === 0 ? undefined : doubtOf(history, errors, [f]);
+  const count =
+    rates.length === 0
+      ? `Clients tried ${plural(ends.length, 'time')}`
+      : `${sum('errors')} of the last ${sum('attempts')} ended in an error. The errors since the healing`;
+  const tried = errors.length === 0 ? '' : ` ${count}: ${errorWords(errors)}.`;
   const marks = [{ from: healed, to: time, label: symptom, look: 'wrong' } as const];
   const problem = {
     title: `${formatList(nodes)} did not recover`,
@@ -120,7 +129,9 @@ function doubtOf(history: History, ends: History, stuck: readonly string[]): str
   if (!history.some((entry) => entry.type === 'ok' && isClient(entry)))
     return 'No operation has ever succeeded, so the client may have a bug.';
   if (2 * ends.filter(isClientBug).length > ends.length) return 'Fix the client first.';
-  if (stuck.length === 0 || 2 * ends.filter(isError).length > ends.length) return undefined;
+  // An application may rightly refuse from some moment on, as a shop does that is sold out.
+  const isRefused = isApplicationRun(history) && 2 * ends.filter(isRefusal).length > ends.length;
+  if (!isRefused && (stuck.length === 0 || 2 * ends.filter(isError).length > ends.length)) return undefined;
   return "If the system is allowed to reject these operations for this long, list them in the workload's `mayFail`.";
 }
 

@@ -46,6 +46,8 @@ export interface Application {
   disturb(trouble: StatementTrouble): Promise<() => Promise<StatementTally>>;
   /** Whether a transaction is open whose type has not yet lost a reply to the active `commit` trouble. */
   awaitsCommit(): Promise<boolean>;
+  /** The databases to which an instance has connected through their proxies. */
+  listUsedDatabases(): Promise<NodeId[]>;
   /** Resets the instance's connections to all databases, and gives its drivers time to reconnect. Returns how many. */
   resetConnections(instance: NodeId): Promise<number>;
   /** Whether the code of any instance has called `step()` yet. */

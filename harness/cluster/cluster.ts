@@ -396,6 +396,8 @@ export interface Runtime {
   readonly lacks?: Readonly<Partial<Record<Ability, string>>>;
   /** The nodes, if the system itself fixes their names. */
   readonly nodes?: readonly NodeId[];
+  /** For an application: the roles whose protocol the proxies know. Its instances must use each. */
+  readonly services?: readonly string[];
   /** The number in the name of the first node. Default: 1. */
   readonly firstNumber?: number;
   /** The default of `--nemesis`, if it is not the usual one. */

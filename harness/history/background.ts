@@ -16,10 +16,14 @@ export const UNCAUGHT = 'uncaught';
 export const UNCAUGHT_KIND = 'uncaught error';
 /** A program has exited on its own, and no supervisor restarts it. */
 export const EXITED = 'exited';
+/** Not an entry, but an event in a node's log: its supervisor has restarted it. `message` says why it had exited. */
+export const RESTARTED = 'restarted';
 /** The wait for background work is over. The value is a `Drained`. */
 export const DRAINED = 'drained';
 /** The name of the checker, and of the entry with the outcome of one invariant. The value is an `InvariantOutcome`. */
 export const INVARIANTS = 'invariants';
+/** Every run of an application ends with this entry. Its value is a `ServiceUse`. */
+export const SERVICES = 'services';
 
 /** An event as a node reports it, before the history gives it a time. */
 export interface BackgroundEvent {
@@ -46,8 +50,18 @@ export type Holding = {
 
 export type Uncaught = { readonly message: string; readonly stack: string };
 
-/** `idleMs`: for how long nothing had advanced when the wait ended. */
-export type Drained = { readonly idleMs: number };
+export type Drained = {
+  /** For how long nothing had advanced when the wait ended. */
+  readonly idleMs: number;
+  /** For how long the run went on after that, to see whether work comes again. */
+  readonly watchedMs?: number;
+};
+
+/** For each service by name, whether an instance has connected to it through its proxy. */
+export type ServiceUse = Readonly<Record<string, boolean>>;
+
+/** Checks of one invariant that had the same result, and the reason for the first. */
+export type SomeChecks = { readonly count: number; readonly why: string };
 
 export type InvariantOutcome = {
   readonly name: string;
@@ -59,10 +73,24 @@ export type InvariantOutcome = {
   readonly broken?: { readonly rows: readonly Json[]; readonly count: number; readonly heldNs: number };
   /** Why it could not be checked at the end of the run. */
   readonly error?: string;
+  /** The checks for which a database was unreachable. */
+  readonly skipped?: SomeChecks;
+  /** The checks in which it did not hold at first, and then held. */
+  readonly refuted?: SomeChecks;
+  /** Why a check neither held nor proved a violation. */
+  readonly unclear?: string;
+  /** Its function returned nothing, and shows no assertion. */
+  readonly isSilent?: true;
+  /** The tables that it reads and that never had a row. */
+  readonly emptyTables?: readonly string[];
 };
 
 type Entry<Value> = Operation & { readonly value: Value };
 
 export function backgroundEntries<Value extends Json = Json>(history: History, name: string): Entry<Value>[] {
   return history.filter((entry): entry is Entry<Value> => entry.process === 'nemesis' && entry.f === name);
+}
+
+export function isApplicationRun(history: History): boolean {
+  return history.findLast(({ process, f }) => process === 'nemesis' && f === SERVICES) !== undefined;
 }

@@ -4,6 +4,7 @@
  */
 import type { Json, JsonObject } from '../base/json.ts';
 import type { CodePlace } from './code-place.ts';
+import type { AllowedErrors } from './errors.ts';
 import type { Figure, Linearization } from './figure.ts';
 import type { History, Operation } from './operation.ts';
 
@@ -91,6 +92,8 @@ export interface Examined {
    * operations then cannot pass, and neither can its search or suite entry.
    */
   readonly unread?: string;
+  /** The target's invariants by name: true for one that was tested, or else the reason why not. */
+  readonly invariants?: Readonly<Record<string, true | string>>;
 }
 
 /** The result of a check. */
@@ -103,6 +106,8 @@ export interface Verdict {
   readonly problems: readonly Problem[];
   /** The evidence for a pass. Every built-in checker sets it. If omitted, the verdict is accepted unchanged. */
   readonly examined?: Examined;
+  /** What a reader of a pass should know, one or two sentences each. Runs, searches and suites show them. */
+  readonly notes?: readonly string[];
   /** Machine-readable details. Each checker defines its own shape. */
   readonly details?: JsonObject;
 }
@@ -130,6 +135,10 @@ export interface CheckContext {
   readonly startedMs?: number | undefined;
   /** The names of the target's `invariants` that the harness tested during the run. */
   readonly watched?: readonly string[] | undefined;
+  /** Whether the target is an external system, which was not written for splitbrain. */
+  readonly isExternal?: boolean | undefined;
+  /** The target's `allowedErrors`. */
+  readonly allowedErrors?: AllowedErrors | undefined;
   /** Time limit in milliseconds. A checker should stop by itself before then and return `unknown`. */
   readonly timeoutMs: number;
 }

@@ -23,7 +23,13 @@ export type Wait = {
 };
 
 /** An operation or event `f` that an instance has not done again. `symptom` says so after its name: `ran no job`. */
-export type Lag = { readonly node: string; readonly f: string; readonly symptom: string };
+export type Lag = {
+  readonly node: string;
+  readonly f: string;
+  readonly symptom: string;
+  /** Present if `f` succeeds again, but too rarely: the errors among its latest attempts. */
+  readonly rate?: { readonly errors: number; readonly attempts: number };
+};
 
 export type Unhealthy = { readonly nodes: readonly string[]; readonly why: string };
 

@@ -4,6 +4,7 @@
  * them from the whole history. Both use the definition here.
  */
 import { NANOS_PER_MS } from '../base/time.ts';
+import { Answers, isError } from './errors.ts';
 import { type Operation, isClient } from './operation.ts';
 
 /** One function's streak needs this many attempts to count, because a few failures in a row are normal. */
@@ -31,22 +32,10 @@ export function stallThresholdMs(plan: {
   return Math.max(plan.intervalMs, plan.operationTimeoutMs) + SLACK_MS;
 }
 
-/**
- * Whether the operation ended in an error: an unknown outcome, or a failure with a server error. Any other failure,
- * such as a comparison that does not match, is a proper answer of the system.
- */
-export function isError({ type, error }: Operation): boolean {
-  return type === 'info' || (type === 'fail' && isServerError(error));
-}
-
-/** HTTP statuses from 500 on, and Maelstrom's `crash`, as the harness's clients record them. */
-export function isServerError(error: Operation['error']): boolean {
-  return typeof error === 'string' && /^(status 5\d\d|error 13)\b/.test(error);
-}
-
 export class Stalls {
   /** The stalls that a success has ended. */
   readonly ended: Streak[] = [];
+  readonly answers = new Answers();
   readonly #stallNs: number;
   readonly #mayFail: readonly string[];
   readonly #invoked = new Map<number, number>();
@@ -81,12 +70,12 @@ export class Stalls {
 
   /** Takes the next entry of the history. For a completion, returns the time of its invocation. */
   add(entry: Operation): number | undefined {
-    if (!isClient(entry)) return undefined;
+    if (!isClient(entry)) return void this.answers.add(entry);
     const { process, type, f, time } = entry;
     if (type === 'invoke') return void this.#invoked.set(process, time);
     const invoked = this.#invoked.get(process) ?? time;
     this.#invoked.delete(process);
-    if (type === 'ok') {
+    if (type === 'ok' || this.answers.has(entry)) {
       this.#succeed(undefined, time);
       this.#succeed(f, time);
     } else if (isError(entry) || !this.#mayFail.includes(f)) {

@@ -25,7 +25,7 @@ import type { NodeId } from '../node/program.ts';
 import { type ClusterTime, realTime, sleep } from '../base/time.ts';
 import { type Access, NeverSent, type NodeAccess, type SystemAccess } from '../cluster/access.ts';
 import type { DatabaseAddress } from '../cluster/application.ts';
-import { type BackgroundEvent, UNCAUGHT } from '../history/background.ts';
+import { type BackgroundEvent, RESTARTED, UNCAUGHT } from '../history/background.ts';
 import type { LogEntry } from '../history/checker.ts';
 import { ApplicationControl } from './app/control.ts';
 import { START_FAILED } from './app/instance-protocol.ts';
@@ -110,6 +110,10 @@ export class OutsideCluster implements Cluster {
     });
     this.#supervisor = new Supervisor(
       roles.flatMap(({ nodes, spec }) => (spec.supervised === true ? nodes : [])),
+      (node) =>
+        this.#log(node).event('warn', RESTARTED, {
+          message: this.#log(node).tellingLine ?? 'it printed nothing',
+        }),
     );
     this.nodes = plan.nodes;
     const deployment = deploy({
@@ -158,7 +162,7 @@ export class OutsideCluster implements Cluster {
   }
 
   get notes(): readonly string[] {
-    const parts = [this.#deployment, this.#watch, this.#supervisor];
+    const parts = [this.#deployment, this.#watch];
     return [...parts.flatMap(({ notes = [] }) => notes), ...this.#notes.values()];
   }
 

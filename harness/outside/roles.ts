@@ -100,5 +100,7 @@ export function withRoles(plain: Runtime, roles: readonly PlacedRole[]): Runtime
     .flatMap(({ name, nodes }) => (nodes.length > 1 ? `one-of-${name}` : nodes))
     .join('+');
   const others = `kill:${instances},terminate:${instances},pause:one,partition:one,outage`;
-  return { ...named, abilities, nemesis: `statements,${hasSteps ? 'steps,' : ''}${others}` };
+  // Another service may be used through a port without a proxy, or only by other services.
+  const services = roles.flatMap(({ name, spec }) => ((spec.protocol ?? 'bytes') === 'bytes' ? [] : name));
+  return { ...named, abilities, services, nemesis: `statements,${hasSteps ? 'steps,' : ''}${others}` };
 }

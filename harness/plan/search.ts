@@ -13,7 +13,7 @@ import { WEIGHTS } from '../explore/weights.ts';
 import { listSettings } from '../outside/operator.ts';
 import { targetInCommand } from '../run/checkout.ts';
 import { isClaimed } from '../run/checks/claims.ts';
-import { type Requirement, requiredFaults, underFault } from '../run/checks/requirements.ts';
+import { type Requirement, requiredFaults, requiredParts, underFault } from '../run/checks/requirements.ts';
 import { type NemesisPart, ableFamilies, parseNemesis } from '../run/faults/nemesis-spec.ts';
 import { findWorkload } from '../run/load-target.ts';
 import { rangesByWorkload } from '../run/search-options.ts';
@@ -52,7 +52,10 @@ export function planSearch(subject: Subject, given: RunOptions): PlannedSearch {
     space,
     createScenario: (seed) => drawScenario(space, seed),
     command: (more) => formatCommand('explore', [targetInCommand(plan.fixed.target)], plan.options, more),
-    requirements: searchRequirements(space, given.nemesis),
+    requirements: [
+      ...searchRequirements(space, given.nemesis),
+      ...requiredParts(plan.testbed.target, plan.workloads, plan.runtime),
+    ],
   };
 }
 

@@ -4,7 +4,7 @@ import { defined } from '../base/json.ts';
 import { isApplication } from '../cluster/application.ts';
 import { stallThresholdMs } from '../history/stalls.ts';
 import { targetInCommand } from '../run/checkout.ts';
-import { exactFault, requiredFaults, runRequirements } from '../run/checks/requirements.ts';
+import { exactFault, requiredFaults, requiredParts, runRequirements } from '../run/checks/requirements.ts';
 import { nodeNames } from '../run/cluster-nodes.ts';
 import { type NemesisPart, parseNemesis, sparesWanted } from '../run/faults/nemesis-spec.ts';
 import { partsOf, readSchedule } from '../run/faults/schedule-file.ts';
@@ -35,7 +35,7 @@ export function planTest(subject: Subject, given: RunOptions): PlannedTest {
   const plan = createPlan(subject, given, 'test');
   const { reference, runtime, options, values, nodes, fixed } = plan;
   const [workload] = plan.workloads;
-  const planned = planFaults(plan);
+  const planned = withRequirements(planFaults(plan), requiredParts(plan.testbed.target, [workload], runtime));
   const { intervalMs } = planned.requested;
   const spares = values.spares ?? (runtime.abilities.has('spares') ? sparesWanted(planned.nemesis) : 0);
   if (spares > 0 && !runtime.abilities.has('spares'))
@@ -84,6 +84,12 @@ export function planTest(subject: Subject, given: RunOptions): PlannedTest {
   const command = (seed?: string): string =>
     formatCommand('test', [targetInCommand(reference)], { ...explicit, seed });
   return { ...plan, ...planned, createScenario, command, requirements: runRequirements(planned.requested) };
+}
+
+function withRequirements(planned: PlannedFaults, more: readonly string[]): PlannedFaults {
+  const { requested } = planned;
+  if (more.length === 0) return planned;
+  return { ...planned, requested: { ...requested, requires: [...runRequirements(requested), ...more] } };
 }
 
 /** The test with other required faults. Without a list, one fault of any kind is enough for a pass. */

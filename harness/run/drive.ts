@@ -25,6 +25,7 @@ import { withHabits } from '../generator/habits.ts';
 import { withDeadline } from '../generator/time.ts';
 import { ASSERTIONS, type Broken } from '../history/assertions.ts';
 import type { Problem } from '../history/checker.ts';
+import { ANSWER } from '../history/errors.ts';
 import { type Operation, isClient } from '../history/operation.ts';
 import { PROGRESS_START, PROGRESS_STOP } from '../history/progress.ts';
 import type { Recorder } from '../history/recorder.ts';
@@ -183,10 +184,14 @@ class Drive {
     this.#startedMs = cluster.time.wall();
     const { system } = cluster;
     const instances =
-      system?.application && new Instances(system.application, request.workload, plan.operationTimeoutMs);
+      system?.application &&
+      new Instances(system.application, request.workload, plan.operationTimeoutMs, target.allowedErrors);
     this.#background = system && this.#createBackground(system, recorder, instances);
     this.#sink = {
       record: (entry) => {
+        const answer = instances?.findNewAnswer(entry, this.#nemesis.records);
+        if (answer !== undefined)
+          this.#sink.record({ process: 'nemesis', type: 'info', f: ANSWER, time: entry.time, value: answer });
         const operation = this.#countOperation(recorder.record(entry));
         instances?.add(operation);
         this.#recovery.add(operation);

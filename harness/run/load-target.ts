@@ -101,8 +101,23 @@ function targetIn(module: Readonly<Record<string, unknown>>, url: string): Targe
   if (typeof target === 'object' && target !== null && 'name' in target)
     checkTargetFields(target as Partial<Target>, pathOf(url));
   requireTarget(target, url);
+  requireAllowedErrors(target, url);
   return target;
 }
+
+function requireAllowedErrors({ allowedErrors, workloads }: Target, url: string): void {
+  if (typeof allowedErrors !== 'object') return;
+  const known = workloads.flatMap(({ operations }) => Object.keys({ ...operations }));
+  const unknown = Object.keys(allowedErrors).find((f) => !known.includes(f));
+  if (unknown === undefined) return;
+  throw new UsageError(
+    `${fileURLToPath(url)}: allowedErrors: there is no operation "${unknown}"${didYouMean(unknown, known)}; ` +
+      `there are ${[...new Set(known)].join(', ')}`,
+  );
+}
+
+const NO_SHARE = 'expected a share from 0 to 1, or one for each operation, such as { buy: 0.25 }';
+const SHARE = z.number().min(0, NO_SHARE).max(1, NO_SHARE);
 
 /** The fields whose mistakes would otherwise show only in the middle of a run. */
 const shape = z.object({
@@ -133,6 +148,7 @@ const shape = z.object({
     .min(1),
   searchOptions: optionRangesShape.optional(),
   invariants: z.record(z.string(), FUNCTION).optional(),
+  allowedErrors: z.union([SHARE, z.record(z.string(), SHARE)], NO_SHARE).optional(),
   unrecorded: z.array(z.string()).optional(),
   membership: z
     .object({

@@ -11,7 +11,7 @@ import type { Claim, Need, Target, Variant, Workload } from './target.ts';
 const TARGET = listFields<Target>()(
   'name', 'summary', 'nodeModule', 'system', 'nodes', 'nodesMin', 'mayMiss', 'needsTimelyMessages', 'hasNoElections',
   'nemesis', 'options', 'upOptions', 'searchOptions', 'invariants', 'unrecorded', 'client', 'workloads', 'claims',
-  'checkers', 'variants', 'membership',
+  'checkers', 'variants', 'membership', 'allowedErrors',
 );
 // `with` and `ignoring` are methods of stock workloads and checkers.
 // prettier-ignore

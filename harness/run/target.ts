@@ -6,12 +6,13 @@ import type { ClientFactory } from '../client/client.ts';
 import type { Membership } from '../cluster/membership.ts';
 import type { Generator } from '../generator/generator.ts';
 import type { CheckContext, Checker } from '../history/checker.ts';
+import type { AllowedErrors } from '../history/errors.ts';
 import type { History } from '../history/operation.ts';
 import type { TagsOf } from '../history/tag.ts';
 import type { Json, JsonObject } from '../base/json.ts';
 import type { NodeId, NodeStatus } from '../node/program.ts';
 import { forwardToInstance } from '../outside/app/instance-client.ts';
-import type { DataInvariant } from '../outside/app/invariant.ts';
+import type { DataInvariant } from '../outside/invariants/invariant.ts';
 import { type Driver, type Operations, clientOf } from '../outside/client.ts';
 import type { Role, System } from '../outside/system.ts';
 import type { CheckResult, FaultRecord } from '../store/results.ts';
@@ -51,6 +52,8 @@ export interface Background {
     count(history: History): number;
     /** The run gives up when the amount has not fallen for this long. */
     readonly patienceMs: number;
+    /** Whether the run goes on for `patienceMs` after the work is done, because some of it may yet come again. */
+    mayRecur?(history: History): boolean;
   };
 }
 
@@ -203,6 +206,11 @@ export interface Target {
   /** Conditions that must hold at every moment, by name. A run fails as soon as one is seen to be false. */
   readonly invariants?: Readonly<Record<string, Invariant>>;
   /**
+   * The share of an operation's calls that may end in an error while no fault explains it, from 0 to 1: one number, or
+   * one for each operation. Default: 0.1, and 0.5 for a node program.
+   */
+  readonly allowedErrors?: AllowedErrors;
+  /**
    * Fields of a status, at any depth, that only `invariants` read. They are omitted from the statuses that the progress
    * check records in the history.
    */
@@ -236,7 +244,7 @@ interface OutsideParts<Connection, Port extends string> extends Driver<Connectio
 export interface OutsideTarget<Connection = unknown, Port extends string = string>
   extends
     OutsideParts<Connection, Port>,
-    Pick<Target, 'name' | 'nodesMin' | 'mayMiss' | 'nemesis' | 'workloads' | 'checkers'> {
+    Pick<Target, 'name' | 'nodesMin' | 'mayMiss' | 'nemesis' | 'workloads' | 'checkers' | 'allowedErrors'> {
   /** A one-sentence description of the target. */
   readonly summary?: string;
   /** The number of nodes. Default: 3. Roles, a compose file and a running cluster name their nodes themselves. */

@@ -100,4 +100,5 @@ export const examinedShape = z.object({
   leftOut: z.array(z.object({ f: z.string(), count: z.number(), matters: z.boolean() })).optional(),
   remedy: z.string().optional(),
   unread: z.string().optional(),
+  invariants: z.record(z.string(), z.union([z.literal(true), z.string()])).optional(),
 } satisfies FieldShapes<Examined>);

@@ -84,7 +84,7 @@ export interface TestPlan extends RunFields {
   readonly nemesis: string;
   /** The file with the faults (`--schedule`). */
   readonly scheduleFile?: string;
-  /** The faults that the user named, and that a pass needs: `fault kill:leader`. Absent: one fault is enough. */
+  /** What a pass needs, such as `fault kill:leader` (run/checks/requirements.ts). Absent: one fault is enough. */
   readonly requires?: readonly string[];
   /** Mean milliseconds between two faults of one family; 0 when the faults were given one by one. */
   readonly intervalMs: number;

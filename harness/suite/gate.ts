@@ -28,6 +28,8 @@ export interface EntryVerdict {
   readonly runs: Readonly<Record<'passed' | 'failed' | 'unknown' | 'noTime', number>>;
   /** The claims that none of its runs has tested. */
   readonly untested: readonly string[];
+  /** What its runs have noted without a change of their verdicts, if anything. */
+  readonly notes?: readonly string[];
   /** Successful operations of all its runs, by function. */
   readonly succeeded: Readonly<Record<string, number>>;
   /** The assertions of its node program, with the runs of the whole suite that reached them. Rarest first. */

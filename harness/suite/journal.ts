@@ -115,6 +115,8 @@ const runShape = z.object({
   /** The number of successful operations, by function. */
   succeeded: z.record(z.string(), count).optional(),
   shown: shownShape.optional(),
+  /** Remarks that change no verdict. */
+  notes: texts.optional(),
   /** The names of the run's failures, the deciding one first. */
   failures: texts.min(1).optional(),
   /** Why the run did not pass. */

@@ -11,6 +11,7 @@ import type { EntryVerdict } from './gate.ts';
 import type { Header, JournalEntry, RunLine } from './journal.ts';
 import { namedWords } from './reach.ts';
 import { REGRESSION_REMEDY, regressionPreconditions } from '../explore/regression/regression.ts';
+import { NoteTally } from '../run/checks/notes.ts';
 import { ANY_FAULT, COMPLETE_RUN, Checklist, describeMissing } from '../run/checks/requirements.ts';
 import type { Shown } from '../store/results.ts';
 
@@ -44,11 +45,13 @@ export function judgeEntry(evidence: EntryEvidence): EntryVerdict {
   const succeeded = new Map<string, number>();
   for (const [f, ok] of runs.flatMap((run) => Object.entries(run.succeeded ?? {})))
     succeeded.set(f, (succeeded.get(f) ?? 0) + ok);
+  const { notes } = runs.reduce((tally, run) => tally.add(run.notes), new NoteTally());
   return {
     name: entry.name,
     ...(entry.kind === 'caught' ? ofVariant(evidence) : ofTest(evidence)),
     runs: { passed: count(true), failed: count(false), unknown: count('unknown'), noTime },
     untested: entry.kind === 'test' && count(true) > 0 ? entry.claims.filter((_, at) => !tested.has(at)) : [],
+    ...(notes.length > 0 && { notes }),
     succeeded: Object.fromEntries(succeeded),
     ...(entry.assertions && { assertions: evidence.assertions }),
     ms: sumOf(runs.map(({ ms }) => ms)),

@@ -26,7 +26,7 @@ export function gateJunit(gate: Gate): string {
 function caseOf(entry: EntryVerdict, { findings }: Gate): TestCase {
   const { name, state, ms, command } = entry;
   const { valid, word } = ENTRY_STATES[state];
-  const about = { name, seconds: ms / 1000 };
+  const about = { name, seconds: ms / 1000, output: entry.notes?.join('\n') };
   if (state === 'passed' || state === 'caught') return { ...about, outcome: { kind: 'passed' } };
   const own = findings.filter(({ entries }) => entries.includes(name));
   const told = own.map((finding) => [

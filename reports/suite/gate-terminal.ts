@@ -1,7 +1,15 @@
 /** The verdict of a suite on one screen. It names only what needs attention; the page has all entries. */
 import { placeLines } from '../../harness/history/code-place.ts';
 import { ENTRY_STATES, type Finding, type Gate } from '../../harness/suite/gate.ts';
-import { type TerminalOptions, debugLines, headLines, labelled, roomIn, wrap } from '../terminal.ts';
+import {
+  type TerminalOptions,
+  debugLines,
+  headLines,
+  labelled,
+  noteLines,
+  roomIn,
+  wrap,
+} from '../terminal.ts';
 import { plural, printable } from '../../harness/base/words.ts';
 import { findingLines, findingTitle } from './gate-words.ts';
 
@@ -9,6 +17,8 @@ const FINDINGS_MAX = 3;
 const ITEMS_MAX = 5;
 /** Lines for the code of a failure. Several failures get only their places. */
 const CODE_LINES = 4;
+
+const NOTE_LINES = { least: 4, most: 10 };
 
 const LABELS: Readonly<Record<Finding['status'], string>> = {
   failed: 'Failure',
@@ -44,11 +54,24 @@ export function gateSummary(
       ...whole([command]),
     ]),
     ...some(gate.notes, ITEMS_MAX, 'note', (note) => told('Note', note, 3)),
+    ...labelled(
+      'Note',
+      noteLines(listEntryNotes(gate), room, findings.length > 0 ? NOTE_LINES.least : NOTE_LINES.most),
+    ),
     ...(open.length === 0 ? [] : told('Not tested', untested.join('; '), 2)),
     ...told('Runs', gate.effort, 3),
     ...told('Seeds', gate.origin, 2),
     ...(options.page === undefined ? [] : labelled('Report', [printable(options.page)])),
   ].join('\n');
+}
+
+/** A note that several entries have is told once. */
+function listEntryNotes({ entries }: Gate): string[] {
+  const all = entries.flatMap(({ name, notes = [] }) => notes.map((note) => ({ name, note })));
+  return [...Map.groupBy(all, ({ note }) => note)].map(([note, [{ name }, ...others]]) => {
+    if (others.length + 1 === entries.length) return note;
+    return `${note} (${name}${others.length === 0 ? '' : `, and ${others.length} more`})`;
+  });
 }
 
 function some<T>(items: readonly T[], most: number, noun: string, tell: (item: T) => string[]): string[] {

@@ -18,11 +18,12 @@ export function findingLines({ sentence, also, note, shrunk, seed }: Finding): s
   ];
 }
 
-/** The reason for the entry's state, with the runs that it had no time for and the claims that it did not test. */
-export function entryWords({ words, untested, runs }: EntryVerdict): string {
+/** The reason for the entry's state, with the runs that it had no time for, its untested claims and its notes. */
+export function entryWords({ words, untested, runs, notes = [] }: EntryVerdict): string {
   return [
     words,
     ...(runs.noTime === 0 ? [] : [`The time budget was too short for ${plural(runs.noTime, 'run')}.`]),
     ...(untested.length === 0 ? [] : [`Not tested: ${untested.map((claim) => `"${claim}"`).join(', ')}.`]),
+    ...notes,
   ].join(' ');
 }

@@ -62,7 +62,9 @@ function entriesSection({ entries, problems, notes }: NonNullable<Suite['gate']>
     });
     return scrollingTable(label, ['Verdict', 'Entry', 'Why'], rows);
   };
-  const fine = entries.filter(({ state }) => state === 'passed' || state === 'caught');
+  const fine = entries.filter(
+    (entry) => entry.state === 'caught' || (entry.state === 'passed' && !entry.notes),
+  );
   const others = entries.filter((entry) => !fine.includes(entry));
   const folded = markup`<details ${others.length === 0 ? 'open' : ''}><summary>${fine.length} as expected</summary>
     ${table('Entries with the expected result', fine)}</details>`;

@@ -55,6 +55,8 @@ export interface Outcome {
   readonly notPassed?: readonly string[];
   /** The requirements that the run has met. Absent if it was not checked. */
   readonly shown?: Shown;
+  /** Remarks that change no verdict, if any. */
+  readonly notes?: readonly string[];
   /** The claims that a valid run has tested. */
   readonly tested?: readonly string[];
   /** The assertions that the nodes have reached, if any. */
@@ -258,7 +260,7 @@ export function outcomeOf(
   extras: Extras,
   features: readonly number[] = [],
 ): Outcome {
-  const outcome = summarizeRun({ ...run, ...judgement });
+  const outcome = summarizeRun({ ...run, ...judgement, notes: [...run.notes, ...judgement.notes] });
   const isUnknown = judgement.valid === 'unknown';
   const notPassed = judgement.checks.filter(({ valid }) => valid !== true).map(({ checker }) => checker);
   return {
@@ -288,17 +290,20 @@ export function markKnown<Run extends Pick<Outcome, 'symptoms' | 'isKnown'>>(
 }
 
 type JudgedRun = Pick<SimulatedRun, 'history' | 'logs' | 'faults'> &
-  Pick<RunResults, 'valid' | 'checks' | 'claims' | 'shown'> & { readonly problems: readonly unknown[] };
+  Pick<RunResults, 'valid' | 'checks' | 'claims' | 'shown' | 'notes'> & {
+    readonly problems: readonly unknown[];
+  };
 
 /** The part of an outcome that is the same on every runtime. */
 export function summarizeRun(run: JudgedRun): Omit<Outcome, 'simulatedMs' | 'checksum' | 'features'> {
-  const { valid, shown, history, logs } = run;
+  const { valid, shown, history, logs, notes = [] } = run;
   const faults = run.faults.filter(({ family }) => family !== PROGRESS);
   const failure = findDecidingCheck(run, false);
   return {
     valid,
     ...defined({ failure, symptoms: symptomsOf(run), shown, asserted: assertedIn(logs) }),
     ...(valid === true && { tested: claimedProperties(run, true) }),
+    ...(notes.length > 0 && { notes }),
     ...(isThin(run) && { thin: true }),
     operations: history.filter((entry) => entry.type === 'invoke' && isClient(entry)).length,
     faults: faults.map(({ description }) => description),

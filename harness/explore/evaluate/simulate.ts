@@ -11,6 +11,7 @@ import type { History } from '../../history/operation.ts';
 import { memoryRecorder } from '../../history/recorder.ts';
 import { drive, type DriveOutcome } from '../../run/drive.ts';
 import { filterApplicable, runChecker, downgradeExpectedErrors } from '../../run/checks/check-run.ts';
+import { pickTargetContext } from '../../run/checks/checkers.ts';
 import { followHere } from '../../run/checks/follow.ts';
 import { clusterNodes } from '../../run/cluster-nodes.ts';
 import { collectAbilities } from '../../run/faults/nemesis-spec.ts';
@@ -50,6 +51,7 @@ export interface SimulatedRun {
   readonly stopped?: EarlyStop;
   /** Failures of the harness. */
   readonly problems: readonly Problem[];
+  readonly notes: readonly string[];
   readonly logs: Readonly<Record<string, readonly LogEntry[]>>;
 }
 
@@ -145,6 +147,7 @@ export async function simulate(
     faults: outcome.faults,
     ...(outcome.stopped === undefined ? {} : { stopped: outcome.stopped }),
     problems: outcome.problems,
+    notes: outcome.notes,
     logs: Object.fromEntries(
       [...plan.nodes, ...(plan.spares ?? [])].map((node) => [node, cluster.entries(node)]),
     ),
@@ -159,6 +162,7 @@ export interface Judgement {
   readonly problems: readonly string[];
   /** Reasons why the run is no pass although no check failed, one clause each. */
   readonly doubts: readonly string[];
+  readonly notes: readonly string[];
   readonly shown: Shown;
 }
 
@@ -170,7 +174,7 @@ export async function checkHere(
 ): Promise<CheckResult[]> {
   const { plan, history, logs, faults, startedMs, watched } = run;
   const checkers = listCheckers(testbed, findWorkload(testbed.target, plan.workload));
-  const context = { logs, startedMs, watched, timeoutMs };
+  const context = { logs, startedMs, watched, timeoutMs, ...pickTargetContext(testbed.target) };
   const checks: CheckResult[] = [];
   for (const checker of filterApplicable(checkers, history, logs, watched)) {
     const check = (entries: History): Promise<CheckResult> => runChecker(checker, entries, context);

@@ -5,12 +5,14 @@
  */
 import { capitalized } from '../../base/words.ts';
 import { ASSERTIONS } from '../../history/assertions.ts';
+import { UNCAUGHT } from '../../history/background.ts';
 import { RECOVERY } from '../../history/recovery.ts';
 import {
   ANY_FAULT,
   Checklist,
   type Requirement,
   describeMissing,
+  isFault,
   metByPlan,
 } from '../../run/checks/requirements.ts';
 import type { Repro } from '../../run/repro/repro.ts';
@@ -26,6 +28,11 @@ export type Regression = Pick<Repro, 'scenario' | 'shrunk' | 'kept'> & {
 export const REGRESSION_REMEDY =
   'if the system was changed on purpose, change the faults in the file or add operations';
 
+/** These checks leave no result in a run that gives them no cause. */
+const SILENT_CHECKS = [RECOVERY, ASSERTIONS, UNCAUGHT];
+/** Every released repro names an invariant of its target in these words, and not all of them have `kept`. */
+const VIOLATED_INVARIANT = /^The (?:nodes violated the )?invariant "(.*?)" (?:is violated|after \d)/s;
+
 export function regressionRequirements({ scenario, failure, shrunk, kept }: Regression): Requirement[] {
   // Only finished shrinking proves that each fault is needed. Of a longer list, some may never have occurred.
   const isExact = shrunk?.finished === true || kept?.met !== undefined;
@@ -35,16 +42,16 @@ export function regressionRequirements({ scenario, failure, shrunk, kept }: Regr
     .flatMap(({ plan }) => (isExact ? metByPlan(plan).slice(-1) : `fault ${plan.family}`));
   const operations = (scenario.operations ?? []).map(({ f }) => `operation ${f}`);
   const steps = [...new Set([...faults, ...operations])].filter((one) => kept?.met?.includes(one) !== false);
-  // These checks leave no result in a run that gives them no cause.
-  const isSilent =
-    failure === undefined || isFatal(failure.kind) || [RECOVERY, ASSERTIONS].includes(failure.kind);
+  const invariant = VIOLATED_INVARIANT.exec(failure?.summary ?? '')?.[1];
+  if (invariant !== undefined) return [`invariant ${invariant}`, ...steps];
+  const isSilent = failure === undefined || isFatal(failure.kind) || SILENT_CHECKS.includes(failure.kind);
   return isSilent ? steps : [`check ${failure.kind}`, ...steps];
 }
 
-/** A run of a regression counts if the check that had failed passes in it, and under a fault if the bug needs one. */
+/** A run of a regression counts if it tests what had failed, and under a fault if the bug needs one. */
 export function regressionPreconditions(requirements: readonly Requirement[]): Requirement[] {
-  const needsFault = requirements.some((one) => one.startsWith(ANY_FAULT));
-  return [...requirements.filter((one) => one.startsWith('check ')), ...(needsFault ? [ANY_FAULT] : [])];
+  const guards = requirements.filter((one) => /^(?:check|invariant) /.test(one));
+  return requirements.some(isFault) ? [...guards, ANY_FAULT] : guards;
 }
 
 export interface NotFixed {

@@ -60,6 +60,11 @@ export class ApplicationControl implements Application {
     return (await this.#atEachProxy((proxy) => proxy('awaitsCommit'))).includes(true);
   }
 
+  async listUsedDatabases(): Promise<NodeId[]> {
+    const used = await this.#atEachProxy((proxy) => proxy('wasUsed'));
+    return this.databases.filter((_, at) => used[at]);
+  }
+
   async resetConnections(instance: NodeId): Promise<number> {
     const count = sum(await this.#atEachProxy((proxy) => proxy('reset', instance)));
     const isBack = async (): Promise<boolean> =>

@@ -5,7 +5,6 @@
  * moment, and every deployment tries again.
  */
 import { sleep } from '../../base/time.ts';
-import { formatList, plural } from '../../base/words.ts';
 import type { NodeId } from '../../node/program.ts';
 import type { Deployment } from '../deployment.ts';
 
@@ -14,15 +13,12 @@ const POLL_MS = 250;
 export class Supervisor {
   readonly #supervised: readonly NodeId[];
   readonly #starting = new Set<NodeId>();
-  readonly #restarts = new Map<NodeId, number>();
+  readonly #onCrash: (node: NodeId) => void;
 
-  constructor(supervised: readonly NodeId[]) {
+  /** @param onCrash called before a node that had started is restarted */
+  constructor(supervised: readonly NodeId[], onCrash: (node: NodeId) => void) {
     this.#supervised = supervised;
-  }
-
-  get notes(): string[] {
-    const counts = [...this.#restarts].map(([node, count]) => `${node} ${plural(count, 'time')}`);
-    return counts.length === 0 ? [] : [`The supervisor restarted ${formatList(counts)}; the logs say why.`];
+    this.#onCrash = onCrash;
   }
 
   /** Whether the node is restarted when it exits. */
@@ -51,8 +47,8 @@ export class Supervisor {
         return;
       }
       if (isKilled(node) || stopped.aborted) return;
+      if (!this.#starting.has(node)) this.#onCrash(node);
       await deployment.restart(node);
-      if (!this.#starting.has(node)) this.#restarts.set(node, (this.#restarts.get(node) ?? 0) + 1);
     };
     while (!stopped.aborted) {
       await Promise.allSettled([...new Set([...this.#supervised, ...this.#starting])].map(look));

@@ -94,7 +94,11 @@ export class StatementProxy {
     const active = this.#active.get(id);
     this.#active.delete(id);
     clearInterval(active?.timer);
-    return { affected: active?.affected ?? 0, wasUsed: this.#connections > 0 };
+    return { affected: active?.affected ?? 0, wasUsed: this.wasUsed() };
+  }
+
+  wasUsed(): boolean {
+    return this.#connections > 0;
   }
 
   /** Breaks all connections of the instance, and returns their number. */

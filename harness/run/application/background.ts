@@ -15,6 +15,7 @@ import {
   HOLDING,
   type Holding,
   INVARIANTS,
+  SERVICES,
   UNCAUGHT,
 } from '../../history/background.ts';
 import type { Operation } from '../../history/operation.ts';
@@ -23,15 +24,19 @@ import { waitsIn } from '../../history/recovery.ts';
 import type { NodeId } from '../../node/program.ts';
 import type { EarlyStop, TestPlan } from '../../store/results.ts';
 import { stopsAtFailure } from '../checks/online-checks.ts';
-import { type Target, type Workload, listDataInvariants } from '../target.ts';
+import { type Background, type Target, type Workload, listDataInvariants } from '../target.ts';
+import { roleOf } from './instances.ts';
 import { InvariantWatch } from './invariants.ts';
 
 const POLL_MS = 250;
+const REPEATS_POLL_MS = 1000;
 const PROGRESS_NS = 10_000 * NANOS_PER_MS;
 /** A job that was delivered twice runs again soon after the last one, so the wait goes on for a moment. */
 const AFTERMATH_MS = 500;
 /** The least time for the last check of an invariant. */
 const LAST_CHECK_MS = 10_000;
+
+type Backlog = NonNullable<Background['backlog']>;
 
 export interface BackgroundOptions {
   readonly system: SystemAccess;
@@ -99,12 +104,41 @@ export class BackgroundWork {
       if (signal.aborted) return;
     }
     await time.sleep(AFTERMATH_MS, signal);
-    record({ f: DRAINED, value: { idleMs: Math.round((time.now() - advancedNs) / NANOS_PER_MS) } });
+    const idleMs = Math.round((time.now() - advancedNs) / NANOS_PER_MS);
+    const watchedMs = backlog.count(history) === 0 ? await this.#watchForRepeats(backlog, signal) : undefined;
+    if (signal.aborted) return;
+    record({ f: DRAINED, value: { idleMs, ...defined({ watchedMs }) } });
   }
 
-  /** Checks the invariants for the last time. */
+  /** Returns for how long it has waited. Undefined if the workload allows work to come again. */
+  async #watchForRepeats(backlog: Backlog, signal: AbortSignal): Promise<number | undefined> {
+    const { recorder, time, progress } = this.#options;
+    if (backlog.mayRecur === undefined) return undefined;
+    const begunNs = time.now();
+    const elapsedMs = (): number => Math.round((time.now() - begunNs) / NANOS_PER_MS);
+    for (let toldMs = -Infinity; elapsedMs() < backlog.patienceMs && !signal.aborted;) {
+      if (!backlog.mayRecur(recorder.operations)) break;
+      const leftMs = backlog.patienceMs - elapsedMs();
+      if (elapsedMs() - toldMs >= PROGRESS_NS / NANOS_PER_MS) {
+        toldMs = elapsedMs();
+        progress(`waiting ${formatDuration(leftMs)} for background work that comes again`);
+      }
+      await time.sleep(Math.min(REPEATS_POLL_MS, leftMs), signal);
+    }
+    return elapsedMs();
+  }
+
+  /** Checks the invariants for the last time, and records which services an application has used. */
   async finish(signal: AbortSignal): Promise<void> {
+    const { system, record } = this.#options;
     await Promise.all(this.#invariants.map((invariant) => invariant.finish(signal)));
+    const used = await system.application?.listUsedDatabases().catch((): NodeId[] => []);
+    if (used === undefined) return;
+    const byRole = Map.groupBy(system.application?.databases ?? [], roleOf);
+    const value = [...byRole].map(
+      ([role, nodes]) => [role, nodes.some((node) => used.includes(node))] as const,
+    );
+    record({ f: SERVICES, value: Object.fromEntries(value) });
   }
 
   async stop(): Promise<void> {

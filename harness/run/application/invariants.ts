@@ -1,18 +1,17 @@
 /**
  * Checks the invariants on an application's data: before the clients begin, again and again while they work, and when
  * all is over. The history gets one entry for each invariant, and checkers/standard/invariants.ts judges those. A check
- * that a fault prevents is skipped, but the last one must succeed.
+ * is skipped only if a database is unreachable, and the last one must succeed.
  */
 import { HarnessError, UsageError, messageOf } from '../../base/errors.ts';
 import { type Json, defined } from '../../base/json.ts';
-import { hidePasswords } from '../../base/passwords.ts';
+import { hidePasswords, hideSecrets } from '../../base/passwords.ts';
 import { Bell, NANOS_PER_MS, type Time } from '../../base/time.ts';
 import type { DatabaseAddress } from '../../cluster/application.ts';
-import type { InvariantOutcome } from '../../history/background.ts';
+import type { InvariantOutcome, SomeChecks } from '../../history/background.ts';
 import { isClient } from '../../history/operation.ts';
 import type { Recorder } from '../../history/recorder.ts';
-import { type DataInvariant, type Look, lookAt } from '../../outside/app/invariant.ts';
-import { PostgresSessions } from '../../outside/app/queries.ts';
+import { type DataInvariant, InvariantReader, type Look } from '../../outside/invariants/invariant.ts';
 
 /** The least pause between two checks. A slow check gets a longer one, so that it takes a fifth of the time at most. */
 const PAUSE = { ms: 200, perMs: 4 };
@@ -32,37 +31,48 @@ export interface InvariantOptions {
 
 export class InvariantWatch {
   readonly #name: string;
-  readonly #invariant: DataInvariant;
+  readonly #isEventual: boolean;
+  readonly #isQuery: boolean;
+  readonly #reader: InvariantReader;
   readonly #options: InvariantOptions;
   readonly #stop = new Bell();
-  readonly #sessions = new PostgresSessions();
   #watching: Promise<void> | undefined;
   #initialDigest = '';
   #hasChanged = false;
   #checks = 0;
+  #skipped: SomeChecks | undefined;
+  #refuted: SomeChecks | undefined;
+  #unclear: string | undefined;
   #heldNs = 0;
   #isOver = false;
 
   constructor(name: string, invariant: DataInvariant, options: InvariantOptions) {
+    const check = typeof invariant === 'object' ? invariant.eventually : invariant;
     this.#name = name;
-    this.#invariant = invariant;
+    this.#isEventual = typeof invariant === 'object';
+    this.#isQuery = typeof check === 'string';
+    this.#reader = new InvariantReader(check, options.databases);
     this.#options = options;
   }
 
   /** Rejects with a UsageError if the invariant is wrong, or does not hold on the initial data. */
   async start(): Promise<void> {
-    const { violations, digest } = await this.#look(TIMEOUT_MS.atEnds).catch((error: unknown) => {
-      throw error instanceof UsageError ? this.#blame(error) : new HarnessError(this.#blame(error).message);
+    const look = await this.#look(TIMEOUT_MS.atEnds, false).catch((error: unknown) => {
+      throw this.#blame(error);
     });
-    if (violations.length > 0 && !this.#isEventual)
-      throw this.#blame(`it is violated before any operation, by ${JSON.stringify(toRow(violations[0]))}`);
-    this.#initialDigest = digest;
+    if (look.outcome === 'unreachable') throw new HarnessError(this.#blame(look.why).message);
+    if ('why' in look) throw this.#blame(look.why);
+    if (look.outcome === 'violated' && !this.#isEventual)
+      throw this.#blame(
+        `it is violated before any operation, by ${JSON.stringify(toRow(look.violations[0]))}`,
+      );
+    this.#initialDigest = look.digest;
     this.#watching = this.#watch();
   }
 
   async stop(): Promise<void> {
     await this.#stopWatching();
-    this.#sessions.close();
+    this.#reader.close();
   }
 
   async #stopWatching(): Promise<void> {
@@ -77,14 +87,13 @@ export class InvariantWatch {
     const deadline = time.now() + limitMs * NANOS_PER_MS;
     while (!this.#isOver && !signal.aborted) {
       const isLast = time.now() >= deadline;
-      const error = await this.#check(TIMEOUT_MS.atEnds, isLast || !this.#isEventual);
-      if (error === undefined || isLast) this.#conclude(defined({ error }));
-      else await time.sleep(PAUSE.ms, signal);
+      const look = await this.#check({ isFinal: true, mustHold: isLast || !this.#isEventual });
+      if (look?.outcome === 'held') {
+        const { isSilent, emptyTables } = look;
+        this.#conclude({ ...(isSilent && { isSilent }), ...(emptyTables.length > 0 && { emptyTables }) });
+      } else if (isLast && look !== undefined && 'why' in look) this.#conclude({ error: look.why });
+      else if (!isLast) await time.sleep(PAUSE.ms, signal);
     }
-  }
-
-  get #isEventual(): boolean {
-    return typeof this.#invariant === 'object';
   }
 
   async #watch(): Promise<void> {
@@ -94,66 +103,81 @@ export class InvariantWatch {
       await time.sleep(Math.max(PAUSE.ms, PAUSE.perMs * tookMs), this.#stop);
       if (this.#stop.aborted) return;
       const begunNs = time.now();
-      const error = await this.#check(TIMEOUT_MS.during, !this.#isEventual);
-      tookMs = error === undefined ? (time.now() - begunNs) / NANOS_PER_MS : 0;
+      const look = await this.#check({ isFinal: false, mustHold: !this.#isEventual });
+      tookMs = look?.outcome === 'held' ? (time.now() - begunNs) / NANOS_PER_MS : 0;
     }
   }
 
-  /** Returns why the invariant was not seen to hold. Never rejects. */
-  async #check(timeoutMs: number, mustHold: boolean): Promise<string | undefined> {
+  /** Undefined if the invariant is wrong. Never rejects. */
+  async #check({ isFinal, mustHold }: Record<'isFinal' | 'mustHold', boolean>): Promise<Look | undefined> {
     const begunNs = this.#options.time.now();
+    let look: Look;
     try {
-      const { violations, digest } = await this.#look(timeoutMs);
-      this.#hasChanged ||= digest !== this.#initialDigest;
-      if (violations.length === 0) {
-        this.#checks++;
-        if (!this.#isEventual) this.#heldNs = begunNs;
-        return undefined;
-      }
-      const rows = violations.slice(0, ROWS_MAX).map(toRow);
-      if (mustHold) this.#conclude({ broken: { rows, count: violations.length, heldNs: this.#heldNs } });
-      return 'it does not hold';
+      look = await this.#look(isFinal ? TIMEOUT_MS.atEnds : TIMEOUT_MS.during, isFinal);
     } catch (error) {
-      if (error instanceof UsageError) {
-        this.#isOver = true;
-        this.#options.mistake(this.#blame(error));
-      }
-      return hidePasswords(messageOf(error));
+      this.#isOver = true;
+      this.#options.mistake(this.#blame(error));
+      return undefined;
     }
+    if ('why' in look) {
+      if (look.outcome === 'unreachable' && mustHold) this.#skipped = addCheck(this.#skipped, look.why);
+      else if (mustHold) this.#unclear ??= look.why;
+      return look;
+    }
+    const { outcome, violations, digest, doubt } = look;
+    this.#hasChanged ||= digest !== this.#initialDigest;
+    if (outcome === 'held') {
+      this.#checks++;
+      if (!this.#isEventual) this.#heldNs = begunNs;
+      if (!this.#isEventual && doubt !== undefined)
+        this.#refuted = addCheck(this.#refuted, hidePasswords(doubt));
+    } else if (mustHold) {
+      const rows = violations.slice(0, ROWS_MAX).map(toRow);
+      this.#conclude({ broken: { rows, count: violations.length, heldNs: this.#heldNs } });
+    }
+    return look;
   }
 
-  #look(timeoutMs: number): Promise<Look> {
-    const { databases, recorder } = this.#options;
-    const check = typeof this.#invariant === 'object' ? this.#invariant.eventually : this.#invariant;
-    const succeeded =
-      typeof check === 'string'
-        ? []
-        : recorder.operations.filter((entry) => entry.type === 'ok' && isClient(entry));
-    return lookAt(check, {
-      databases,
+  async #look(timeoutMs: number, wantsEmptyTables: boolean): Promise<Look> {
+    const { operations } = this.#options.recorder;
+    const succeeded = this.#isQuery
+      ? []
+      : operations.filter((entry) => entry.type === 'ok' && isClient(entry));
+    const look = await this.#reader.look({
       succeeded,
-      sessions: this.#sessions,
       wantsDigest: !this.#hasChanged,
+      wantsEmptyTables,
       timeoutMs,
+    });
+    return 'why' in look ? { ...look, why: hidePasswords(look.why) } : look;
+  }
+
+  #conclude(more: Partial<InvariantOutcome>): void {
+    if (this.#isOver) return;
+    this.#isOver = true;
+    this.#options.record({
+      name: this.#name,
+      checks: this.#checks,
+      hasChanged: this.#hasChanged,
+      ...defined({ skipped: this.#skipped, refuted: this.#refuted, unclear: this.#unclear }),
+      ...more,
     });
   }
 
-  #conclude(more: Pick<InvariantOutcome, 'broken' | 'error'>): void {
-    if (this.#isOver) return;
-    this.#isOver = true;
-    this.#options.record({ name: this.#name, checks: this.#checks, hasChanged: this.#hasChanged, ...more });
-  }
-
   #blame(error: unknown): UsageError {
-    return new UsageError(`the invariant "${this.#name}": ${messageOf(error)}`, { cause: error });
+    return new UsageError(`the invariant "${this.#name}": ${hidePasswords(messageOf(error))}`, {
+      cause: error,
+    });
   }
 }
 
-/** A row for the report: short, and without passwords. */
+function addCheck(earlier: SomeChecks | undefined, why: string): SomeChecks {
+  return { count: (earlier?.count ?? 0) + 1, why: earlier?.why ?? why.slice(0, TEXT_MAX) };
+}
+
+/** A row for the report: short, and without secrets. */
 function toRow(row: Json): Json {
-  const text = JSON.stringify(row, (name, value: unknown) => {
-    if (/passw|secret/i.test(name)) return '***';
-    return typeof value === 'string' ? hidePasswords(value).slice(0, TEXT_MAX) : value;
-  });
-  return JSON.parse(text) as Json;
+  const shorten = (_: string, value: unknown): unknown =>
+    typeof value === 'string' ? value.slice(0, TEXT_MAX) : value;
+  return JSON.parse(JSON.stringify(hideSecrets(row), shorten)) as Json;
 }

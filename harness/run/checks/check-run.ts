@@ -231,7 +231,9 @@ export async function runChecker(
 /** Users write checkers too, so an answer that is not a verdict must not count as a pass. */
 function assertVerdict(verdict: unknown): asserts verdict is Verdict {
   const fields: Readonly<Record<string, unknown>> = isJsonObject(verdict) ? verdict : {};
-  const { valid, summary, problems, examined } = fields;
+  const { valid, summary, problems, examined, notes = [] } = fields;
+  if (!Array.isArray(notes) || notes.some((note) => typeof note !== 'string'))
+    throw new TypeError(`expected notes: a list of sentences, got ${JSON.stringify(notes)}`);
   if (examined !== undefined && !examinedShape.safeParse(examined).success)
     throw new TypeError(
       `expected examined: { judged, what?, leftOut?, remedy? }, got ${JSON.stringify(examined)}`,

@@ -25,7 +25,7 @@ const deadline = performance.now() + data.timeoutMs;
 shortenOwnImports();
 // Static imports would be resolved before the shortcut is there.
 const { asJson, filterApplicable, runChecker } = await import('./check-run.ts');
-const { collectCheckers } = await import('./checkers.ts');
+const { collectCheckers, pickTargetContext } = await import('./checkers.ts');
 const { findWorkload, loadTarget } = await import('../load-target.ts');
 const { checkPastKnown } = await import('./known-failures.ts');
 const { isPrefixClosed } = await import('./online-checks.ts');
@@ -68,7 +68,7 @@ async function check(checker: Checker): Promise<CheckResult> {
   const logs = gaps.includes('logs') ? trackedLogs : work.logs;
   const timeoutMs = Math.max(1, deadline - performance.now());
   const result = await checkPastKnown(checker, work, timeoutMs, (entries) =>
-    runChecker(checker, entries, { logs, timeoutMs, startedMs, watched }),
+    runChecker(checker, entries, { logs, timeoutMs, startedMs, watched, ...pickTargetContext(target) }),
   );
   if (result.valid === 'unknown' || (!result.valid && isPrefixClosed(checker))) return result;
   if (read.size > 0) return markUnknown(result, "the nodes' logs are incomplete");

@@ -1,5 +1,5 @@
 /** The checkers of a run. Results and claims name their checker, so each name occurs once. */
-import type { Checker, Verdict } from '../../history/checker.ts';
+import type { CheckContext, Checker, Verdict } from '../../history/checker.ts';
 import { requireEvidence } from '../../history/examined.ts';
 import type { Target, Workload } from '../target.ts';
 
@@ -20,6 +20,14 @@ export function collectCheckers(
   return [...byName.values()];
 }
 
+/** The part of a checker's context that comes from the target. */
+export function pickTargetContext({
+  system,
+  allowedErrors,
+}: Target): Pick<CheckContext, 'isExternal' | 'allowedErrors'> {
+  return { isExternal: system !== undefined, allowedErrors };
+}
+
 function both(...checkers: readonly [Checker, Checker]): Checker {
   return {
     name: checkers[0].name,
@@ -31,11 +39,17 @@ function both(...checkers: readonly [Checker, Checker]): Checker {
       for (const checker of checkers)
         if (checker.applies?.(history, context.logs, context.watched) ?? true)
           verdicts.push(requireEvidence(await checker.check(history, context)));
-      return (
+      const deciding =
         verdicts.find(({ valid }) => valid === false) ??
         verdicts.find(({ valid }) => valid !== true) ??
-        verdicts[0]
-      );
+        verdicts[0];
+      const notes = verdicts.flatMap((verdict) => verdict.notes ?? []);
+      const invariants = verdicts.find(({ examined }) => examined?.invariants)?.examined?.invariants;
+      return {
+        ...deciding,
+        ...(notes.length > 0 && { notes }),
+        ...(invariants && { examined: { judged: 1, ...deciding.examined, invariants } }),
+      };
     },
   };
 }

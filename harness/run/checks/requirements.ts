@@ -4,11 +4,17 @@
  * them it met, and a `Checklist` adds the runs up. A test has one run on its checklist. A search, a suite entry and a
  * regression have all of theirs.
  *
+ * Each invariant, and each operation and service of an application, is a requirement of its own. Evidence for one
+ * says nothing about the others.
+ *
  * Requirements are plain strings, because plans and journals store them.
  */
 import { isJsonObject } from '../../base/json.ts';
 import { capitalized } from '../../base/words.ts';
+import { isApplication } from '../../cluster/application.ts';
+import type { Runtime } from '../../cluster/cluster.ts';
 import { type FaultPlan, plannedAim } from '../../cluster/fault.ts';
+import { SERVICES, type ServiceUse, backgroundEntries } from '../../history/background.ts';
 import type { History } from '../../history/operation.ts';
 import { PROGRESS } from '../../history/progress.ts';
 import {
@@ -19,6 +25,7 @@ import {
   decides,
 } from '../../store/results.ts';
 import { familiesIn } from '../faults/nemesis-spec.ts';
+import { type Target, type Workload, listDataInvariants } from '../target.ts';
 
 /** A subject of `WORDS`, and maybe a name: `fault`, `fault kill:leader`, `operation add`, `check durability`. */
 export type Requirement = string;
@@ -102,6 +109,26 @@ export function requiredFaults(nemesis: string | undefined): Requirement[] {
   });
 }
 
+/** The requirements for the parts of a target: its invariants on data, and an application's operations and services. */
+export function requiredParts(
+  target: Target,
+  workloads: readonly Workload[],
+  runtime: Runtime,
+): Requirement[] {
+  const operations = isApplication(runtime)
+    ? workloads.flatMap((one) => Object.keys({ ...one.operations }))
+    : [];
+  return [
+    ...listDataInvariants(target).map(([name]) => `invariant ${name}`),
+    ...new Set(operations.map((f) => `operation ${f}`)),
+    ...(runtime.services ?? []).map((name) => `service ${name}`),
+  ];
+}
+
+export function isFault(requirement: Requirement): boolean {
+  return requirement === ANY_FAULT || requirement.startsWith(`${ANY_FAULT} `);
+}
+
 type FaultName = Pick<FaultRecord, 'family' | 'kind'> & { readonly aim?: string | undefined };
 
 /** The requirement for exactly this kind of fault, spelt as in `--nemesis`. */
@@ -130,7 +157,7 @@ export function runRequirements(plan: FaultOptions): readonly Requirement[] {
 }
 
 /** The faults that a probe confirmed, and why others were skipped or had no effect. */
-export function collectFaultEvidence(history: History, faults: readonly FaultRecord[]): Shown {
+function collectFaultEvidence(history: History, faults: readonly FaultRecord[]): Shown {
   const obstacles: Record<Requirement, string> = {};
   let starting: FaultPlan | undefined;
   for (const { process, f, value } of history) {
@@ -154,32 +181,48 @@ export function collectFaultEvidence(history: History, faults: readonly FaultRec
 }
 
 type CheckedRun = Pick<RunResults, 'checks' | 'claims' | 'counts'> & {
+  readonly history: History;
+  readonly faults: readonly FaultRecord[];
   readonly workload: string;
-  /** Why the run could not pass even if no check failed. */
-  readonly doubt: string | undefined;
-  /** Why acknowledged writes were not read back from a system that had recovered. */
-  readonly unread: string | undefined;
 };
 
 /** Everything that happened in a run. A checklist decides whether it counts. */
-export function collectRunEvidence(
-  faults: Shown,
-  { checks, claims, counts, workload, doubt, unread }: CheckedRun,
-): Shown {
-  const deciding = checks.filter(({ checker }) => decides(checker, claims));
-  const undecided = deciding.filter(({ valid }) => valid === 'unknown');
+export function collectRunEvidence({ history, faults, checks, claims, counts, workload }: CheckedRun): Shown {
+  const occurred = collectFaultEvidence(history, faults);
+  const undecided = checks.filter(({ checker, valid }) => valid === 'unknown' && decides(checker, claims));
+  const invariants = checks.flatMap(({ examined }) => Object.entries(examined?.invariants ?? {}));
+  const services = Object.entries(backgroundEntries<ServiceUse>(history, SERVICES).at(0)?.value ?? {});
   return {
     met: [
-      ...(doubt === undefined ? [COMPLETE_RUN] : []),
-      ...faults.met,
+      ...occurred.met,
       `workload ${workload}`,
-      ...(faults.met.length > 0 ? [underFault(`workload ${workload}`)] : []),
+      ...(occurred.met.length > 0 ? [underFault(`workload ${workload}`)] : []),
       ...Object.entries(counts).flatMap(([f, { ok }]) => (ok > 0 ? `operation ${f}` : [])),
       ...checks.flatMap(({ checker, valid }) => (valid === true ? `check ${checker}` : [])),
+      ...invariants.flatMap(([name, evidence]) => (evidence === true ? `invariant ${name}` : [])),
+      ...services.flatMap(([name, wasUsed]) => (wasUsed ? `service ${name}` : [])),
     ],
     obstacles: {
-      ...faults.obstacles,
+      ...occurred.obstacles,
       ...Object.fromEntries(undecided.map(({ checker, summary }) => [`check ${checker}`, summary])),
+      ...Object.fromEntries(
+        invariants.flatMap(([name, why]) => (why === true ? [] : [[`invariant ${name}`, why]])),
+      ),
+    },
+  };
+}
+
+/**
+ * Adds whether the run counts as a whole.
+ *
+ * @param doubt why the run could not pass even if no check failed
+ * @param unread why acknowledged writes were not read back from a system that had recovered
+ */
+export function addCompleteness({ met, obstacles }: Shown, doubt?: string, unread?: string): Shown {
+  return {
+    met: doubt === undefined ? [COMPLETE_RUN, ...met] : met,
+    obstacles: {
+      ...obstacles,
       ...(doubt !== undefined && { [COMPLETE_RUN]: doubt }),
       ...(unread !== undefined && { [READ_BACK]: unread }),
     },
@@ -196,9 +239,16 @@ const WORDS: Readonly<Partial<Record<string, (name: string, obstacle?: string) =
     return `no fault was ${obstacle?.startsWith('not confirmed') === true ? 'confirmed' : 'injected'}`;
   },
   operation: (name) => `no operation "${name}" succeeded`,
+  invariant: (name) => `the invariant "${name}" was not tested`,
+  service: (name) => `no instance connected to the service "${name}" at the address that it was given`,
   check: (name) => `the check "${name}" returned unknown`,
   workload: (name) => `no passing run used the workload ${name}`,
   [COMPLETE_RUN]: () => 'no run was checked completely',
+};
+/** More of the same runs would not meet these. */
+const REMEDIES: Readonly<Partial<Record<string, string>>> = {
+  invariant: 'the target needs this invariant, and operations that change the data that it reads',
+  service: 'make the application use that address, or remove the service',
 };
 const NAMED_MAX = 3;
 
@@ -220,5 +270,5 @@ export function describeMissing(missing: readonly Missing[], remedy: string): st
   const hint = lacksLeader
     ? "A leader needs role: 'leader' in its status, or `leads` in an external system. "
     : '';
-  return `${clauses.join('; ')}. ${hint}${capitalized(remedy)}`;
+  return `${clauses.join('; ')}. ${hint}${capitalized(REMEDIES[first.split(' ', 1)[0]] ?? remedy)}`;
 }

@@ -22,10 +22,11 @@ import { formatDuration, NANOS_PER_MS } from '../../base/time.ts';
 import { collectCheckers } from './checkers.ts';
 import { type ClaimsRequest, NONE_SUCCEEDED, judgeClaims } from './claims.ts';
 import { hasOnlyKnown } from './known-failures.ts';
+import { listNotes } from './notes.ts';
 import {
   Checklist,
   describeMissing,
-  collectFaultEvidence,
+  addCompleteness,
   runRequirements,
   collectRunEvidence,
 } from './requirements.ts';
@@ -53,7 +54,7 @@ import type { Target } from '../target.ts';
 export interface Evidence {
   readonly plan: ClaimsRequest['plan'] &
     ServiceRequest['plan'] &
-    Pick<TestPlan, 'scheduleFile' | 'requires' | 'known'> & {
+    Pick<TestPlan, 'scheduleFile' | 'requires' | 'known' | 'runtime'> & {
       /** False if shrinking has removed the final operations. */
       readonly final?: boolean;
     };
@@ -77,6 +78,8 @@ export interface Judgement {
   readonly problems: readonly Problem[];
   /** Reasons why the run does not pass although no check failed: one clause each, without a full stop. */
   readonly doubts: readonly string[];
+  /** What a reader must know to trust the verdict (notes.ts). */
+  readonly notes: readonly string[];
   readonly service: Service;
   readonly shown: Shown;
 }
@@ -93,7 +96,8 @@ export function judgeRun(evidence: Evidence): Judgement {
   const unproven = findUnconfirmedStop(stopped, checks);
   const isKnown = evidence.problems.some(({ title }) => title === unproven?.title);
   const problems = unproven === undefined || isKnown ? evidence.problems : [...evidence.problems, unproven];
-  const occurred = collectFaultEvidence(history, faults);
+  const counts = countOutcomes(history);
+  const occurred = collectRunEvidence({ history, faults, checks, claims, counts, workload: plan.workload });
   const { missing } = new Checklist(runRequirements(plan), []).add(occurred);
   const doubts = [
     ...describeUnconfirmedFaults(faults),
@@ -109,14 +113,12 @@ export function judgeRun(evidence: Evidence): Judgement {
   // Only a system that serves again can be asked for its data.
   const isServing = checks.every(({ checker, valid }) => checker !== RECOVERY || valid === true);
   const unread = deciding.find((check) => check.valid !== false && check.examined?.unread !== undefined);
-  const shown = collectRunEvidence(occurred, {
-    checks,
-    claims,
-    counts: countOutcomes(history),
-    workload: plan.workload,
-    doubt: stopped?.why ?? doubt,
-    unread: hadFinalReads && isServing && problems.length === 0 ? unread?.examined?.unread : undefined,
-  });
+  const wasAsked = hadFinalReads && isServing && problems.length === 0;
+  const shown = addCompleteness(
+    occurred,
+    stopped?.why ?? doubt,
+    wasAsked ? unread?.examined?.unread : undefined,
+  );
   const rank = (check: CheckResult): number => {
     if (hasOnlyKnown(check, plan.known)) return 1;
     const hasBroken = plan.known === undefined ? stopped?.checker === ASSERTIONS : check.valid === false;
@@ -128,6 +130,7 @@ export function judgeRun(evidence: Evidence): Judgement {
     claims,
     problems,
     doubts,
+    notes: listNotes(evidence, valid),
     service,
     shown,
   };
@@ -157,8 +160,9 @@ export function buildResults(
   more: Pick<RunResults, 'startedMs' | 'watched' | 'stopped' | 'notes' | 'gaps' | 'keyPrefix'>,
 ): RunResults {
   const { plan, history, faults } = evidence;
-  const { valid, checks, claims, problems, doubts, service, shown } = judgeRun(evidence);
-  const { startedMs, watched, stopped, notes = [], gaps = [], keyPrefix = '' } = more;
+  const { valid, checks, claims, problems, doubts, service, shown, ...judged } = judgeRun(evidence);
+  const { startedMs, watched, stopped, gaps = [], keyPrefix = '' } = more;
+  const notes = [...new Set([...(more.notes ?? []), ...judged.notes])];
   const canSimulate = valid === false && plan.runtime !== 'sim' && evidence.target.system === undefined;
   const results = {
     valid,

@@ -14,7 +14,8 @@ import { getOrInsert } from '../../base/collections.ts';
 import type { Thread } from '../../generator/generator.ts';
 import { type Operation, isClient } from '../../history/operation.ts';
 import type { Wait } from '../../history/recovery.ts';
-import { Stalls, type Streak, isError, stallThresholdMs } from '../../history/stalls.ts';
+import { isError } from '../../history/errors.ts';
+import { Stalls, type Streak, stallThresholdMs } from '../../history/stalls.ts';
 import { NANOS_PER_MS, formatDuration } from '../../base/time.ts';
 import type { Instances } from '../application/instances.ts';
 import { findExcessiveStall } from '../checks/service.ts';
@@ -42,7 +43,7 @@ export interface RecoveryOptions {
   readonly mayFail: readonly string[] | undefined;
   readonly nemesis: Pick<Nemesis, 'records' | 'inForce' | 'failures'>;
   /** Present for an application: each of its instances must recover. */
-  readonly instances?: Pick<Instances, 'findLags'> | undefined;
+  readonly instances?: Pick<Instances, 'findLags' | 'needsMoreAttempts'> | undefined;
   /** Starts the members that healed faults have left down. Never rejects. */
   readonly startMembers: () => Promise<unknown>;
   readonly record: (wait: Wait) => void;
@@ -108,15 +109,17 @@ export class Recovery {
   }
 
   add(entry: Operation): void {
-    if (this.#limitNs === 0 || !isClient(entry)) return;
+    if (this.#limitNs === 0) return;
     const invoked = this.#stalls.add(entry);
+    if (!isClient(entry)) return;
     if (invoked === undefined) {
       this.#lastInvokedNs.set(entry.f, entry.time).set(undefined, entry.time);
       return;
     }
-    countOutcome(this.#tallies, entry);
+    const outcome: Operation = this.#stalls.answers.has(entry) ? { ...entry, type: 'ok' } : entry;
+    countOutcome(this.#tallies, outcome);
     if (this.#waiting?.healed !== undefined && invoked >= this.#waiting.healed)
-      countOutcome(this.#waiting.tallies, entry);
+      countOutcome(this.#waiting.tallies, outcome);
   }
 
   /** The time until which clients work, as far as it is known now. */
@@ -144,17 +147,20 @@ export class Recovery {
   }
 
   #checkWait(waiting: Waiting, now: number, isNemesisIdle: boolean): void {
-    if (isNemesisIdle && this.#options.nemesis.inForce.length === 0) waiting.healed ??= now;
+    const { nemesis, instances } = this.#options;
+    if (isNemesisIdle && nemesis.inForce.length === 0) waiting.healed ??= now;
     const { healed } = waiting;
     if (healed === undefined || this.starting !== undefined) return;
     const isShortOver = now - healed >= SHORT_SHARE * this.#limitNs;
     if (isShortOver)
       for (const { f } of this.#currentStalls(now))
         if (f !== undefined && this.#tallies.get(f)?.ok === 0) this.#neverSucceeded.add(f);
-    const lags = this.#options.instances?.findLags(healed, now) ?? [];
+    const lags = instances?.findLags(healed, now) ?? [];
     const stuck = this.#findStuckFunctions(waiting, now, healed) ?? (lags.length > 0 ? [] : undefined);
     if (stuck === undefined) {
-      if (waiting.stalled !== undefined || isShortOver || !this.#hasSuspect(waiting, now))
+      const isInDoubt = (): boolean =>
+        this.#hasSuspect(waiting, now) || instances?.needsMoreAttempts(healed, now, nemesis.records) === true;
+      if (waiting.stalled !== undefined || isShortOver || !isInDoubt())
         this.#endWait(waiting, now, { healed });
     } else if (now - healed >= this.#limitNs || (isShortOver && !this.#stalls.hasSucceeded))
       this.#endWait(waiting, now, { healed, stuck, ...(lags.length > 0 && { lags }) });

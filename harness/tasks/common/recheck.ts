@@ -54,6 +54,7 @@ export async function recheck(directory: string, timeoutMs: number): Promise<Rec
       ...run.notes,
       ...judged.problems.map(({ title, explanation }) => `${title}: ${explanation}`),
       ...judged.doubts,
+      ...judged.notes,
     ],
   };
 }

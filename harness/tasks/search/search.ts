@@ -10,6 +10,7 @@ import { Pairs } from '../../explore/pairs.ts';
 import { awaitedChecker } from '../../explore/testbed.ts';
 import { areEnoughJudged } from '../../explore/unjudged.ts';
 import type { Validity } from '../../history/checker.ts';
+import { NoteTally } from '../../run/checks/notes.ts';
 import { Checklist, describeMissing } from '../../run/checks/requirements.ts';
 import type { Watch } from '../common/cluster-steps.ts';
 import { writeCoverage } from '../common/coverage-files.ts';
@@ -55,10 +56,12 @@ async function searchAndJudge(context: SearchContext): Promise<SearchResult> {
   const tally = new Tally();
   const pairs = new Pairs(context.space);
   const checklist = new Checklist(context.requirements);
+  const notes = new NoteTally();
   const exploration = await search(context, (scenario, outcome, ms) => {
     tally.see(outcome);
     pairs.add(scenario.workload, outcome);
     checklist.add(outcome.shown, scenario.seed);
+    notes.add(outcome.notes);
     journal?.ended(scenario, outcome, ms);
   });
   const assertions = tally.assertions(await written);
@@ -75,6 +78,7 @@ async function searchAndJudge(context: SearchContext): Promise<SearchResult> {
       missing: describeMissing(missing, 'raise --budget or --seeds, or change --nemesis'),
     }),
     pairs: pairs.coverage,
+    ...(notes.notes.length > 0 && { notes: notes.notes }),
     assertions,
     ...(neverTrue.length > 0 && { unmet: neverTrue }),
     ...(coverage && { coverage: writeCoverage(tally.coverage(coverage.program.files), coverage.file) }),

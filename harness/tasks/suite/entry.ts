@@ -12,7 +12,7 @@ import type { Scenario } from '../../run/repro/scenario.ts';
 import type { Testbed } from '../../explore/testbed.ts';
 import { targetFrom } from '../../run/checkout.ts';
 import { isPath } from '../../run/load-target.ts';
-import { ANY_FAULT, type Requirement, metByPlan } from '../../run/checks/requirements.ts';
+import { ANY_FAULT, type Requirement, isFault, metByPlan } from '../../run/checks/requirements.ts';
 import type { Entry } from '../../suite/entries.ts';
 import type { JournalEntry } from '../../suite/journal.ts';
 import { OPTION_ROWS, type RunOptions, hasFlag, toArguments } from '../../plan/options.ts';
@@ -101,7 +101,7 @@ export function estimateRunMs(runtime: string, timeLimitMs: number): number {
 export function toJournalRequirements(
   requirements: readonly Requirement[],
 ): Pick<JournalEntry, 'requires' | 'needsFault'> {
-  return { requires: [...requirements], needsFault: requirements.some((one) => one.startsWith(ANY_FAULT)) };
+  return { requires: [...requirements], needsFault: requirements.some(isFault) };
 }
 
 /** What the entry's runs are to reach. A variant that must be caught stops early, so its assertions are not listed. */
@@ -168,12 +168,12 @@ function chooseFirstSeed(
   draw: PlannedEntry['createScenario'],
 ): string {
   const first = createHash('sha256').update(`${suiteSeed}\n${name}`).digest().readUIntBE(0, 6) % SEEDS_MAX;
-  if (draw === undefined || requirements.length === 0) return String(first);
+  if (draw === undefined || !requirements.some(isFault)) return String(first);
   const width = Math.min(runs, SEED_CHOICE.runs);
   const planned: Set<Requirement>[] = [];
   const plannedAt = (offset: number): Set<Requirement> =>
     (planned[offset] ??= plannedFaults(draw(String(first + offset))));
-  const named = requirements.filter((one) => one !== ANY_FAULT);
+  const named = requirements.filter((one) => isFault(one) && one !== ANY_FAULT);
   let best = { offset: 0, shortfall: Infinity };
   for (let offset = 0; offset < SEED_CHOICE.tried && best.shortfall > 0; offset++) {
     // The budget may allow only the first run.

@@ -27,7 +27,7 @@ export function simulatedFacts(entry: JournalEntry, scenario: Scenario, outcome:
 export function launchedFacts(entry: JournalEntry, { run, code, error }: Launched, store: string): RunFacts {
   if (run === undefined) return troubleFacts(code === EXIT.usage ? 'usage' : 'harness', error);
   const { directory, plan, results, asserted } = run;
-  const { valid, counts, shown } = results;
+  const { valid, counts, shown, notes } = results;
   const problem = results.harnessProblems.at(0);
   const outcome = defined({
     symptoms: valid === false ? symptomsOf(results) : undefined,
@@ -36,7 +36,12 @@ export function launchedFacts(entry: JournalEntry, { run, code, error }: Launche
     unknown: valid === true ? undefined : results.summary,
     ...(problem && { unknown: `${problem.title}: ${problem.explanation}`, harnessFailed: true }),
   });
-  const facts = toFacts(entry, plan.workload, { ...outcome, valid, counts, ...defined({ shown, asserted }) });
+  const facts = toFacts(entry, plan.workload, {
+    ...outcome,
+    valid,
+    counts,
+    ...defined({ shown, asserted, notes }),
+  });
   return { ...facts, directory: inStore(store, directory) };
 }
 
@@ -58,6 +63,7 @@ function toFacts(
     failures: symptoms ? [...symptoms.names] : failure && [fatalName(failure.kind, failure.summary)],
     sentence: sentence?.slice(0, SENTENCE_MAX),
     shown: keepRelevant(outcome.shown ?? { met: [] }, requires),
+    notes: outcome.notes?.map((note) => note.slice(0, SENTENCE_MAX)),
     trouble: outcome.harnessFailed === true ? 'harness' : undefined,
   };
 }

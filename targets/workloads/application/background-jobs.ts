@@ -1,5 +1,5 @@
 /** Jobs that clients enqueue and an application's own workers run. The workers report each job with `ran`. */
-import { countWaitingJobs, jobsRun } from '../../../checkers/application/jobs.ts';
+import { countWaitingJobs, hasRepeatedJob, jobsRun } from '../../../checkers/application/jobs.ts';
 import { delay, fromFunction } from '../../../harness/generator/index.ts';
 import { RAN } from '../../../harness/history/background.ts';
 import { type TypedWorkload, defineWorkload, is } from '../../../harness/run/define-workload.ts';
@@ -11,7 +11,7 @@ export interface BackgroundJobsOptions {
   readonly delivery?: 'at-least-once' | 'exactly-once';
   /**
    * How long the queue may take to run a job whose worker has died, in milliseconds. The run waits this long after the
-   * queue has last advanced. Default: 90,000.
+   * queue has last advanced; with `exactly-once`, also when every job has run. Default: 90,000.
    */
   readonly redeliveryMs?: number;
   /**
@@ -50,7 +50,11 @@ function createWorkload(
       ),
     background: {
       recurring: standby ? {} : { [RAN]: 'ran no job' },
-      backlog: { count: countWaitingJobs, patienceMs: redeliveryMs },
+      backlog: {
+        count: countWaitingJobs,
+        patienceMs: redeliveryMs,
+        ...(delivery === 'exactly-once' && { mayRecur: (history) => !hasRepeatedJob(history) }),
+      },
     },
     checkers: [jobsRun(delivery === 'exactly-once')],
   });

@@ -1,0 +1,259 @@
+/**
+ * How an invariant reads one database during one look (invariant.ts). A reader knows what its database can tell about
+ * the reads: whether they show one moment, and whether an error is the invariant's or the database's.
+ */
+import { inspect } from 'node:util';
+import type { Redis } from 'ioredis';
+import type pg from 'pg';
+import { getOrInsert } from '../../base/collections.ts';
+import { UsageError, messageOf } from '../../base/errors.ts';
+import { type PostgresSessions, withRedis } from '../app/queries.ts';
+
+const USER_TABLES = 'SELECT schemaname, relname FROM pg_stat_user_tables ORDER BY 1, 2';
+/** The tables that this transaction has read, and whether they still have the file and name of its snapshot. */
+const LOCKED_TABLES = `
+  SELECT relation::regclass::text AS name, relkind IN ('r', 'p') AS "isLockable",
+    relfilenode IS DISTINCT FROM coalesce(pg_relation_filenode(relation), 0)
+      OR to_regclass(relnamespace::regnamespace || '.' || quote_ident(relname)) IS DISTINCT FROM relation AS "isReplaced"
+  FROM pg_locks LEFT JOIN pg_class ON pg_class.oid = relation
+  WHERE pid = pg_backend_pid() AND relation >= 16384 AND coalesce(relkind, 'r') IN ('r', 'p', 'm')`;
+/** A table that has ever had a row has a page. The counter covers one that VACUUM or TRUNCATE has cut back. */
+const EMPTY_TABLES = `
+  SELECT coalesce(pg_partition_root(relid), relid::regclass)::text AS name FROM pg_stat_user_tables
+  WHERE relid IN (SELECT relation FROM pg_locks WHERE pid = pg_backend_pid())
+  GROUP BY 1 HAVING sum(pg_relation_size(relid) + n_tup_ins) = 0 ORDER BY 1`;
+/** The classes of PostgreSQL's errors for lost connections, conflicts, a lack of resources, and shutdowns. */
+const POSTGRES_UNAVAILABLE = /^(?:08|40|53|55P03|57|58|XX)/;
+/** `RAISE EXCEPTION` and `ASSERT` in a function of the database. */
+const POSTGRES_RAISED = /^P000[14]$/;
+const ABORTED_TRANSACTION = '25P02';
+const REDIS_UNAVAILABLE = /^(?:LOADING|BUSY|MASTERDOWN|TRYAGAIN|CLUSTERDOWN|MISCONF|OOM) /;
+
+/** The database did not serve a read. */
+export class Unreachable extends Error {}
+
+type RedisCommand = readonly [name: string, ...words: (string | number)[]];
+
+/** What one look at a database leaves for the next one. */
+export interface Lessons {
+  /** PostgreSQL: the tables to lock before the snapshot is taken. */
+  tables?: readonly string[];
+  /** Redis: the commands that the invariant is likely to send again. */
+  commands?: readonly RedisCommand[];
+}
+
+export interface ReaderOptions {
+  readonly address: string;
+  readonly lessons: Lessons;
+  readonly sessions: PostgresSessions;
+  readonly wantsDigest: boolean;
+  readonly timeoutMs: number;
+  /** The reader connects on first use, and lets go when this resolves. */
+  readonly done: Promise<unknown>;
+}
+
+type Open<Client> = (
+  address: string,
+  timeoutMs: number,
+  work: (client: Client) => Promise<unknown>,
+) => Promise<unknown>;
+
+function connect<Client>(open: Open<Client>, { address, timeoutMs, done }: ReaderOptions): Promise<Client> {
+  return new Promise((resolve, reject) => {
+    open(address, timeoutMs, (client) => {
+      resolve(client);
+      return done;
+    }).catch((error: unknown) => reject(new Unreachable(messageOf(error), { cause: error })));
+  });
+}
+
+/**
+ * All queries share a read-only snapshot. But `TRUNCATE`, and a table that is rewritten or renamed, ignore snapshots:
+ * an older one sees such a table as empty. The next look then locks the tables first, which takes no snapshot.
+ */
+export class PostgresReader {
+  /** Of the tables in the plans of the queries. */
+  readonly digests: string[] = [];
+  readonly #options: ReaderOptions;
+  #client: Promise<pg.Client> | undefined;
+
+  constructor(options: ReaderOptions) {
+    this.#options = options;
+  }
+
+  get moments(): number {
+    return this.#client === undefined ? 0 : 1;
+  }
+
+  async query(text: string, values: unknown[]): Promise<unknown[]> {
+    // The extended protocol refuses a text with several statements, of which all but one would go unchecked.
+    const query = { text, values, queryMode: 'extended' };
+    const { rows, command } = await this.#send<unknown[]>(query);
+    if (this.#options.wantsDigest && command === 'SELECT') {
+      const { rows: plan } = await this.#send({ text: `EXPLAIN (FORMAT JSON, VERBOSE) ${text}`, values });
+      const tables = new Map(listTables(plan).map((table) => [table.join(), table]));
+      for (const [schema, table] of tables.values()) await this.#digestTable(schema, table);
+    }
+    return rows;
+  }
+
+  async digestAll(): Promise<void> {
+    const { rows } = await this.#send<Record<'schemaname' | 'relname', string>>({ text: USER_TABLES });
+    for (const { schemaname, relname } of rows) await this.#digestTable(schemaname, relname);
+  }
+
+  async ping(): Promise<void> {
+    await this.#send({ text: 'SELECT 1' });
+  }
+
+  /** Call after the last query. Returns whether the snapshot has shown each table as it was. */
+  async conclude(): Promise<boolean> {
+    // The name makes it a prepared statement. Planning it would cost more than most invariants do.
+    const query = { name: 'locked_tables', text: LOCKED_TABLES };
+    const tables = await this.#inspect<{ name: string; isLockable: boolean; isReplaced: boolean }>(query);
+    if (!tables.some(({ isReplaced }) => isReplaced)) return true;
+    this.#options.lessons.tables = tables.flatMap(({ name, isLockable }) => (isLockable ? name : []));
+    return false;
+  }
+
+  /** The tables that the queries have read, and that never had a row. */
+  async listEmptyTables(): Promise<string[]> {
+    return (await this.#inspect<{ name: string }>({ text: EMPTY_TABLES })).map(({ name }) => name);
+  }
+
+  /** Has no rows if the invariant made no query, or if it has caught an error that ended the transaction. */
+  async #inspect<Row extends pg.QueryResultRow>(query: pg.QueryConfig): Promise<Row[]> {
+    if (this.#client === undefined) return [];
+    try {
+      return (await this.#send<Row>(query)).rows;
+    } catch (error) {
+      if (Reflect.get(Object((error as Error).cause), 'code') === ABORTED_TRANSACTION) return [];
+      throw error;
+    }
+  }
+
+  async #digestTable(schema: string, table: string): Promise<void> {
+    const name = [schema, table].map((part) => `"${part.replaceAll('"', '""')}"`).join('.');
+    const { rows } = await this.#send({
+      text: `SELECT count(*), sum(hashtext(each_row::text)) FROM ${name} each_row`,
+    });
+    this.digests.push(`${name} ${JSON.stringify(rows)}`);
+  }
+
+  async #send<Row extends pg.QueryResultRow>(query: pg.QueryConfig): Promise<pg.QueryResult<Row>> {
+    this.#client ??= this.#connect();
+    return (await this.#client).query<Row>(query).catch((error: unknown) => {
+      const { severity, code = '' } = error as Partial<pg.DatabaseError>;
+      if (error instanceof TypeError || POSTGRES_RAISED.test(code)) throw error;
+      const isWrong = severity !== undefined && !POSTGRES_UNAVAILABLE.test(code);
+      throw new (isWrong ? UsageError : Unreachable)(messageOf(error), { cause: error });
+    });
+  }
+
+  #connect(): Promise<pg.Client> {
+    const { sessions, lessons } = this.#options;
+    const { tables = [] } = lessons;
+    // A later look must not lock them, because a table may be dropped.
+    lessons.tables = [];
+    const lock = tables.length === 0 ? '' : `; LOCK TABLE ${tables.join(', ')} IN ACCESS SHARE MODE`;
+    const open: Open<pg.Client> = (address, timeoutMs, work) =>
+      sessions.use(address, timeoutMs, async (client) => {
+        await client.query(`BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY${lock}`);
+        await work(client);
+        await client.query('ROLLBACK');
+      });
+    return connect(open, this.#options);
+  }
+}
+
+/** The tables anywhere in a query plan. Views are resolved there. */
+function listTables(plan: unknown): [schema: string, table: string][] {
+  if (typeof plan !== 'object' || plan === null) return [];
+  const { Schema: schema, 'Relation Name': table } = plan as Partial<Record<string, string>>;
+  const inner = Object.values(plan).flatMap(listTables);
+  return schema === undefined || table === undefined ? inner : [[schema, table], ...inner];
+}
+
+type Prefetched = Map<string, [error: Error | null, reply: unknown][]>;
+
+/**
+ * Redis has no snapshots. So the reader sends all commands of the previous look in one `MULTI`, and serves the
+ * invariant from those replies. Only a command that is new in this look is sent alone, and shows another moment.
+ */
+export class RedisReader {
+  /** Of the replies. */
+  readonly digests: string[] = [];
+  readonly #options: ReaderOptions;
+  readonly #commands: RedisCommand[] = [];
+  #client: Promise<Redis> | undefined;
+  #prefetched: Promise<Prefetched> | undefined;
+  #hasUsedPrefetched = false;
+  #sentAlone = 0;
+
+  constructor(options: ReaderOptions) {
+    this.#options = options;
+  }
+
+  get moments(): number {
+    // An invariant with a `MULTI` of its own has taken care of this.
+    return this.#hasSent('MULTI') ? 1 : this.#sentAlone + Number(this.#hasUsedPrefetched);
+  }
+
+  async command(command: RedisCommand): Promise<unknown> {
+    this.#commands.push(command);
+    this.#prefetched ??= this.#prefetch();
+    const prefetched = (await this.#prefetched).get(JSON.stringify(command))?.shift();
+    if (prefetched === undefined) this.#sentAlone++;
+    else this.#hasUsedPrefetched = true;
+    if (prefetched?.[0]) throw classifyRedisError(prefetched[0]);
+    const reply =
+      prefetched === undefined ? await this.#use((client) => client.call(...command)) : prefetched[1];
+    this.digests.push(inspect(reply, { depth: null, maxArrayLength: null, maxStringLength: null }));
+    return reply;
+  }
+
+  async digestAll(): Promise<void> {
+    const info = String(await this.#use((client) => client.call('INFO', 'keyspace', 'persistence')));
+    this.digests.push(...(info.match(/^(?:db\d+:keys=\d+|rdb_changes_since_last_save:[1-9]\d*)/gm) ?? []));
+  }
+
+  async ping(): Promise<void> {
+    await this.#use((client) => client.ping());
+  }
+
+  /** Call after the last command. Each reply is true of its own moment, so this always returns true. */
+  conclude(): boolean {
+    const dependsOnConnection = ['MULTI', 'WATCH', 'SELECT'].some((name) => this.#hasSent(name));
+    this.#options.lessons.commands = dependsOnConnection ? [] : this.#commands;
+    return true;
+  }
+
+  #hasSent(wanted: string): boolean {
+    return this.#commands.some(([name]) => name.toUpperCase() === wanted);
+  }
+
+  async #prefetch(): Promise<Prefetched> {
+    const { commands = [] } = this.#options.lessons;
+    const prefetched: Prefetched = new Map();
+    if (commands.length < 2) return prefetched;
+    const calls = commands.map((command) => ['call', ...command]);
+    // Redis refuses the whole transaction for one command that it does not know. They are then sent alone.
+    const replies = await this.#use((client) => client.multi(calls).exec()).catch(() => null);
+    for (const [at, reply] of (replies ?? []).entries())
+      getOrInsert(prefetched, JSON.stringify(commands[at]), () => []).push(reply);
+    return prefetched;
+  }
+
+  async #use<T>(work: (client: Redis) => Promise<T>): Promise<T> {
+    this.#client ??= connect<Redis>(withRedis, this.#options);
+    return work(await this.#client).catch((error: unknown) => {
+      throw classifyRedisError(error);
+    });
+  }
+}
+
+function classifyRedisError(error: unknown): Error {
+  const message = messageOf(error);
+  const isWrong = (error as Error).name === 'ReplyError' && !REDIS_UNAVAILABLE.test(message);
+  return new (isWrong ? UsageError : Unreachable)(message, { cause: error });
+}

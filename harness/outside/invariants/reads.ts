@@ -1,0 +1,121 @@
+/**
+ * The databases as an invariant's function gets them, and a record of what it does with them. The function's result
+ * alone cannot tell whether it has waited for its reads, or has swallowed their errors.
+ */
+import { hash } from 'node:crypto';
+import { inspect } from 'node:util';
+import { UsageError } from '../../base/errors.ts';
+import type { Json } from '../../base/json.ts';
+import type { DatabaseAddress } from '../../cluster/application.ts';
+import { type UsedService, describeService } from '../app/app.ts';
+import { PostgresReader, type ReaderOptions, RedisReader, Unreachable } from './readers.ts';
+
+/** A database, as an invariant gets it. Its addresses lead past the faults between instances and databases. */
+export interface Database extends UsedService {
+  /** PostgreSQL: runs a read-only query and returns its rows. All queries of one check see the same snapshot. */
+  readonly query: <Row = Record<string, Json>>(sql: string, values?: readonly unknown[]) => Promise<Row[]>;
+  /** Redis: sends a command and returns its reply. A violation counts only if all replies are of one moment. */
+  readonly command: <Reply = Json>(name: string, ...words: readonly (string | number)[]) => Promise<Reply>;
+}
+
+/** These only change the connection, so the invariant need not wait for their results. */
+const SETTING = { query: /^\s*SET\s/i, command: /^SELECT$/i };
+
+/** The result of a read. `await` calls `then` on a subclass of Promise, so it shows whether anything has waited. */
+class Result<T> extends Promise<T> {
+  static override readonly [Symbol.species] = Promise;
+  isAwaited = false;
+
+  // oxlint-disable-next-line unicorn/no-thenable -- it is a promise
+  override then<A = T, B = never>(
+    onResult?: ((value: T) => A | PromiseLike<A>) | null,
+    onError?: ((error: unknown) => B | PromiseLike<B>) | null,
+  ): Promise<A | B> {
+    this.isAwaited = true;
+    return super.then(onResult, onError);
+  }
+}
+
+/** The reads of one call of the function. */
+export class Reads {
+  readonly databases: Record<string, Database> = {};
+  readonly readers: (PostgresReader | RedisReader)[] = [];
+  /** The first read that a database did not serve. */
+  failure: Unreachable | undefined;
+  readonly #reads: { readonly result: Result<unknown>; isPending: boolean; reply?: unknown }[] = [];
+  #hasUnreadable = false;
+
+  add({ name, wire, address }: DatabaseAddress, options: ReaderOptions, onAddress: () => void): void {
+    const postgres = wire === 'postgres' ? new PostgresReader(options) : undefined;
+    const redis = wire === 'redis' ? new RedisReader(options) : undefined;
+    const reader = postgres ?? redis;
+    if (reader === undefined) this.#hasUnreadable = true;
+    else this.readers.push(reader);
+    const refuse = (method: string, needed: string): never => {
+      throw new UsageError(`${name}.${method}() works only with ${needed}(); use ${name}.url with a driver`);
+    };
+    const database: Database = {
+      ...describeService([address], wire),
+      query: (sql, values) =>
+        this.#follow(
+          postgres?.query(sql, [...(values ?? [])]) ?? refuse('query', 'postgres'),
+          SETTING.query.test(sql),
+        ),
+      command: (command, ...words) =>
+        this.#follow(
+          redis?.command([command, ...words]) ?? refuse('command', 'redis'),
+          SETTING.command.test(command),
+        ),
+    };
+    this.databases[name] = new Proxy(database, {
+      get(_, field: keyof Database) {
+        if (field !== 'query' && field !== 'command') onAddress();
+        return database[field];
+      },
+    });
+  }
+
+  get isUnawaited(): boolean {
+    return this.#reads.some(({ result, isPending }) => isPending || !result.isAwaited);
+  }
+
+  get replies(): string {
+    const replies = this.#reads.map(({ reply }) => reply);
+    return hash('sha1', inspect(replies, { depth: null, maxArrayLength: null, maxStringLength: null }));
+  }
+
+  /** @param successes stands in for the data of a service that the harness cannot read */
+  async digest(successes: number): Promise<string> {
+    // A function with a driver of its own may have read anything.
+    const isUnseen = this.readers.every(({ digests }) => digests.length === 0);
+    if (isUnseen) for (const reader of this.readers) await reader.digestAll();
+    const digests = this.readers.flatMap((reader) => reader.digests.toSorted());
+    return hash('sha1', [...digests, isUnseen && this.#hasUnreadable ? successes : ''].join());
+  }
+
+  async listEmptyTables(): Promise<string[]> {
+    const readers = this.readers.filter((reader) => reader instanceof PostgresReader);
+    return (await Promise.all(readers.map((reader) => reader.listEmptyTables()))).flat();
+  }
+
+  #follow<T>(reading: Promise<unknown>, isSetting: boolean): Promise<T> {
+    const result = new Result<T>((resolve, reject) => {
+      reading.then(
+        (reply) => {
+          Object.assign(read, { isPending: false, reply });
+          resolve(reply as T);
+        },
+        (error: unknown) => {
+          read.isPending = false;
+          if (error instanceof Unreachable) this.failure ??= error;
+          reject(error as Error);
+        },
+      );
+    });
+    const read = { result, isPending: true };
+    // Without a handler, a failed read that nothing waits for would be an unhandled rejection.
+    Promise.prototype.then.call(result, undefined, () => undefined);
+    if (!isSetting) this.#reads.push(read);
+    return result;
+  }
+}
