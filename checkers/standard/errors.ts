@@ -24,7 +24,7 @@ import {
   type History,
   type Operation,
 } from '../../harness/history/operation.ts';
-import { faultSpans } from '../../harness/history/recovery.ts';
+import { faultSpans, waitsIn } from '../../harness/history/recovery.ts';
 import { isApplicationRun } from '../../harness/history/background.ts';
 import {
   Answers,
@@ -149,10 +149,12 @@ function calmParts(history: History): History[] {
  */
 function calmOutcomes(history: History, isByNode: boolean): Map<string, Operation[]> {
   const working = new Set(history.filter(({ type }) => type === 'ok').map(({ f }) => f));
+  // The errors of an instance that did not recover are a finding of the check `recovery`.
+  const endNs = waitsIn(history).find(({ value }) => value.lags !== undefined)?.value.healed ?? Infinity;
   const outcomes = calmParts(history).flatMap((part, faultsBefore) => {
     const served = new Set<string>();
     return pairCalls(part).flatMap(({ completion }) => {
-      if (completion === undefined) return [];
+      if (completion === undefined || (faultsBefore > 0 && completion.time >= endNs)) return [];
       const { f, node, type } = completion;
       const place = isByNode && faultsBefore > 0 && node !== undefined ? `${f} ${node}` : f;
       if (type === 'ok') served.add(f).add(place);
