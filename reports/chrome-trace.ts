@@ -15,7 +15,7 @@ import { tracePart, type TracePart } from './html/trace-part.ts';
 import { buildScene } from './scene.ts';
 import { problemSentence } from '../harness/history/problem-kind.ts';
 import { listProblems } from './words.ts';
-import { withSystemKeys } from './system-keys.ts';
+import { toShownRecord } from './shown-record.ts';
 
 /** A run counts as short up to this many entries of history and logs. */
 const SHORT_ENTRIES = 20_000;
@@ -29,7 +29,7 @@ export const chromeTrace: Reporter = {
   wanted: ({ results, history, logs, trace }) =>
     (results.valid === false || trace !== undefined) &&
     Object.values(logs).reduce((entries, log) => entries + log.length, history.length) <= SHORT_ENTRIES,
-  render: (record) => render(withSystemKeys(record)),
+  render: (record) => render(toShownRecord(record)),
 };
 
 interface Track {

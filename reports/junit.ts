@@ -19,12 +19,12 @@ import {
   stoppedWords,
   targetWords,
 } from './words.ts';
-import { withSystemKeys } from './system-keys.ts';
+import { toShownRecord } from './shown-record.ts';
 
 export const junit: Reporter = {
   name: 'junit',
   file: 'junit.xml',
-  render: (record) => renderJunit(withSystemKeys(record)),
+  render: (record) => renderJunit(toShownRecord(record)),
 };
 
 type Outcome =

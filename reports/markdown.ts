@@ -20,7 +20,7 @@ import {
   type Story,
 } from './story.ts';
 import { claimsInOrder, claimWords, cut, seconds, setupWords, targetWords, verdictWords } from './words.ts';
-import { withSystemKeys } from './system-keys.ts';
+import { toShownRecord } from './shown-record.ts';
 
 const ROWS_MAX = 8;
 /** Length limit for each escaped text, because CI servers refuse a summary of more than a megabyte. */
@@ -31,7 +31,7 @@ const DEBUG =
 export const markdown: Reporter = {
   name: 'markdown',
   file: 'summary.md',
-  render: (record) => render(withSystemKeys(record)),
+  render: (record) => render(toShownRecord(record)),
 };
 
 function render(record: RunRecord): string {

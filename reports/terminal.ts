@@ -38,7 +38,7 @@ import {
   verdictWords,
 } from './words.ts';
 import { formatProofTable } from './proof-table.ts';
-import { withSystemKeys } from './system-keys.ts';
+import { toShownRecord } from './shown-record.ts';
 
 export interface LiveState {
   /** The current phase, unless it is the main one: `starting 5 nodes`, `healing`, `checking`. */
@@ -126,7 +126,7 @@ export function liveLine(state: LiveState, columns: number): string {
 /** The terminal summary of a test, without a line break at its end. */
 export function terminalSummary(stored: RunRecord, options: TerminalOptions): string {
   const summarize = options.brief === true ? summarizeBriefly : summarizeInDetail;
-  return summarize(withSystemKeys(stored), options).join('\n');
+  return summarize(toShownRecord(stored), options).join('\n');
 }
 
 /** A failure shows one violation and its proof. Other runs show the evidence for each claim. */

@@ -38,6 +38,14 @@ export function tokenizeSql(sql: string): SqlToken[] {
   });
 }
 
+/** A comment up to the end of its line would swallow the rest, so it becomes one in brackets. */
+export function toOneLine(sql: string): string {
+  const closed = sql.includes('--')
+    ? sql.replaceAll(TOKEN, (text) => (text.startsWith('--') ? `/*${text.slice(2)} */` : text))
+    : sql;
+  return closed.replaceAll(/\s+/g, ' ').trim();
+}
+
 interface Expression {
   readonly outer: Expression | undefined;
   readonly words: string[];

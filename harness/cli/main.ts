@@ -1,6 +1,7 @@
 /** The command line. Mounts all commands, and turns their errors into messages and exit codes. */
 import { Command, CommanderError } from 'commander';
 import { EXIT, HarnessError, UsageError, messageOf } from '../base/errors.ts';
+import { hidePasswords } from '../base/passwords.ts';
 import { exitNow, guardCommand, setFinalExitCode } from '../base/threads/exit-guard.ts';
 import { printableLines } from '../base/words.ts';
 import { version } from '../base/version.ts';
@@ -126,7 +127,7 @@ function handleProcessErrors(): void {
 function reportError(error: unknown): number {
   if (error instanceof CommanderError) return error.exitCode === 0 ? EXIT.valid : EXIT.usage;
   if (error instanceof UsageError || error instanceof HarnessError) {
-    process.stderr.write(`splitbrain: ${printableLines(error.message)}\n`);
+    process.stderr.write(`splitbrain: ${printableLines(hidePasswords(error.message))}\n`);
     return error instanceof UsageError ? EXIT.usage : EXIT.harness;
   }
   const trace = error instanceof Error ? error.stack : messageOf(error);

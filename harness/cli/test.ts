@@ -21,6 +21,7 @@ import { toExitCode } from './common/exit-code.ts';
 import { addRunOptions } from './common/options.ts';
 import { print } from './common/print.ts';
 import { verboseOption } from './common/verbose.ts';
+import { withoutSecrets } from '../store/secrets.ts';
 
 export interface TestOptions extends RunOptions {
   readonly testCount: string;
@@ -98,7 +99,7 @@ export async function runAndPrint(test: PlannedTest, options: TestOptions): Prom
 }
 
 function printRun({ directory, record }: WrittenRun, { json, verbose }: TestOptions): void {
-  const { plan, results, logs } = record;
+  const { plan, results, logs } = withoutSecrets(record);
   if (json) print({ directory, plan, results, asserted: assertedIn(logs) });
   else print(terminalSummary(record, summaryOptions(directory, verbose)));
   annotate(createAnnotations(record));

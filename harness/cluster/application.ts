@@ -30,11 +30,23 @@ export interface StatementTrouble {
   readonly share: number;
   /** The longest delay of a statement. */
   readonly delayMs: number;
+  /** Whether `commit` also affects statements that may have written. They get turns of their own. */
+  readonly doubtful?: boolean;
+}
+
+/** What a server says about its commands (Redis) or functions (PostgreSQL), in lower case. The rest is in doubt. */
+export interface Catalog {
+  readonly reads: readonly string[];
+  readonly writes: readonly string[];
 }
 
 export interface StatementTally {
   /** Statements or connections that were affected. */
   readonly affected: number;
+  /** Further statements that lost their reply, and may have been reads. */
+  readonly doubtful?: number;
+  /** Whether a certain write has been committed since the clients began. */
+  readonly hasWrites?: boolean;
   /** Whether an instance has ever connected through the proxy. */
   readonly wasUsed: boolean;
 }

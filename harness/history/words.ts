@@ -2,6 +2,7 @@
 import { canonical, isJsonObject, setElements, type Json } from '../base/json.ts';
 import { capitalized } from '../base/words.ts';
 import type { Call } from './operation.ts';
+import { hideSecrets } from '../base/passwords.ts';
 
 /** Number of items or characters shown at both ends of a long value. Mistakes usually show at the end. */
 const LIST_ENDS = { first: 2, last: 8 } as const;
@@ -11,10 +12,12 @@ const AROUND = 3;
 
 /**
  * A value as people write it: `nil` for null, `#{1,2}` for a set, otherwise JSON. The middle of a long value is
- * left out.
+ * left out, and so are secrets.
  */
-export function show(value: Json | undefined): string {
-  if (value === undefined) return '?';
+export function show(given: Json | undefined): string {
+  if (given === undefined) return '?';
+  // Before anything is left out, which could be the name of a secret.
+  const value = hideSecrets(given);
   if (value === null) return 'nil';
   if (typeof value === 'string') return JSON.stringify(withoutMiddle(value, TEXT_ENDS));
   if (Array.isArray(value)) return `[${showItems(value as readonly Json[])}]`;

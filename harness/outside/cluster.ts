@@ -319,6 +319,10 @@ export class OutsideCluster implements Cluster {
     return new ApplicationControl({
       ...nodes,
       proxy,
+      locate: (node) => ({
+        wire: this.#roles.find((role) => role.nodes.includes(node))?.spec.protocol ?? 'bytes',
+        address: this.endpoint(node),
+      }),
       access: (node, timeoutMs) => this.#access(node, timeoutMs),
       stepping: this.#roles.flatMap((role) => (role.spec.start === undefined ? [] : role.nodes)),
       directory: this.#plan.directory,

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import type { Readable } from 'node:stream';
 import { tryParseJson } from '../base/attempt.ts';
 import { HarnessError, messageOf } from '../base/errors.ts';
-import { hidePasswords } from '../base/passwords.ts';
+import { hidePasswords, hideSecrets } from '../base/passwords.ts';
 import { type BackgroundEvent, EXITED, UNCAUGHT } from '../history/background.ts';
 import type { LogEntry } from '../history/checker.ts';
 import type { JsonObject } from '../base/json.ts';
@@ -57,7 +57,9 @@ export class OutputLog {
   /** Records an event that the harness saw, such as a bad message. The level `error` fails the run. */
   event(level: LogEntry['level'], event: string, fields: JsonObject = {}): void {
     const isEarly = level === 'error' && !this.#countsErrors();
-    this.#append([{ time: Date.now(), level: isEarly ? 'warn' : level, event, ...fields }]);
+    this.#append([
+      { time: Date.now(), level: isEarly ? 'warn' : level, event, ...(hideSecrets(fields) as JsonObject) },
+    ]);
   }
 
   started(): void {

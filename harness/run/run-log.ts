@@ -11,6 +11,7 @@ import { RUN_FILES } from '../store/directory.ts';
 import { noteFacts, type RunFacts } from '../store/running.ts';
 import type { RunObserver } from './drive.ts';
 import type { FaultRecord } from '../store/results.ts';
+import { hidePasswords } from '../base/passwords.ts';
 
 export class RunLog implements RunObserver {
   readonly problems: Problem[] = [];
@@ -31,7 +32,7 @@ export class RunLog implements RunObserver {
 
   phase(line: string, kind?: 'routine'): void {
     this.write(line);
-    this.#observer.phase(line, kind);
+    this.#observer.phase(hidePasswords(line), kind);
   }
 
   /** Writes the line to the file without showing it. */
@@ -39,7 +40,7 @@ export class RunLog implements RunObserver {
     try {
       appendFileSync(
         join(this.#directory, RUN_FILES.log),
-        `${new Date().toISOString()} ${printableLines(line)}\n`,
+        `${new Date().toISOString()} ${printableLines(hidePasswords(line))}\n`,
       );
     } catch {
       // A full disk must not keep the cluster from being stopped; the recorder of the history reports it.

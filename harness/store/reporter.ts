@@ -5,7 +5,10 @@ import type { RunResults, TestPlan, TraceEntry } from './results.ts';
 
 /** The `repro.json` of a failing run. */
 export interface RunRepro {
-  /** The file's content. It works when it is saved in the directory in which the run's command ran. */
+  /**
+   * The file's content. It works when it is saved in the directory in which the run's command ran. Empty in a report if
+   * it has secrets.
+   */
   readonly text: string;
   /** The command that repeats it from there. */
   readonly command: string;

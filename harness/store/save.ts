@@ -10,6 +10,7 @@ import type { Reporter, RunRecord } from './reporter.ts';
 import { writeRunFile } from '../base/files/run-file.ts';
 import { RUN_FILES, writeRunJson } from './directory.ts';
 import { releaseDiskSpace } from './running.ts';
+import { withoutSecrets } from './secrets.ts';
 
 export interface WrittenReports {
   readonly paths: readonly string[];
@@ -104,7 +105,7 @@ export async function saveRun(
   const first = await writeReports(directory, record, wanted.slice(0, 1));
   const problems = [...first.problems];
   try {
-    writeRunJson(directory, RUN_FILES.results, record.results);
+    writeRunJson(directory, RUN_FILES.results, withoutSecrets(record).results);
     rmSync(join(directory, RUN_FILES.running), { force: true });
   } catch (error) {
     problems.push({ title: 'The results could not be written', explanation: messageOf(error) });

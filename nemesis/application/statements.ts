@@ -4,7 +4,8 @@
  * moments rarely hit them.
  *
  * The application's own traffic confirms a fault: the proxy counts what it has affected, and the fault is masked if no
- * occasion came.
+ * occasion came. A statement that may be a read confirms `commit` only in an application that makes no certain writes,
+ * such as one that writes through functions or scripts alone.
  */
 import { z } from 'zod';
 import { eventually } from '../../harness/base/polling.ts';
@@ -56,9 +57,10 @@ const KINDS: Readonly<
   },
 };
 
-function confirm(kind: Kind, { affected, wasUsed }: StatementTally): Confirmation {
-  const evidence = plural(affected, KINDS[kind].counts);
-  if (affected > 0) return { confirmed: true, evidence };
+function confirm(kind: Kind, { affected, doubtful = 0, hasWrites, wasUsed }: StatementTally): Confirmation {
+  const evidence = plural(affected + doubtful, KINDS[kind].counts);
+  if (affected > 0 || (doubtful > 0 && hasWrites !== true)) return { confirmed: true, evidence };
+  if (doubtful > 0) return maskedBecause(`${evidence}, but only after statements that may be reads`);
   if (wasUsed) return maskedBecause(`${evidence}, because no occasion came`);
   const remedy = 'make the application connect to the address that it is given for its database';
   return {
@@ -74,14 +76,21 @@ export const statements = defineFamily({
   kinds: Object.fromEntries(Object.entries(KINDS).map(([kind, { does }]) => [kind, does])),
   aimed: AIMING,
   needs: ['statements'],
-  parameters: z.strictObject({ ...AIMED, share: z.number().min(0).max(1), delayMs: z.number().min(0) }),
+  parameters: z.strictObject({
+    ...AIMED,
+    share: z.number().min(0).max(1),
+    delayMs: z.number().min(0),
+    // The faults of older repros lack it, and must break the same connections as they did.
+    doubtful: z.literal(true).exactOptional(),
+  }),
   draw: (kind, nodes, random, aim) => ({
     ...drawCandidates(nodes, random, aim),
     share: drawWhole(random, PERCENT) / 100,
     delayMs: kind === 'delay' ? drawWhole(random, DELAY_MS) : 0,
+    ...(kind === 'commit' && { doubtful: true as const }),
   }),
 
-  aim({ kind: name, parameters: { nodes: candidates, share, delayMs } }, ledger) {
+  aim({ kind: name, parameters: { nodes: candidates, share, delayMs, doubtful = false } }, ledger) {
     const found = findCandidates('instances', candidates, ledger);
     if (typeof found === 'string') return Promise.resolve(found);
     const [kind, nodes] = [name as Kind, found.nodes.toSorted()];
@@ -90,7 +99,7 @@ export const statements = defineFamily({
       description: `${KINDS[kind].state} at ${nodes.join(' ')}`,
       nodes,
       async inject() {
-        end = await found.application.disturb({ kind, from: nodes, share, delayMs });
+        end = await found.application.disturb({ kind, from: nodes, share, delayMs, doubtful });
       },
       confirm: () =>
         Promise.resolve(maskedBecause('the proxies count the affected statements until the fault ends')),
@@ -98,9 +107,9 @@ export const statements = defineFamily({
         // A node that another fault has stopped would keep its transactions open.
         if (kind === 'commit' && ledger.healthy().length === ledger.members().length)
           await eventually(async () => !(await found.application.awaitsCommit()), OPEN_TRANSACTION);
-        const { affected } = await end();
+        const tally = await end();
         await eventually(async () => (await end()).wasUsed, FIRST_CONNECTION);
-        return confirm(kind, { affected, wasUsed: (await end()).wasUsed });
+        return confirm(kind, { ...tally, wasUsed: (await end()).wasUsed });
       },
       async heal() {
         await end();

@@ -30,7 +30,7 @@ import { smallRunSection } from './small-run.ts';
 import { STORY_STYLE } from './styles/story-style.ts';
 import { traceSection } from './trace-section.ts';
 import { tracePart } from './trace-part.ts';
-import { withSystemKeys } from '../system-keys.ts';
+import { toShownRecord } from '../shown-record.ts';
 
 /** A section that the caller adds to the page, after the problems. */
 export interface ExtraSection {
@@ -47,7 +47,7 @@ export function htmlWith(extras: readonly ExtraSection[]): Reporter {
   return {
     name: 'html',
     file: 'report.html',
-    render: (record) => renderPage(withSystemKeys(record), extras),
+    render: (record) => renderPage(toShownRecord(record), extras),
   };
 }
 

@@ -13,6 +13,7 @@ import { claimWords, claimsInOrder, faultsByFamily, outcomeWords } from '../word
 import { reportLink, serverLink, startedWords, type SuiteRun } from './runs.ts';
 import { originWords } from './suite.ts';
 import { section, type View } from './view.ts';
+import { withoutSecrets } from '../../harness/store/secrets.ts';
 
 export interface Side {
   readonly run: SuiteRun;
@@ -44,7 +45,7 @@ export function compareView(a: Side, b: Side): View {
       histories: section(
         'histories',
         'First difference between the histories',
-        firstDifference(a.record.history, b.record.history),
+        firstDifference(withoutSecrets(a.record).history, withoutSecrets(b.record).history),
       ),
     },
   };

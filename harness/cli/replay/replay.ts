@@ -25,6 +25,7 @@ import { verifyDeterminism } from '../../tasks/common/runs.ts';
 import { summaryOptions } from '../../tasks/common/terminal.ts';
 import * as messages from '../../tasks/replay/messages.ts';
 import { type Replay, replayOnClusters, replaySimulated } from '../../tasks/replay/runs.ts';
+import { withoutSecrets } from '../../store/secrets.ts';
 import { toExitCode } from '../common/exit-code.ts';
 import { print, printLabelled, printNote } from '../common/print.ts';
 import { type DebugOptions, debug } from './debug.ts';
@@ -89,7 +90,7 @@ async function runSimulated(request: Replay, options: ReplayOptions): Promise<nu
     request,
     options.trace === true,
   );
-  const { plan, results } = record;
+  const { plan, results } = withoutSecrets(record);
   watch.observer.end();
   if (options.json) {
     print({ directory, plan, results, replay: { comparison, repeated } });

@@ -7,11 +7,17 @@ import { join } from 'node:path';
 import { eventually } from '../../base/polling.ts';
 import { sleep } from '../../base/time.ts';
 import type { Access } from '../../cluster/access.ts';
-import type { Application, StatementTally, StatementTrouble } from '../../cluster/application.ts';
+import type {
+  Application,
+  DatabaseAddress,
+  StatementTally,
+  StatementTrouble,
+} from '../../cluster/application.ts';
 import type { Remote } from '../../engine/agents/agent.ts';
 import { STATEMENTS_FILE } from '../../history/statement.ts';
 import type { NodeId } from '../../node/program.ts';
 import type { StatementProxy } from '../statements/proxy.ts';
+import { readCatalog } from './catalog.ts';
 import { CONTROL, INSTANCE_PORT, type InstanceInfo } from './instance-protocol.ts';
 
 const SAVE_MS = 500;
@@ -23,6 +29,8 @@ const ANSWER_MS = 1000;
 
 export interface ControlOptions extends Pick<Application, 'instances' | 'databases'> {
   readonly proxy: (database: NodeId) => Remote<StatementProxy>;
+  /** Where the harness reaches the database. */
+  readonly locate: (database: NodeId) => Pick<DatabaseAddress, 'wire' | 'address'>;
   readonly access: (node: NodeId, timeoutMs: number) => Access;
   /** The instances that splitbrain runs from a `start` function. */
   readonly stepping: readonly NodeId[];
@@ -34,6 +42,8 @@ export class ApplicationControl implements Application {
   readonly instances: readonly NodeId[];
   readonly databases: readonly NodeId[];
   readonly #options: ControlOptions;
+  /** The databases whose proxies have their catalogs. */
+  readonly #known = new Set<NodeId>();
   #troubles = 0;
   #savedBytes = 0;
   #hasSteps = false;
@@ -46,11 +56,14 @@ export class ApplicationControl implements Application {
 
   async disturb(trouble: StatementTrouble): Promise<() => Promise<StatementTally>> {
     const id = ++this.#troubles;
+    if (trouble.doubtful === true) await Promise.all(this.databases.map((database) => this.#teach(database)));
     await this.#atEachProxy((proxy) => proxy('begin', id, trouble));
     return async () => {
       const tallies = await this.#atEachProxy((proxy) => proxy('end', id));
       return {
         affected: sum(tallies.map(({ affected }) => affected)),
+        doubtful: sum(tallies.map(({ doubtful = 0 }) => doubtful)),
+        hasWrites: tallies.some(({ hasWrites }) => hasWrites),
         wasUsed: tallies.some(({ wasUsed }) => wasUsed),
       };
     };
@@ -100,8 +113,9 @@ export class ApplicationControl implements Application {
     if (this.databases.includes(node)) await this.#options.proxy(node)(isUp ? 'open' : 'refuse');
   }
 
-  /** Saves the statements from time to time, so that no proxy holds many. Never rejects. */
+  /** Call when all has started. Saves the statements from time to time, so that no proxy holds many. Never rejects. */
   async keepSaving(stopped: AbortSignal): Promise<void> {
+    void this.#atEachProxy((proxy) => proxy('forgetWrites')).catch(() => undefined);
     while (!stopped.aborted) {
       await this.saveStatements(false).catch(() => undefined);
       await sleep(SAVE_MS, stopped);
@@ -116,6 +130,15 @@ export class ApplicationControl implements Application {
       .join('');
     this.#savedBytes += text.length;
     appendFileSync(join(this.#options.directory, STATEMENTS_FILE), text);
+  }
+
+  /** A server that is down, or wants a password, is asked again before the next fault. More is in doubt until then. */
+  async #teach(database: NodeId): Promise<void> {
+    if (this.#known.has(database)) return;
+    const catalog = await readCatalog(this.#options.locate(database), ANSWER_MS).catch(() => undefined);
+    if (catalog === undefined) return;
+    await this.#options.proxy(database)('learn', catalog);
+    this.#known.add(database);
   }
 
   #atEachProxy<T>(work: (proxy: Remote<StatementProxy>) => Promise<T>): Promise<T[]> {

@@ -10,11 +10,11 @@ import type { StatementTrouble, Wire } from '../../cluster/application.ts';
 import { Relay, type Route } from '../../cluster/links/relay.ts';
 import type { Statement } from '../../history/statement.ts';
 import type { NodeId } from '../../node/program.ts';
-import { ByteFraming, type Framing } from './framing.ts';
+import { ByteFraming, type Framing, type GetEffects } from './framing.ts';
 import { PostgresFraming } from './postgres.ts';
 import { RedisFraming } from './redis.ts';
 
-export const FRAMINGS: Readonly<Record<Wire, new () => Framing>> = {
+export const FRAMINGS: Readonly<Record<Wire, new (getEffects?: GetEffects) => Framing>> = {
   postgres: PostgresFraming,
   redis: RedisFraming,
   bytes: ByteFraming,
@@ -23,6 +23,7 @@ export const FRAMINGS: Readonly<Record<Wire, new () => Framing>> = {
 const PART_MS = 20;
 /** A connection that waits in a blocking command looks idle to a router after this long. */
 const SILENT_MS = 1000;
+const LEADING_COMMENTS = /^(?:\/\*.*?\*\/ ?)+/;
 const NOTHING = { bytes: Buffer.alloc(0), delayMs: 0 };
 
 type Draft = { -readonly [Field in keyof Statement]: Statement[Field] };
@@ -34,8 +35,13 @@ export interface ConnectionOptions {
   readonly wire: Wire;
   readonly route: Route;
   readonly random: Random;
+  readonly getEffects: GetEffects;
   /** The trouble of this kind that takes the occasion, if there is one. A commit comes with its shape. */
-  readonly take: (kind: StatementTrouble['kind'], shape?: string) => StatementTrouble | undefined;
+  readonly take: (
+    kind: StatementTrouble['kind'],
+    shape?: string,
+    doubt?: string,
+  ) => StatementTrouble | undefined;
   /** Called when a statement has got its reply, or never will. */
   readonly record: (statement: Statement) => void;
 }
@@ -63,7 +69,7 @@ export class DatabaseConnection extends Relay {
     this.#options = options;
     this.from = options.from;
     this.number = options.number;
-    this.#framing = new FRAMINGS[options.wire]();
+    this.#framing = new FRAMINGS[options.wire](options.getEffects);
     void this.closed.then(() => this.flush());
   }
 
@@ -134,10 +140,12 @@ export class DatabaseConnection extends Relay {
     this.heardMs = now();
     const replies = this.#read((framing) => framing.received(bytes));
     for (const { statement } of this.#open.slice(0, replies.length))
-      this.#verbs.add(statement.text.split(' ', 1)[0]);
+      this.#verbs.add(statement.text.replace(LEADING_COMMENTS, '').split(' ', 1)[0]);
     const hasCommit = replies.some(({ isCommit }) => isCommit);
-    const isLost = hasCommit && take('commit', this.shape) !== undefined;
-    if (hasCommit || !this.#framing.isInTransaction) this.#verbs.clear();
+    const doubts = hasCommit ? [] : [...new Set(replies.flatMap(({ doubt }) => doubt ?? []))];
+    const mayHaveCommit = hasCommit || doubts.length > 0;
+    const isLost = mayHaveCommit && take('commit', this.shape, doubts.sort().join(' ')) !== undefined;
+    if (mayHaveCommit || !this.#framing.isInTransaction) this.#verbs.clear();
     const isCut = !isLost && replies.length > 0 && bytes.length > 1 && take('reply') !== undefined;
     const fault = isLost ? 'reply lost' : isCut ? 'reply cut' : undefined;
     for (const { outcome } of replies) {

@@ -11,7 +11,15 @@ export interface Reply {
   readonly outcome: string;
   /** Whether it acknowledges a change that is now permanent. */
   readonly isCommit: boolean;
+  /** Present if it may acknowledge such a change, but need not. Says why, such as `add_charge()`, without values. */
+  readonly doubt?: string | undefined;
 }
+
+/** The server's catalog (cluster/application.ts). A name that it lacks is in doubt. */
+export type Effects = ReadonlyMap<string, 'read' | 'write'>;
+
+/** Returns undefined while the server has not been asked, or if it would not say. */
+export type GetEffects = () => Effects | undefined;
 
 export interface Framing {
   /** The statements that these bytes of the client complete, without passwords. Throws if they are malformed. */

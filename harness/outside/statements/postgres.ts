@@ -1,81 +1,77 @@
 /**
  * The framing of PostgreSQL's protocol, version 3. A statement is a simple query, or the Execute of an extended one.
  * Login messages are skipped unread.
+ *
+ * Responses do not name their requests, and the server ignores some requests: all up to the next Sync after an error,
+ * and each Sync during a COPY. So every request waits in a queue until its response comes, or is known not to.
  */
-import { hidePasswords } from '../../base/passwords.ts';
-import { type Framing, type Reply, TEXT_MAX, showValue } from './framing.ts';
+import { HIDDEN, hideInSql, hidePasswords, isSecret, namesSecret } from '../../base/passwords.ts';
+import { listSqlValues, toOneLine } from '../../base/sql.ts';
+import { type Framing, type GetEffects, type Reply, TEXT_MAX } from './framing.ts';
+import { KEPT_BYTES, Messages, readValues } from './postgres-messages.ts';
+import { PostgresWrites, type Suspects, findSuspects } from './postgres-writes.ts';
 
-/** Bytes of a message that are read. The rest is only counted. */
-const KEPT_BYTES = 4096;
 /** The codes of SSLRequest and GSSENCRequest. The server responds to them with a single byte. */
 const ENCRYPTION_REQUESTS = [80_877_103, 80_877_104];
 const REFUSED = 'N'.charCodeAt(0);
-/** The values of such a statement are hidden, because one of them may be the secret. */
-const NAMES_SECRET = /passw|secret|token|api_?key/i;
-const LITERAL = /'(?:[^']|'')*(?:'|$)/g;
-const WRITES = /^(?:COMMIT|(?:INSERT \d+|UPDATE|DELETE|MERGE) [1-9])/;
+/** The types of the responses that end a Parse, Bind, Close, Describe or Execute. */
+const ENDED_BY: Readonly<Partial<Record<string, string>>> = { P: '1', B: '2', C: '3', D: 'Tn', E: 'CIs' };
+/** Query, FunctionCall and Sync end with ReadyForQuery. */
+const AWAITS_READY = 'QFS';
+const COPY_END = 'c';
+/** The outcomes of EmptyQueryResponse, PortalSuspended and FunctionCallResponse. */
+const UNTAGGED: Readonly<Partial<Record<string, string>>> = { I: 'ok', s: 'suspended', V: 'FUNCTION' };
 
-/** Cuts one direction into messages: a type, a length and a body. */
-class Messages {
-  /** The client's first messages have no type. */
-  hasTypes: boolean;
-  #buffer: Buffer = Buffer.alloc(0);
-  /** The beginning of a long message, and how many of its bytes are still to come. */
-  #long: { readonly type: string; readonly body: Buffer; left: number } | undefined;
+interface Sql {
+  readonly text: string;
+  readonly suspects?: Suspects;
+  /** The names of each parameter, if any may be a secret. */
+  readonly names?: ReadonlyMap<string, string>;
+  /** The secrets among its values. An error may quote them. */
+  readonly secrets?: readonly string[];
+}
 
-  constructor(hasTypes: boolean) {
-    this.hasTypes = hasTypes;
-  }
-
-  *read(bytes: Buffer): Generator<readonly [type: string, body: Buffer]> {
-    this.#buffer = this.#buffer.length === 0 ? bytes : Buffer.concat([this.#buffer, bytes]);
-    for (;;) {
-      const message = this.#long ?? this.#begin();
-      if (message === undefined) return;
-      const skipped = Math.min(message.left, this.#buffer.length);
-      this.#buffer = this.#buffer.subarray(skipped);
-      message.left -= skipped;
-      this.#long = message.left > 0 ? message : undefined;
-      if (message.left > 0) return;
-      yield [message.type, message.body];
-    }
-  }
-
-  #begin(): { type: string; body: Buffer; left: number } | undefined {
-    const buffer = this.#buffer;
-    const start = this.hasTypes ? 5 : 4;
-    if (buffer.length < start) return undefined;
-    const length = buffer.readInt32BE(start - 4) - 4;
-    if (length < 0) throw new RangeError('not a message of PostgreSQL');
-    const end = start + Math.min(length, KEPT_BYTES);
-    if (buffer.length < end) return undefined;
-    this.#buffer = buffer.subarray(end);
-    const type = buffer.toString('latin1', 0, start - 4);
-    return { type, body: buffer.subarray(start, end), left: start + length - end };
-  }
+interface Request {
+  readonly type: string;
+  /** Present if the request is a statement. */
+  readonly sql: Sql | undefined;
+  outcome?: string;
 }
 
 export class PostgresFraming implements Framing {
   isInTransaction = false;
   readonly #client = new Messages(false);
   readonly #server = new Messages(true);
-  readonly #prepared = new Map<string, string>();
-  #parsed: string | undefined;
-  #bound = '';
+  readonly #writes: PostgresWrites;
+  readonly #prepared = new Map<string, Sql>();
+  readonly #portals = new Map<string, Sql>();
+  /** The last Parse since the last Sync, and whether an Execute has come since then. */
+  #parsed: Sql | undefined;
+  #hasExecuted = false;
   #awaitsEncryption = false;
-  /** For each Query or Sync that awaits its response: the number of statements that it ends. */
-  readonly #batches: number[] = [];
-  #unsynced = 0;
+  #isCopying = false;
+  /** The requests since the server was last ready, and how many of them have their responses. */
+  readonly #requests: Request[] = [];
+  #answered = 0;
   /** What the server has said since it was last ready. */
-  #outcomes: string[] = [];
+  readonly #outcomes: string[] = [];
   #firstValue = '';
+
+  constructor(getEffects: GetEffects = () => undefined) {
+    this.#writes = new PostgresWrites(getEffects);
+  }
 
   sent(bytes: Buffer): string[] {
     const statements: string[] = [];
-    for (const [type, body] of this.#client.read(bytes)) {
-      const statement = this.#readRequest(type, body);
-      if (statement === undefined) continue;
-      statements.push(statement.slice(0, TEXT_MAX));
+    for (const [given, body] of this.#client.read(bytes)) {
+      const type = given === 'f' ? COPY_END : given;
+      if (this.#isCopying && (type === 'S' || type === COPY_END)) {
+        this.#isCopying = type === 'S';
+        continue;
+      }
+      const sql = this.#readRequest(type, body);
+      if (/^[PBCDEQFSc]$/.test(type)) this.#requests.push({ type, sql });
+      if (sql !== undefined) statements.push(sql.text.slice(0, TEXT_MAX));
     }
     return statements;
   }
@@ -89,56 +85,109 @@ export class PostgresFraming implements Framing {
     return [...this.#server.read(bytes)].flatMap(([type, body]) => this.#readResponse(type, body));
   }
 
-  #readRequest(type: string, body: Buffer): string | undefined {
-    const [first = '', second = ''] = 'QPBC'.includes(type) ? body.toString().split('\0', 2) : [];
+  #readRequest(type: string, body: Buffer): Sql | undefined {
+    const [first = '', second = ''] = /^[QPBCE]$/.test(type) ? body.toString().split('\0', 2) : [];
+    const isCut = body.length === KEPT_BYTES;
     if (type === '') {
       this.#awaitsEncryption = ENCRYPTION_REQUESTS.includes(body.readInt32BE(0));
       this.#client.hasTypes = !this.#awaitsEncryption;
-    } else if (type === 'P') this.#prepared.set(first, (this.#parsed = tidy(second)));
-    else if (type === 'C' && first.startsWith('S')) this.#prepared.delete(first.slice(1));
-    else if (type === 'B') this.#bound = withValues(this.#prepared.get(second) ?? second, body);
+    } else if (type === 'P') this.#prepared.set(first, (this.#parsed = readSql(second, isCut)));
+    else if (type === 'C') (first.startsWith('S') ? this.#prepared : this.#portals).delete(first.slice(1));
+    else if (type === 'B') this.#portals.set(first, bind(this.#prepared.get(second) ?? byName(second), body));
     else if (type === 'E') {
-      this.#unsynced++;
-      return this.#bound;
-    } else if (type === 'Q' || type === 'S') {
-      // A driver that only describes a statement waits for the server too.
-      const last =
-        type === 'Q' ? tidy(first) : this.#unsynced === 0 ? `(prepare) ${this.#parsed ?? ''}` : undefined;
-      this.#batches.push(this.#unsynced + (last === undefined ? 0 : 1));
-      this.#unsynced = 0;
+      this.#hasExecuted = true;
+      return this.#portals.get(first) ?? byName(first);
+    } else if (AWAITS_READY.includes(type)) {
+      const described = this.#hasExecuted ? undefined : this.#parsed;
+      this.#hasExecuted = false;
       this.#parsed = undefined;
-      return last;
+      if (type === 'Q') return readSql(first, isCut);
+      if (type === 'F') return { text: '(function call)' };
+      // A driver that only describes a statement waits for the server too.
+      return described && { text: `(prepare) ${described.text}` };
     }
     return undefined;
   }
 
   #readResponse(type: string, body: Buffer): Reply[] {
+    while (this.#requests.at(this.#answered)?.type === COPY_END) this.#answered++;
+    const request = this.#requests.at(this.#answered);
+    if (type === 'Z') return this.#finish(request, body.toString() !== 'I');
+    if (request === undefined) return [];
     if (type === 'D' && this.#firstValue === '' && body.readInt16BE(0) > 0)
       this.#firstValue = `: ${readValues(body, 0).slice(0, 4).join(', ')}`;
-    if (type === 'C' || type === 'E') {
-      const text = body.toString();
-      const error = `error: ${hidePasswords(/(?:^|\0)M([^\0]*)/.exec(text)?.[1] ?? '')}`;
-      this.#outcomes.push(type === 'E' ? error : text.slice(0, -1) + onlyNumbers(this.#firstValue));
+    else if (type === 'G') this.#beginCopy();
+    else if (type === 'E') this.#isCopying = false;
+    const outcome = type === 'E' ? this.#readError(body) : this.#readTag(type, body);
+    if (outcome !== undefined) {
+      this.#outcomes.push((request.outcome = outcome));
       this.#firstValue = '';
     }
-    if (type !== 'Z') return [];
-    this.isInTransaction = body.toString() !== 'I';
-    const outcomes = this.#outcomes.splice(0);
-    const last = outcomes.at(-1) ?? 'ok';
-    const isCommit =
-      !this.isInTransaction && !/^(?:error|ROLLBACK)/.test(last) && outcomes.some((one) => WRITES.test(one));
-    const count = this.#batches.shift() ?? 0;
-    return Array.from({ length: count }, (_, at) =>
-      at === count - 1
-        ? { outcome: last, isCommit }
-        : { outcome: outcomes.at(at) ?? 'skipped', isCommit: false },
+    if (ENDED_BY[request.type]?.includes(type) === true) this.#answered++;
+    return [];
+  }
+
+  #beginCopy(): void {
+    const next = this.#answered + 1;
+    while (this.#requests.at(next)?.type === 'S') this.#requests.splice(next, 1);
+    this.#isCopying = this.#requests.at(next)?.type !== COPY_END;
+    if (!this.#isCopying) this.#requests.splice(next, 1);
+  }
+
+  #readTag(type: string, body: Buffer): string | undefined {
+    const tag = type === 'C' ? body.toString().slice(0, -1) : UNTAGGED[type];
+    return tag && tag + onlyNumbers(this.#firstValue);
+  }
+
+  #readError(body: Buffer): string {
+    const secrets = this.#requests.flatMap(({ sql }) => sql?.secrets ?? []);
+    const message = hidePasswords(/(?:^|\0)M([^\0]*)/.exec(body.toString())?.[1] ?? '');
+    return `error: ${message}`.replaceAll(/"(.*?)"/g, (quoted, value: string) =>
+      secrets.some((secret) => value.startsWith(secret.replace(/…$/, ''))) ? `"${HIDDEN}"` : quoted,
+    );
+  }
+
+  /** @param current the first request that was not answered in full */
+  #finish(current: Request | undefined, isInside: boolean): Reply[] {
+    this.isInTransaction = isInside;
+    // The end of the login belongs to no request.
+    if (current === undefined || (current.type !== 'S' && current.outcome === undefined)) return [];
+    const end = AWAITS_READY.includes(current.type)
+      ? this.#answered
+      : this.#requests.findIndex(({ type }, at) => at > this.#answered && type === 'S');
+    const batch = this.#requests.splice(0, end + 1);
+    const statements = batch.filter(({ sql }) => sql !== undefined);
+    // A Parse or a Bind fails on behalf of the next statement, and a Sync on behalf of the last.
+    const next = batch.slice(this.#answered).find(({ sql }) => sql !== undefined);
+    const blamed = next ?? statements.at(-1);
+    if (blamed !== undefined && current.outcome !== undefined) blamed.outcome = current.outcome;
+    this.#answered = 0;
+    // A portal ends with its transaction.
+    if (!isInside && this.#requests.length === 0) this.#portals.clear();
+    const suspects = statements.flatMap(({ sql }) => sql?.suspects ?? []);
+    const verdict = this.#writes.judge(suspects, this.#outcomes.splice(0), isInside);
+    const otherwise = current.outcome === undefined ? 'ok' : 'skipped';
+    return statements.map(({ outcome = otherwise }, at) =>
+      at === statements.length - 1 ? { outcome, ...verdict } : { outcome, isCommit: false },
     );
   }
 }
 
-function tidy(sql: string): string {
-  const line = sql.replaceAll(/\s+/g, ' ').trim();
-  return NAMES_SECRET.test(line) ? line.replaceAll(LITERAL, "'***'") : hidePasswords(line);
+function readSql(sql: string, isCut: boolean): Sql {
+  const values = namesSecret(sql) ? listSqlValues(sql) : [];
+  const names = new Map<string, string>();
+  for (const value of values) names.set(value.text, `${names.get(value.text) ?? ''} ${value.names}`);
+  return {
+    text: hidePasswords(hideInSql(toOneLine(sql))),
+    suspects: findSuspects(sql, isCut),
+    ...(values.length > 0 && { names }),
+    secrets: values.flatMap(({ literal = '', names: own }) => (isSecret(own, literal) ? literal : [])),
+  };
+}
+
+/** A statement or a portal that was made in SQL, with PREPARE or DECLARE. Any of its values may be a secret. */
+function byName(name: string): Sql {
+  return { text: name, suspects: { clauses: ['execute'], functions: [] }, names: new Map() };
 }
 
 /** The columns of a row have no names here, so any text among them could be a secret. */
@@ -147,22 +196,21 @@ function onlyNumbers(values: string): string {
 }
 
 /** The statement with the values of this Bind message: `SELECT $1 -- 5`. */
-function withValues(sql: string, bind: Buffer): string {
-  const formatsAt = bind.indexOf(0, bind.indexOf(0) + 1) + 1;
-  const values = readValues(bind, formatsAt + 2 + 2 * bind.readInt16BE(formatsAt));
+function bind(sql: Sql, message: Buffer): Sql {
+  const formatsAt = message.indexOf(0, message.indexOf(0) + 1) + 1;
+  const values = readValues(message, formatsAt + 2 + 2 * message.readInt16BE(formatsAt));
   if (values.length === 0) return sql;
-  const shown = NAMES_SECRET.test(sql) ? '***' : hidePasswords(values.join(', ')).slice(0, TEXT_MAX / 2);
-  return `${sql.slice(0, TEXT_MAX - shown.length - 4)} -- ${shown}`;
-}
-
-/** Reads a count and that many values with their lengths, as far as the body was kept. */
-function readValues(body: Buffer, start: number): string[] {
-  const values: string[] = [];
-  const count = start + 2 <= body.length ? body.readUInt16BE(start) : 0;
-  for (let at = start + 2; values.length < count && at + 4 <= body.length;) {
-    const length = body.readInt32BE(at);
-    values.push(length < 0 ? 'null' : showValue(body.subarray(at + 4, at + 4 + length)));
-    at += 4 + Math.max(0, length);
-  }
-  return values;
+  const { text, names, secrets = [] } = sql;
+  // A parameter has no names if its part of the statement was not kept.
+  const isHidden = (value: string, at: number): boolean =>
+    names !== undefined && isSecret(names.get(`$${at + 1}`) ?? 'token', value);
+  const shown = values
+    .map((value, at) => (isHidden(value, at) ? HIDDEN : hidePasswords(value)))
+    .join(', ')
+    .slice(0, TEXT_MAX / 2);
+  return {
+    ...sql,
+    text: `${text.slice(0, TEXT_MAX - shown.length - 4)} -- ${shown}`,
+    secrets: [...secrets, ...values.filter(isHidden)],
+  };
 }

@@ -3,20 +3,22 @@
  * troubles affect, and connection.ts affects them.
  *
  * A fault breaks only a few connections. Left to chance, they might all belong to an application's simplest write, and
- * its transactions would pass untested. So the first commit of each shape always loses its reply.
+ * its transactions would pass untested. So the first commit of each shape always loses its reply. A statement
+ * that may be a read has a shape, a pace and a count apart from those of certain writes, so it never takes their turn.
  *
  * For processes it runs in the harness, and for containers in the agent of the database's pod. So its methods take and
  * return JSON, except those that set it up.
  */
 import type { Socket } from 'node:net';
 import { createRandom, type Random } from '../../base/random.ts';
-import type { StatementTally, StatementTrouble, Wire } from '../../cluster/application.ts';
+import type { Catalog, StatementTally, StatementTrouble, Wire } from '../../cluster/application.ts';
 import type { Relay, Route } from '../../cluster/links/relay.ts';
 import { TcpProxy } from '../../cluster/links/tcp-proxy.ts';
 import type { Statement } from '../../history/statement.ts';
 import type { Address } from '../../node/config.ts';
 import type { NodeId } from '../../node/program.ts';
 import { DatabaseConnection } from './connection.ts';
+import type { Effects } from './framing.ts';
 
 /** The least time between two broken connections of one trouble, so that drivers can reconnect and get work done. */
 const BREAK_GAP_MS = 100;
@@ -32,13 +34,18 @@ export interface Entrance extends Address {
   readonly accepted?: (connection: Relay) => void;
 }
 
+interface Count {
+  affected: number;
+  lastMs: number;
+}
+
 interface Active {
   readonly trouble: StatementTrouble;
   readonly timer: NodeJS.Timeout | undefined;
   /** The shapes of the occasions that it has taken. Only commits differ in shape. */
   readonly shapes: Set<string>;
-  affected: number;
-  lastMs: number;
+  readonly certain: Count;
+  readonly doubtful: Count;
 }
 
 export class StatementProxy {
@@ -51,6 +58,8 @@ export class StatementProxy {
   readonly #proxy = new TcpProxy<DatabaseConnection>();
   readonly #active = new Map<number, Active>();
   readonly #statements: Statement[] = [];
+  #effects: Effects | undefined;
+  #hasWrites = false;
   #connections = 0;
   #isOpen = false;
 
@@ -74,9 +83,22 @@ export class StatementProxy {
     this.#proxy.stopListening();
   }
 
+  learn({ reads, writes }: Catalog): void {
+    this.#effects = new Map([
+      ...reads.map((name) => [name, 'read'] as const),
+      ...writes.map((name) => [name, 'write'] as const),
+    ]);
+  }
+
+  /** Call when the clients begin. Migrations say nothing about the way in which operations write. */
+  forgetWrites(): void {
+    this.#hasWrites = false;
+  }
+
   begin(id: number, trouble: StatementTrouble): void {
     const timer = trouble.kind === 'idle' ? setInterval(() => this.#breakIdle(), IDLE_MS).unref() : undefined;
-    this.#active.set(id, { trouble, timer, shapes: new Set(), affected: 0, lastMs: -Infinity });
+    const none = { affected: 0, lastMs: -Infinity };
+    this.#active.set(id, { trouble, timer, shapes: new Set(), certain: { ...none }, doubtful: { ...none } });
   }
 
   /** Whether a trouble of commits has yet to meet a transaction like one that is open now. */
@@ -94,7 +116,9 @@ export class StatementProxy {
     const active = this.#active.get(id);
     this.#active.delete(id);
     clearInterval(active?.timer);
-    return { affected: active?.affected ?? 0, wasUsed: this.#connections > 0 };
+    const tally = { affected: active?.certain.affected ?? 0, wasUsed: this.#connections > 0 };
+    if (active?.trouble.doubtful !== true) return tally;
+    return { ...tally, doubtful: active.doubtful.affected, hasWrites: this.#hasWrites };
   }
 
   /** Breaks all connections of the instance, and returns their number. */
@@ -135,7 +159,8 @@ export class StatementProxy {
       wire: this.#wire,
       route,
       random: this.#random,
-      take: (kind, shape) => this.#take(kind, from, shape),
+      getEffects: () => this.#effects,
+      take: (kind, shape, doubt) => this.#take(kind, from, shape, doubt),
       record: (statement) => {
         this.#statements.push(statement);
         this.follower?.record(statement);
@@ -146,16 +171,20 @@ export class StatementProxy {
     return connection;
   }
 
-  #take(kind: StatementTrouble['kind'], from: NodeId, shape = ''): StatementTrouble | undefined {
-    for (const active of this.#active.values()) {
-      const { trouble, shapes, lastMs } = active;
+  #take(kind: StatementTrouble['kind'], from: NodeId, verbs = '', doubt = ''): StatementTrouble | undefined {
+    const isCertain = doubt === '';
+    const shape = isCertain ? verbs : `${verbs} (${doubt})`;
+    this.#hasWrites ||= kind === 'commit' && isCertain;
+    for (const { trouble, shapes, certain, doubtful } of this.#active.values()) {
       if (trouble.kind !== kind || !trouble.from.includes(from)) continue;
-      const isTooSoon = kind !== 'delay' && performance.now() - lastMs < BREAK_GAP_MS;
+      if (!isCertain && trouble.doubtful !== true) continue;
+      const count = isCertain ? certain : doubtful;
+      const isTooSoon = kind !== 'delay' && performance.now() - count.lastMs < BREAK_GAP_MS;
       if (shapes.has(shape) && (isTooSoon || !this.#random.chance(trouble.share))) continue;
       if (kind !== 'delay' && this.follower?.mayBreak() === false) continue;
       shapes.add(shape);
-      active.affected++;
-      active.lastMs = performance.now();
+      count.affected++;
+      count.lastMs = performance.now();
       return trouble;
     }
     return undefined;

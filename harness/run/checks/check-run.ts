@@ -23,6 +23,8 @@ import { startThreadApart, type Thread } from '../../base/threads/thread.ts';
 import { examinedShape, sanitizeProblem } from '../../store/problem-shape.ts';
 import type { CheckResult, FaultRecord, Gap } from '../../store/results.ts';
 import { withTimeUp } from '../../history/time-up.ts';
+import { hideInTexts } from '../../base/passwords.ts';
+import { findSecretsOfRun } from '../../store/secrets.ts';
 
 export interface CheckRequest {
   /**
@@ -211,7 +213,10 @@ export async function runChecker(
   try {
     const answer = await checker.check(history, context);
     assertVerdict(answer);
-    const verdict = requireEvidence(answer);
+    const verdict = hideInTexts(
+      requireEvidence(answer),
+      findSecretsOfRun(answer.valid === true ? [] : history),
+    );
     const problems = verdict.problems.map(sanitizeProblem);
     const tookMs = Math.round(performance.now() - begun);
     return {

@@ -11,6 +11,7 @@ import { RATE_SECONDS, type Progress } from '../../../reports/suite/run-view.ts'
 import type { Operation } from '../../history/operation.ts';
 import { RUN_FILES } from '../../store/directory.ts';
 import { parseLine, readFacts } from '../../store/shapes.ts';
+import { hideInHistory } from '../../store/secrets.ts';
 
 const PHASES_MAX = 3;
 const LATEST_MAX = 12;
@@ -51,7 +52,7 @@ export class ProgressReader {
       counts: { ...this.#counts },
       rates: Array.from({ length }, (_, place) => this.#getRate(now - length + place)),
       faults: Object.values(readFacts(this.#directory).faults ?? {}),
-      latest: this.#latest.toReversed(),
+      latest: hideInHistory(this.#latest).toReversed(),
     };
   }
 

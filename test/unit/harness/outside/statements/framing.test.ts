@@ -45,6 +45,7 @@ describe("the framing of PostgreSQL's protocol", () => {
     message('B', `\0\0\0\0${values(...all)}\0\0`) +
     message('E', '\0\0\0\0\0') +
     message('S');
+  const BOUND = message('1') + message('2');
   const LOGIN = [
     [message('', int(80_877_103, 4)), 'N'],
     [message('', `${int(196_608, 4)}user\0ann\0\0`), message('R', int(3, 4))],
@@ -55,8 +56,11 @@ describe("the framing of PostgreSQL's protocol", () => {
     const turns = [
       ...LOGIN,
       [message('Q', 'BEGIN\0'), done('BEGIN', 'T')],
-      [extended('SELECT n\n FROM t WHERE k = $1', 'tea'), message('D', values('7')) + done('SELECT 1', 'T')],
-      [extended('UPDATE t SET n = $1', '6'), done('UPDATE 1', 'T')],
+      [
+        extended('SELECT n\n FROM t WHERE k = $1', 'tea'),
+        BOUND + message('D', values('7')) + done('SELECT 1', 'T'),
+      ],
+      [extended('UPDATE t SET n = $1', '6'), BOUND + done('UPDATE 1', 'T')],
       [message('Q', 'COMMIT\0'), done('COMMIT', 'I')],
       [message('Q', 'DELETE FROM t\0'), done('DELETE 2', 'I')],
       [message('Q', 'SELECT big\0'), message('D', values('x'.repeat(9000))) + done('SELECT 1', 'I')],
@@ -77,13 +81,23 @@ describe("the framing of PostgreSQL's protocol", () => {
     const turns = [
       ...LOGIN,
       [message('Q', "ALTER ROLE ann PASSWORD 'hunter2'\0"), done('ALTER ROLE', 'I')],
-      [extended('UPDATE users SET password = $1', 'hunter2'), done('UPDATE 0', 'I')],
+      [extended('UPDATE users SET password = $1', 'hunter2'), BOUND + done('UPDATE 0', 'I')],
       [message('Q', 'SELECT * FROM users\0'), message('D', values('hunter2')) + done('SELECT 1', 'I')],
     ];
     assert.deepEqual(converse(new PostgresFraming(), turns), [
       "ALTER ROLE ann PASSWORD '***' → ALTER ROLE",
       'UPDATE users SET password = $1 -- *** → UPDATE 0',
       'SELECT * FROM users → SELECT 1',
+    ]);
+  });
+
+  it('should hide only the secret values of a statement, also in its error', () => {
+    const insert = extended('INSERT INTO s (id, token, note) VALUES ($1, $2, $3)', 's1', 'hunter2', 'hi');
+    const failure = (value) => message('E', `Minvalid uuid: "${value}"\0\0`) + message('Z', 'I');
+    const turns = [...LOGIN, [insert, failure('hunter2')], [insert, failure('s1')]];
+    assert.deepEqual(converse(new PostgresFraming(), turns), [
+      'INSERT INTO s (id, token, note) VALUES ($1, $2, $3) -- s1, ***, hi → error: invalid uuid: "***"',
+      'INSERT INTO s (id, token, note) VALUES ($1, $2, $3) -- s1, ***, hi → error: invalid uuid: "s1"',
     ]);
   });
 
@@ -108,7 +122,7 @@ describe("the framing of Redis's protocol", () => {
       [command('incr', 'h'), '-WRONGTYPE no\r\n'],
     ];
     assertAnyChunks(RedisFraming, turns, [
-      'AUTH *** → …',
+      'AUTH *** → OK',
       'SET a 1 → OK [commit]',
       'GET b → nil',
       'WATCH a → OK [inside]',
@@ -121,8 +135,22 @@ describe("the framing of Redis's protocol", () => {
     ]);
   });
 
+  it('should hide only the secret words of a command', () => {
+    for (const text of [
+      'HSET user:1 name ann password hunter2 city Rome',
+      'SET user:1:password hunter2',
+      'GET token:hunter2',
+      'SET session {"token":"hunter2"} EX 10',
+      'SET lock:token 17',
+      'SET user:1 ann',
+    ]) {
+      const sent = new RedisFraming().sent(Buffer.from(command(...text.split(' '))));
+      assert.deepEqual(sent, [text.replace('hunter2', '***')]);
+    }
+  });
+
   it('should give up on another protocol', () => {
-    assert.throws(() => new RedisFraming().sent(Buffer.from('GET / HTTP/1.1\r\n')), /RESP/);
+    assert.throws(() => new RedisFraming().sent(Buffer.from('\x16\x03\x01')), /RESP/);
   });
 });
 

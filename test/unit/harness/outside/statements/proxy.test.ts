@@ -5,6 +5,7 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { Redis } from 'ioredis';
 import { LOOPBACK, choosePort } from '../../../../../harness/cluster/ports.ts';
+import { readCatalog } from '../../../../../harness/outside/app/catalog.ts';
 import { withRedis } from '../../../../../harness/outside/app/queries.ts';
 import { StatementProxy } from '../../../../../harness/outside/statements/proxy.ts';
 import { requirePrograms } from '../../../../support/programs.ts';
@@ -66,6 +67,30 @@ describe('the proxy between instances and a database', () => {
     assert.equal(proxy.awaitsCommit(), false);
     await client.lpush('list', 1);
     assert.equal(proxy.awaitsCommit(), true);
+  });
+
+  describe('with statements that may be reads', () => {
+    const trouble = { kind: 'commit', from: ['app-1'], share: 0, delayMs: 0 };
+    beforeEach(async () => {
+      proxy.learn(await readCatalog({ wire: 'redis', address: `${LOOPBACK}:${database.port}` }, 10_000));
+      proxy.forgetWrites();
+    });
+
+    it('should give each its own turn and count, and leave the turn of a write', async () => {
+      proxy.begin(1, { ...trouble, doubtful: true });
+      for (const script of ['return 1', 'return 2']) {
+        await assert.rejects(client.eval(script, 0), /closed/);
+        await client.connect();
+        await client.eval(script, 0);
+      }
+      await assert.rejects(client.setrange('s', 0, 'a'), /closed/);
+      assert.deepEqual(proxy.end(1), { affected: 1, doubtful: 2, hasWrites: true, wasUsed: true });
+    });
+
+    it('should leave them alone for the fault of an older repro', async () => {
+      proxy.begin(1, trouble);
+      assert.equal(await client.eval('return 1', 0), 1);
+    });
   });
 
   it('should leave other instances alone', async () => {

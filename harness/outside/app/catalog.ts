@@ -1,0 +1,35 @@
+/** Asks a database which of its commands or functions write. The statement proxy cannot see that in their replies. */
+import type { Catalog, DatabaseAddress } from '../../cluster/application.ts';
+import { withPostgres, withRedis } from './queries.ts';
+
+/** Only a volatile function can write. A keyword before a bracket, as in `IN (1, 2)`, looks like a call too. */
+const READING_FUNCTIONS = `
+  SELECT lower(proname) AS name FROM pg_proc UNION SELECT word FROM pg_get_keywords()
+  EXCEPT SELECT lower(proname) FROM pg_proc WHERE provolatile = 'v'`;
+
+/** An entry of the response to COMMAND. Redis 6 has added the categories, and Redis 7 the subcommands. */
+type Command = [string, number, string[], number, number, number, string[]?, unknown?, unknown?, Command[]?];
+
+/** Undefined for an unknown protocol. */
+export async function readCatalog(
+  { wire, address }: Pick<DatabaseAddress, 'wire' | 'address'>,
+  timeoutMs: number,
+): Promise<Catalog | undefined> {
+  if (wire === 'bytes') return undefined;
+  if (wire === 'redis')
+    return classify((await withRedis(address, timeoutMs, (client) => client.call('COMMAND'))) as Command[]);
+  const { rows } = await withPostgres(address, timeoutMs, (client) =>
+    client.query<{ name: string }>(READING_FUNCTIONS),
+  );
+  return { reads: rows.map(({ name }) => name), writes: [] };
+}
+
+/** A script, or PUBLISH, has neither flag. */
+function classify(commands: readonly Command[]): Catalog {
+  const all = commands.flatMap((command) => [command, ...(command[9] ?? [])]);
+  const list = (...marks: string[]): string[] =>
+    all.flatMap(({ 0: name, 2: flags, 6: categories = [] }) =>
+      [...flags, ...categories].some((mark) => marks.includes(mark)) ? name.toLowerCase() : [],
+    );
+  return { reads: list('readonly', '@connection', '@admin'), writes: list('write') };
+}
