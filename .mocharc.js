@@ -26,6 +26,7 @@ export const GROUPS = {
     jobs: 4,
     spec: [
       'test/e2e/project/package.test.ts',
+      'test/corpus/verdicts.test.ts',
       'test/integration/sim/{regressions,other-timing,libraries/libraries,targets/raft}.test.ts',
       'test/e2e/!(alone)/**/*.test.ts',
       'test/corpus/**/*.test.ts',

@@ -81,7 +81,10 @@ export class InvariantReader {
       const done = Promise.withResolvers<undefined>();
       const reads = this.#createReads({ ...options, done: done.promise });
       try {
-        const found: Answer | string = await within(options.timeoutMs, this.#attempt(reads, options, previousReplies));
+        const found: Answer | string = await within(
+          options.timeoutMs,
+          this.#attempt(reads, options, previousReplies),
+        );
         if (typeof found === 'object') return { ...found, doubt };
         if (found !== REPLACED) doubt = found;
         previousReplies = found === MIXED ? reads.replies : undefined;

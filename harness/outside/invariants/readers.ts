@@ -7,6 +7,7 @@ import type { Redis } from 'ioredis';
 import type pg from 'pg';
 import { getOrInsert } from '../../base/collections.ts';
 import { UsageError, messageOf } from '../../base/errors.ts';
+import { oneAtATime } from '../../base/settle.ts';
 import { type PostgresSessions, withRedis } from '../app/queries.ts';
 
 const USER_TABLES = 'SELECT schemaname, relname FROM pg_stat_user_tables ORDER BY 1, 2';
@@ -75,6 +76,8 @@ export class PostgresReader {
   /** Of the tables in the plans of the queries. */
   readonly digests: string[] = [];
   readonly #options: ReaderOptions;
+  /** The driver warns if it gets a query while another one runs. */
+  readonly #inTurn = oneAtATime();
   #client: Promise<pg.Client> | undefined;
 
   constructor(options: ReaderOptions) {
@@ -98,16 +101,17 @@ export class PostgresReader {
   }
 
   async digestAll(): Promise<void> {
-    const { rows } = await this.#send<Record<'schemaname' | 'relname', string>>({ text: USER_TABLES });
+    const rows = await this.#inspect<Record<'schemaname' | 'relname', string>>({ text: USER_TABLES });
     for (const { schemaname, relname } of rows) await this.#digestTable(schemaname, relname);
   }
 
   async ping(): Promise<void> {
-    await this.#send({ text: 'SELECT 1' });
+    await this.#inspect({ text: 'SELECT 1' });
   }
 
   /** Call after the last query. Returns whether the snapshot has shown each table as it was. */
   async conclude(): Promise<boolean> {
+    if (this.#client === undefined) return true;
     // The name makes it a prepared statement. Planning it would cost more than most invariants do.
     const query = { name: 'locked_tables', text: LOCKED_TABLES };
     const tables = await this.#inspect<{ name: string; isLockable: boolean; isReplaced: boolean }>(query);
@@ -118,12 +122,12 @@ export class PostgresReader {
 
   /** The tables that the queries have read, and that never had a row. */
   async listEmptyTables(): Promise<string[]> {
+    if (this.#client === undefined) return [];
     return (await this.#inspect<{ name: string }>({ text: EMPTY_TABLES })).map(({ name }) => name);
   }
 
-  /** Has no rows if the invariant made no query, or if it has caught an error that ended the transaction. */
+  /** Has no rows if an error in a query of the invariant has ended the transaction. */
   async #inspect<Row extends pg.QueryResultRow>(query: pg.QueryConfig): Promise<Row[]> {
-    if (this.#client === undefined) return [];
     try {
       return (await this.#send<Row>(query)).rows;
     } catch (error) {
@@ -142,7 +146,8 @@ export class PostgresReader {
 
   async #send<Row extends pg.QueryResultRow>(query: pg.QueryConfig): Promise<pg.QueryResult<Row>> {
     this.#client ??= this.#connect();
-    return (await this.#client).query<Row>(query).catch((error: unknown) => {
+    const client = await this.#client;
+    return this.#inTurn(() => client.query<Row>(query)).catch((error: unknown) => {
       const { severity, code = '' } = error as Partial<pg.DatabaseError>;
       if (error instanceof TypeError || POSTGRES_RAISED.test(code)) throw error;
       const isWrong = severity !== undefined && !POSTGRES_UNAVAILABLE.test(code);

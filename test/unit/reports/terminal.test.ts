@@ -156,7 +156,7 @@ describe('terminal summary', () => {
     const results = { ...record.results, stopped, notes: ['One did not.', 'Nor did another.'] };
     const text = terminalSummary({ ...record, results }, plain);
     assert.match(text, /^Stopped +at 3\.2 s: key 7 fails the check "linearizable" up to index 412$/m);
-    assert.match(text, /^Note +One did not\. \(1 of 2\)$/m);
+    assert.match(text, /^Note +One did not\.\n +Nor did another\.$/m);
   });
 
   it('should print a command that can be pasted: the wrapped lines joined are the command', () => {

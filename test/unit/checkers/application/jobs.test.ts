@@ -38,6 +38,12 @@ describe('the checker jobs-run', () => {
     assert.equal(judge(entries, true), 'repeated job');
   });
 
+  it('should pass exactly-once only if the run has waited for a second run', () => {
+    const watched = ['nemesis', 'info', 'drained', { idleMs: 500, watchedMs: 90_000 }];
+    assert.equal(judge([...enqueue(1), ran(1), DRAINED], true), 'unknown');
+    assert.equal(judge([...enqueue(1), ran(1), watched], true), true);
+  });
+
   it('should fail a job that was refused or never enqueued', () => {
     assert.equal(judge([...enqueue(1), ran(1), ...enqueue(2, 'fail'), ran(2), DRAINED]), 'unexpected job');
     assert.equal(judge([...enqueue(1), ran(1), ran(9), DRAINED]), 'unexpected job');

@@ -21,6 +21,15 @@ describe('the checker invariants', () => {
     assert.match(unchecked.summary, /could not be checked at the end of the run: timed out/);
   });
 
+  it('should be unknown if a check gave no clear answer, and count those that were skipped', () => {
+    assert.equal(judge({ unclear: 'it threw' }).valid, 'unknown');
+    assert.partialDeepStrictEqual(judge({ skipped: { count: 2, why: 'refused' } }), {
+      valid: true,
+      notes: ['Invariants could not read the data in 2 of 5 checks: refused.'],
+    });
+    assert.equal(judge({}).notes, undefined);
+  });
+
   it('should fail with the rows, and the operation that they mention', () => {
     const { valid, problems } = judge({ broken: { rows: [{ sale: 'op2' }], count: 2, heldNs: 0 } });
     assert.equal(valid, false);

@@ -37,6 +37,18 @@ describe("the recovery of an application's instances", () => {
     assert.deepEqual(lags(), []);
   });
 
+  it('should not be complete while an instance fails many of its requests', () => {
+    const { ran, call, lags, whyNotKill } = createInstances();
+    for (const node of ['app-1', 'app-2']) ran(node, 4);
+    // Errors before the first success belong to the outage.
+    for (const type of ['info', 'info', 'info', 'ok']) call('app-1', 4, type);
+    for (const type of ['ok', 'info', 'info', 'info']) call('app-2', 4, type);
+    assert.deepEqual(lags(), ['app-2 kept failing buy']);
+    assert.match(whyNotKill('app-2'), /has not recovered yet/);
+    for (let count = 0; count < 30; count++) call('app-2', 4);
+    assert.deepEqual(lags(), []);
+  });
+
   it('should protect an instance from kills until it has recovered', () => {
     const { ran, call, whyNotKill } = createInstances();
     assert.match(whyNotKill('app-1'), /app-1 has not recovered yet/);

@@ -1,0 +1,3 @@
+import { describeVerdictCases } from './verdicts.ts';
+
+describeVerdictCases({ isReal: false });

@@ -1,0 +1,3 @@
+import { describeVerdictCases } from '../../corpus/verdicts.ts';
+
+describeVerdictCases({ isReal: true });
