@@ -43,6 +43,8 @@ export class InvariantWatch {
   #skipped: SomeChecks | undefined;
   #refuted: SomeChecks | undefined;
   #unclear: string | undefined;
+  /** From an unreachable database until the next answer. A driver of the invariant's own reconnects later than ours. */
+  #isCutOff = false;
   #heldNs = 0;
   #isOver = false;
 
@@ -120,11 +122,13 @@ export class InvariantWatch {
       return undefined;
     }
     if ('why' in look) {
-      if (look.outcome === 'unreachable' && mustHold) this.#skipped = addCheck(this.#skipped, look.why);
+      this.#isCutOff ||= look.outcome === 'unreachable';
+      if (this.#isCutOff && mustHold) this.#skipped = addCheck(this.#skipped, look.why);
       else if (mustHold) this.#unclear ??= look.why;
       return look;
     }
     const { outcome, violations, digest, doubt } = look;
+    this.#isCutOff = false;
     this.#hasChanged ||= digest !== this.#initialDigest;
     if (outcome === 'held') {
       this.#checks++;
