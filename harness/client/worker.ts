@@ -15,6 +15,7 @@ import { type Caller, callers, followedRuns } from './caller.ts';
 import type { Client, ClientFactory, Completion, Invocation } from './client.ts';
 import type { Disturbance, Impatience } from './impatience.ts';
 import type { TargetBugDetector } from './mistakes.ts';
+import { Refusals } from './refusals.ts';
 
 /** How long the worker waits for a client beyond the client's own timeout. */
 const GRACE_MS = 250;
@@ -74,6 +75,11 @@ export class ClientWorker {
   #pinned: NodeId | undefined;
   /** What happens to the requests of the latest operation. */
   #disturbance: Disturbance | undefined;
+  /**
+   * Present for an external system. The client of a node program chooses its nodes itself, and that of an application
+   * stays with its instance.
+   */
+  readonly #refusals: Refusals | undefined;
   readonly #caller: Caller = {};
   readonly #onClose: (() => void)[] = [];
 
@@ -81,6 +87,8 @@ export class ClientWorker {
     this.#options = options;
     this.#thread = thread;
     this.#process = thread;
+    const { system } = options.cluster;
+    this.#refusals = system !== undefined && system.application === undefined ? new Refusals() : undefined;
   }
 
   get process(): number {
@@ -106,7 +114,9 @@ export class ClientWorker {
         // to the same one.
         if (cluster.system === undefined || completion.type !== 'info') this.#reopen();
         await time.sleep(PAUSE_MS);
-      }
+      } else if (completion.type === 'ok') this.#refusals?.served();
+      else if (completion.type === 'fail' && this.#refusals !== undefined)
+        await this.#backOff(this.#refusals);
       // The recovery of each instance is judged, so a timeout must name its instance too.
       return cluster.system?.application === undefined ? completion : { node: opened.node, ...completion };
     } catch (error) {
@@ -139,8 +149,17 @@ export class ClientWorker {
     return Math.max(timeoutMs, impatience?.patienceMs(this.#thread) ?? 0);
   }
 
+  async #backOff(refusals: Refusals): Promise<void> {
+    const { time, system } = this.#options.cluster;
+    const { leaves, pauseMs } = refusals.refused(time.now());
+    const hasOtherNode = this.#pinned === undefined && system?.entries.length !== 1;
+    if (leaves && hasOtherNode) this.#reopen();
+    if (pauseMs > 0) await time.sleep(pauseMs);
+  }
+
   #reopen(): void {
     this.close();
+    this.#refusals?.moved();
     this.#opened = undefined;
     this.#closedCount++;
     this.#reopenedNs = this.#options.cluster.time.now();

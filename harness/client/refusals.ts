@@ -1,0 +1,47 @@
+/**
+ * What a client of an external system does when its requests are refused. A follower refuses every request, and only
+ * another node helps. But a refusal may also be an ordinary response, such as a lock that is taken, and nothing tells
+ * the two apart. So a few refusals change nothing, and a client reacts only while nothing succeeds.
+ */
+import { NANOS_PER_MS } from '../base/time.ts';
+
+/** A client leaves a node that has refused this many operations in a row. */
+const REFUSALS_PER_NODE = 3;
+/** It waits this long for a node that has served it, because a lock or a session may end with the connection. */
+const PATIENCE_MS = 1000;
+/** After this many refusals in a row, each is followed by a pause that doubles. */
+const REFUSALS_WITHOUT_PAUSE = 6;
+/** Short, because the contenders for a lock must still notice when it is free. */
+const PAUSE_MS_MAX = 100;
+
+export class Refusals {
+  /** Since the last success, at all nodes. */
+  #inARow = 0;
+  /** Since the last success, at the present node. */
+  #atNode = 0;
+  #firstAtNodeNs = 0;
+  #wasServed = false;
+
+  /** Call when the client goes to another node, for any reason. */
+  moved(): void {
+    this.#atNode = 0;
+    this.#wasServed = false;
+  }
+
+  served(): void {
+    this.#inARow = 0;
+    this.#atNode = 0;
+    this.#wasServed = true;
+  }
+
+  /** Counts a refusal, and returns what the client does before its next operation. */
+  refused(nowNs: number): { readonly leaves: boolean; readonly pauseMs: number } {
+    if (this.#atNode++ === 0) this.#firstAtNodeNs = nowNs;
+    const isPatient = this.#wasServed && nowNs - this.#firstAtNodeNs < PATIENCE_MS * NANOS_PER_MS;
+    const excess = ++this.#inARow - REFUSALS_WITHOUT_PAUSE;
+    return {
+      leaves: this.#atNode >= REFUSALS_PER_NODE && !isPatient,
+      pauseMs: excess > 0 ? Math.min(PAUSE_MS_MAX, 2 ** excess) : 0,
+    };
+  }
+}
