@@ -18,7 +18,23 @@ export interface LogPattern {
   readonly text?: RegExp;
 }
 
-const ASSERTION = /assertion/i;
+/** How runtimes and servers say that an assertion has failed. The word alone also occurs in harmless lines. */
+const FAILED_ASSERTIONS = [
+  // Java, Python and Node.js
+  /assertion(?:failed)?(?:error|exception)\b|\bERR_(?:INTERNAL_)?ASSERTION\b/,
+  // C, Go, Rust, Redis and InnoDB
+  /assertion[ _-]?(?:has |was |is )?(?:failed|fails|failure|error|violated|violation)\b/,
+  // glibc and Rust quote the condition.
+  /\bassertion:? [`'"(].{0,1000}[`'")] failed\b/,
+  // PostgreSQL, jemalloc and MongoDB
+  /\b(?:failed|violated|tripwire)[ _-]?assertion\b/,
+  /\b(?:panic|panicked|fatal)\b.{0,200}\bassertion\b/,
+  // The name of an event or a field, or the beginning of a message
+  /^assertion(?::|$)/,
+];
+const ASSERTION = new RegExp(FAILED_ASSERTIONS.map(({ source }) => source).join('|'), 'i');
+/** In these protocols an assertion is a credential, and a correct server rejects a wrong one. */
+const CREDENTIAL = /\b(?:SAML2?|JWT|OAuth2?|OIDC|WebAuthn|FIDO2?)[ _-]assertion\b/gi;
 
 const DEFAULT_PATTERNS: readonly LogPattern[] = [
   { what: 'a failed assertion', text: ASSERTION },
@@ -40,8 +56,8 @@ function matches({ level, event, text }: LogPattern, entry: LogEntry): boolean {
   // A fault, such as a failing disk, entitles this node to abort.
   if (text === ASSERTION && entry['mayAbort'] === true) return false;
   const own = ownPartOf(entry);
-  // Making the text would take most of this checker's time, and a search for one word does not need it.
-  return text === undefined || (text === ASSERTION ? mentionsAssertion(own) : text.test(canonical(own)));
+  // Making the text would take most of this checker's time, and the search for assertions does not need it.
+  return text === undefined || (text === ASSERTION ? hasFailedAssertion(own) : text.test(canonical(own)));
 }
 
 /**
@@ -53,11 +69,12 @@ function ownPartOf(entry: LogEntry): LogEntry {
   return entry.event === 'request-failed' && 'stack' in entry ? { ...entry, stack: null } : entry;
 }
 
-function mentionsAssertion(value: Json): boolean {
-  if (typeof value === 'string') return value.length >= ASSERTION.source.length && ASSERTION.test(value);
+function hasFailedAssertion(value: Json): boolean {
+  if (typeof value === 'string')
+    return /assertion/i.test(value) && ASSERTION.test(value.replace(CREDENTIAL, ''));
   if (typeof value !== 'object' || value === null) return false;
-  if (!isJsonObject(value)) return value.some(mentionsAssertion);
-  for (const name in value) if (mentionsAssertion(name) || mentionsAssertion(value[name])) return true;
+  if (!isJsonObject(value)) return value.some(hasFailedAssertion);
+  for (const name in value) if (hasFailedAssertion(name) || hasFailedAssertion(value[name])) return true;
   return false;
 }
 

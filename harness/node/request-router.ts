@@ -58,7 +58,7 @@ export function logThrown(log: NodeLog, path: string, error: unknown): void {
     const counts = failures.get(log) ?? new Map<string, number>();
     const count = (counts.get(path) ?? 0) + 1;
     failures.set(log, counts.set(path, count));
-    // A message about an assertion fails the run at once (checkers/standard/log-patterns.ts).
+    // A message about an assertion may fail the run at once (checkers/standard/log-patterns.ts).
     const isTraced = count === TRACED_FAILURE || (count < TRACED_FAILURE && /assertion/i.test(fields.error));
     const stack = isTraced && error instanceof Error ? error.stack : undefined;
     log.warn('request-failed', stack === undefined ? fields : { ...fields, stack });
