@@ -25,6 +25,8 @@ import type { Protocol } from '../system.ts';
 // An `import` would also load all of `fetch`.
 const http = process.getBuiltinModule('node:http');
 
+const FRAMING_HEADER = /^(?:content-length|transfer-encoding)$/i;
+
 /** A node's own address, and the one to dial, which may be that of a proxy. */
 interface Destination {
   readonly address: string;
@@ -102,14 +104,17 @@ export class HttpClient {
   }
 
   #open(to: Destination, path: string, request: HttpRequest): ClientRequest {
-    const { method = 'GET' } = request;
+    const { method = 'GET', body = '' } = request;
     const agent = this.#agentFor(hostAndPort(to.address).host);
     // Virtual hosts go by this header, and Node.js takes the name for TLS from it.
-    const headers = {
+    const headers: Record<string, string> = {
       ...(to.dial !== to.address && { host: to.address }),
       ...this.#headers,
       ...request.headers,
     };
+    // Node.js adds no length for DELETE, GET and OPTIONS, and the server would take the body for the next request.
+    const isFramed = Object.keys(headers).some((name) => FRAMING_HEADER.test(name));
+    if (body.length > 0 && !isFramed) headers['Content-Length'] = String(Buffer.byteLength(body));
     const options = { path, method, headers, agent, ...hostAndPort(to.dial) };
     return (agent instanceof https.Agent ? https : http).request(options);
   }

@@ -61,6 +61,21 @@ describe('client of an outside system', () => {
       assert.deepEqual(await perform('no'), { type: 'fail', error: 'locked', node: 'a' });
   });
 
+  it('should send the body of any method, with its length unless the caller frames it', async () => {
+    const client = {
+      request: async ({ request, value }) => (await request('client', '/', value)).text,
+      stream: async ({ stream, value }) => (await Array.fromAsync(stream('client', '/', value))).join(),
+      bytes: async ({ request, value }) =>
+        (await request('client', '/', { ...value, body: Buffer.from(value.body) })).text,
+    };
+    const { perform } = await twoNodes({ client });
+    for (const f of Object.keys(client))
+      for (const method of ['DELETE', 'GET', 'OPTIONS', 'POST'])
+        for (const headers of [{}, { 'content-length': '5' }, { 'Transfer-Encoding': 'chunked' }])
+          assert.equal((await perform(f, { method, headers, body: 'café' })).value, 'café', `${f} ${method}`);
+    assert.equal((await perform('request', { method: 'DELETE' })).value, '');
+  });
+
   it('should say fail without a connection, unless an earlier request of the operation was sent', async () => {
     const both = async ({ nodes: [a, b] }) => [await b.post('client', '/'), await a.post('client', '/')];
     const { perform, servers } = await twoNodes({ client: { ...posting.client, both } });
