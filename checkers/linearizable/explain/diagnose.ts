@@ -103,7 +103,10 @@ export function diagnose(calls: Calls, machine: StateMachine, evidence: Evidence
 
 /** A state in words, without the middle if it is long. */
 export function stateWords(machine: StateMachine, state: number): string {
-  const words = machine.describe(state);
+  return shorten(machine.describe(state));
+}
+
+function shorten(words: string): string {
   return words.length <= STATE_MAX
     ? words
     : `${words.slice(0, STATE_MAX / 4)} … ${words.slice(-STATE_MAX / 2)}`;
@@ -172,11 +175,10 @@ class Rules {
     const kind = isLost ? 'lost write' : 'stale read';
     const { result = null } = this.#calls.operation(culprit);
     // Only a collection has elements. Any other object, such as a string or a user's counter, misses an operation.
-    if (added !== undefined && (result === null || typeof result === 'string'))
-      return {
-        ...this.#stale(witness, `a result that includes ${this.text(witness)}`, valueWords(result)),
-        kind,
-      };
+    if (added !== undefined && (result === null || typeof result === 'string')) {
+      const expected = `a result that includes ${this.text(witness)}`;
+      return { ...this.#stale(witness, expected), mismatch: { expected, got: valueWords(result) }, kind };
+    }
     const by = added === undefined ? 'which another read had seen' : 'which had been added';
     return {
       kind,
@@ -222,8 +224,7 @@ class Rules {
     const value = this.#valueAfter(witness);
     const state = value === undefined ? stateWords(this.#machine, after) : valueWords(value);
     const expected = after === this.#states.at(-1) ? state : `${state} or a later value`;
-    const got = needs === undefined ? stateWords(this.#machine, this.#states[fits]) : valueWords(needs);
-    return { ...this.#stale(witness, expected, got), source: needs === undefined ? undefined : source };
+    return { ...this.#stale(witness, expected), source: needs === undefined ? undefined : source };
   }
 
   /** Like `earlierState`, but from the core alone, for a register whose history is too long to find an order. */
@@ -234,12 +235,12 @@ class Rules {
     for (const witness of core.filter((call) => this.#precedes(call, culprit)).toReversed()) {
       const value = this.#valueAfter(witness);
       if (value !== undefined && !equal(value, needs))
-        return this.#stale(witness, `${valueWords(value)} or a later value`, valueWords(needs));
+        return this.#stale(witness, `${valueWords(value)} or a later value`);
     }
     return undefined;
   }
 
-  #stale(witness: number, expected: string, got: string): Finding {
+  #stale(witness: number, expected: string): Finding {
     const value = this.#valueAfter(witness);
     const finished = `${this.text(witness)}, which had finished`;
     const seen =
@@ -250,9 +251,24 @@ class Rules {
       kind: 'stale read',
       subject: this.#subject,
       predicate: `${this.#isPure(witness) ? seen : `missed ${finished}`} ${this.#earlier(witness)}`,
-      mismatch: { expected, got },
+      mismatch: this.#mismatch(expected),
       witness,
       inForce: expected,
+    };
+  }
+
+  /** The state that the culprit had to find, against its own result. Only a plain read returns a state. */
+  #mismatch(state: string): NonNullable<Finding['mismatch']> {
+    const { culprit } = this.#evidence;
+    const { f, argument, result = null } = this.#calls.operation(culprit);
+    const { needs, lacks } = this.#cell(culprit) ?? {};
+    if (lacks !== undefined) return { expected: `a match with ${state}`, got: 'no match' };
+    if (needs !== undefined)
+      return { expected: state, got: `${f === 'cas' ? 'a match with ' : ''}${valueWords(needs)}` };
+    const isPlainRead = READS.includes(f) && argument === null;
+    return {
+      expected: isPlainRead ? state : `a result that fits the state ${state}`,
+      got: shorten(valueWords(result)),
     };
   }
 
@@ -300,7 +316,7 @@ class Rules {
       predicate:
         `${isSwap ? 'succeeded, which ' : ''}is impossible ` +
         `when the ${this.#machine.model.name} state is ${state}${alone}`,
-      ...(needs === undefined || isSwap ? {} : { mismatch: { expected: state, got: valueWords(needs) } }),
+      ...(needs === undefined || isSwap ? {} : { mismatch: this.#mismatch(state) }),
       witness: order.findLast((call) => !this.#isPure(call)),
       source: this.writerOf(culprit),
       inForce: state,

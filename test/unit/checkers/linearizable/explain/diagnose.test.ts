@@ -121,6 +121,40 @@ describe('diagnosis of a history without an order', () => {
     });
   }
 
+  it('should say what the culprit returned, and not a state that would fit it', async () => {
+    const writes = [...alone(0, 'write', 1), ...alone(0, 'write', 2)];
+    const cas = (expected, result) => alone(9, 'cas', [expected, 3], result);
+    const [contains, dequeue] = [
+      (is) => alone(9, 'contains', 1, is),
+      (one) => alone(9, 'dequeue', null, one),
+    ];
+    for (const [model, start, wrong, right, expected, got] of [
+      ['cas-register', writes, cas(2, false), cas(2, true), 'a match with 2', 'no match'],
+      ['cas-register', writes, cas(1, true), cas(1, false), '2', 'a match with 1'],
+      [
+        'set',
+        alone(0, 'add', 1),
+        contains(false),
+        contains(true),
+        'a result that fits the state {1}',
+        'false',
+      ],
+      [
+        'fifo-queue',
+        alone(0, 'enqueue', 1),
+        dequeue(null),
+        dequeue(1),
+        'a result that fits the state [1]',
+        'nothing',
+      ],
+      ['counter', alone(0, 'add', 1), read(0), read(1), '1', '0'],
+    ]) {
+      const [{ mismatch }] = await problemsOf(model, history(...start, ...wrong));
+      assert.deepEqual(mismatch, { expected, got });
+      assert.deepEqual(await problemsOf(model, history(...start, ...right)), []);
+    }
+  });
+
   it('should quote a long list only as the wrong read and as the state', async () => {
     const list = Array.from({ length: 60 }, (_, at) => at);
     const start = [...list.flatMap((at) => alone(0, 'append', at)), ...read(list)];
