@@ -4,6 +4,7 @@
  * depends on time, and positions need not be consecutive. Apart from sorting, the check is linear.
  */
 import { getOrInsert } from '../../harness/base/collections.ts';
+import { isJsonObject } from '../../harness/base/json.ts';
 import { lowerBound } from '../../harness/base/searching.ts';
 import { formatCount, plural } from '../../harness/base/words.ts';
 import type { Verdict } from '../../harness/history/checker.ts';
@@ -23,6 +24,8 @@ export interface Polled {
   readonly events: readonly RecordedEvent[];
 }
 
+/** Fewer subscriptions with several subscribers do not show that some of those are never served. */
+const CROWDS_MIN = 3;
 const NO_GAP = 'A feed that cannot deliver a change must end the subscription.';
 const RULES = {
   'position decreased':
@@ -109,14 +112,34 @@ function* findGaps(
   }
 }
 
-/** A gap shows only when a later event arrives. So a silent feed breaks no rule, and must not pass either. */
+/** One subscriber of a connection may lag behind the others, but not in every subscription. */
+function findSilentCrowd(polls: readonly Call[]): string | undefined {
+  const crowds = [...Map.groupBy(polls, (poll) => readPoll(poll).subscription).values()]
+    .filter(([{ invoke }]) => isJsonObject(invoke.value) && Number(invoke.value['subscribers']) > 1)
+    .map((own) => new Set(own.flatMap((poll) => readPoll(poll).events.map((event) => event[3] ?? 0))))
+    .filter((served) => served.size > 0);
+  if (crowds.length < CROWDS_MIN || crowds.some((served) => served.size > 1)) return undefined;
+  return `On each of ${plural(crowds.length, 'shared connection')}, only one subscriber got any event`;
+}
+
+/**
+ * A gap shows only when a later event arrives. So a silent feed breaks no rule, and must not pass either.
+ *
+ * @param polls those of `calls` that returned a subscription's events
+ */
 function findSilence(
+  calls: readonly Call[],
   polls: readonly Call[],
   subscribers: ReadonlyMap<string, Subscriber>,
   { acknowledged }: Changes,
 ): string | undefined {
   const finals = new Map(polls.filter(isFinal).map((poll) => [poll.invoke.key, poll]));
   if (finals.size === 0) return 'No final poll succeeded';
+  const unheard = calls.findLast(
+    (call) => call.invoke.f === 'poll' && isFinal(call) && !finals.has(call.invoke.key),
+  );
+  if (unheard !== undefined)
+    return `No final poll of a subscriber on ${nodeOf(unheard) ?? 'one node'} succeeded`;
   const newest = acknowledged.reduce((most, { position }) => Math.max(most, position), -Infinity);
   for (const poll of finals.values()) {
     const reached = subscribers.get(`${readPoll(poll).subscription}/0`)?.positions.at(-1) ?? -Infinity;
@@ -125,7 +148,7 @@ function findSilence(
   }
   const delivered = new Set([...subscribers.values()].flatMap(({ positions }) => positions));
   const unseen = acknowledged.filter(({ position }) => !delivered.has(position)).length;
-  if (2 * unseen < acknowledged.length) return undefined;
+  if (2 * unseen < acknowledged.length) return findSilentCrowd(polls);
   return `No subscriber got ${formatCount(unseen)} of ${plural(acknowledged.length, 'acknowledged write')}`;
 }
 
@@ -160,14 +183,24 @@ function judge(calls: readonly Call[]): Verdict {
     compactions: succeeded(calls, 'compact').length,
   };
   const remedy = 'Check that `subscribe` yields the changes, and look at the errors of the writes and polls.';
-  const lacksCompaction = counts.compactions === 0 && calls.some(({ invoke }) => invoke.f === 'compact');
-  const examined = { judged, what: lacksCompaction ? 'events (no compaction succeeded)' : 'events', remedy };
+  const wasTried = (f: string): boolean => calls.some(({ invoke }) => invoke.f === f);
+  const untested = [
+    ...(wasTried('compact') && counts.compactions === 0 ? ['no compaction succeeded'] : []),
+    ...(wasTried('remove') && changes.acknowledged.every(({ id }) => id !== null)
+      ? ['no delete returned a position']
+      : []),
+  ];
+  const examined = {
+    judged,
+    what: untested.length > 0 ? `events (${untested.join('; ')})` : 'events',
+    remedy,
+  };
   const checked =
     `${plural(judged, 'event')} for ${plural(counts.subscribers, 'subscriber')}, ` +
     `with ${plural(counts.writes, 'write')} and ${plural(counts.compactions, 'compaction')}`;
   const findings = explainByKind([...changes.anomalies, ...found], RULES, labelCall);
   const verdict = verdictOn(checked, findings, counts, examined);
-  const silence = verdict.valid === true ? findSilence(polls, subscribers, changes) : undefined;
+  const silence = verdict.valid === true ? findSilence(calls, polls, subscribers, changes) : undefined;
   if (silence === undefined) return verdict;
   return {
     ...undecided(silence, remedy, verdict.details),

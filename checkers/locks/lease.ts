@@ -15,10 +15,12 @@
  * Each grant counts by itself. If a renew came in time, the two holds overlap and form one. If it came late, it is
  * unknown whether the lease was still there, and the time between the two holds does not count.
  */
+import { UsageError } from '../../harness/base/errors.ts';
 import { NANOS_PER_MS } from '../../harness/base/time.ts';
-import type { Checker } from '../../harness/history/checker.ts';
-import { type History, requireNumber } from '../../harness/history/operation.ts';
-import { findOverlaps, type HoldFindings } from './holds.ts';
+import type { Checker, Verdict } from '../../harness/history/checker.ts';
+import { type Call, type History, pairCalls, requireNumber } from '../../harness/history/operation.ts';
+import { undecided } from '../common/findings.ts';
+import { findOverlaps, isGrant, type HoldFindings } from './holds.ts';
 import { overlapVerdict } from './overlaps.ts';
 
 /** The lease terms that the service guarantees. */
@@ -29,24 +31,37 @@ export interface LeaseTerms {
   readonly drift: number;
 }
 
+function findExpiry({ invoke }: Call, { ttlNanos, drift }: LeaseTerms): number {
+  return invoke.time + ttlNanos * (1 - drift);
+}
+
 /** Finds overlapping holds of different processes, separately for each lock (the operations' key). */
-export function checkLease(history: History, { ttlNanos, drift }: LeaseTerms): HoldFindings {
+export function checkLease(history: History, terms: LeaseTerms): HoldFindings {
   for (const entry of history) requireNumber(entry, 'time');
-  return findOverlaps(history, ({ invoke }) => invoke.time + ttlNanos * (1 - drift));
+  return findOverlaps(history, (grant) => findExpiry(grant, terms));
+}
+
+function judge(history: History, terms: LeaseTerms): Verdict {
+  const verdict = overlapVerdict('lease', history, checkLease(history, terms));
+  const wasHeld = (call: Call): boolean =>
+    isGrant(call) && (call.completion?.time ?? Infinity) < findExpiry(call, terms);
+  if (verdict.valid !== true || pairCalls(history).some(wasHeld)) return verdict;
+  const remedy = 'No two holders could overlap. Check that `ttlMs` is in milliseconds, or use longer leases.';
+  return undecided('Every lease may have expired before its grant returned', remedy, verdict.details);
 }
 
 /**
  * Checks leases (`acquire`, `renew` and `release`), separately for each key. Fails if two processes must
- * have held a lease at once. `unknown` if no process was granted one. An operation that returns `false` granted
- * nothing.
+ * have held a lease at once. `unknown` if no process was granted one before it expired. An operation that returns
+ * `false` granted nothing.
  *
  * @example lease({ ttlMs: 2000, drift: 0.01 })
  */
 export function lease({ ttlMs, drift = 0 }: { readonly ttlMs: number; readonly drift?: number }): Checker {
-  return {
-    name: 'lease',
-    prefixClosed: true,
-    check: (history) =>
-      overlapVerdict('lease', history, checkLease(history, { ttlNanos: ttlMs * NANOS_PER_MS, drift })),
-  };
+  // Targets run without a type check, and with such terms no lease is ever held.
+  if (!(ttlMs > 0)) throw new UsageError(`lease: ttlMs: expected a positive number, got ${ttlMs}`);
+  if (!(drift < 1))
+    throw new UsageError(`lease: drift: expected a share below 1, such as 0.01, got ${drift}`);
+  const terms = { ttlNanos: ttlMs * NANOS_PER_MS, drift };
+  return { name: 'lease', prefixClosed: true, check: (history) => judge(history, terms) };
 }

@@ -123,7 +123,11 @@ class Feed<Connection> {
     // An error waits for the next poll, so that the events before it are recorded.
     if (!subscription.isOpen && (subscription.failure === undefined || events.length === 0)) {
       this.#subscriptions.delete(key);
-      if (subscription.failure) throw subscription.failure.error;
+      const { failure } = subscription;
+      // After an error the client goes to another node at once. The few final polls would not outlast refusals.
+      if (value === FINAL && failure?.error instanceof Refusal)
+        throw new Error(failure.error.message, { cause: failure.error });
+      if (failure) throw failure.error;
     }
     return { subscription: id, from, events };
   }

@@ -105,4 +105,23 @@ describe('change-feed', () => {
     const after = (type) => check(...WRITES, call('compact', 'a', null, 10, type), poll(ALL)).examined.what;
     assert.deepEqual([after('ok'), after('info')], ['events', 'events (no compaction succeeded)']);
   });
+
+  it('should say if no delete returned a position', () => {
+    const { examined } = check(...WRITES.with(1, remove(null)), poll([A, C, D]));
+    assert.equal(examined.what, 'events (no delete returned a position)');
+  });
+
+  it('should need a final poll of each subscriber', () => {
+    const failed = call('poll', 's1', 'final', null, 'info');
+    assert.equal(judge(...WRITES, poll(ALL), failed), 'unknown');
+    assert.equal(judge(...WRITES, poll(ALL), failed, poll(ALL, { subscription: 1 })), true);
+  });
+
+  it('should not pass if shared connections only ever serve one of their subscribers', () => {
+    const shared = (subscription, events = ALL) => poll(events, { subscription, value: { subscribers: 50 } });
+    const start = [...WRITES, poll(ALL), shared(1), shared(2)];
+    assert.equal(judge(...start, shared(3)), 'unknown');
+    assert.equal(judge(...start, shared(3, [...ALL, [...A, 1]])), true);
+    assert.equal(judge(...start, shared(3, [])), true);
+  });
 });

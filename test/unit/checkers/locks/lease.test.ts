@@ -98,4 +98,11 @@ describe('leases', () => {
     assert.deepEqual([after.valid, after.problems], [true, []]);
     assert.equal((await judge(first.slice(0, 1))).valid, 'unknown');
   });
+
+  it('should not pass if no lease outlasted its grant, or accept terms under which none can', () => {
+    const validFor = (ttlNanos) => lease({ ttlMs: ttlNanos / 1e6 }).check(at(...first), {}).valid;
+    assert.deepEqual([validFor(5), validFor(100)], ['unknown', true]);
+    assert.throws(() => lease({ ttl: 2000 }), /ttlMs: expected a positive number, got undefined/);
+    assert.throws(() => lease({ ttlMs: 2000, drift: 1 }), /drift: expected a share below 1/);
+  });
 });

@@ -147,6 +147,16 @@ describe('changeFeed', () => {
     );
   });
 
+  it('should leave a node that refuses a final subscription, by an unknown outcome', async () => {
+    const refuse = () => {
+      throw new Refusal('not the leader');
+    };
+    const { perform } = connect(changeFeed({ ...createLog().protocol, subscribe: refuse }));
+    await perform('upsert', { id: 0, bytes: 0 });
+    await assert.rejects(perform('poll', PLAN), { name: 'Refusal' });
+    await assert.rejects(perform('poll', 'final'), { name: 'Error', message: 'not the leader' });
+  });
+
   it('should name a slip in the protocol', async () => {
     const { protocol } = createLog();
     assert.throws(() => changeFeed({ ...protocol, compcat() {} }), /unknown field compcat/);
