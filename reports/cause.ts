@@ -8,7 +8,7 @@ import { capitalized, formatList, plural } from '../harness/base/words.ts';
 import { nodeOf } from '../harness/history/words.ts';
 import type { RunRecord, RunRepro } from '../harness/store/reporter.ts';
 import type { Diagnosis, FaultRecord } from '../harness/store/results.ts';
-import { effectOf } from './fault-effect.ts';
+import { effectOf, narrowToHeld } from './fault-effect.ts';
 import { type Period, type Scene, periodOf } from './scene.ts';
 
 const SUSPECTS_MAX = 2;
@@ -137,7 +137,7 @@ function neededSentence(
   between: readonly string[] | undefined,
   concerned: readonly string[],
 ): string {
-  const { family, nodes, start, confirmed } = fault;
+  const { family, nodes, start, confirmed } = narrowToHeld(fault);
   const noun = STOPS.get(effectOf(fault).state ?? '');
   const whose = noun === undefined ? `${nodes.join()}'s` : 'its';
   const when =
@@ -156,7 +156,8 @@ function doubtWords({ confirmed }: FaultRecord): string {
   return confirmed ? '' : ', but no probe confirmed that';
 }
 
-function spanOf({ start, end }: FaultRecord): string {
+function spanOf(fault: FaultRecord): string {
+  const { start, end } = narrowToHeld(fault);
   return end === undefined ? `from ${secondsWords(start)} on` : periodWords([start, end]);
 }
 

@@ -9,6 +9,7 @@ import { pairCalls } from '../harness/history/operation.ts';
 import { callWords, nodeOf } from '../harness/history/words.ts';
 import type { Reporter, RunRecord } from '../harness/store/reporter.ts';
 import { NANOS_PER_MS } from '../harness/base/time.ts';
+import { narrowToHeld } from './fault-effect.ts';
 import { DELIVERED } from './html/page/diagram/trace-items.ts';
 import { logLines } from './html/payload.ts';
 import { tracePart, type TracePart } from './html/trace-part.ts';
@@ -118,7 +119,8 @@ function periods(record: RunRecord): TraceEvent[] {
     window: [0, durationNs],
     args: { summary },
   };
-  const faults = results.faults.map(({ start, end = Math.max(start, durationNs), description, ...args }) => ({
+  const held = results.faults.map(narrowToHeld);
+  const faults = held.map(({ start, end = Math.max(start, durationNs), description, ...args }) => ({
     pid: GROUPS.Faults,
     cat: 'fault',
     name: description,

@@ -10,6 +10,15 @@ const SPLIT = /(?:^|, )([\w.\- |]+) cut both ways/;
 const STOPS = /killed|paused|without power|out of memory|restarted|\bdies?\b/;
 const STATE = /^(killed|paused|without power|out of memory|slow by|busy for)[^;]*$/;
 
+/**
+ * The fault with the times at which it held, for showing it. Its `start` and `end` include the injection and the
+ * healing, during which nodes may respond as usual. Those times still decide whether it can have caused a problem.
+ */
+export function narrowToHeld({ heldFrom = 0, heldUntil, ...fault }: FaultRecord): FaultRecord {
+  const start = Math.max(fault.start, heldFrom);
+  return { ...fault, start, ...(heldUntil !== undefined && { end: Math.max(start, heldUntil) }) };
+}
+
 export function effectOf({
   effect,
   description,

@@ -10,6 +10,7 @@ import { placeLines, type CodePlace } from '../harness/history/code-place.ts';
 import type { Reporter, RunRecord } from '../harness/store/reporter.ts';
 import type { FaultRecord, RunResults } from '../harness/store/results.ts';
 import { plural, printable } from '../harness/base/words.ts';
+import { narrowToHeld } from './fault-effect.ts';
 import {
   faultWords,
   claimWords,
@@ -47,7 +48,7 @@ function renderJunit({ plan, results }: RunRecord): string {
     cases: testCases(results),
     properties: {
       target: targetWords(plan),
-      setup: setupWords(plan),
+      setup: setupWords(plan, results),
       nemesis: plan.nemesis,
       seed: plan.seed,
       ...(results.stopped === undefined ? {} : { stopped: stoppedWords(results.stopped) }),
@@ -138,7 +139,7 @@ function faultsOutcome(faults: readonly FaultRecord[]): Outcome {
   const unseen = faults.filter((fault) => confirmationWords(fault) === 'no' || !fault.healed);
   if (unseen.length === 0) return { kind: 'passed' };
   const text = unseen.map((fault) => {
-    const start = (fault.start / 1e9).toFixed(3);
+    const start = (narrowToHeld(fault).start / 1e9).toFixed(3);
     const { done, how } = faultWords(fault);
     const seen = `injected: ${fault.evidence}; healed: ${fault.healEvidence}`;
     return `${fault.family} ${fault.kind} at ${start} s (${done}; ${how}): ${seen}`;

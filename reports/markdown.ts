@@ -61,7 +61,7 @@ function render(record: RunRecord): string {
       reasonsToBelieve(record, story).map(({ words }) => words),
     ),
     table(['Verdict', 'Claim', 'Note'], claims),
-    paragraph('Repeat it', [`${setupWords(plan)}.`, ...caveats]),
+    paragraph('Repeat it', [`${setupWords(plan, results)}.`, ...caveats]),
     codeBlock(command),
     isDebuggable(record) ? DEBUG : '',
   ];

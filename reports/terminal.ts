@@ -136,7 +136,7 @@ function summarizeBriefly(record: RunRecord, options: TerminalOptions): string[]
   const room = roomIn(options);
   const text = textParts(room);
   const failure = valid === false ? buildStory(record) : undefined;
-  const run = `${targetWords(plan)}: ${setupWords(plan)}`;
+  const run = `${targetWords(plan)}: ${setupWords(plan, results)}`;
   const head = headLines(valid, wrap(failure ? describeBrokenClaim(record) : run, room, 3), options.colour);
   const parts: Part[] = failure
     ? [
@@ -187,7 +187,7 @@ function summarizeInDetail(record: RunRecord, options: TerminalOptions): string[
   const isStopTold = stopped?.checker === ASSERTIONS && failure?.group.foundBy === ASSERTIONS;
   const lead = failure?.diagnosis === undefined ? '' : 'In the whole run: ';
   const certain = failure?.diagnosis?.certain;
-  const run = `${targetWords(plan)}: ${setupWords(plan)}`;
+  const run = `${targetWords(plan)}: ${setupWords(plan, results)}`;
   const head = headLines(
     results.valid,
     wrap(failure === undefined ? run : describeBrokenClaim(record), room, 2),

@@ -16,6 +16,9 @@ import {
 } from '../harness/store/results.ts';
 import { formatDuration, NANOS_PER_MS } from '../harness/base/time.ts';
 
+/** The last operation of a whole run may come a little before its time limit. */
+const WHOLE_RUN_SHARE = 0.9;
+
 export interface VerdictWords {
   readonly word: 'PASS' | 'FAIL' | 'UNKNOWN';
   readonly meaning: string;
@@ -45,14 +48,25 @@ export function targetWords(plan: Pick<TestPlan, 'targetName' | 'variant' | 'par
 }
 
 /** `workload kv, 5 nodes on docker, 10 clients, 30.0 s, seed 1`. */
-export function setupWords(plan: TestPlan): string {
+export function setupWords(plan: TestPlan, results: Pick<RunResults, 'stopped' | 'durationNs'>): string {
   return [
     `workload ${plan.workload}`,
     `${plural(plan.nodes.length, 'node')} on ${plan.runtime}`,
     plural(plan.concurrency, 'client'),
-    formatDuration(plan.timeLimitMs),
+    describeLength(plan, results),
     `seed ${plan.seed}`,
   ].join(', ');
+}
+
+/** The time limit, or `2.0 s of 10.0 s` for a run that ended before it. */
+function describeLength(
+  { timeLimitMs }: TestPlan,
+  { stopped, durationNs }: Pick<RunResults, 'stopped' | 'durationNs'>,
+): string {
+  const ranMs = (stopped?.time ?? durationNs) / NANOS_PER_MS;
+  const isShort = ranMs < (stopped === undefined ? WHOLE_RUN_SHARE : 1) * timeLimitMs;
+  const [ran, limit] = [ranMs, timeLimitMs].map((ms) => formatDuration(ms));
+  return isShort && ran !== limit ? `${ran} of ${limit}` : limit;
 }
 
 /** When and why a run stopped early: `at 3.2 s: key 7 fails the check "linearizable" up to index 412`. */

@@ -346,8 +346,11 @@ export interface Parts {
     exhaust(node: NodeId): Promise<void>;
   };
   readonly power: {
-    /** Kills the node as a power failure does: a part of its unsynced writes may be on the disk, torn. */
-    cut(node: NodeId): Promise<void>;
+    /**
+     * Kills the node as a power failure does: a part of its unsynced writes may be on the disk, torn. If more work
+     * follows the kill, `isOff` is called before it.
+     */
+    cut(node: NodeId, isOff?: () => void): Promise<void>;
   };
   readonly shutdowns: {
     /** Asks the node to exit, as SIGTERM does, and kills it after `graceMs`. Resolves when it is down. */

@@ -61,15 +61,19 @@ export interface Fault {
   readonly errors?: readonly string[];
   /** Groups of nodes that cannot reach each other while the fault is active. */
   readonly sides?: readonly (readonly NodeId[])[];
-  /** If this rejects, the fault may be partly active and must be healed as well. */
-  inject(): Promise<void>;
+  /**
+   * If this rejects, the fault may be partly active and must be healed as well. Reports say that the fault holds from
+   * the last call of `holds`, or else from when this resolves.
+   */
+  inject(holds?: () => void): Promise<void>;
   /** Probes whether the fault has its effect. */
   confirm(): Promise<Confirmation>;
   /**
    * Present if the fault occurs at a time that the nodes choose. The nemesis then does not wait for `confirm`, and
-   * calls this before it heals. It returns what the probes have seen, and which nodes were affected.
+   * calls this before it heals. It returns what the probes have seen, and which nodes were affected. Its `errors`
+   * replace those of the fault.
    */
-  conclude?(): Promise<Confirmation & { readonly nodes?: readonly NodeId[] }>;
+  conclude?(): Promise<Confirmation & Partial<Pick<Fault, 'nodes' | 'errors'>>>;
   /** Whether other faults could keep this one from healing now. The nemesis then heals it after the last of them. */
   needsCalm?(): boolean;
   /** Ends the fault and probes that it has ended. Can be repeated if it rejects. */

@@ -34,7 +34,7 @@ export interface MetCalls {
 }
 
 export interface Interception {
-  /** Rejects if the rule could not be kept in force. */
+  /** Rejects if the rule could not be kept in force. After `end`, the result is final. */
   met(): Promise<MetCalls>;
   /** Leaves the node's other rules in force. Calling it twice is safe. */
   end(): Promise<void>;

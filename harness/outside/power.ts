@@ -95,7 +95,7 @@ export class Power {
     return settleAll([...this.#supplies.keys()].map((node) => this.#durably(node, () => Promise.resolve())));
   }
 
-  async cut(node: NodeId): Promise<void> {
+  async cut(node: NodeId, isOff?: () => void): Promise<void> {
     const supply = this.#supplies.get(node);
     if (supply === undefined)
       throw new UsageError(
@@ -109,6 +109,7 @@ export class Power {
       try {
         const isLost = await disk.cut(async () => {
           await this.#site.kill(node);
+          isOff?.();
           hadFiles = disk.hasFiles;
           // The files need room to go back.
           if (isFull) await this.#inner.break?.(node, {});

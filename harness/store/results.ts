@@ -214,9 +214,14 @@ export interface FaultRecord {
   readonly errors?: readonly string[];
   /** The sides of a partition: groups of nodes that could not reach each other. */
   readonly sides?: readonly (readonly string[])[];
+  /** When the injection began. */
   readonly start: number;
-  /** Absent if the fault was never healed. */
+  /** When the healing was over. Absent if the fault was never healed. */
   readonly end?: number;
+  /** When the fault took effect, if that was after `start`. */
+  readonly heldFrom?: number;
+  /** When the healing began, if that was before `end`. */
+  readonly heldUntil?: number;
   /** Whether a probe saw that the fault held. */
   readonly confirmed: boolean;
   /** Other faults left no node that could observe this one. It counts neither as confirmed nor as a doubt. */

@@ -149,6 +149,8 @@ const faultShape = z.object({
   masked: z.literal(true).optional(),
   start: z.number(),
   end: z.number().optional(),
+  heldFrom: z.number().optional(),
+  heldUntil: z.number().optional(),
   confirmed: z.boolean(),
   evidence: z.string(),
   healed: z.boolean(),

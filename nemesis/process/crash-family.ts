@@ -21,7 +21,8 @@ export interface Crash {
   readonly word: string;
   /** The states in which this cause can kill a node. */
   readonly states: readonly NodeState[];
-  readonly die: (node: NodeId, cluster: FullCluster) => Promise<void>;
+  /** Calls `isDead` at the moment of the death, if it has more to do after that. */
+  readonly die: (node: NodeId, cluster: FullCluster, isDead?: () => void) => Promise<void>;
   /** Probes what else the death of these nodes must have done. Undefined if this cluster has no such probe. */
   readonly aftermath?: (died: readonly NodeId[], cluster: FullCluster) => Promise<Confirmation> | undefined;
   /** Errors that nodes may log before they die; see `Fault.errors`. */
@@ -42,10 +43,10 @@ export function crashFamily({ word, die, aftermath, errors, ...family }: Crash):
       return {
         ...inState(nodes, word, { stops: true }),
         ...(errors === undefined ? {} : { errors }),
-        inject: () =>
+        inject: (holds) =>
           outage.begin(nodes, family.states, (node) => {
             died.push(node);
-            return die(node, cluster);
+            return die(node, cluster, holds);
           }),
         confirm() {
           const down = confirmEach(nodes, 'down', (node) => isDown(node, cluster));

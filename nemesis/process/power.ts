@@ -40,7 +40,7 @@ export const power: FaultFamily = withChains(
     needs: ['power'],
     word: 'without power',
     states: ALIVE,
-    die: (node, cluster) => cluster.power.cut(node),
+    die: (node, cluster, isDead) => cluster.power.cut(node, isDead),
     aftermath: (died, cluster) => cluster.system && confirmLosses(died, cluster),
   }),
   { torn: true, only: ['then-others', 'then-recovery'] },

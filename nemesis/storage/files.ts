@@ -111,7 +111,7 @@ function spoil(
   };
   return {
     ...inState(nodes, `killed, ${KINDS[kind].words}`, { stops: true }),
-    async inject() {
+    async inject(holds) {
       lockFiles(nodes, ledger);
       noteDamaged(nodes, ledger);
       if (kind === 'rollback') {
@@ -120,6 +120,7 @@ function spoil(
       }
       hold.take();
       await outage.begin(nodes, ALIVE, (node) => cluster.kill(node));
+      holds?.();
       for (const node of nodes) await damage(node);
     },
     confirm: () =>

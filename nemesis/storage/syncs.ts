@@ -3,6 +3,7 @@
  * still answers its peers, so a leader can stay in office while it commits nothing.
  *
  * Confirmed by the program's own syncs that the fault has met. If it makes none meanwhile, the fault is masked.
+ * Likewise, the fault is recorded only for the nodes that made one, and explains no error of the others.
  */
 import { z } from 'zod';
 import { settleAll } from '../../harness/base/settle.ts';
@@ -40,6 +41,8 @@ function disturbSyncs(nodes: readonly NodeId[], rule: SyncRule, ledger: FaultLed
   };
   const confirm = async (): Promise<Confirmation> =>
     joint(await Promise.all([...interceptions].map(observe)));
+  const end = (): Promise<void> =>
+    settleAll([...interceptions.values()].map((interception) => interception.end()));
   return {
     ...inState(nodes, describe(rule)),
     // After a failed sync, a program cannot know what is on the disk. It is right to exit, in any words.
@@ -53,9 +56,18 @@ function disturbSyncs(nodes: readonly NodeId[], rule: SyncRule, ledger: FaultLed
       );
     },
     confirm,
-    conclude: confirm,
+    async conclude() {
+      // Only a rule that is in force can report that its strace has ended early.
+      await confirm();
+      // A sync that failed after the count would leave the exit of its node unexplained.
+      await end();
+      const seen = await Promise.all([...interceptions].map(observe));
+      const affected = new Set([...interceptions.keys()].filter((_, at) => seen[at].confirmed));
+      if (affected.size === 0) return { ...joint(seen), ...(rule.effect === 'fail' && { errors: [] }) };
+      return { ...joint(seen), nodes: nodes.filter((node) => affected.has(node)) };
+    },
     async heal() {
-      await settleAll([...interceptions.values()].map((interception) => interception.end()));
+      await end();
       hold.letGo();
       return confirmAnswering(nodes, ledger, 'answering, with their syncs released');
     },

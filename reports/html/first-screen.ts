@@ -44,7 +44,7 @@ export function firstScreen(record: RunRecord): Markup {
         <span class="word">${word}</span>
         <h1>${cut(headline, SENTENCE_MAX)}</h1>
         <p><strong>${hasFailed ? describeBrokenClaim(record) : meaning}</strong>
-          ${capitalized(`${variant}${setupWords(plan)}`)}. Exit code ${exitCode}.</p>
+          ${capitalized(`${variant}${setupWords(plan, results)}`)}. Exit code ${exitCode}.</p>
       </div>
       ${caution(record)}
       ${story === undefined ? '' : [evidence(story), code(story)]}

@@ -8,7 +8,7 @@ import { plural, spanWords } from '../../harness/base/words.ts';
 import type { RunRecord } from '../../harness/store/reporter.ts';
 import type { FaultRecord } from '../../harness/store/results.ts';
 import { faultClause, isDuring } from '../cause.ts';
-import { effectOf } from '../fault-effect.ts';
+import { effectOf, narrowToHeld } from '../fault-effect.ts';
 import { momentsIn, periodOf, timeOf, type Period } from '../scene.ts';
 import type { Story } from '../story.ts';
 import { cut, seconds } from '../words.ts';
@@ -76,7 +76,7 @@ function rowsOf(
 ): Row[] {
   const stops = record.results.faults.filter((fault) => {
     const { stops = false, state } = effectOf(fault);
-    return fault.confirmed && stops && state !== undefined && isDuring(fault, period);
+    return fault.confirmed && stops && state !== undefined && isDuring(narrowToHeld(fault), period);
   });
   const marked = new Set<FaultRecord>();
   const rows = lanes.map((lane) => {
@@ -89,7 +89,7 @@ function rowsOf(
     const earlier = loggedCrash(node, [period[0], own.at(0)?.start ?? period[1]], record);
     return { name, bars: [...bars, ...earlier, ...crashes] };
   });
-  const others = suspects.filter((fault) => !marked.has(fault) && fault.start <= period[1]);
+  const others = suspects.filter((fault) => !marked.has(fault) && narrowToHeld(fault).start <= period[1]);
   const bars = others.map((fault) => faultBar(fault, faultClause(fault, scene.nodes), period));
   return bars.length === 0 ? rows : [...rows, { name: bars.length === 1 ? 'fault' : 'faults', bars }];
 }
@@ -114,7 +114,7 @@ function barOf({ from, to = from, label, look }: Mark, record: RunRecord): Bar {
 }
 
 function faultBar(fault: FaultRecord, words: string | undefined, [from, to]: Period): Bar {
-  const { start, end = Infinity, family, kind } = fault;
+  const { start, end = Infinity, family, kind } = narrowToHeld(fault);
   const label = words !== undefined && words.length <= FAULT_LABEL_MAX ? words : `${family}: ${kind}`;
   return {
     from: start < from && end > from ? -Infinity : start,

@@ -5,6 +5,7 @@ import { stripVTControlCharacters } from 'node:util';
 import { gzipSync } from 'node:zlib';
 import type { LogEntry } from '../../harness/history/checker.ts';
 import type { RunRecord } from '../../harness/store/reporter.ts';
+import { narrowToHeld } from '../fault-effect.ts';
 import { buildScene } from '../scene.ts';
 import { groupProblems } from '../story.ts';
 import { releaseMemory } from '../../harness/base/threads/memory.ts';
@@ -39,7 +40,7 @@ function collectData(record: RunRecord, lines: readonly LogLine[], trace?: Trace
   return {
     concurrency: plan.concurrency,
     history: packHistory(history),
-    faults: results.faults,
+    faults: results.faults.map(narrowToHeld),
     problems: groupProblems(results).flatMap(({ problems, decides }, place): MarkedWindow[] => {
       const window = buildScene(problems[0], record).period;
       return window === undefined ? [] : [{ number: place + 1, decides, from: window[0], to: window[1] }];

@@ -9,6 +9,7 @@ import type { RunRecord } from '../../harness/store/reporter.ts';
 import type { FaultRecord } from '../../harness/store/results.ts';
 import { formatDuration } from '../../harness/base/time.ts';
 import { capitalized, formatCount } from '../../harness/base/words.ts';
+import { narrowToHeld } from '../fault-effect.ts';
 import {
   faultWords,
   claimsInOrder,
@@ -131,7 +132,7 @@ export function faultsSection({ results }: RunRecord): Markup {
   const table = scrollingTable(
     'Table of faults',
     ['Fault', 'What was done', 'How', '#From', '#To', 'Seen by a probe', 'Healed', ''],
-    results.faults.map((fault) => faultRow(fault, results.durationNs)),
+    results.faults.map((fault) => faultRow(narrowToHeld(fault), results.durationNs)),
     'A fault counts only if a probe saw its effect. It is masked if other faults had stopped every node that ' +
       'could have seen it. A fault that is neither seen nor masked makes the verdict unknown.',
   );

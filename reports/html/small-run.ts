@@ -5,6 +5,7 @@ import { callWords, nodeOf, showKey } from '../../harness/history/words.ts';
 import type { Certain } from '../../harness/store/diagnosis.ts';
 import type { RunRecord } from '../../harness/store/reporter.ts';
 import type { Diagnosis } from '../../harness/store/results.ts';
+import { narrowToHeld } from '../fault-effect.ts';
 import { describeCertain, describeEvent, describeFutures } from '../certain.ts';
 import { buildStory } from '../story.ts';
 import { cut, seconds } from '../words.ts';
@@ -83,7 +84,11 @@ function steps({ history, faults, operations, concurrency }: Diagnosis): Child {
     const who = `client ${Number(process) % concurrency}`;
     return { start: time, end: call.completion?.time, who, words, nodes: [nodeOf(call)] };
   });
-  const struck = faults.map((fault) => ({ ...fault, who: fault.family, words: fault.description }));
+  const struck = faults.map((fault) => ({
+    ...narrowToHeld(fault),
+    who: fault.family,
+    words: fault.description,
+  }));
   const rows = [...calls, ...struck]
     .sort((a, b) => a.start - b.start)
     .slice(-STEPS_MAX)

@@ -47,6 +47,8 @@ interface Attached {
   readonly strace: Strace;
   readonly firstPid: number;
   readonly injections: Injections;
+  /** The rules that it enforces. They count the calls that it prints while it detaches, too. */
+  entries: readonly Entry[];
   /** The trap that has stopped the node, or is about to. */
   closed?: Entry | undefined;
 }
@@ -54,6 +56,7 @@ interface Attached {
 export class Tracer {
   readonly #site: TracerSite;
   readonly #entries = new Map<number, Entry>();
+  readonly #ended = new Map<number, Entry>();
   readonly #serially = oneAtATime();
   #attached: Attached | undefined;
 
@@ -67,16 +70,21 @@ export class Tracer {
   }
 
   met(id: number): MetCalls {
+    const ended = this.#ended.get(id);
+    if (ended !== undefined) return ended.met;
     if (this.#attached?.strace.hasEnded === true && !isExiting(this.#attached.firstPid))
       throw new HarnessError(`strace ended early: ${this.#attached.strace.complaint}`);
     const entry = this.#entries.get(id);
-    if (entry === undefined) throw new HarnessError(`the rule ${id} has ended`);
+    if (entry === undefined) throw new HarnessError(`there is no rule ${id}`);
     return entry.met;
   }
 
   remove(id: number): Promise<void> {
     const entry = this.#entries.get(id);
-    if (entry !== undefined) entry.isActive = false;
+    if (entry !== undefined) {
+      entry.isActive = false;
+      this.#ended.set(id, entry);
+    }
     this.#entries.delete(id);
     return this.#update();
   }
@@ -96,25 +104,30 @@ export class Tracer {
 
   #update(): Promise<void> {
     return this.#serially(async () => {
-      const injections = sumUp(this.#inForce.map(({ rule }) => rule));
+      const entries = this.#inForce;
+      const injections = sumUp(entries.map(({ rule }) => rule));
       const old = this.#attached;
-      if (old !== undefined && isUpToDate(old, injections)) return;
+      if (old !== undefined && isUpToDate(old, injections)) {
+        old.entries = entries;
+        return;
+      }
       this.#attached = undefined;
       await old?.strace.detach();
-      if (injections.length > 0) await this.#attach(injections);
+      if (injections.length > 0) await this.#attach(injections, entries);
     });
   }
 
-  async #attach(injections: Injections): Promise<void> {
+  async #attach(injections: Injections, entries: readonly Entry[]): Promise<void> {
     const { listPids, started } = this.#site;
     for (let attempt = 1; ; attempt++) {
       const pids = listPids();
       if (pids.length === 0) return;
-      const strace = new Strace(pids, injections, (call) => this.#meet(call));
-      this.#attached = { strace, firstPid: pids[0], injections };
+      const strace = new Strace(pids, injections, (call) => this.#meet(call, attached));
+      const attached: Attached = { strace, firstPid: pids[0], injections, entries };
+      this.#attached = attached;
       if (strace.pid !== undefined) started?.(strace.pid);
       await strace.awaitAttached(pids);
-      if (strace.covers(listPids()) || this.#attached.closed !== undefined) return;
+      if (strace.covers(listPids()) || attached.closed !== undefined) return;
       this.#attached = undefined;
       await strace.detach();
       if (attempt === ATTEMPTS)
@@ -124,17 +137,15 @@ export class Tracer {
     }
   }
 
-  #meet(traced: TracedCall): void {
-    const attached = this.#attached;
-    if (attached === undefined) return;
+  #meet(traced: TracedCall, attached: Attached): void {
     const { data } = this.#site;
     const { call, path } = traced;
     const file = `${path}/`.startsWith(`${data}/`) ? path.slice(data.length + 1) || '.' : path;
-    for (const entry of this.#inForce) {
-      const { rule } = entry;
+    for (const entry of attached.entries) {
+      const { rule, isActive } = entry;
       if (call !== affectedCall(rule)) continue;
       if (rule.effect !== 'trap') entry.met = { count: entry.met.count + 1, file };
-      else if (isTrapped(file, rule) && ++entry.passes >= rule.nth)
+      else if (isActive && attached === this.#attached && isTrapped(file, rule) && ++entry.passes >= rule.nth)
         void closeTrap(entry, attached, traced, file);
     }
   }

@@ -192,7 +192,10 @@ export class Nemesis {
     this.#plans.push(fault.named ?? scheduled.plan);
     this.#notifyChanged(record);
     const upheavals = ledger.upheavals();
-    await fault.inject();
+    let heldFrom: number | undefined;
+    await fault.inject(() => (heldFrom = time.now()));
+    heldFrom ??= time.now();
+    if (heldFrom > record.start) record.heldFrom = heldFrom;
     if (fault.conclude !== undefined) {
       Object.assign(record, { masked: true, evidence: 'it has not struck yet' });
       this.#notifyChanged(record);
@@ -295,12 +298,11 @@ export class Nemesis {
     if (active.isOverdue) return { value: `${active.fault.description}: ends after the other faults` };
     const wasArmed = active.fault.conclude !== undefined;
     if (!active.record.confirmed) await (wasArmed ? conclude(active) : this.#probeBeforeHealing(active));
+    const heldUntil = this.#options.time.now();
     const { confirmed, evidence } = await healWithRetry(active.fault);
-    Object.assign(active.record, {
-      end: this.#options.time.now(),
-      healed: confirmed,
-      healEvidence: evidence,
-    });
+    const end = this.#options.time.now();
+    Object.assign(active.record, { end, healed: confirmed, healEvidence: evidence });
+    if (heldUntil < end) active.record.heldUntil = heldUntil;
     this.#active.delete(id);
     this.#notifyChanged(active.record);
     const before = wasArmed || active.probed !== undefined ? `; before that, ${active.record.evidence}` : '';
@@ -326,9 +328,9 @@ export class Nemesis {
 /** Records what an armed fault has done. Never rejects, because the fault must still be healed. */
 async function conclude({ fault, record }: ActiveFault): Promise<void> {
   try {
-    const { confirmed, masked, evidence, nodes = [] } = (await fault.conclude?.()) ?? record;
+    const { confirmed, masked, evidence, nodes = [], errors } = (await fault.conclude?.()) ?? record;
     if (masked !== true) delete record.masked;
-    Object.assign(record, { confirmed, evidence }, nodes.length > 0 && { nodes });
+    Object.assign(record, { confirmed, evidence }, nodes.length > 0 && { nodes }, defined({ errors }));
   } catch (error) {
     delete record.masked;
     record.evidence = messageOf(error);

@@ -53,6 +53,13 @@ describe('story of a run', () => {
   const causeOf = (faults, repro?) => buildStory(run({ faults, repro })).cause.slice(1).join(' ');
   const earlier = fault('kill', 'n5 killed', 1, 2);
 
+  it('should give the time at which a fault held, and still suspect one that was being injected', () => {
+    const off = fault('power', 'n5 without power', 6.25, 8);
+    assert.equal(causeOf([off]), 'n5 was without power from 6.25 s to 8 s.');
+    const slow = { ...off, heldFrom: 6.5 * SECOND, heldUntil: 7 * SECOND };
+    assert.equal(causeOf([slow]), 'n5 was without power from 6.5 s to 7 s.');
+  });
+
   it('should have none for a pass, though a check that does not count has failed', () => {
     assert.equal(buildStory(sampleRecord({ valid: true, operations: 500 })), undefined);
     assert.equal(buildStory(run()).sentence, STALE.sentence);

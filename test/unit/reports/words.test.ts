@@ -1,6 +1,6 @@
 /** What decides a run, and in which order its problems are told. */
 import assert from 'node:assert/strict';
-import { isDecisive, listProblems, totalsOf } from '../../../reports/words.ts';
+import { isDecisive, listProblems, setupWords, totalsOf } from '../../../reports/words.ts';
 import { sampleRecord } from '../../support/run-record.ts';
 
 describe('words of the reports', () => {
@@ -28,6 +28,16 @@ describe('words of the reports', () => {
     const availability = results.checks.find((check) => check.checker === 'availability');
     assert(availability);
     assert.equal(isDecisive(availability, { ...results, claims: [...results.claims, second] }), true);
+  });
+
+  it('should say how long a run took if it ended before its time limit', () => {
+    const plan = { ...sampleRecord({ valid: true }).plan, timeLimitMs: 10_000 };
+    const lengthOf = (seconds, stoppedAt?) =>
+      setupWords(plan, { durationNs: seconds * 1e9, stopped: stoppedAt && { time: stoppedAt * 1e9 } })
+        .split(', ')
+        .at(-2);
+    assert.deepEqual([lengthOf(12, 2), lengthOf(2)], ['2.0 s of 10.0 s', '2.0 s of 10.0 s']);
+    assert.deepEqual([lengthOf(9.7), lengthOf(12), lengthOf(12, 11)], ['10.0 s', '10.0 s', '10.0 s']);
   });
 
   it('should add up outcomes over all functions', () => {

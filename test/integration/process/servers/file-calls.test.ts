@@ -39,6 +39,20 @@ describe('system calls of local processes', function () {
     await slow.heal();
   });
 
+  it('should record failing syncs only for the nodes that made one', async () => {
+    await using own = new Syncers(serviceAsProcesses(SYNCER, '.'), ['n1', 'n2']);
+    await own.cluster.start();
+    const idle = await own.begin(disk, 'sync-error', 'all');
+    const { masked, errors } = await idle.conclude();
+    assert.deepEqual([masked, errors], [true, []]);
+    await idle.heal();
+    const fault = await own.begin(disk, 'sync-error', 'all');
+    assert.equal(await own.send('/sync/log'), 'error EIO');
+    const { evidence, ...concluded } = await fault.conclude();
+    assert.deepEqual([fault.nodes, concluded], [['n1', 'n2'], { confirmed: true, nodes: ['n1'] }], evidence);
+    await fault.heal();
+  });
+
   it('should pass over excepted files, and not take a trapped node for a paused one', async () => {
     const rule = { effect: 'trap', call: 'unlink', nth: 1, except: ['log-*'] };
     const trap = await nodes.cluster.fileCalls.intercept('n1', rule);

@@ -103,6 +103,35 @@ describe('nemesis', () => {
     return nemesis.records[0];
   }
 
+  it('should record when a fault held, apart from a slow injection and healing', async () => {
+    let now = 0;
+    Object.assign(cluster, { time: { now: () => now } });
+    const seen = { confirmed: true, evidence: 'seen' };
+    const timesOf = async (inject, healNs) => {
+      now = 0;
+      const heal = async () => ((now += healNs), seen);
+      const confirm = async () => ((now += 100), seen);
+      const { start, heldFrom, heldUntil, end } = await recordOf(() => ({ inject, confirm, heal }));
+      return [start, heldFrom, heldUntil, end];
+    };
+    assert.deepEqual(await timesOf(async () => (now += 30), 5), [0, 30, 130, 135]);
+    const inTwoSteps = async (holds) => {
+      now += 10;
+      holds();
+      now += 20;
+    };
+    assert.deepEqual(await timesOf(inTwoSteps, 5), [0, 10, 130, 135]);
+    assert.deepEqual(await timesOf(async () => undefined, 0), [0, undefined, undefined, 100]);
+  });
+
+  it('should let a conclusion withdraw the errors that a fault explains', async () => {
+    const errorsAfter = async (more) => {
+      const conclude = async () => ({ confirmed: true, evidence: 'seen', ...more });
+      return (await recordOf(() => ({ errors: ['EIO'], conclude }))).errors;
+    };
+    assert.deepEqual([await errorsAfter({ errors: [] }), await errorsAfter({})], [[], ['EIO']]);
+  });
+
   it('should not wait for a fault that strikes in its own time, and count it only if it did', async () => {
     const struck = { confirmed: true, evidence: 'n2 died', nodes: ['n2'] };
     const hit = await recordOf(() => ({ conclude: () => Promise.resolve(struck) }));
