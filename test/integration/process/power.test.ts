@@ -31,9 +31,9 @@ class Idler extends Chatters {
     this.at = (name = '') => join(directory, name);
   }
 
-  async cut() {
+  async cut(holds?) {
     const fault = await power.aim(power.plan('all', ['n1'], createRandom('1')), createLedger(this.cluster));
-    await fault.inject();
+    await fault.inject(holds);
     return fault.confirm();
   }
 
@@ -45,6 +45,16 @@ class Idler extends Chatters {
 
 describe('power loss of local processes', () => {
   before(requireLoopDisks);
+
+  it('should say that the fault holds when the node has died, before its disk is restored', async () => {
+    await using idler = new Idler();
+    await idler.cluster.start();
+    fs.writeFileSync(idler.at('unsynced'), 'a');
+    const moments = [];
+    await idler.cut(() => moments.push([idler.cluster.state('n1'), idler.files()]));
+    const [[state, files]] = moments;
+    assert.deepEqual([await state, files, idler.files()], ['down', { unsynced: 'a' }, {}]);
+  });
 
   it('should lose the unsynced changes, keep all others, and leave no disk behind', async () => {
     const given = ({ data }) => ({ [`${data}/logs/given`]: 'given' });
