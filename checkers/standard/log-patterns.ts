@@ -26,6 +26,8 @@ const FAILED_ASSERTIONS = [
   /assertion[ _-]?(?:has |was |is )?(?:failed|fails|failure|error|violated|violation)\b/,
   // glibc and Rust quote the condition.
   /\bassertion:? [`'"(].{0,1000}[`'")] failed\b/,
+  // FFmpeg and many macros of C programs do not.
+  /\bassertion .{1,1000} failed (?:at|in) /,
   // PostgreSQL, jemalloc and MongoDB
   /\b(?:failed|violated|tripwire)[ _-]?assertion\b/,
   /\b(?:panic|panicked|fatal)\b.{0,200}\bassertion\b/,

@@ -104,7 +104,8 @@ export class HttpClient {
   }
 
   #open(to: Destination, path: string, request: HttpRequest): ClientRequest {
-    const { method = 'GET', body = '' } = request;
+    const { method = 'GET' } = request;
+    const body = request.body ?? '';
     const agent = this.#agentFor(hostAndPort(to.address).host);
     // Virtual hosts go by this header, and Node.js takes the name for TLS from it.
     const headers: Record<string, string> = {

@@ -5,6 +5,7 @@ import { logPatterns } from '../../../../checkers/standard/log-patterns.ts';
 const FAILURES = {
   glibc: "server: log.c:12: append: Assertion `index > 0' failed.",
   musl: 'Assertion failed: index > 0 (log.c: append: 12)',
+  FFmpeg: 'Assertion index > 0 failed at log.c:12',
   GLib: "CRITICAL **: append: assertion 'index > 0' failed",
   jemalloc: '<jemalloc>: src/arena.c:12: Failed assertion: "size > 0"',
   Redis: '1:M 01 Jan 2025 # === ASSERTION FAILED ===',
