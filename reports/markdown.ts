@@ -62,7 +62,7 @@ function render(record: RunRecord): string {
     ),
     paragraph('Notes', results.notes ?? []),
     table(['Verdict', 'Claim', 'Note'], claims),
-    paragraph('Repeat it', [`${setupWords(plan)}.`, ...caveats]),
+    paragraph('Repeat it', [`${setupWords(plan, results)}.`, ...caveats]),
     codeBlock(command),
     isDebuggable(record) ? DEBUG : '',
   ];
