@@ -6,6 +6,7 @@ import type { Operation, OutcomeCounts } from '../../harness/history/operation.t
 import { show } from '../../harness/history/words.ts';
 import type { FaultRecord } from '../../harness/store/results.ts';
 import { NANOS_PER_MS, formatDuration } from '../../harness/base/time.ts';
+import { narrowToHeld } from '../fault-effect.ts';
 import { markup, scrollingTable, type Markup } from '../html/markup.ts';
 import { shortened } from '../html/page/calls.ts';
 import { formatCount, plural } from '../../harness/base/words.ts';
@@ -102,6 +103,7 @@ function ratesChart(rates: Progress['rates']): Markup {
 function faultsTable(faults: readonly FaultRecord[]): Markup {
   if (faults.length === 0) return markup`<p class="hint">None so far.</p>`;
   const rows = faults
+    .map(narrowToHeld)
     .toReversed()
     .sort((left, right) => Number(left.end !== undefined) - Number(right.end !== undefined))
     .slice(0, FAULTS_MAX)
