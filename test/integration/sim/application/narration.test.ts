@@ -125,7 +125,8 @@ describe('the narration of a simulated application', () => {
     const say = (wire, text) => new Dialogue(wire).ask(Buffer.from(text))[0].message;
     assert.equal(say('redis', '*2\r\n$3\r\nGET\r\n$3\r\nabc\r\n').text, 'GET abc');
     assert.equal(say('redis', '*2\r\n$4\r\nAUTH\r\n$3\r\nabc\r\n').text, 'AUTH ***');
-    assert.deepEqual(say('redis', 'AUTH abc\r\n'), { type: 'data', bytes: 10 });
+    assert.equal(say('redis', 'AUTH abc\r\n').text, 'AUTH ***');
+    assert.deepEqual(say('redis', '\x16\x03abc'), { type: 'data', bytes: 5 });
     assert.equal(say(undefined, 'GET /a?key=abc HTTP/1.1\r\nCookie: abc\r\n\r\n').text, 'GET /a');
   });
 });
