@@ -97,8 +97,8 @@ export function hideSecrets(value: Json): Json {
 }
 
 /**
- * Hides the secrets in each text of the harness's own data. The names of its fields say nothing: a count may stand under
- * the name of an operation, such as `resetPassword`.
+ * Hides the secrets in each text of the harness's own data. The names of its fields say nothing: a count may stand
+ * under the name of an operation, such as `resetPassword`.
  *
  * @param known from `findSecrets`. These words are also hidden where they have no name, such as in an error.
  */

@@ -66,8 +66,8 @@ interface Level {
 }
 
 /**
- * The strings and the parameters, such as `$1`, of a statement. `names` has the words of the expression in which a value
- * stands, and its column in an INSERT. If those have no column, any name of the statement may be meant.
+ * The strings and the parameters, such as `$1`, of a statement. `names` has the words of the expression in which a
+ * value stands, and its column in an INSERT. If those have no column, any name of the statement may be meant.
  */
 export function listSqlValues(sql: string): (SqlToken & { readonly names: string })[] {
   const tokens = tokenizeSql(sql);

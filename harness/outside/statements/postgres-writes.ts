@@ -1,6 +1,7 @@
 /**
- * Whether PostgreSQL has committed a change. The command tags of its replies prove that for plain writes. But the tag of
- * `WITH … INSERT` or of a function's call is that of a read, and those of CALL and DO say nothing. Such are in doubt.
+ * Whether PostgreSQL has committed a change. The command tags of its replies prove that for plain writes. But
+ * `WITH … INSERT` and a function's call get the tag of a read, and the tags of CALL and DO say nothing. Those are in
+ * doubt.
  */
 import { tokenizeSql } from '../../base/sql.ts';
 import type { Effects, GetEffects, Reply } from './framing.ts';

@@ -20,7 +20,10 @@ function createRecord(field) {
 }
 
 describe('the reports of a run', () => {
-  const terminal = { name: 'terminal', render: (record) => terminalSummary(record, { colour: false, width: 100 }) };
+  const terminal = {
+    name: 'terminal',
+    render: (record) => terminalSummary(record, { colour: false, width: 100 }),
+  };
 
   for (const { name, render } of [terminal, ...reporters])
     it(`should show no secret in ${name}, but all other values`, async () => {
