@@ -36,8 +36,9 @@ interface Answer {
   readonly violations: readonly Json[];
   /** The function returned nothing, and its code shows no assertion. */
   readonly isSilent: boolean;
-  /** This and `emptyTables` are empty unless they were asked for. */
+  /** Empty unless it was asked for. */
   readonly digest: string;
+  /** Only the last look lists them. */
   readonly emptyTables: readonly string[];
   /** Why an earlier attempt of this look did not hold, though that proved nothing. */
   readonly doubt?: string | undefined;
@@ -49,7 +50,8 @@ export type Look = Answer | { readonly outcome: 'unreachable' | 'unclear'; reado
 export interface LookOptions {
   readonly succeeded: readonly Operation[];
   readonly wantsDigest: boolean;
-  readonly wantsEmptyTables: boolean;
+  /** `first`: before the clients begin. `last`: after all their work. */
+  readonly phase: 'first' | 'during' | 'last';
   readonly timeoutMs: number;
 }
 
@@ -117,7 +119,7 @@ export class InvariantReader {
   /** Returns a reason if the attempt proves nothing. Rejects like `look`, and if a database is unreachable. */
   async #attempt(
     reads: Reads,
-    { succeeded, wantsDigest, wantsEmptyTables }: LookOptions,
+    { succeeded, wantsDigest, phase }: LookOptions,
     previousReplies: string | undefined,
   ): Promise<Answer | string> {
     const check = this.#check;
@@ -128,8 +130,11 @@ export class InvariantReader {
       throw new UsageError(`it did not wait for the result of a read${atFunction(check)}; add await`);
     const { readers } = reads;
     const moments = readers.reduce((sum, reader) => sum + reader.moments, 0);
-    for (const reader of readers) if (!(await reader.conclude())) return REPLACED;
     const isHeld = answer.status === 'fulfilled' && listViolations(answer.value).length === 0;
+    reads.rememberCommands();
+    // The clients wait for the first look, so a further query there would move every step of a stored simulation.
+    const needsProof = phase !== 'first' || !isHeld;
+    if (needsProof && (await reads.hasReplacedTable())) return REPLACED;
     if (!isHeld && moments > 1 && reads.replies !== previousReplies) return MIXED;
     if (answer.status === 'rejected' && !isVerdict(answer.reason, this.#hasDriver || moments === 0)) {
       for (const reader of readers) await reader.ping();
@@ -140,7 +145,7 @@ export class InvariantReader {
       outcome: isHeld ? 'held' : 'violated',
       violations: answer.status === 'fulfilled' ? listViolations(answer.value) : [messageOf(answer.reason)],
       isSilent: isSilent && !ASSERTS.test(String(check).replaceAll(STRINGS, '')),
-      emptyTables: wantsEmptyTables ? await reads.listEmptyTables() : [],
+      emptyTables: phase === 'last' ? await reads.listEmptyTables() : [],
       digest: wantsDigest ? await reads.digest(succeeded.length) : '',
     };
   }

@@ -109,15 +109,15 @@ export class PostgresReader {
     await this.#inspect({ text: 'SELECT 1' });
   }
 
-  /** Call after the last query. Returns whether the snapshot has shown each table as it was. */
-  async conclude(): Promise<boolean> {
-    if (this.#client === undefined) return true;
+  /** Call after the last query. Returns whether a table was replaced after the snapshot was taken. */
+  async hasReplacedTable(): Promise<boolean> {
+    if (this.#client === undefined) return false;
     // The name makes it a prepared statement. Planning it would cost more than most invariants do.
     const query = { name: 'locked_tables', text: LOCKED_TABLES };
     const tables = await this.#inspect<{ name: string; isLockable: boolean; isReplaced: boolean }>(query);
-    if (!tables.some(({ isReplaced }) => isReplaced)) return true;
+    if (!tables.some(({ isReplaced }) => isReplaced)) return false;
     this.#options.lessons.tables = tables.flatMap(({ name, isLockable }) => (isLockable ? name : []));
-    return false;
+    return true;
   }
 
   /** The tables that the queries have read, and that never had a row. */
@@ -226,11 +226,10 @@ export class RedisReader {
     await this.#use((client) => client.ping());
   }
 
-  /** Call after the last command. Each reply is true of its own moment, so this always returns true. */
-  conclude(): boolean {
+  /** Call after the last command. */
+  rememberCommands(): void {
     const dependsOnConnection = ['MULTI', 'WATCH', 'SELECT'].some((name) => this.#hasSent(name));
     this.#options.lessons.commands = dependsOnConnection ? [] : this.#commands;
-    return true;
   }
 
   #hasSent(wanted: string): boolean {

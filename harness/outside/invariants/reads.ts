@@ -93,9 +93,20 @@ export class Reads {
     return hash('sha1', [...digests, isUnseen && this.#hasUnreadable ? successes : ''].join());
   }
 
+  rememberCommands(): void {
+    for (const reader of this.readers) if (reader instanceof RedisReader) reader.rememberCommands();
+  }
+
+  async hasReplacedTable(): Promise<boolean> {
+    return (await Promise.all(this.#postgres.map((reader) => reader.hasReplacedTable()))).includes(true);
+  }
+
   async listEmptyTables(): Promise<string[]> {
-    const readers = this.readers.filter((reader) => reader instanceof PostgresReader);
-    return (await Promise.all(readers.map((reader) => reader.listEmptyTables()))).flat();
+    return (await Promise.all(this.#postgres.map((reader) => reader.listEmptyTables()))).flat();
+  }
+
+  get #postgres(): PostgresReader[] {
+    return this.readers.filter((reader) => reader instanceof PostgresReader);
   }
 
   #follow<T>(reading: Promise<unknown>, isSetting: boolean): Promise<T> {

@@ -11,7 +11,12 @@ import type { DatabaseAddress } from '../../cluster/application.ts';
 import type { InvariantOutcome, SomeChecks } from '../../history/background.ts';
 import { isClient } from '../../history/operation.ts';
 import type { Recorder } from '../../history/recorder.ts';
-import { type DataInvariant, InvariantReader, type Look } from '../../outside/invariants/invariant.ts';
+import {
+  type DataInvariant,
+  InvariantReader,
+  type Look,
+  type LookOptions,
+} from '../../outside/invariants/invariant.ts';
 
 /** The least pause between two checks. A slow check gets a longer one, so that it takes a fifth of the time at most. */
 const PAUSE = { ms: 200, perMs: 4 };
@@ -59,7 +64,7 @@ export class InvariantWatch {
 
   /** Rejects with a UsageError if the invariant is wrong, or does not hold on the initial data. */
   async start(): Promise<void> {
-    const look = await this.#look(TIMEOUT_MS.atEnds, false).catch((error: unknown) => {
+    const look = await this.#look('first').catch((error: unknown) => {
       throw this.#blame(error);
     });
     if (look.outcome === 'unreachable') throw new HarnessError(this.#blame(look.why).message);
@@ -89,7 +94,7 @@ export class InvariantWatch {
     const deadline = time.now() + limitMs * NANOS_PER_MS;
     while (!this.#isOver && !signal.aborted) {
       const isLast = time.now() >= deadline;
-      const look = await this.#check({ isFinal: true, mustHold: isLast || !this.#isEventual });
+      const look = await this.#check('last', isLast || !this.#isEventual);
       if (look?.outcome === 'held') {
         const { isSilent, emptyTables } = look;
         this.#conclude({ ...(isSilent && { isSilent }), ...(emptyTables.length > 0 && { emptyTables }) });
@@ -105,17 +110,17 @@ export class InvariantWatch {
       await time.sleep(Math.max(PAUSE.ms, PAUSE.perMs * tookMs), this.#stop);
       if (this.#stop.aborted) return;
       const begunNs = time.now();
-      const look = await this.#check({ isFinal: false, mustHold: !this.#isEventual });
+      const look = await this.#check('during', !this.#isEventual);
       tookMs = look?.outcome === 'held' ? (time.now() - begunNs) / NANOS_PER_MS : 0;
     }
   }
 
   /** Undefined if the invariant is wrong. Never rejects. */
-  async #check({ isFinal, mustHold }: Record<'isFinal' | 'mustHold', boolean>): Promise<Look | undefined> {
+  async #check(phase: LookOptions['phase'], mustHold: boolean): Promise<Look | undefined> {
     const begunNs = this.#options.time.now();
     let look: Look;
     try {
-      look = await this.#look(isFinal ? TIMEOUT_MS.atEnds : TIMEOUT_MS.during, isFinal);
+      look = await this.#look(phase);
     } catch (error) {
       this.#isOver = true;
       this.#options.mistake(this.#blame(error));
@@ -142,17 +147,13 @@ export class InvariantWatch {
     return look;
   }
 
-  async #look(timeoutMs: number, wantsEmptyTables: boolean): Promise<Look> {
+  async #look(phase: LookOptions['phase']): Promise<Look> {
     const { operations } = this.#options.recorder;
     const succeeded = this.#isQuery
       ? []
       : operations.filter((entry) => entry.type === 'ok' && isClient(entry));
-    const look = await this.#reader.look({
-      succeeded,
-      wantsDigest: !this.#hasChanged,
-      wantsEmptyTables,
-      timeoutMs,
-    });
+    const timeoutMs = phase === 'during' ? TIMEOUT_MS.during : TIMEOUT_MS.atEnds;
+    const look = await this.#reader.look({ succeeded, wantsDigest: !this.#hasChanged, phase, timeoutMs });
     return 'why' in look ? { ...look, why: hidePasswords(look.why) } : look;
   }
 

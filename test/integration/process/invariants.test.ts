@@ -9,7 +9,7 @@ import { requirePrograms } from '../../support/programs.ts';
 import { startServer } from './statements/conversation.ts';
 
 const TIMEOUT_MS = 30_000;
-const OPTIONS = { succeeded: [], wantsDigest: true, wantsEmptyTables: true, timeoutMs: TIMEOUT_MS };
+const OPTIONS = { succeeded: [], wantsDigest: true, phase: 'last', timeoutMs: TIMEOUT_MS };
 const NEGATIVE = 'SELECT * FROM item WHERE stock < 0';
 
 describe('a look at an invariant', () => {
