@@ -11,7 +11,7 @@ import { type StackFrame, isOfHarness, isOfNode, isOfPackage, placeName, stackHe
 const STDERR = 2;
 /** The exit code of Node.js for a top-level `await` that never ends. */
 const UNSETTLED_AWAIT = 13;
-const NEVER_SETTLES =
+export const NEVER_SETTLES =
   'a promise never settles, and nothing else is left to run. Look for an `await` whose promise is never resolved';
 
 interface Guard {

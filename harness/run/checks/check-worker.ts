@@ -7,7 +7,7 @@ import { messageOf } from '../../base/errors.ts';
 import type { Checker } from '../../history/checker.ts';
 import { unpack } from '../../history/formats/packed.ts';
 import { shortenOwnImports } from '../../base/loading/own-imports.ts';
-import { exitNow } from '../../base/threads/exit-guard.ts';
+import { NEVER_SETTLES, exitNow } from '../../base/threads/exit-guard.ts';
 import { insideThread, readInput } from '../../base/threads/thread.ts';
 import type { CheckMessage, CheckWork, PackedRequest } from './check-run.ts';
 import type { CheckResult } from '../../store/results.ts';
@@ -36,6 +36,7 @@ const { standardCheckers } = (await import(work.standardModule)) as {
 };
 const checkers = collectCheckers(target, workload, standardCheckers);
 post({ kind: 'plan', checkers: checkers.map(({ name }) => name) });
+process.on('beforeExit', reportUnsettled);
 for (const checker of checkers.slice(data.first)) {
   post({ kind: 'begun', checker: checker.name });
   const result =
@@ -44,6 +45,13 @@ for (const checker of checkers.slice(data.first)) {
       : asJson(await check(checker));
   await flushOutput();
   post({ kind: 'result', checker: checker.name, result });
+}
+process.off('beforeExit', reportUnsettled);
+
+/** Ends the thread before Node.js does, which would print a warning about the `await` in this file. */
+function reportUnsettled(): void {
+  post({ kind: 'crashed', why: NEVER_SETTLES });
+  exitNow(1);
 }
 
 function* readBlocks(): Iterable<Uint8Array> {
