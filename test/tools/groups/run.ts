@@ -8,6 +8,7 @@ import Mocha from 'mocha';
 import { parseSkipReason } from '../../support/skip.ts';
 import { V8_FLAGS } from './v8-flags.ts';
 import { listFiles } from './files.ts';
+import { Progress } from './progress.ts';
 import { GroupTiming } from './timing.ts';
 
 const { default: options, GROUPS } = await import(pathToFileURL('.mocharc.js').href);
@@ -15,11 +16,13 @@ const { Base } = Mocha.reporters;
 
 const total = { passed: 0, failed: 0 };
 const skipped: Mocha.Test[] = [];
+let progress: Progress;
 
 const print = (line: string): void => void process.stdout.write(`${line}\n`);
 const findFile = (test: Mocha.Test, error?: { file?: string }): string =>
   relative('.', test.file ?? error?.file ?? '.');
 const formatElapsed = (): string => `${Math.round(process.uptime())} s`;
+const formatTotal = (): string => `${total.passed} passed, ${total.failed} failed, ${skipped.length} skipped`;
 
 /** Names a failure at once, in case the run is killed, and prints the details when the group ends. */
 class QuietReporter extends Base {
@@ -29,21 +32,27 @@ class QuietReporter extends Base {
     runner.on('pending', (test) => skipped.push(test));
     runner.on('fail', (test, error) => {
       total.failed++;
+      progress.clear();
       print(`  FAIL ${findFile(test, error)}: ${test.fullTitle()}`);
     });
   }
 
   done(_failures: number, callback: () => void): void {
+    progress.end();
     if (this.failures.length > 0) Base.list(this.failures);
     callback();
   }
 }
 
-async function runFiles(files: readonly string[], jobs: number): Promise<void> {
+async function runFiles(name: string, files: readonly string[], jobs: number): Promise<void> {
   // Even a single job gets a worker process, so that no test can end this one.
   const mocha = new Mocha({ ...options, jobs, reporter: QuietReporter }).parallelMode(true);
   for (const file of files) mocha.addFile(resolve(file));
   const timing = new GroupTiming();
+  progress = new Progress(
+    process.stdout,
+    () => `[${formatElapsed()}] ${name}: ${timing.endedFiles} of ${files.length} files; ${formatTotal()}`,
+  );
   await new Promise((done) => {
     const runner = mocha.run(done);
     for (const event of ['pass', 'pending', 'fail'])
@@ -58,7 +67,7 @@ function printSummary(): void {
     print(`\n${tests.length} skipped: ${reason}`);
     for (const file of new Set(tests.map((test) => test.file))) print(`  ${relative('.', file)}`);
   }
-  print(`\n${total.passed} passed, ${total.failed} failed, ${skipped.length} skipped (${formatElapsed()})`);
+  print(`\n${formatTotal()} (${formatElapsed()})`);
 }
 
 const names = process.argv.slice(2);
@@ -77,7 +86,7 @@ process.execArgv.push('--disable-warning=ExperimentalWarning', ...V8_FLAGS);
 const groups = names.map((name) => ({ name, jobs: GROUPS[name].jobs, files: listFiles(GROUPS[name]) }));
 for (const { name, jobs, files } of groups) {
   print(`[${formatElapsed()}] ${name}: ${files.length} files`);
-  await runFiles(files, jobs);
+  await runFiles(name, files, jobs);
 }
 process.exitCode = total.failed === 0 && total.passed > 0 ? 0 : 1;
 printSummary();

@@ -15,6 +15,10 @@ export class GroupTiming {
     this.#endsMs.set(file, performance.now() - this.#begunMs);
   }
 
+  get endedFiles(): number {
+    return this.#endsMs.size;
+  }
+
   /** The first `jobs` files have started at once, and each later one when another ended. */
   describe(files: readonly string[], jobs: number): string[] {
     const startsMs = [...Array.from({ length: jobs }, () => 0), ...this.#endsMs.values()];
