@@ -5,15 +5,21 @@ import { homedir, userInfo } from 'node:os';
 import { findAddress } from '../../../../harness/engine/docker/address.ts';
 import { DockerEngine } from '../../../../harness/engine/docker/engine.ts';
 import { reapMarked } from '../../../../harness/engine/process/marks.ts';
+import { attempt } from '../../../../harness/base/attempt.ts';
 import { ensureHome } from '../../../../harness/base/home.ts';
 import { skip } from '../../../support/skip.ts';
 
 const UID = 54_321;
+const ADDRESS = 'unix:///nowhere/docker.sock';
 
 describe('a user without an entry in passwd', () => {
   before(function () {
-    if (process.geteuid?.() === 0) return;
-    skip(this, 'only root can become another user');
+    // In a container, even root may lack the capability or a mapping for this number.
+    attempt(() => process.seteuid(UID));
+    if (process.geteuid?.() !== UID) skip(this, 'only root can become another user');
+    process.seteuid(0);
+    // The other user may be unable to read the checkout, so the libraries for Docker are loaded now.
+    new DockerEngine(ADDRESS);
   });
 
   /** The work must be synchronous, because the whole process changes its user. */
@@ -51,7 +57,7 @@ describe('a user without an entry in passwd', () => {
 
   it('should have a home by the time that the libraries for Docker ask for it', () => {
     const home = asNobody(() => {
-      new DockerEngine('unix:///nowhere/docker.sock');
+      new DockerEngine(ADDRESS);
       return homedir();
     });
     assert.equal(home, '/');
