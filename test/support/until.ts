@@ -1,8 +1,41 @@
-/** Waits for a condition in real time. The deadline is long, because only a failing test reaches it. */
+/**
+ * Waits for conditions in real time, also while a test has replaced the clock. The deadline is long, because only a
+ * failing test reaches it.
+ */
 import assert from 'node:assert/strict';
-import { poll } from '../../harness/base/polling.ts';
+import { once } from 'node:events';
+import { type AddressInfo, connect, createServer } from 'node:net';
+
+const DEADLINE_S = 60;
+const POLL_MS = 5;
+/** Several times the hops of a message through a proxy and of its response. */
+const ROUND_TRIPS = 10;
+
+const { setTimeout: setRealTimeout } = globalThis;
 
 export async function until(condition: () => unknown): Promise<void> {
-  const held = await poll(condition, Boolean, { withinMs: 30_000, everyMs: 10 });
-  assert.ok(held, `waited in vain for ${String(condition)}`);
+  const deadline = process.uptime() + DEADLINE_S;
+  while (!(await condition())) {
+    assert.ok(process.uptime() < deadline, `waited in vain for ${String(condition)}`);
+    await new Promise((resolve) => setRealTimeout(resolve, POLL_MS));
+  }
+}
+
+/**
+ * Waits until bytes between sockets of this process would have arrived, before a test asserts that they have not. It
+ * counts round trips on another connection, which a busy machine slows down just as much.
+ */
+export async function drainLoopback(): Promise<void> {
+  await using server = createServer((peer) => peer.on('error', () => undefined).pipe(peer)).listen(
+    0,
+    '127.0.0.1',
+  );
+  await once(server, 'listening');
+  const socket = connect((server.address() as AddressInfo).port, '127.0.0.1');
+  for (let trip = 0; trip < ROUND_TRIPS; trip++) {
+    socket.write('.');
+    await once(socket, 'data');
+  }
+  // After an orderly close, the kernel would hold the ports for a minute.
+  socket.resetAndDestroy();
 }

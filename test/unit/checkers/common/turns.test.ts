@@ -6,17 +6,7 @@ import { models } from '../../../../checkers/models/index.ts';
 import { checkSequential } from '../../../../checkers/weaker/sequential.ts';
 import { createRandom } from '../../../../harness/base/random.ts';
 import { alone, history } from '../histories.ts';
-
-/** The result, and the time that it took if each look at the clock takes `tickMs`. */
-async function measure(tickMs, work) {
-  let now = 0;
-  performance.now = () => (now += tickMs);
-  try {
-    return { result: await work(), tookMs: now };
-  } finally {
-    Reflect.deleteProperty(performance, 'now');
-  }
-}
+import { onCountingClock } from '../../../support/clock.ts';
 
 /** Serial transactions, listed session by session. Without the order of sessions, a serial order is hard to find. */
 function listBySession() {
@@ -38,7 +28,7 @@ function listBySession() {
 describe('methods that take turns', () => {
   it('should get growing slices, and the last one all the time', async () => {
     const slices = [];
-    await measure(0, () => {
+    await onCountingClock(0, () => {
       const turns = new Turns();
       turns.add(10, (remainingMs) => slices.push(`a ${remainingMs()}`) > 4);
       turns.add(1, (remainingMs) => slices.push(`b ${remainingMs()}`) > 3);
@@ -51,10 +41,10 @@ describe('methods that take turns', () => {
   });
 
   async function assertNoDelay(valid, check) {
-    const short = await measure(10, () => check(20_000));
+    const short = await onCountingClock(10, () => check(20_000));
     assert.equal(short.result, valid);
-    assert.deepEqual(await measure(10, () => check(600_000)), short);
-    assert.equal((await measure(10, () => check(1))).result, 'unknown');
+    assert.deepEqual(await onCountingClock(10, () => check(600_000)), short);
+    assert.equal((await onCountingClock(10, () => check(1))).result, 'unknown');
   }
 
   it('should prove an isolation level by a stronger one, however long the limit', async () => {

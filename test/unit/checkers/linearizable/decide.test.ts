@@ -130,11 +130,11 @@ describe('Decider', () => {
   it('should stop at a limit, and name it', () => {
     const hard = appends(12, 'no such text');
     for (const algorithm of ['auto', 'frontier', 'stream', 'wgl'] as const) {
-      const begun = performance.now();
-      const remainingMs = (): number => begun + 100 - performance.now();
+      let looks = 0;
+      const remainingMs = (): number => 10 - ++looks;
       const late = decided(log, hard, { algorithm, remainingMs });
       assert.equal(late.kind === 'search' && late.decision, 'deadline');
-      assert.ok(performance.now() - begun < 1500, `${algorithm}: ${performance.now() - begun} ms`);
+      assert.ok(looks < 15 && late.steps < 100_000, `${algorithm}: ${looks} looks, ${late.steps} steps`);
       const large = decided(log, hard, { algorithm, memoryBytes: 2 ** 18 });
       assert.equal(large.kind === 'search' && large.decision, 'memory');
       const small = decided(log, appends(3, 'no such text'), { algorithm, memoryBytes: 2 ** 18 });

@@ -12,6 +12,7 @@ import {
 import type { History } from '../../../../harness/history/operation.ts';
 import type { Json } from '../../../../harness/base/json.ts';
 import { alone, history, type Entry } from '../histories.ts';
+import { onCountingClock } from '../../../support/clock.ts';
 
 const CLIENTS = 30;
 const both = (value: number): Json => ['x', 'y'].map((register) => ['w', register, value]);
@@ -42,13 +43,18 @@ const HARD_FOR_WGL = history(
   ...alone(1, 'read', null, 0),
 );
 
-/** Milliseconds by which a busy machine may be late. */
-const BUSY_MS = 1000;
+/** The clock counts how often it is read. A search may read it a few more times after its deadline. */
+const TICK_MS = 10;
+const LATE_MS = 20 * TICK_MS;
+/** A search that comes this far has not read the clock often enough, or has ignored another limit. */
+const CONFIGURATIONS_MAX = 2 ** 16;
 
-async function timed(checked: History, options: Partial<CheckOptions>) {
-  const begun = performance.now();
-  const result = await checkLinearizable(checked, { model: 'multi-register', ...options });
-  return { ...result, elapsedMs: performance.now() - begun };
+async function timed(checked: History, options: Partial<CheckOptions>, tickMs = TICK_MS) {
+  const { result, tookMs } = await onCountingClock(tickMs, () =>
+    checkLinearizable(checked, { model: 'multi-register', ...options }),
+  );
+  assert.ok(result.configurations < CONFIGURATIONS_MAX, `${result.configurations} configurations`);
+  return { ...result, elapsedMs: tookMs };
 }
 
 describe('limits of a search', () => {
@@ -63,7 +69,7 @@ describe('limits of a search', () => {
     const { valid, keys, elapsedMs } = await timed(HARD, { timeoutMs: 2000 });
     const [key] = keys;
     assert.equal(valid, 'unknown');
-    assert.ok(elapsedMs > 1800 && elapsedMs < 2000 + BUSY_MS, `${elapsedMs} ms`);
+    assert.ok(elapsedMs > 1800 && elapsedMs < 2000 + LATE_MS, `${elapsedMs} ms`);
     assert.match(key?.why ?? '', /timed out before all operation orders were tried/);
     assert.ok(
       key !== undefined && key.explained === CLIENTS && key.configurations > 100,
@@ -78,7 +84,7 @@ describe('limits of a search', () => {
       const { valid, keys, elapsedMs } = await timed(checked, { model, algorithm, timeoutMs: 800 });
       assert.equal(valid, 'unknown');
       assert.equal(keys[0]?.by, algorithm);
-      assert.ok(elapsedMs > 720 && elapsedMs < 800 + BUSY_MS, `${elapsedMs} ms`);
+      assert.ok(elapsedMs > 720 && elapsedMs < 800 + LATE_MS, `${elapsedMs} ms`);
     });
   }
 
@@ -88,7 +94,7 @@ describe('limits of a search', () => {
       timeoutMs: 1500,
     });
     assert.equal(valid, 'unknown');
-    assert.ok(elapsedMs < 1500 + BUSY_MS, `${elapsedMs} ms`);
+    assert.ok(elapsedMs < 1500 + LATE_MS, `${elapsedMs} ms`);
   });
 
   it('should end a model that never answers from outside', async () => {
@@ -96,15 +102,14 @@ describe('limits of a search', () => {
     const { valid, keys, elapsedMs } = await timed(HARD_FOR_WGL, { model: { module }, timeoutMs: 600 });
     assert.equal(valid, 'unknown');
     assert.match(keys[0]?.why ?? '', /worker thread had to be terminated/);
-    assert.ok(elapsedMs < 600 + BUSY_MS, `${elapsedMs} ms`);
+    assert.ok(elapsedMs < 600 + LATE_MS, `${elapsedMs} ms`);
   });
 
   for (const algorithm of ['auto', 'frontier', 'stream', 'wgl'] as readonly Algorithm[]) {
     it(`should stop at its memory limit by ${algorithm}`, async () => {
-      const { valid, keys, elapsedMs } = await timed(HARD, { algorithm, memoryBytes: 2 ** 20 });
+      const { valid, keys } = await timed(HARD, { algorithm, memoryBytes: 2 ** 20 }, 0);
       assert.equal(valid, 'unknown');
       assert.match(keys[0]?.why ?? '', /memory limit/);
-      assert.ok(elapsedMs < 10_000, `${elapsedMs} ms`);
     });
   }
 
@@ -113,7 +118,8 @@ describe('limits of a search', () => {
     const under = (key: Json, operations: History, from: number): History =>
       operations.map((operation) => ({ ...operation, index: from + operation.index, key }));
     const keys = [...under('hard', HARD, 0), ...under('easy', easy, HARD.length)];
-    const { valid, keys: found, elapsedMs } = await timed(keys, { timeoutMs: 20_000 });
+    // The clock stands still, so only the settled verdict can end the search of the hard key.
+    const { valid, keys: found } = await timed(keys, {}, 0);
     assert.equal(valid, false);
     assert.deepEqual(
       found.map(({ key, valid: of }) => [key, of]),
@@ -123,7 +129,6 @@ describe('limits of a search', () => {
       ],
     );
     assert.match(found[0]?.why ?? '', /another key is not linearizable/);
-    assert.ok(elapsedMs < 2500, `${elapsedMs} ms: a settled verdict should not use up the time limit`);
   });
 
   it('should decide easy keys beside one that is too hard', async () => {
@@ -140,7 +145,7 @@ describe('limits of a search', () => {
         ['easy', true],
       ],
     );
-    assert.ok(elapsedMs > 900 && elapsedMs < 1000 + BUSY_MS, `${elapsedMs} ms`);
+    assert.ok(elapsedMs > 900 && elapsedMs < 1000 + LATE_MS, `${elapsedMs} ms`);
   });
 });
 

@@ -15,6 +15,7 @@ import { canonical, type Json } from '../../../../harness/base/json.ts';
 import { pairCalls, type Call, type History } from '../../../../harness/history/operation.ts';
 import { alone, history, type Entry } from '../histories.ts';
 import { INIT, longHistory, registerHistories, withFewValues } from './register-histories.ts';
+import { FakeClock } from '../../../support/clock.ts';
 
 const check = (entries: readonly Entry[], model: Model = register) =>
   checkSequential(history(...entries), { model });
@@ -119,20 +120,22 @@ describe('checkSequential', () => {
 
   it('should end in time with unknown', () => {
     const entries = Array.from({ length: 40 }, (_, at) => alone(at % 20, 'enqueue', at)).flat();
+    let steps = 0;
+    using _clock = new FakeClock();
+    // Each step takes a millisecond.
+    performance.now = () => steps;
     const slow = defineModel<Json>({
       ...(fifoQueue as Model<Json>),
       step(state, operation) {
-        const until = performance.now() + 1;
-        while (performance.now() < until);
+        steps++;
         return (fifoQueue as Model<Json>).step(state, operation);
       },
     });
-    const begun = performance.now();
     const impossible = [...entries, ...alone(20, 'dequeue', null, 99)];
     const { valid, why } = checkSequential(history(...impossible), { model: slow, timeoutMs: 200 });
     assert.equal(valid, 'unknown');
     assert.match(why ?? '', /timed out/);
-    assert.ok(performance.now() - begun < 5000, 'trying all orders takes far longer');
+    assert.ok(steps < 5000, `${steps} steps; trying all orders takes far more`);
   });
 
   it("should find a model's mistake and refuse an operation that it does not know", () => {

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { eventually, poll } from '../../../../harness/base/polling.ts';
+import { FakeClock } from '../../../support/clock.ts';
 
 const PATIENT = { withinMs: 30_000, everyMs: 1 };
 
@@ -18,9 +19,10 @@ describe('polling', () => {
   });
 
   it('should look once more after a pause that ends past the deadline', async () => {
-    const begun = performance.now();
-    const isLate = () => performance.now() - begun >= 100;
-    assert.equal(await eventually(isLate, { withinMs: 95, everyMs: 100 }), true);
+    using clock = new FakeClock();
+    const held = eventually(() => clock.elapsedMs >= 100, { withinMs: 95, everyMs: 100 });
+    await clock.advance(100);
+    assert.equal(await held, true);
   });
 
   it('should say so when a condition never holds', async () => {

@@ -9,6 +9,7 @@ import {
   realTime,
   sleep,
 } from '../../../../harness/base/time.ts';
+import { FakeClock } from '../../../support/clock.ts';
 
 describe('time', () => {
   it('should read durations, and nothing else', () => {
@@ -34,12 +35,12 @@ describe('time', () => {
     await time.sleep(20);
     assert.ok(time.now() >= 20 * NANOS_PER_MS);
     const controller = new AbortController();
-    const before = time.now();
+    // On a clock that stands still, only the signal can end a wait.
+    using _clock = new FakeClock();
     const sleeping = sleep(60_000, controller.signal);
     controller.abort();
     await sleeping;
     await sleep(60_000, controller.signal);
-    assert.ok(time.now() - before < 5000 * NANOS_PER_MS);
   });
 
   it('should never wake early by itself', async () => {
@@ -53,6 +54,7 @@ describe('time', () => {
   });
 
   it('should be woken by a bell, also by one that has rung', async () => {
+    using clock = new FakeClock();
     const time = realTime();
     const bell = new Bell();
     const sleeping = [time.sleep(60_000, bell), time.sleep(60_000, bell)];
@@ -63,13 +65,16 @@ describe('time', () => {
     await Promise.all(sleeping);
     await time.sleep(60_000, bell);
     assert.equal(other.aborted, false);
+    await clock.advance(20);
     await undisturbed;
-    assert.ok(time.now() < 5000 * NANOS_PER_MS);
   });
 
   it('should count from now', async () => {
+    using clock = new FakeClock();
     const time = realTime();
-    await time.sleep(20);
-    assert.ok(fromNow(time).now() < time.now());
+    await clock.advance(20);
+    const later = fromNow(time);
+    await clock.advance(5);
+    assert.deepEqual([time.now(), later.now()], [25 * NANOS_PER_MS, 5 * NANOS_PER_MS]);
   });
 });

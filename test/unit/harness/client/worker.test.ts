@@ -114,12 +114,13 @@ describe('client worker', () => {
   });
 
   it('should not be harmed by a client that rejects after it was given up', async () => {
+    const cluster = new FakeCluster(NODES);
     const { worker } = workerOf(async (context) => {
       await context.sleep(300);
       throw new Error('too late');
-    });
+    }, cluster);
     assert.equal((await worker.perform(READ)).type, 'info');
-    await new Promise((resolve) => setTimeout(resolve, 100));
+    await cluster.time.sleep(400);
   });
 
   it('should record an unknown outcome for a client that threw', async () => {
@@ -269,7 +270,7 @@ describe('client worker', () => {
     }, cluster);
     assert.equal((await worker.perform(READ)).type, 'info');
     worker.become(4);
-    await new Promise((resolve) => setTimeout(resolve, 100));
+    await cluster.time.sleep(400);
     await worker.perform(READ);
     await worker.perform(READ);
     assert.deepEqual(

@@ -5,6 +5,9 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import { createServer as createTcpServer, type AddressInfo, type Server as TcpServer } from 'node:net';
 import { callNode, createCallAgent } from '../../../../harness/cluster/call.ts';
 import { portsOfTests } from '../test-ports.ts';
+import { FakeClock } from '../../../support/clock.ts';
+
+const TIMEOUT_MS = 60_000;
 
 describe('callNode', () => {
   const freePort = portsOfTests();
@@ -37,15 +40,18 @@ describe('callNode', () => {
         request.on('end', () => response.end('{"value":1}'));
       }),
     );
-    const reply = await callNode(endpoint, 'read', { key: 'ä' }, 1000);
+    const reply = await callNode(endpoint, 'read', { key: 'ä' }, TIMEOUT_MS);
     assert.deepEqual(reply, { kind: 'answer', body: { value: 1 } });
     assert.deepEqual(seen, ['POST', '/read', '{"key":"ä"}']);
   });
 
   it('should wait for ever if told so, and open no connection for a body that is not JSON', async () => {
-    const endpoint = await answering((_request, response) => void setTimeout(() => response.end('1'), 20));
+    using clock = new FakeClock();
+    const endpoint = await answering(
+      (_request, response) => void clock.advance(2 ** 32).then(() => response.end('1')),
+    );
     const agent = createCallAgent();
-    await assert.rejects(callNode(endpoint, 'write', { value: 1n }, 1000, agent), /BigInt/);
+    await assert.rejects(callNode(endpoint, 'write', { value: 1n }, TIMEOUT_MS, agent), /BigInt/);
     assert.equal(agent.totalSocketCount, 0);
     assert.deepEqual(await callNode(endpoint, 'read', {}, Infinity, agent), { kind: 'answer', body: 1 });
     agent.destroy();
@@ -61,23 +67,27 @@ describe('callNode', () => {
       const [status, text] = answers[url ?? ''] ?? [500, ''];
       response.writeHead(status).end(text);
     });
-    assert.deepEqual(await callNode(endpoint, 'refused', {}, 1000), {
+    assert.deepEqual(await callNode(endpoint, 'refused', {}, TIMEOUT_MS), {
       kind: 'refused',
       error: 'not here',
       details: { leader: 'n2' },
     });
-    assert.deepEqual(await callNode(endpoint, 'failed', {}, 1000), { kind: 'lost', error: 'half done' });
-    assert.equal((await callNode(endpoint, 'strange', {}, 1000)).kind, 'lost');
+    assert.deepEqual(await callNode(endpoint, 'failed', {}, TIMEOUT_MS), {
+      kind: 'lost',
+      error: 'half done',
+    });
+    assert.equal((await callNode(endpoint, 'strange', {}, TIMEOUT_MS)).kind, 'lost');
   });
 
   it('should count a connection that was never established as refused', async () => {
-    const reply = await callNode(`http://127.0.0.1:${await freePort()}`, 'read', {}, 1000);
+    const reply = await callNode(`http://127.0.0.1:${await freePort()}`, 'read', {}, TIMEOUT_MS);
     assert.ok(reply.kind === 'refused' && reply.unreachable === true);
     assert.match(reply.error, /ECONNREFUSED/);
   });
 
   it('should count a timeout after sending as lost', async () => {
-    const endpoint = await answering(() => undefined);
+    using clock = new FakeClock();
+    const endpoint = await answering(() => void clock.advance(50));
     assert.deepEqual(await callNode(endpoint, 'read', {}, 50), {
       kind: 'lost',
       error: 'no answer within 50 ms',
@@ -91,9 +101,9 @@ describe('callNode', () => {
       else request.socket.resetAndDestroy();
     });
     const agent = createCallAgent();
-    assert.equal((await callNode(endpoint, 'read', {}, 1000, agent)).kind, 'lost');
-    assert.equal((await callNode(endpoint, 'read', {}, 1000, agent)).kind, 'answer');
-    assert.equal((await callNode(endpoint, 'read', {}, 1000, agent)).kind, 'lost');
+    assert.equal((await callNode(endpoint, 'read', {}, TIMEOUT_MS, agent)).kind, 'lost');
+    assert.equal((await callNode(endpoint, 'read', {}, TIMEOUT_MS, agent)).kind, 'answer');
+    assert.equal((await callNode(endpoint, 'read', {}, TIMEOUT_MS, agent)).kind, 'lost');
     agent.destroy();
   });
 
@@ -103,7 +113,7 @@ describe('callNode', () => {
         socket.once('data', () => socket.end('HTTP/1.1 200 OK\r\ncontent-length: 100\r\n\r\n{"val'));
       }),
     );
-    assert.equal((await callNode(endpoint, 'read', {}, 1000)).kind, 'lost');
+    assert.equal((await callNode(endpoint, 'read', {}, TIMEOUT_MS)).kind, 'lost');
   });
 
   it('should reuse one connection, and lose open requests when the agent is destroyed', async () => {
@@ -112,9 +122,9 @@ describe('callNode', () => {
     server.on('connection', () => connections++);
     const endpoint = await listening(server);
     const agent = createCallAgent();
-    for (let call = 0; call < 5; call++) await callNode(endpoint, 'read', {}, 1000, agent);
+    for (let call = 0; call < 5; call++) await callNode(endpoint, 'read', {}, TIMEOUT_MS, agent);
     assert.equal(connections, 1);
-    const hanging = callNode(endpoint, 'hang', {}, 10_000, agent);
+    const hanging = callNode(endpoint, 'hang', {}, TIMEOUT_MS, agent);
     await once(server, 'request');
     agent.destroy();
     assert.equal((await hanging).kind, 'lost');

@@ -4,6 +4,7 @@ import type { NodeState, Reply } from '../../../../harness/cluster/cluster.ts';
 import { NodeFaultInjector } from '../../../../harness/cluster/node-faults.ts';
 import type { JsonObject } from '../../../../harness/base/json.ts';
 import { parseFaultState } from '../../../../harness/node/fault-state.ts';
+import { until } from '../../../support/until.ts';
 
 const ANSWER: Reply = { kind: 'answer', body: {} };
 
@@ -65,11 +66,12 @@ describe('node fault injector', () => {
   });
 
   it('should say since when a clock is wrong, and number crashes', async () => {
+    const before = Date.now();
     await injector.clocks.skew('n1', { driftMs: 3 });
     await injector.crashes.arm('n1', { name: 'x', passes: 2 });
     await injector.crashes.arm('n2', { name: 'y', passes: 1 });
     const [, first, second] = calls.map(([, body]) => parseFaultState(body));
-    assert.ok(Math.abs((first?.clock?.since ?? 0) - Date.now()) < 5000);
+    assert.ok(before <= first.clock.since && first.clock.since <= Date.now());
     assert.deepEqual([first?.clock?.driftMs, first?.crash], [3, { id: 1, name: 'x', passes: 2 }]);
     assert.deepEqual(second, { revision: 1, crash: { id: 2, name: 'y', passes: 1 } });
     await injector.clocks.skew('n1', {});
@@ -92,7 +94,7 @@ describe('node fault injector', () => {
   it('should try again until the node accepts, but stop when it is down', async () => {
     reply = { kind: 'lost', error: 'too busy' };
     const told = injector.processors.slow('n1', 20);
-    while (calls.length < 3) await new Promise((resolve) => setTimeout(resolve, 2));
+    await until(() => calls.length >= 3);
     reply = ANSWER;
     await told;
     reply = { kind: 'lost', error: 'it died' };

@@ -3,7 +3,8 @@ import assert from 'node:assert/strict';
 import type { Cluster, Reply } from '../../../../harness/cluster/cluster.ts';
 import { probeHealth, probeLinks } from '../../../../harness/cluster/probe.ts';
 import type { JsonObject } from '../../../../harness/base/json.ts';
-import { realTime } from '../../../../harness/base/time.ts';
+import { NANOS_PER_MS } from '../../../../harness/base/time.ts';
+import { World } from '../../../../harness/runtimes/sim/world.ts';
 
 /** A cluster whose nodes report a ping at the `hearsAt`-th request, or never if it is 0. */
 function clusterThatHears(hearsAt: number): { cluster: Cluster; calls: string[] } {
@@ -15,7 +16,7 @@ function clusterThatHears(hearsAt: number): { cluster: Cluster; calls: string[] 
     if (path !== '_/heard') return Promise.resolve({ kind: 'answer', body: { sent: body['to'] ?? null } });
     return Promise.resolve({ kind: 'answer', body: { heard: ++asked === hearsAt } });
   };
-  return { cluster: { time: realTime(), call } as unknown as Cluster, calls };
+  return { cluster: { time: new World('probe').time, call } as unknown as Cluster, calls };
 }
 
 describe('probeLinks', () => {
@@ -29,9 +30,8 @@ describe('probeLinks', () => {
 
   it('should call a link silent if no ping arrives in time', async () => {
     const { cluster } = clusterThatHears(0);
-    const start = performance.now();
     assert.deepEqual(await probeLinks(cluster, [link], 50), ['silent']);
-    assert.ok(performance.now() - start >= 50);
+    assert.ok(cluster.time.now() >= 50 * NANOS_PER_MS);
   });
 
   it('should make no statement about a link if one of its nodes does not answer', async () => {

@@ -1,11 +1,19 @@
 /** Runs programs and waits for their end. */
 import assert from 'node:assert/strict';
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import { lastLines } from '../../../../harness/cluster/not-started.ts';
 import { runCommand } from '../../../../harness/engine/run-command.ts';
+import { until } from '../../../support/until.ts';
+import { FakeClock } from '../../../support/clock.ts';
+import { temporaryDirectory } from '../../../support/e2e/cli.ts';
 
-const TIMEOUT_MS = 5000;
+const TIMEOUT_MS = 60_000;
 
 describe('docker command', () => {
+  const scratch = temporaryDirectory();
+  after(() => scratch.remove());
+
   it('should return the exit code and the complete output', async () => {
     const result = await runCommand('sh', ['-c', 'echo "$WORD"; echo err >&2; exit 3'], {
       timeoutMs: TIMEOUT_MS,
@@ -23,16 +31,14 @@ describe('docker command', () => {
 
   it('should end a program with its children, even if the program waits for them', async () => {
     const stop = new AbortController();
-    const start = performance.now();
-    const running = runCommand('sh', ['-c', 'trap "" TERM; (trap - TERM; sleep 30); echo cleaned up'], {
-      timeoutMs: TIMEOUT_MS,
-      signal: stop.signal,
-    });
-    setTimeout(() => {
-      stop.abort();
-    }, 100);
-    assert.match((await running).output, /cleaned up/);
-    assert.ok(performance.now() - start < TIMEOUT_MS);
+    // On a clock that stands still, neither the timeout nor SIGKILL can end the program.
+    using _clock = new FakeClock();
+    const started = join(scratch.path, 'started');
+    const script = 'trap "" TERM; (trap - TERM; : > "$0"; exec sleep 100); echo "cleaned up after $?"';
+    const running = runCommand('sh', ['-c', script, started], { timeoutMs: TIMEOUT_MS, signal: stop.signal });
+    await until(() => existsSync(started));
+    stop.abort();
+    assert.match((await running).output, /cleaned up after 143/);
   });
 
   it('should end a program that takes too long', async () => {

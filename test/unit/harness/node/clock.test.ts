@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { aheadMs, realClock, realTimers, skewedClock } from '../../../../harness/node/clock.ts';
 import type { ClockFault } from '../../../../harness/node/fault-state.ts';
-import { sleep } from '../../../../harness/base/time.ts';
+import { FakeClock } from '../../../support/clock.ts';
 
 describe('real clock and timers', () => {
   it('should never fire early', async () => {
@@ -23,30 +23,32 @@ describe('real clock and timers', () => {
   });
 
   it('should keep a timer longer than the system allows', async () => {
+    using clock = new FakeClock();
     let fired = false;
-    const cancel = realTimers.after(2 ** 33, () => (fired = true));
-    await sleep(10);
-    cancel();
+    realTimers.after(2 ** 33, () => (fired = true));
+    await clock.advance(2 ** 33 - 1);
     assert.equal(fired, false);
+    await clock.advance(1);
+    assert.equal(fired, true);
   });
 
   it('should tell the time of day', () => {
-    assert.ok(Math.abs(realClock.wall() - Date.now()) < 1000);
+    const before = Date.now();
+    const wall = realClock.wall();
+    assert.ok(before <= wall && wall <= Date.now());
   });
 });
 
 describe('skewed clock', () => {
   it('should be ahead by what it is told, and leave the monotonic clock true', () => {
+    using _stopped = new FakeClock();
     let trouble: ClockFault | undefined;
     const clock = skewedClock(() => trouble);
-    const ahead = (): number => {
-      const now = Date.now();
-      return Math.round((clock.wall() - now) / 1000) * 1000;
-    };
+    const ahead = (): number => clock.wall() - Date.now();
     assert.equal(ahead(), 0);
     trouble = { since: Date.now() - 10_000, offsetMs: -3000, driftMs: 500 };
     assert.equal(ahead(), 2000);
-    assert.ok(Math.abs(clock.monotonic() - performance.now()) < 100);
+    assert.equal(clock.monotonic(), performance.now());
     trouble = undefined;
     assert.equal(ahead(), 0);
   });

@@ -19,6 +19,8 @@ import { openDisk, type OpenDisk } from '../../../../harness/node/disk.ts';
 import { createRandom } from '../../../../harness/base/random.ts';
 import { sleep } from '../../../../harness/base/time.ts';
 import { skip } from '../../../support/skip.ts';
+import { FakeClock } from '../../../support/clock.ts';
+import { until } from '../../../support/until.ts';
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
@@ -198,17 +200,20 @@ describe('node disk', () => {
   });
 
   it('should delay reads and changes, but not syncs without data', async () => {
-    const msOf = async (act: () => Promise<unknown>): Promise<number> => {
-      const begun = performance.now();
-      await act();
-      return performance.now() - begun;
-    };
-    trouble = { slowMs: 60_000 };
-    assert.ok((await msOf(() => disk.sync('log'))) < 30_000);
+    using clock = new FakeClock();
     trouble = { slowMs: 300 };
+    await disk.sync('log');
     disk.append('log', bytes('a'));
-    assert.ok((await msOf(() => disk.sync('log'))) >= 300);
-    assert.ok((await msOf(() => disk.read('log'))) >= 300);
+    for (const act of [() => disk.sync('log'), () => disk.read('log')]) {
+      let isDone = false;
+      const { timersSet } = clock;
+      const acting = act().then(() => (isDone = true));
+      await until(() => clock.timersSet > timersSet);
+      await clock.advance(299);
+      assert.equal(isDone, false);
+      await clock.advance(1);
+      await acting;
+    }
   });
 
   it('should treat each answer as an event of the program', async () => {
@@ -278,7 +283,12 @@ describe('node disk', () => {
       const cut = failing.cutPower(createRandom(1));
       void failing.read('log').then(() => answered.push('read'));
       await cut;
-      await sleep(20);
+      // The same work on a disk with power, begun later.
+      for (const text of 'abc') {
+        disk.append('log', bytes(text));
+        await disk.sync('log');
+        await disk.read('log');
+      }
       assert.deepEqual(answered, []);
     });
   });

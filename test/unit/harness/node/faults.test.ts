@@ -5,11 +5,12 @@ import assert from 'node:assert/strict';
 import { mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { mock } from 'node:test';
 import type { Json, JsonObject } from '../../../../harness/base/json.ts';
 import { openDisk, type OpenDisk } from '../../../../harness/node/disk.ts';
 import { NodeFaults } from '../../../../harness/node/faults.ts';
+import { FakeClock } from '../../../support/clock.ts';
 
-/** Longer than a busy machine delays a process between two steps. */
 const BUSY_MS = 200;
 
 describe('faults of a node', () => {
@@ -24,14 +25,19 @@ describe('faults of a node', () => {
   };
   const ask = async (path: string, body: JsonObject = {}): Promise<Json> =>
     (await faults.handlers(disk)[path]?.(body)) ?? null;
+  /** For how long an event blocks the thread. */
   const turnMs = (): number => {
-    const begun = performance.now();
-    faults.beforeEvent();
-    return performance.now() - begun;
+    const wait = mock.method(Atomics, 'wait', () => 'timed-out');
+    try {
+      faults.beforeEvent();
+      return wait.mock.calls.reduce((sum, call) => sum + call.arguments[3], 0);
+    } finally {
+      wait.mock.restore();
+    }
   };
   const aheadMs = (): number => {
-    const now = Date.now();
-    return Math.round((faults.clock.wall() - now) / 1000) * 1000;
+    using _stopped = new FakeClock();
+    return faults.clock.wall() - Date.now();
   };
 
   beforeEach(async () => {
@@ -86,14 +92,14 @@ describe('faults of a node', () => {
   });
 
   it('should block for each event, until the file ends that', async () => {
-    assert.ok(turnMs() < BUSY_MS);
+    assert.equal(turnMs(), 0);
     await ask('_/trouble', { revision: 1, busyMs: BUSY_MS });
-    assert.ok(turnMs() >= BUSY_MS);
+    assert.equal(turnMs(), BUSY_MS);
     writeFileSync(troubleFile, '{"revision":');
-    assert.ok(turnMs() >= BUSY_MS, 'half a file changes nothing');
+    assert.equal(turnMs(), BUSY_MS, 'half a file changes nothing');
     write({ revision: 2 });
-    assert.ok(turnMs() >= BUSY_MS);
-    assert.ok(turnMs() < BUSY_MS);
+    assert.equal(turnMs(), BUSY_MS);
+    assert.equal(turnMs(), 0);
   });
 
   it('should count the fail points that the program passes', async () => {

@@ -9,6 +9,7 @@ import { text } from 'node:stream/consumers';
 import { NeverSent, Refusal, hostAndPort, running } from '../../../../harness/index.ts';
 import { clientOn, listening, release } from '../../../fixtures/outside/loopback.ts';
 import { requirePrograms } from '../../../support/programs.ts';
+import { FakeClock } from '../../../support/clock.ts';
 
 async function answer(request, response) {
   const body = await text(request);
@@ -94,7 +95,10 @@ describe('client of an outside system', () => {
       client: { write: ({ connection }) => void performed.push(connection) },
     };
     const { perform } = await twoNodes(parts, 20);
-    assert.deepEqual(await perform('write'), {
+    using clock = new FakeClock();
+    const late = perform('write');
+    await clock.advance(1000);
+    assert.deepEqual(await late, {
       type: 'fail',
       error: 'no connection: no answer within 20 ms',
       node: 'a',

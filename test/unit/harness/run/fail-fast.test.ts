@@ -21,7 +21,8 @@ import { sampleRecord } from '../../../support/run-record.ts';
 
 const MODULE = moduleBeside(import.meta.url, '../../../fixtures/targets/followed-target');
 const NODES = ['n1', 'n2', 'n3'];
-const LIMIT_MS = 10_000;
+/** Longer than the timeout of a test, so only a violation can end such a run. */
+const LIMIT_MS = 300_000;
 
 describe('a run with --fail-fast', () => {
   let directory: string;
@@ -30,12 +31,13 @@ describe('a run with --fail-fast', () => {
 
   beforeEach(() => {
     directory = mkdtempSync(join(tmpdir(), 'splitbrain-fail-fast-'));
-    cluster = new FakeCluster(NODES, realTime());
     lines = [];
   });
   afterEach(() => rmSync(directory, { recursive: true, force: true }));
 
   function run(workload: string, changes: Partial<TestPlan> = {}, nemesis = 'none'): Promise<RunRecord> {
+    // A run that is to be stopped must wait for a real thread. The others do the same work on any machine.
+    cluster = new FakeCluster(NODES, changes.timeLimitMs === undefined ? realTime() : undefined);
     const runtime: Runtime = {
       name: 'fake',
       summary: '',

@@ -1,5 +1,6 @@
 /** The interpreter: which client gets an operation and when, and the order of the records. */
 import assert from 'node:assert/strict';
+import { setImmediate } from 'node:timers/promises';
 import fc from 'fast-check';
 import type { Completion } from '../../../../harness/client/client.ts';
 import { ClientWorker } from '../../../../harness/client/worker.ts';
@@ -11,14 +12,13 @@ import {
   limit,
   op,
   repeat,
-  timeLimit,
   untilOk,
 } from '../../../../harness/generator/index.ts';
 import type { Operation } from '../../../../harness/history/operation.ts';
 import { memoryRecorder, recordTo, type Recorder } from '../../../../harness/history/recorder.ts';
 import { createRandom } from '../../../../harness/base/random.ts';
 import { interpret, type NemesisWorker } from '../../../../harness/run/interpreter.ts';
-import { fromNow, realTime, sleep } from '../../../../harness/base/time.ts';
+import { fromNow, realTime } from '../../../../harness/base/time.ts';
 import { FakeCluster } from '../../../support/fake-cluster.ts';
 
 const OK: Completion = { type: 'ok', value: 1 };
@@ -38,7 +38,7 @@ async function run(generator: Generator, setup: Setup = {}): Promise<readonly Op
   const { concurrency = 2, invoke = () => Promise.resolve(OK), nemesis = IDLE } = setup;
   const { signal = new AbortController().signal, recorder = memoryRecorder() } = setup;
   const cluster = new FakeCluster(['n1'], realTime());
-  const options = { cluster, timeoutMs: 1000, random: createRandom(1), factory: () => ({ invoke }) };
+  const options = { cluster, timeoutMs: 60_000, random: createRandom(1), factory: () => ({ invoke }) };
   await interpret({
     generator,
     workers: new Workers(concurrency, '1'),
@@ -52,6 +52,10 @@ async function run(generator: Generator, setup: Setup = {}): Promise<readonly Op
   return recorder.operations;
 }
 
+async function waitTurns(count: number): Promise<void> {
+  for (let turn = 0; turn < count; turn++) await setImmediate();
+}
+
 const entries = (history: readonly Operation[]): string[] =>
   history.map(({ process, type, f }) => `${process} ${type} ${f}`);
 
@@ -61,7 +65,7 @@ describe('interpreter', () => {
     const seen: number[] = [];
     const invoke = async (): Promise<Completion> => {
       seen.push(recorder.operations.length);
-      await sleep(5);
+      await setImmediate();
       seen.push(recorder.operations.length);
       return OK;
     };
@@ -114,7 +118,7 @@ describe('interpreter', () => {
           let turn = 0;
           const invoke = async (): Promise<Completion> => {
             const type = types[turn++ % types.length];
-            await sleep(turn % 2);
+            await waitTurns(1 + (turn % 2));
             return type === 'ok' ? OK : { type: type ?? 'info', error: 'so drawn' };
           };
           // The recorder throws when a process breaks these rules (harness/history/processes.ts).
@@ -156,20 +160,24 @@ describe('interpreter', () => {
     assert.equal(history.length, 4);
   });
 
-  it('should let timers run while clients answer at once', async () => {
-    let turns = 0;
-    const timer = setInterval(() => turns++, 1);
-    await run(clients(timeLimit(300, repeat(op('read')))));
-    clearInterval(timer);
-    assert.ok(turns > 0, 'a timer of 1 ms had no turn in 300 ms');
-  });
+  for (const inBatches of [false, true]) {
+    it(`should let timers run while clients answer at once${inBatches ? ', in batches' : ''}`, async () => {
+      const stop = new AbortController();
+      // oxlint-disable-next-line eslint-js/no-restricted-syntax -- A real timer is the subject.
+      setTimeout(() => stop.abort(), 1);
+      // The timer is due from the start, so the number of operations before its turn does not depend on speed.
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 3);
+      const history = await run(clients(repeat(op('read'), 10_000)), { inBatches, signal: stop.signal });
+      assert.ok(history.length <= 1000, `the timer had no turn in ${history.length} entries`);
+    });
+  }
 
   it('should request no more operations when it is aborted, and wait for those under way', async () => {
     const stop = new AbortController();
     const invoke = async (): Promise<Completion> => {
-      await sleep(20);
+      await setImmediate();
       stop.abort();
-      await sleep(20);
+      await waitTurns(10);
       return OK;
     };
     const history = await run(clients(repeat(op('read'))), { invoke, signal: stop.signal });
@@ -198,7 +206,7 @@ describe('interpreter', () => {
       [Symbol.dispose]: () => recorder.close(),
     };
     const invoke = async (): Promise<Completion> => {
-      await sleep(10 + 30 * begun++);
+      await waitTurns(1 + 10 * begun++);
       ended++;
       return OK;
     };

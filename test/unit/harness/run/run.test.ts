@@ -313,8 +313,7 @@ describe('runTest', () => {
   });
 
   it('should not wait for a starting cluster when it is interrupted, and stop it', async () => {
-    cluster.start = () => new Promise(() => undefined);
-    setTimeout(() => stop.abort(), 20);
+    cluster.start = () => new Promise(() => setImmediate(() => stop.abort()));
     await assert.rejects(run(), {
       name: 'HarnessError',
       message: /interrupted while the cluster was starting/,

@@ -19,7 +19,7 @@ function connect({ client }) {
   const sleep = (ms) => setImmediate((clock.ms += ms));
   const session = { run: {}, signal: closed.signal, timeoutMs: 1000, now: () => clock.ms, sleep };
   const perform = async (f, value, key = 'feed/0') => {
-    await sleep(4);
+    await session.sleep(4);
     return client[f]({ ...session, key: `run-${key}`, value });
   };
   return { clock, closed, perform };

@@ -5,12 +5,11 @@ import { connect, createServer, type AddressInfo, type Server, type Socket } fro
 import { isDeepStrictEqual } from 'node:util';
 import { LinkProxy } from '../../../../../harness/cluster/links/link-proxy.ts';
 import { createRandom } from '../../../../../harness/base/random.ts';
-import { sleep } from '../../../../../harness/base/time.ts';
+import { FakeClock } from '../../../../support/clock.ts';
+import { until } from '../../../../support/until.ts';
 
 /** Milliseconds for which no bytes may arrive and no connection may end. */
-const SETTLE_MS = 60;
-/** Milliseconds within which bytes arrive or a connection ends on a busy machine. */
-const HAPPENS_MS = 20_000;
+const SETTLE_MS = 60_000;
 
 /** A socket with the text that has arrived on it. */
 interface Watched {
@@ -20,6 +19,7 @@ interface Watched {
 }
 
 describe('link proxy', () => {
+  let clock: FakeClock;
   let proxy: LinkProxy;
   let receiver: Server;
   let accepted: Socket[];
@@ -44,8 +44,8 @@ describe('link proxy', () => {
 
   /** Waits until `read` returns the expected value. */
   async function becomes<T>(read: () => T, expected: T): Promise<void> {
-    const deadline = performance.now() + HAPPENS_MS;
-    while (!isDeepStrictEqual(read(), expected) && performance.now() < deadline) await sleep(2);
+    // The assertion says more about a failure than the end of the wait does.
+    await until(() => isDeepStrictEqual(read(), expected)).catch(() => undefined);
     assert.deepEqual(read(), expected);
   }
 
@@ -59,6 +59,7 @@ describe('link proxy', () => {
   }
 
   beforeEach(async () => {
+    clock = new FakeClock();
     accepted = [];
     receiver = createServer((socket) => accepted.push(socket));
     receiver.listen(0, '127.0.0.1');
@@ -72,6 +73,7 @@ describe('link proxy', () => {
     for (const socket of dialled.splice(0)) socket.destroy();
     proxy.close();
     receiver.close();
+    clock[Symbol.dispose]();
   });
 
   it('should forward bytes in both directions, and the end of the stream', async () => {
@@ -87,7 +89,7 @@ describe('link proxy', () => {
     const { sender, text, ended } = await pair();
     proxy.cut();
     sender.socket.write('held');
-    await sleep(SETTLE_MS);
+    await clock.advance(SETTLE_MS);
     assert.deepEqual([text(), ended(), sender.ended()], ['', false, false]);
     proxy.heal();
     await becomes(() => [text(), sender.ended()], ['held', false]);
@@ -97,7 +99,7 @@ describe('link proxy', () => {
     proxy.cut();
     const sender = dial();
     sender.socket.write('anybody?');
-    await sleep(SETTLE_MS);
+    await clock.advance(SETTLE_MS);
     assert.deepEqual([accepted.length, sender.ended()], [0, false]);
     proxy.heal();
     await becomes(() => [accepted.length, sender.ended()], [0, true]);
@@ -109,14 +111,14 @@ describe('link proxy', () => {
       const { sender, ended } = await pair();
       proxy.cut();
       sender.socket[end]();
-      await sleep(SETTLE_MS);
+      await clock.advance(SETTLE_MS);
       assert.equal(ended(), false);
       proxy.heal();
       await becomes(ended, true);
       const second = await pair();
       proxy.cut();
       second.socket[end]();
-      await sleep(SETTLE_MS);
+      await clock.advance(SETTLE_MS);
       assert.equal(second.sender.ended(), false);
       proxy.heal();
       await becomes(second.sender.ended, true);
@@ -142,18 +144,16 @@ describe('link proxy', () => {
   it('should delay only one direction, and keep the order despite jitter', async () => {
     const { sender, socket, text } = await pair();
     proxy.shape({ delayMs: 1000, jitterMs: 40 });
-    const start = performance.now();
     for (const letter of 'abcdefgh') {
       sender.socket.write(letter);
-      await sleep(2);
+      await clock.advance(2);
     }
     socket.write('back');
     await becomes(sender.text, 'back');
+    await clock.advance(999 - clock.elapsedMs);
     assert.equal(text(), '');
-    while (text().length < 8) await sleep(2);
-    const tookMs = performance.now() - start;
-    assert.equal(text(), 'abcdefgh');
-    assert.ok(tookMs >= 1000 && tookMs < 5000, `${tookMs} ms`);
+    await clock.advance(100);
+    await becomes(text, 'abcdefgh');
     proxy.shape({});
     sender.socket.write('!');
     await becomes(text, 'abcdefgh!');
@@ -162,11 +162,11 @@ describe('link proxy', () => {
   it('should limit the rate', async () => {
     const { sender, text } = await pair();
     proxy.shape({ rate: 100_000 });
-    const start = performance.now();
     sender.socket.write('x'.repeat(45_000));
-    while (text().length < 45_000) await sleep(5);
-    const tookMs = performance.now() - start;
     // A burst of 5,000 bytes is free; the other 40,000 take 400 ms.
-    assert.ok(tookMs >= 380 && tookMs < 4000, `${tookMs} ms`);
+    await clock.advance(380);
+    assert.ok(text().length < 45_000);
+    await clock.advance(40);
+    await becomes(() => text().length, 45_000);
   });
 });

@@ -5,7 +5,7 @@ import { portsOfTests } from '../../test-ports.ts';
 import { createLog } from '../../../../../harness/node/log.ts';
 import { startNetwork, type PeerNetwork } from '../../../../../harness/node/network/network.ts';
 import { createRandom } from '../../../../../harness/base/random.ts';
-import { sleep } from '../../../../../harness/base/time.ts';
+import { FakeClock } from '../../../../support/clock.ts';
 
 const HOST = '127.0.0.1';
 const MESSAGES = 400;
@@ -13,6 +13,7 @@ const log = createLog('test', { wall: () => 0, monotonic: () => 0 }, () => undef
 
 describe('messages through a link proxy', () => {
   const freePort = portsOfTests();
+  let clock: FakeClock;
   let proxy: LinkProxy;
   let a: PeerNetwork;
   let b: PeerNetwork;
@@ -20,6 +21,7 @@ describe('messages through a link proxy', () => {
 
   beforeEach(async () => {
     const ports = { a: await freePort(), b: await freePort() };
+    clock = new FakeClock();
     proxy = new LinkProxy(() => ({ host: HOST, port: ports.b }), createRandom('messages'));
     const viaProxy = `${HOST}:${await proxy.listen()}`;
     b = await startNetwork(
@@ -33,30 +35,25 @@ describe('messages through a link proxy', () => {
   });
 
   afterEach(async () => {
+    using _clock = clock;
     await Promise.all([a.close(), b.close()]);
     proxy.close();
   });
 
-  async function until(isSo: () => boolean): Promise<void> {
-    const deadline = performance.now() + 20_000;
-    while (!isSo()) {
-      assert.ok(performance.now() < deadline, 'it never came to that');
-      await sleep(2);
-    }
-  }
+  const until = (condition: () => boolean): Promise<void> => clock.advanceUntil(condition);
 
   /** Sends `count` numbers in bursts, and one more when the link is undisturbed again. */
   async function send(count = MESSAGES): Promise<void> {
     for (let number = 0; number < count; number++) {
       a.send('b', number);
-      if (number % 20 === 0) await sleep(1);
+      if (number % 20 === 0) await clock.advance(1);
     }
   }
 
   /** Waits until all messages under way have arrived. The last message on an undisturbed link may overtake them. */
   async function settle(): Promise<void> {
     proxy.shape({});
-    await sleep(60);
+    await clock.advance(60);
     a.send('b', -1);
     await until(() => received.includes(-1));
   }
@@ -73,7 +70,7 @@ describe('messages through a link proxy', () => {
   it('should be lost in part, while the sender takes them for read', async () => {
     proxy.shape({ loss: 0.5 });
     await send();
-    await sleep(700);
+    await clock.advance(700);
     await settle();
     assert.ok(received.length > 0.35 * MESSAGES && received.length < 0.65 * MESSAGES, `${received.length}`);
     assert.deepEqual(ended(), NEVER, 'longer than the sender waits for an acknowledgement');
@@ -82,7 +79,7 @@ describe('messages through a link proxy', () => {
   it('should all be lost without a sign to the sender', async () => {
     proxy.shape({ loss: 1 });
     await send();
-    await sleep(700);
+    await clock.advance(700);
     await settle();
     assert.deepEqual([received, ended()], [[-1], NEVER]);
   });
@@ -139,7 +136,7 @@ describe('messages through a link proxy', () => {
     proxy.forget();
     await until(() => b.connections()['a']?.in.open === 0);
     a.send('b', 1);
-    await sleep(200);
+    await clock.advance(200);
     assert.deepEqual([received, a.connections()['b']?.out.open, ended()], [[], true, NEVER]);
     await until(() => a.connections()['b']?.out.opened === 2);
     assert.deepEqual(ended(), { ...NEVER, silent: 1 });
@@ -155,7 +152,7 @@ describe('messages through a link proxy', () => {
     proxy.shape({ closeMs: 60_000 });
     assert.equal(a.hangUp('b'), true);
     await until(() => a.connections()['b']?.out.opened === 3);
-    await sleep(50);
+    await clock.advance(50);
     assert.equal(openAtB(), 2);
     proxy.shape({});
     await until(() => openAtB() === 1);

@@ -5,7 +5,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { withLock } from '../../../../../harness/engine/image/lock.ts';
 import { markOf, ownMark } from '../../../../../harness/engine/owner.ts';
-import { sleep } from '../../../../../harness/base/time.ts';
+import { until } from '../../../../support/until.ts';
+import { FakeClock } from '../../../../support/clock.ts';
 
 describe('docker lock', () => {
   let directory: string;
@@ -16,17 +17,19 @@ describe('docker lock', () => {
   });
   afterEach(() => rmSync(directory, { recursive: true }));
 
-  const patient = { timeoutMs: 5000, onWait: () => undefined };
+  const patient = { timeoutMs: 60_000, onWait: () => undefined };
 
   it('should admit one owner at a time', async () => {
     let inside = 0;
     let most = 0;
+    let waited = 0;
+    const options = { ...patient, onWait: () => void waited++ };
     const work = async (): Promise<void> => {
       most = Math.max(most, ++inside);
-      await sleep(20);
+      await until(() => waited === 2 || most > 1);
       inside--;
     };
-    await Promise.all([1, 2, 3].map(() => withLock(path, patient, work)));
+    await Promise.all([1, 2, 3].map(() => withLock(path, options, work)));
     assert.equal(most, 1);
   });
 
@@ -52,10 +55,13 @@ describe('docker lock', () => {
     writeFileSync(path, owner);
     const waited: string[] = [];
     const options = { timeoutMs: 100, onWait: (mark: string) => waited.push(mark) };
-    await assert.rejects(
+    using clock = new FakeClock();
+    const refused = assert.rejects(
       withLock(path, options, () => Promise.resolve()),
       { name: 'HarnessError', message: new RegExp(`process ${owner}, which holds .*lock`) },
     );
+    await clock.advance(1000);
+    await refused;
     assert.deepEqual(waited, [owner]);
     assert.notEqual(owner, ownMark());
     assert.equal(existsSync(path), true, "it is still the owner's");

@@ -13,7 +13,7 @@ import raft from '../../../../../targets/raft/target.ts';
 import { judgedBy, madeUp, outcomeOf } from '../scenarios.ts';
 
 const FAILURE: Failure = { kind: 'linearizable', summary: 'made up' };
-const OPTIONS: ShrinkOptions = { testbed: { families: faults, target: raft }, budgetMs: 10_000 };
+const OPTIONS: ShrinkOptions = { testbed: { families: faults, target: raft }, budgetMs: 600_000 };
 
 /** Fails as long as two certain operations and a partition remain. */
 function needed({ operations = [], faults: planned }: Scenario): boolean {

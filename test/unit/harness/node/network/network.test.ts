@@ -13,16 +13,17 @@ import { encodeFrame, FRAME, FrameDecoder } from '../../../../../harness/node/ne
 import { createLog } from '../../../../../harness/node/log.ts';
 import { startNetwork, type PeerNetwork } from '../../../../../harness/node/network/network.ts';
 import { QUEUE_MAX } from '../../../../../harness/node/network/peer-link.ts';
-import { sleep } from '../../../../../harness/base/time.ts';
+import { FakeClock } from '../../../../support/clock.ts';
+import { until } from '../../../../support/until.ts';
 
 describe('peer network', () => {
   const freePort = portsOfTests();
   const open: PeerNetwork[] = [];
+  let clock: FakeClock;
   let events: string[] = [];
   let ports = { a: 0, b: 0 };
 
-  const clock = { wall: () => 0, monotonic: () => 0 };
-  const log = createLog('test', clock, (line) => {
+  const log = createLog('test', { wall: () => 0, monotonic: () => 0 }, (line) => {
     const { event, end } = JSON.parse(line) as { event: string; end?: string };
     events.push(end === undefined ? event : `${event}:${end}`);
   });
@@ -38,23 +39,19 @@ describe('peer network', () => {
   /** Collects messages, and waits until this many have arrived. */
   function inbox(network: PeerNetwork): { messages: Json[]; wait(count: number): Promise<void> } {
     const messages: Json[] = [];
-    let arrived = (): void => undefined;
-    network.receive((_from, message) => {
-      messages.push(message);
-      arrived();
-    });
-    const wait = async (count: number): Promise<void> => {
-      while (messages.length < count) await new Promise<void>((resolve) => (arrived = resolve));
-    };
+    network.receive((_from, message) => void messages.push(message));
+    const wait = (count: number): Promise<void> => clock.advanceUntil(() => messages.length >= count);
     return { messages, wait };
   }
 
   beforeEach(async () => {
     events = [];
     ports = { a: await freePort(), b: await freePort() };
+    clock = new FakeClock();
   });
 
   afterEach(async () => {
+    using _clock = clock;
     await Promise.all(open.splice(0).map((network) => network.close()));
   });
 
@@ -80,7 +77,7 @@ describe('peer network', () => {
     const atFirst = inbox(first);
     await atFirst.wait(1);
     await first.close();
-    await sleep(20);
+    await until(() => !a.connections()['b'].out.open);
     a.send('b', 'again');
     const atSecond = inbox(await start('b'));
     await atSecond.wait(1);
@@ -103,7 +100,9 @@ describe('peer network', () => {
     const megabytes = QUEUE_MAX.bytes / 1024 / 1024;
     for (let number = 0; number < megabytes + 2; number++) a.send('b', `${number}`.padEnd(1024 * 1024));
     const atB = inbox(await start('b'));
-    await atB.wait(megabytes - 1);
+    await clock.advanceUntil(() => a.connections()['b'].out.open);
+    // The clock stands still, however long the kernel takes for so many bytes.
+    await until(() => atB.messages.length === megabytes - 1);
     assert.equal((atB.messages[0] as string).trim(), '3');
   });
 
@@ -117,10 +116,10 @@ describe('peer network', () => {
     mute.listen(ports.b, '127.0.0.1');
     const a = await start('a');
     while (sockets.length === 0) await once(mute, 'connection');
-    await sleep(100);
+    await clock.advance(60_000);
     assert.equal(sockets.length, 1, 'an idle connection is left alone');
     a.send('b', 'anybody there?');
-    await once(mute, 'connection');
+    await clock.advanceUntil(() => sockets.length === 2);
     assert.deepEqual(events, ['peer-lost:silent']);
     for (const socket of sockets) socket.destroy();
     mute.close();
@@ -128,27 +127,24 @@ describe('peer network', () => {
 
   it('should acknowledge a hello at once, and all that follows with few answers', async () => {
     const atB = inbox(await start('b'));
-    const sender = connect(ports.b, '127.0.0.1');
+    const sender = connect({ port: ports.b, host: '127.0.0.1', noDelay: true });
     const decoder = new FrameDecoder();
     const acknowledged: number[] = [];
     sender.on('data', (chunk) => {
       for (const { body } of decoder.push(chunk)) acknowledged.push((body as { bytes: number }).bytes);
     });
-    const untilAcknowledged = async (bytes: number): Promise<void> => {
-      while (acknowledged.at(-1) !== bytes) await once(sender, 'data');
-    };
     const hello = encodeFrame(FRAME.hello, { from: 'a', to: 'b' });
     sender.write(hello);
-    await untilAcknowledged(hello.length);
+    await until(() => acknowledged.at(-1) === hello.length);
     const message = encodeFrame(FRAME.message, 'x');
-    const begun = performance.now();
     for (let number = 1; number <= 100; number++) {
       sender.write(message);
-      await atB.wait(number);
+      await clock.advance(1);
     }
-    await untilAcknowledged(hello.length + 100 * message.length);
-    // One every 20 ms. Timers can be slightly early, and the machine can be slow.
-    const most = 2 + (performance.now() - begun) / 18;
+    await atB.wait(100);
+    await clock.advanceUntil(() => acknowledged.at(-1) === hello.length + 100 * message.length);
+    // One for the hello, and one every 20 ms.
+    const most = 1 + clock.elapsedMs / 20;
     assert.ok(acknowledged.length <= most, `${acknowledged.length} answers, not ${most}`);
     sender.destroy();
   });
@@ -191,7 +187,9 @@ describe('peer network', () => {
     await atB.wait(1);
     assert.equal(a.hangUp('b'), true);
     assert.equal(a.hangUp('b'), false, 'it is closing already');
-    while (a.connections()['b']?.out.opened !== 2 || b.connections()['a']?.in.open !== 1) await sleep(5);
+    await clock.advanceUntil(
+      () => a.connections()['b']?.out.opened === 2 && b.connections()['a']?.in.open === 1,
+    );
     a.send('b', 2);
     await atB.wait(2);
     const { out } = a.connections()['b'] ?? {};
@@ -211,7 +209,7 @@ describe('peer network', () => {
     const a = await startNetwork({ id: 'a', peers, host: '127.0.0.1', peerPort: ports.a, hostsFile }, log);
     open.push(a);
     a.send('b', 'found');
-    while ((a.connections()['b']?.out.ended.unresolved ?? 0) < 2) await sleep(5);
+    await clock.advanceUntil(() => a.connections()['b']?.out.ended.unresolved >= 2);
     writeFileSync(hostsFile, '127.0.0.1 localhost b\n');
     await atB.wait(1);
     writeFileSync(hostsFile, '');
@@ -220,7 +218,7 @@ describe('peer network', () => {
     rmSync(directory, { recursive: true });
     a.hangUp('b');
     const before = a.connections()['b']?.out.ended.unresolved ?? 0;
-    while ((a.connections()['b']?.out.ended.unresolved ?? 0) === before) await sleep(5);
+    await clock.advanceUntil(() => a.connections()['b']?.out.ended.unresolved > before);
     assert.equal(a.connections()['b']?.out.open, false, 'a file that is not there holds no names');
   });
 });

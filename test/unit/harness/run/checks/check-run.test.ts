@@ -4,6 +4,8 @@
 import assert from 'node:assert/strict';
 import { moduleBeside } from '../../../../../harness/base/module-url.ts';
 import { checkRun } from '../../../../../harness/run/checks/check-run.ts';
+import { FakeClock } from '../../../../support/clock.ts';
+import { until } from '../../../../support/until.ts';
 
 const MODULE = moduleBeside(import.meta.url, '../../../../fixtures/targets/checked-target');
 
@@ -19,6 +21,9 @@ async function check(workload: string, timeoutMs = 60_000, signal?: AbortSignal)
   const results = await checkRun(request, signal);
   return results.map(({ checker, valid, summary }) => `${checker} ${valid}: ${summary}`);
 }
+
+/** Waits until the second checker has begun. The deadline sets one timer, and so does each checker that begins. */
+const untilSecondChecker = (clock: FakeClock): Promise<void> => until(() => clock.timersSet >= 3);
 
 describe('checkRun', () => {
   it('should return the verdicts of the checkers', async () => {
@@ -84,11 +89,11 @@ describe('checkRun', () => {
   });
 
   it('should end a checker at the deadline, and keep earlier verdicts', async () => {
-    // Long enough for the thread to start on a busy machine.
-    assert.deepEqual(await check('fine+busy', 10_000), [
-      'fine true: fine',
-      'busy unknown: the check timed out after 10 s',
-    ]);
+    using clock = new FakeClock();
+    const checking = check('fine+busy', 10_000);
+    await untilSecondChecker(clock);
+    await clock.advance(10_000);
+    assert.deepEqual(await checking, ['fine true: fine', 'busy unknown: the check timed out after 10 s']);
   });
 
   it('should tell a checker the remaining time, which is less than the whole', async () => {
@@ -99,11 +104,14 @@ describe('checkRun', () => {
 
   it('should end early when it is interrupted', async () => {
     const stop = new AbortController();
-    setTimeout(() => stop.abort(), 500);
-    const results = await check('fine+busy', 60_000, stop.signal);
+    using clock = new FakeClock();
+    const checking = check('fine+busy', 60_000, stop.signal);
+    await untilSecondChecker(clock);
+    stop.abort();
+    const results = await checking;
     assert.match(
       results.at(-1) ?? '',
-      /^\w+ unknown: interrupted before the check finished; `splitbrain check` can/,
+      /^busy unknown: interrupted before the check finished; `splitbrain check` can/,
     );
   });
 });

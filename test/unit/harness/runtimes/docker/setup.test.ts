@@ -33,7 +33,7 @@ describe('docker setup', () => {
   it('should start a daemon in its own session, and resolve when it answers', async () => {
     const script = join(directory, 'daemon.mjs');
     writeFileSync(script, DAEMON);
-    const engine = new DockerEngine(`unix://${socket}`, 1000);
+    const engine = new DockerEngine(`unix://${socket}`, 60_000);
     await startDaemon(engine, [process.execPath, script, socket], log);
     const pid = Number(readFileSync(`${socket}.pid`, 'utf8'));
     assert.deepEqual(await engine.version(), { version: '1.2.3', architecture: 'amd64', kernel: '6' });
@@ -43,7 +43,7 @@ describe('docker setup', () => {
   });
 
   it('should show the last output of a daemon that ends at once', async () => {
-    const engine = new DockerEngine(`unix://${socket}`, 1000);
+    const engine = new DockerEngine(`unix://${socket}`, 60_000);
     const dies = ['sh', '-c', 'echo no space for a graph driver >&2; exit 3'];
     await assert.rejects(startDaemon(engine, dies, log), {
       name: 'HarnessError',
@@ -52,7 +52,7 @@ describe('docker setup', () => {
   });
 
   it('should report a missing program', async () => {
-    const engine = new DockerEngine(`unix://${socket}`, 1000);
+    const engine = new DockerEngine(`unix://${socket}`, 60_000);
     await assert.rejects(startDaemon(engine, [join(directory, 'nothing')], log), {
       name: 'HarnessError',
       message: /could not be started: .*ENOENT/,

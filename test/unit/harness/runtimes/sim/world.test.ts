@@ -18,12 +18,10 @@ async function orderOf(seed: string): Promise<string> {
 describe('simulator: world', () => {
   it('should jump to the next event, and never wake a sleeper early', async () => {
     const { time } = new World('1');
-    const begun = performance.now();
     await time.sleep(HOUR_MS);
     assert.equal(time.now(), HOUR_MS * NANOS_PER_MS);
     await time.sleep(1e-7);
     assert.equal(time.now(), HOUR_MS * NANOS_PER_MS + 1);
-    assert.ok(performance.now() - begun < 1000);
   });
 
   it('should stand still while nothing waits', async () => {

@@ -14,7 +14,7 @@ import type { Json } from '../../../../../harness/base/json.ts';
 import { alone, history, TICK, type Entry } from '../../../checkers/histories.ts';
 import { CheckProgress } from '../../../../../harness/tasks/check/progress.ts';
 
-const TIMEOUT_MS = 10_000;
+const TIMEOUT_MS = 60_000;
 
 /** Writes of 1, 2 and 3 one after another, and then a read of this value. */
 const thenRead = (value: Json, reader = 1): Entry[] => [

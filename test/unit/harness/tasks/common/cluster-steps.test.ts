@@ -37,6 +37,7 @@ describe('interruptibly', () => {
           while (!signal.aborted) await sleep(1);
           process.kill(process.pid, 'SIGTERM');
           for (const until = performance.now() + 700; performance.now() < until;);
+          // oxlint-disable-next-line eslint-js/no-restricted-syntax -- This timer fires after the one that is overdue.
           await sleep(1);
           // A busy machine may run all timers that are due in one turn. The copy is heard at the end of that turn.
           await setImmediate();

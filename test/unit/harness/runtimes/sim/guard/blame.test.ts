@@ -1,5 +1,6 @@
 /** Uncaught errors are attributed to the node that they belong to. */
 import assert from 'node:assert/strict';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import {
   culpritNow,
   pulse,
@@ -139,7 +140,7 @@ describe('simulator: blame', () => {
   it('should restore the listeners of the process', async () => {
     const before = NAMES.map((name) => process.listeners(name as 'exit'));
     await Promise.all([new World('1').time.sleep(5), new World('2').time.sleep(5)]);
-    await new Promise((resolve) => setTimeout(resolve, 1));
+    await nextTurn();
     assert.deepEqual(
       NAMES.map((name) => process.listeners(name as 'exit')),
       before,

@@ -1,0 +1,113 @@
+/**
+ * Clocks for tests of code that uses real time, so that a busy machine does not change their results. They replace
+ * globals of this thread only. Sockets, processes and `setImmediate` stay real.
+ */
+import { Socket } from 'node:net';
+import { drainLoopback } from './until.ts';
+
+/** Runs `work` on a clock that advances by `tickMs` each time that it is read. With 0 it stands still. */
+export async function onCountingClock<Result>(
+  tickMs: number,
+  work: () => Result | Promise<Result>,
+): Promise<{ result: Result; tookMs: number }> {
+  // Other threads keep the real clock, and must not find that a deadline of this one has passed.
+  const begunMs = Math.ceil(performance.now()) + 3_600_000;
+  let tookMs = 0;
+  performance.now = () => begunMs + (tookMs += tickMs);
+  try {
+    return { result: await work(), tookMs };
+  } finally {
+    // Removes the own property that hides the prototype's method.
+    Reflect.deleteProperty(performance, 'now');
+  }
+}
+
+class FakeTimer {
+  readonly dueMs: number;
+  readonly fire: () => void;
+
+  constructor(dueMs: number, fire: () => void) {
+    this.dueMs = dueMs;
+    this.fire = fire;
+  }
+
+  unref(): this {
+    return this;
+  }
+}
+
+/**
+ * Stops `performance.now`, `Date.now`, `setTimeout` and the timeouts of sockets until it is disposed. The mock timers
+ * of `node:test` leave out the first and the last, and do not let sockets work between two timers.
+ */
+export class FakeClock {
+  readonly #timers = new Set<FakeTimer>();
+  readonly #restorers: (() => void)[] = [];
+  #elapsedMs = 0;
+  #timersSet = 0;
+
+  constructor() {
+    const monotonicMs = Math.ceil(performance.now());
+    const wallMs = Date.now();
+    const clearRealTimeout = clearTimeout;
+    this.#replace(performance, 'now', () => monotonicMs + this.#elapsedMs);
+    this.#replace(Date, 'now', () => wallMs + this.#elapsedMs);
+    this.#replace(globalThis, 'setTimeout', (run, ms = 1, ...args) => {
+      // Node.js does the same with a delay that is out of range.
+      const delayMs = ms >= 1 && ms < 2 ** 31 ? Math.trunc(ms) : 1;
+      const timer = new FakeTimer(this.#elapsedMs + delayMs, () => run(...args));
+      this.#timers.add(timer);
+      this.#timersSet++;
+      return timer;
+    });
+    this.#replace(globalThis, 'clearTimeout', (timer) =>
+      timer instanceof FakeTimer ? this.#timers.delete(timer) : clearRealTimeout(timer),
+    );
+    this.#replace(Socket.prototype, 'setTimeout', function (this: Socket) {
+      return this;
+    });
+  }
+
+  get elapsedMs(): number {
+    return this.#elapsedMs;
+  }
+
+  /** How many timers were set so far. A test can wait for one before it advances. */
+  get timersSet(): number {
+    return this.#timersSet;
+  }
+
+  /** Fires the timers that fall due, in order. Bytes between sockets of this process arrive before time goes on. */
+  async advance(ms: number): Promise<void> {
+    const endMs = this.#elapsedMs + ms;
+    await drainLoopback();
+    while (this.#elapsedMs < endMs) {
+      this.#elapsedMs = Math.min(endMs, ...this.#timers.values().map(({ dueMs }) => dueMs));
+      for (const timer of this.#timers)
+        if (timer.dueMs <= this.#elapsedMs && this.#timers.delete(timer)) timer.fire();
+      await drainLoopback();
+    }
+  }
+
+  /** Advances in steps of 10 ms until the condition holds. Fails after ten seconds of this clock. */
+  async advanceUntil(condition: () => unknown): Promise<void> {
+    for (let steps = 0; !condition(); steps++) {
+      if (steps === 1000) throw new Error(`waited in vain for ${String(condition)}`);
+      await this.advance(10);
+    }
+  }
+
+  [Symbol.dispose](): void {
+    for (const restore of this.#restorers.splice(0)) restore();
+  }
+
+  #replace(owner: object, name: string, replacement: unknown): void {
+    const original = Object.getOwnPropertyDescriptor(owner, name);
+    Reflect.set(owner, name, replacement);
+    this.#restorers.push(() =>
+      original === undefined
+        ? Reflect.deleteProperty(owner, name)
+        : Object.defineProperty(owner, name, original),
+    );
+  }
+}
