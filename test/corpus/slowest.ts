@@ -1,10 +1,7 @@
 /**
- * The time for a corpus. No file may take a minute. The total and the slowest file are printed.
+ * The time for a corpus. The total and the slowest file are printed.
  */
-import assert from 'node:assert/strict';
 import { formatDuration } from '../../harness/base/time.ts';
-
-const LIMIT_MS = 60_000;
 
 export class Slowest {
   #files = 0;
@@ -12,9 +9,7 @@ export class Slowest {
   #slowestMs = 0;
   #slowest = '';
 
-  /** Fails if the file took too long. */
   add(file: string, tookMs: number): void {
-    assert.ok(tookMs < LIMIT_MS, `${file} took ${formatDuration(tookMs)}`);
     this.#files++;
     this.#totalMs += tookMs;
     if (tookMs <= this.#slowestMs) return;

@@ -92,13 +92,12 @@ export function itHurtsLinks(clusterNow: () => Cluster, { everyShape = true } = 
     peer: string,
     isSuch: (known: PeerConnections) => boolean,
     withinMs = WORKS_MS,
-  ): Promise<number> {
+  ): Promise<void> {
     const start = performance.now();
     for (;;) {
       const known = await connections(node, peer);
-      const waitedMs = performance.now() - start;
-      if (isSuch(known)) return waitedMs;
-      assert.ok(waitedMs < withinMs, `after ${withinMs} ms: ${JSON.stringify(known)}`);
+      if (isSuch(known)) return;
+      assert.ok(performance.now() - start < withinMs, `after ${withinMs} ms: ${JSON.stringify(known)}`);
       await sleep(5);
     }
   }
@@ -193,9 +192,11 @@ export function itHurtsLinks(clusterNow: () => Cluster, { everyShape = true } = 
       await works([HURT]);
       await until(HURT.to, HURT.from, (known) => known.in.open === 1);
       const { opened } = (await connections(HURT.to, HURT.from)).in;
+      const begun = performance.now();
       assert.equal(await hangUp(cluster, HURT, ANSWER_MS), true);
       // The next connection is soon there. The end of the old one shows when only one is left.
-      return until(HURT.to, HURT.from, (known) => known.in.opened > opened && known.in.open === 1);
+      await until(HURT.to, HURT.from, (known) => known.in.opened > opened && known.in.open === 1);
+      return performance.now() - begun;
     };
     const learnsSoon = async (): Promise<void> => {
       const deadline = performance.now() + WORKS_MS;
@@ -204,7 +205,7 @@ export function itHurtsLinks(clusterNow: () => Cluster, { everyShape = true } = 
     await learnsSoon();
     await cluster.links.shape([HURT], { closeMs: 1000 });
     const lateMs = await learnsAfter();
-    assert.ok(lateMs >= 950 && lateMs < WORKS_MS, `${lateMs} ms`);
+    assert.ok(lateMs >= 950, `${lateMs} ms`);
     await cluster.links.shape([HURT], {});
     await learnsSoon();
   });

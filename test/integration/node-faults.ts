@@ -17,6 +17,7 @@ import {
 import type { Json, JsonObject } from '../../harness/base/json.ts';
 import { moduleBeside } from '../../harness/base/module-url.ts';
 import { skip } from '../support/skip.ts';
+import { until } from '../support/until.ts';
 
 export const ANSWER_MS = 5000;
 const FILE = 'values.log';
@@ -260,19 +261,18 @@ function testTroubles(there: There): void {
     await cluster.disks.break('n1', { slowMs: 200 });
     assert.ok(((await probeDisk(cluster, 'n1', ANSWER_MS))?.ms ?? 0) >= 600);
     await cluster.disks.break('n1', {});
-    assert.ok(((await probeDisk(cluster, 'n1', ANSWER_MS))?.ms ?? 600) < 600);
+    await until(async () => (await probeDisk(cluster, 'n1', ANSWER_MS))?.ms < 600);
   });
 
   it('should handle every event slowly, and be fast again however many events wait', async () => {
     const { script, cluster } = there();
     await cluster.processors.slow('n1', 40);
     assert.ok((await script.answerMs('n1')) >= 40);
+    // At this pace, the waiting events would take longer than the timeout of the test.
+    await cluster.processors.slow('n1', 100);
     for (let batch = 0; batch < 3; batch++) await script.answer('n2', 'say', { to: 'n1', times: 1000 });
-    const told = performance.now();
     await cluster.processors.slow('n1', 0);
-    assert.ok(performance.now() - told < 5000, 'it would take two minutes to get to all of them');
-    // A busy machine may be just as slow for a while.
-    while ((await script.answerMs('n1')) >= 40) assert.ok(performance.now() - told < 15_000, 'it is slow');
+    await until(async () => (await script.answerMs('n1')) < 40);
   });
 
   it('should learn of changes that were made while it was paused when it continues', async () => {

@@ -72,17 +72,16 @@ describe('an interrupted run in containers', function () {
     const store = join(scratch.path, 'engine-gone');
     const socket = join(scratch.path, 'docker.sock');
     const engine = await forwardedEngine(socket);
+    // The time limit is longer than the timeout of this test.
     const running = splitbrain(
-      run('--nodes', '3', '--nemesis', 'kill', '--interval', '2s', '--time-limit', '60s', '--out', store),
+      run('--nodes', '3', '--nemesis', 'kill', '--interval', '2s', '--time-limit', '4m', '--out', store),
       {
         env: { DOCKER_HOST: `unix://${socket}` },
       },
     );
     await untilAtWork(store);
-    const gone = Date.now();
     engine.close();
     const { code, stdout, stderr } = await running;
-    assert.ok(Date.now() - gone < 45_000, 'it did not wait for the time limit');
     assert.equal(code, 255, stdout + stderr);
     assert.match(stdout + stderr, /went away|stopped responding|does not respond/i);
     assert.doesNotMatch(stderr, /^\s+at /m);

@@ -5,7 +5,6 @@ import assert from 'node:assert/strict';
 import { type ChildProcess, execFileSync } from 'node:child_process';
 import { readFileSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as delay } from 'node:timers/promises';
 import { readHistory } from '../../../harness/history/formats/read.ts';
 import {
   type CliResult,
@@ -14,6 +13,7 @@ import {
   temporaryDirectory,
   untilAtWork,
 } from '../../support/e2e/cli.ts';
+import { until } from '../../support/until.ts';
 
 /** Command lines of the processes that run nodes of this run directory. */
 function nodesOf(directory: string): string[] {
@@ -48,10 +48,12 @@ describe('interruption', function () {
       { started: (child) => children.push(child) },
     );
     await untilAtWork(store);
+    let stderr = '';
+    children[0].stderr.on('data', (text) => (stderr += text));
     for (const signal of signals) {
       children[0].kill(signal);
       // The system merges signals of the same kind until the process has handled the first one.
-      await delay(50);
+      await until(() => stderr.includes('interrupted: '));
     }
     return finished;
   }

@@ -59,6 +59,7 @@ describe('replay --debug', function () {
     assert.deepEqual(await attached.evaluate('[id, count]'), ['n1', 2]);
     await attached.evaluate(LONG_PAUSE);
     // The watcher of endless loops looks ten times meanwhile.
+    // oxlint-disable-next-line eslint-js/no-restricted-syntax -- The pause is the subject, and may be any longer.
     await sleep(1000);
     await attached.post('Debugger.resume');
     const { code, stdout, stderr } = await ended;

@@ -66,12 +66,11 @@ describe('docker failures', () => {
   for (const [mode, words] of Object.entries(endings)) {
     it(`should explain why a node whose program ${mode} did not start`, async () => {
       await using fixture = notebooks(['n1'], { mode });
-      const start = performance.now();
       await assert.rejects(fixture.cluster.start(), (error) => {
         assert.match(messageOf(error), words);
+        assert.match(error.stack, /failIfEnded/, 'seen from the container, not from a deadline');
         return true;
       });
-      assert.ok(performance.now() - start < 15_000, 'seen from the container, not from a deadline');
     });
   }
 

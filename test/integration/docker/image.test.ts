@@ -4,8 +4,8 @@ import { findEngine } from '../../../harness/engine/docker/engine.ts';
 import { ensureImage, hasImage, imageName, type ImageOptions } from '../../../harness/engine/image/image.ts';
 import { RECIPES, type BuildOrder, type Recipe } from '../../../harness/engine/image/recipes.ts';
 import { labelsFor } from '../../../harness/engine/docker/labels.ts';
-import { sleep } from '../../../harness/base/time.ts';
 import { requireDocker } from './engine.ts';
+import { until } from '../../support/until.ts';
 
 const engine = findEngine();
 let count = 0;
@@ -36,14 +36,15 @@ describe('docker base image', () => {
 
   it('should be built by one of two runs that need it at the same time', async () => {
     let builds = 0;
+    const progress: string[] = [];
     const once = recipe(async (order) => {
       builds++;
-      await sleep(300);
+      await until(() => builds > 1 || progress.some((line) => /waiting/i.test(line)));
       await copyOfBase(order);
     });
     const names = await Promise.all([
-      ensureImage(engine, options([once])),
-      ensureImage(engine, options([once])),
+      ensureImage(engine, options([once], progress)),
+      ensureImage(engine, options([once], progress)),
     ]);
     built.push(names[0]);
     assert.equal(names[0], names[1]);

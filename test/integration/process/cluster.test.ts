@@ -13,12 +13,13 @@ import {
   type Reply,
 } from '../../../harness/cluster/cluster.ts';
 import { isPortFree } from '../../../harness/cluster/ports.ts';
-import { probeHealth, probeLinks, silentLinks } from '../../../harness/cluster/probe.ts';
+import { probeConnections, probeHealth, probeLinks, silentLinks } from '../../../harness/cluster/probe.ts';
 import { processRuntime } from '../../../harness/runtimes/process/runtime.ts';
 import { HarnessError } from '../../../harness/base/errors.ts';
 import { isJsonObject, type Json, type JsonObject } from '../../../harness/base/json.ts';
 import { moduleBeside } from '../../../harness/base/module-url.ts';
 import { sleep } from '../../../harness/base/time.ts';
+import { until } from '../../support/until.ts';
 
 const NODES = ['n1', 'n2', 'n3'];
 const LINKS = allLinks(NODES);
@@ -133,11 +134,13 @@ describe('process cluster', () => {
 
   it('should cut one direction of one link only, and heal it after a long cut', async () => {
     const cut = { from: 'n1', to: 'n2' };
+    const countDials = async () => (await probeConnections(cluster, 'n1', WORKS_MS)).n2.out.dialled;
+    const dialled = await countDials();
     await cluster.links.cut([cut]);
     await assertWorks(LINKS.filter(({ from, to }) => from !== cut.from || to !== cut.to));
     await assertSilent(cut);
-    // Long enough for the sender to notice the silence and to reconnect in vain.
-    await sleep(1200);
+    // The sender notices the silence, reconnects in vain, and tries again.
+    await until(async () => (await countDials()) >= dialled + 2);
     await cluster.links.heal([cut]);
     await assertWorks([cut]);
   });

@@ -6,14 +6,11 @@ import { isPortFree, listenOnLoopback, reservePort } from '../../../harness/clus
 import { takeCensus } from '../../../harness/outside/processes/census.ts';
 import { ProxyNetwork } from '../../../harness/outside/processes/network.ts';
 import { socketsByLsof, socketsOf } from '../../../harness/outside/processes/socket-table.ts';
-import { sleep } from '../../../harness/base/time.ts';
 import { requirePrograms } from '../../support/programs.ts';
-import { until } from '../../support/until.ts';
+import { drainLoopback, until } from '../../support/until.ts';
 
 const NODES = ['a', 'b', 'c'];
 const [AB, BA, CB] = ['ab', 'ba', 'cb'].map(([from, to]) => [{ from, to }]);
-/** Time in which bytes would arrive if a cut let them pass. */
-const QUIET_MS = 50;
 
 describe('the proxies of local processes', () => {
   const sockets: Socket[] = [];
@@ -51,7 +48,7 @@ describe('the proxies of local processes', () => {
     const [a, b] = await pair();
     await network.cut(AB);
     a.end('question');
-    await sleep(QUIET_MS);
+    await drainLoopback();
     assert.deepEqual([b.bytesRead, b.readableEnded], [0, false]);
     await network.heal(AB);
     await until(() => b.readableEnded);
@@ -64,7 +61,7 @@ describe('the proxies of local processes', () => {
     const [a, b] = await pair();
     await network.cut(BA);
     b.resetAndDestroy();
-    await sleep(QUIET_MS);
+    await drainLoopback();
     assert.equal(a.destroyed, false);
     await network.heal(BA);
     await until(() => a.destroyed);
@@ -75,7 +72,7 @@ describe('the proxies of local processes', () => {
     await network.cut(AB);
     b.write(Buffer.alloc(1_000_000));
     await until(() => a.bytesRead > 0);
-    await sleep(QUIET_MS);
+    await drainLoopback();
     assert.ok(a.bytesRead <= 128 * 1024);
     await network.heal(AB);
     await until(() => a.bytesRead === 1_000_000);
@@ -97,7 +94,7 @@ describe('the proxies of local processes', () => {
     a.write('!');
     const late = dial();
     await once(late, 'connect');
-    await sleep(QUIET_MS);
+    await drainLoopback();
     assert.deepEqual([b.bytesRead, sockets.length, late.destroyed], [0, 3, false]);
     await network.heal(CB);
     await until(() => b.bytesRead === 1 && late.destroyed);

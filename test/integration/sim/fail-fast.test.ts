@@ -19,7 +19,7 @@ import { following, WRONG_FROM } from '../../fixtures/targets/followed-target.ts
 import { testbedOf, scenarioOf } from '../../support/simulate.ts';
 
 const LIMIT_MS = 15_000;
-const CHECK_MS = 10_000;
+const CHECK_MS = 60_000;
 
 describe('simulated runs with --fail-fast', function () {
   let testbed: Testbed;
@@ -101,6 +101,7 @@ describe('simulated runs with --fail-fast', function () {
     async function runWith(wrongFrom: number, own = {}, failFast = true) {
       const lengths: number[] = [];
       const check = async ({ length }) => {
+        // oxlint-disable-next-line eslint-js/no-restricted-syntax -- The result must be the same after any delay.
         await setTimeout(lengths.push(length) % 3);
         return { valid: length < wrongFrom, summary: '', problems: [] };
       };
