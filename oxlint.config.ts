@@ -2,8 +2,9 @@
  * Lint rules: those that ESLint recommends and the strict ones of typescript-eslint, as far as Oxlint has them. Oxlint
  * takes a fraction of ESLint's time, but lacks these presets, so the rules are listed.
  *
- * One rule is the project's own: a node program takes its clock, timers, randomness, network and disk from its context.
- * Only then does the same file run in a container, as a process and in the simulator.
+ * Two rules are the project's own. A node program takes its clock, timers, randomness, network and disk from its
+ * context. Only then does the same file run in a container, as a process and in the simulator. And a test does not
+ * sleep for a fixed time, because a busy machine may need longer.
  */
 import { defineConfig } from 'oxlint';
 
@@ -89,6 +90,24 @@ export default defineConfig({
         'typescript/restrict-template-expressions': ['error', { allowNumber: true, allowBoolean: true }],
         'typescript/return-await': ['error', 'error-handling-correctness-only'],
         'typescript/switch-exhaustiveness-check': ['error', { considerDefaultExhaustiveForUnions: true }],
+      },
+    },
+    // A pause inside a loop belongs to a wait for a condition. The simulator's own timers are virtual.
+    {
+      files: ['test/{unit,integration,e2e,corpus}/**/*.ts'],
+      excludeFiles: ['test/unit/harness/runtimes/sim/builtins/**'],
+      rules: {
+        'eslint-js/no-restricted-syntax': [
+          'error',
+          {
+            selector:
+              'CallExpression[callee.name=setTimeout]:not(WhileStatement *, ForStatement *), ' +
+              'AwaitExpression > CallExpression[callee.name=/^(sleep|delay)$/][arguments.length=1][arguments.0.raw!="0"]' +
+              ':not(WhileStatement *, ForStatement *)',
+            message:
+              'Wait for a condition (test/support/until.ts), or use a fake clock (test/support/clock.ts).',
+          },
+        ],
       },
     },
     // These programs are written as their libraries' READMEs show them.

@@ -7,6 +7,7 @@ import { ROOT, temporaryDirectory } from '../../support/e2e/cli.ts';
 
 const AMBIENT = "import 'node:fs';\nexport const all = [Date.now(), new Date(), setTimeout];";
 const CARELESS = `Promise.resolve(1);\nexport const long: any = '${'x'.repeat(120)}';\ndebugger;`;
+const SLEEPY = 'await sleep(50);\nsetTimeout(stop, 50);\nwhile (!isDone()) await sleep(5);';
 
 /** Each file with the rules that it breaks. */
 const FILES = {
@@ -18,6 +19,8 @@ const FILES = {
   'targets/outside/a.ts': [AMBIENT, []],
   'harness/coverage/a.ts': [CARELESS, ['max-len', 'no-debugger', 'no-explicit-any', 'no-floating-promises']],
   'harness/store/a.js': ['missing(process);', ['no-undef']],
+  'test/unit/a.test.ts': [SLEEPY, ['no-restricted-syntax', 'no-restricted-syntax']],
+  'test/fixtures/a.ts': [SLEEPY, []],
   'test/a.ts': [CARELESS, ['max-len', 'no-debugger', 'no-explicit-any']],
 };
 
