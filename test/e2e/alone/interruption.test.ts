@@ -50,10 +50,10 @@ describe('interruption', function () {
     await untilAtWork(store);
     let stderr = '';
     children[0].stderr.on('data', (text) => (stderr += text));
-    for (const signal of signals) {
-      children[0].kill(signal);
+    for (const [sent, signal] of signals.entries()) {
       // The system merges signals of the same kind until the process has handled the first one.
-      await until(() => stderr.includes('interrupted: '));
+      if (sent > 0) await until(() => stderr.includes('interrupted: '));
+      children[0].kill(signal);
     }
     return finished;
   }
