@@ -297,7 +297,7 @@ function testResources(there: There): void {
       return cpuMs / ms;
     };
     // The machine may be busy with other work for a while.
-    const until = async (is: (share: number) => boolean): Promise<void> => {
+    const untilShare = async (is: (share: number) => boolean): Promise<void> => {
       const deadline = performance.now() + 10_000;
       for (let had = await share(); !is(had); had = await share())
         assert.ok(performance.now() < deadline, `it has ${had}`);
@@ -307,20 +307,20 @@ function testResources(there: There): void {
     const states = new Set<string>();
     const looking = setInterval(() => void cluster.state('n1').then((state) => states.add(state)), 3);
     try {
-      await until(isLittle);
+      await untilShare(isLittle);
     } finally {
       clearInterval(looking);
     }
     assert.deepEqual([...states], ['running']);
     await script.renew('n1');
-    await until(isLittle);
+    await untilShare(isLittle);
     await cluster.pause('n1');
     assert.equal(await cluster.state('n1'), 'paused');
     assert.equal(await probeHealth(cluster, 'n1', 150), false);
     await cluster.resume('n1');
-    await until(isLittle);
+    await untilShare(isLittle);
     await cluster.processors.throttle('n1', 1);
-    await until((had) => !isLittle(had));
+    await untilShare((had) => !isLittle(had));
   });
 
   it('should open no new files across a restart, until the fault ends', async function () {

@@ -57,7 +57,9 @@ const SITUATIONS: Record<string, Expected & { stores: string }> = {
   },
 };
 
-describe('splitbrain merge', () => {
+describe('splitbrain merge', function () {
+  // The first hook runs many commands, one after another.
+  this.timeout(600_000);
   let project: Project;
   const journalOf = (store: string): string => findJournals(join(project.path, store))[0];
   const seedsOf = (store: string): string[] =>

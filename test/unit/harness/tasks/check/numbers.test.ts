@@ -50,8 +50,7 @@ const SUMS = [
   ['70000000000000.01', '0.02', '70000000000000.03', '70000000000000.02'],
 ];
 
-describe('numbers in histories', function () {
-  this.timeout(60_000);
+describe('numbers in histories', () => {
   for (const [a, b, sum, less] of SUMS) {
     it(`should add ${a} and ${b} exactly`, async () => {
       for (const options of [{ checker: 'counter' }, { model: 'counter' }]) {

@@ -8,8 +8,7 @@ import { splitbrain } from '../../../../tools/mutants/command.ts';
 const SEARCH =
   'explore abd-register --seeds 2 --jobs 1 --nemesis none --rate 200 --time-limit 400ms --json'.split(' ');
 
-describe('the hook for planted mistakes', function () {
-  this.timeout(60_000);
+describe('the hook for planted mistakes', () => {
 
   it('should patch the processes of a pool, and count the runs that pass each patched line', async () => {
     const store = mkdtempSync(join(tmpdir(), 'hook-'));
