@@ -102,8 +102,8 @@ export default defineConfig({
           {
             selector:
               'CallExpression[callee.name=setTimeout]:not(WhileStatement *, ForStatement *), ' +
-              'AwaitExpression > CallExpression[callee.name=/^(sleep|delay)$/][arguments.length=1][arguments.0.raw!="0"]' +
-              ':not(WhileStatement *, ForStatement *)',
+              'AwaitExpression > CallExpression[callee.name=/^(sleep|delay)$/]' +
+              '[arguments.length=1][arguments.0.raw!="0"]:not(WhileStatement *, ForStatement *)',
             message:
               'Wait for a condition (test/support/until.ts), or use a fake clock (test/support/clock.ts).',
           },

@@ -22,6 +22,23 @@ export async function onCountingClock<Result>(
   }
 }
 
+const restorers: (() => void)[] = [];
+
+/** Ends a `FakeClock`. hooks.ts calls it after each test, because a test that times out never disposes of its clock. */
+export function restoreClock(): void {
+  for (const restore of restorers.splice(0).reverse()) restore();
+}
+
+function replace(owner: object, name: string, replacement: unknown): void {
+  const original = Object.getOwnPropertyDescriptor(owner, name);
+  Reflect.set(owner, name, replacement);
+  restorers.push(() =>
+    original === undefined
+      ? Reflect.deleteProperty(owner, name)
+      : Object.defineProperty(owner, name, original),
+  );
+}
+
 class FakeTimer {
   readonly dueMs: number;
   readonly fire: () => void;
@@ -37,12 +54,11 @@ class FakeTimer {
 }
 
 /**
- * Stops `performance.now`, `Date.now`, `setTimeout` and the timeouts of sockets until it is disposed. The mock timers
- * of `node:test` leave out the first and the last, and do not let sockets work between two timers.
+ * Stops `performance.now`, `Date.now`, `setTimeout` and the timeouts of sockets until it is disposed or the test ends.
+ * The mock timers of `node:test` leave out the first and the last, and do not let sockets work between two timers.
  */
 export class FakeClock {
   readonly #timers = new Set<FakeTimer>();
-  readonly #restorers: (() => void)[] = [];
   #elapsedMs = 0;
   #timersSet = 0;
 
@@ -50,9 +66,9 @@ export class FakeClock {
     const monotonicMs = Math.ceil(performance.now());
     const wallMs = Date.now();
     const clearRealTimeout = clearTimeout;
-    this.#replace(performance, 'now', () => monotonicMs + this.#elapsedMs);
-    this.#replace(Date, 'now', () => wallMs + this.#elapsedMs);
-    this.#replace(globalThis, 'setTimeout', (run, ms = 1, ...args) => {
+    replace(performance, 'now', () => monotonicMs + this.#elapsedMs);
+    replace(Date, 'now', () => wallMs + this.#elapsedMs);
+    replace(globalThis, 'setTimeout', (run, ms = 1, ...args) => {
       // Node.js does the same with a delay that is out of range.
       const delayMs = ms >= 1 && ms < 2 ** 31 ? Math.trunc(ms) : 1;
       const timer = new FakeTimer(this.#elapsedMs + delayMs, () => run(...args));
@@ -60,10 +76,10 @@ export class FakeClock {
       this.#timersSet++;
       return timer;
     });
-    this.#replace(globalThis, 'clearTimeout', (timer) =>
+    replace(globalThis, 'clearTimeout', (timer) =>
       timer instanceof FakeTimer ? this.#timers.delete(timer) : clearRealTimeout(timer),
     );
-    this.#replace(Socket.prototype, 'setTimeout', function (this: Socket) {
+    replace(Socket.prototype, 'setTimeout', function (this: Socket) {
       return this;
     });
   }
@@ -98,16 +114,6 @@ export class FakeClock {
   }
 
   [Symbol.dispose](): void {
-    for (const restore of this.#restorers.splice(0)) restore();
-  }
-
-  #replace(owner: object, name: string, replacement: unknown): void {
-    const original = Object.getOwnPropertyDescriptor(owner, name);
-    Reflect.set(owner, name, replacement);
-    this.#restorers.push(() =>
-      original === undefined
-        ? Reflect.deleteProperty(owner, name)
-        : Object.defineProperty(owner, name, original),
-    );
+    restoreClock();
   }
 }

@@ -7,6 +7,7 @@ import { relative } from 'node:path';
 import { SimCluster } from '../../harness/runtimes/sim/cluster.ts';
 import { shortenOwnImports } from '../../harness/base/loading/own-imports.ts';
 import { V8_FLAGS } from '../tools/groups/v8-flags.ts';
+import { restoreClock } from './clock.ts';
 
 shortenOwnImports();
 process.execArgv = process.execArgv.filter((flag) => !V8_FLAGS.includes(flag));
@@ -49,8 +50,9 @@ export async function stopSimulations(): Promise<void> {
   await Promise.allSettled([...running.keys()].map((cluster) => cluster.stop()));
 }
 
-/** Mocha runs this after each file if files run in parallel, otherwise after the last file. */
 export const mochaHooks = {
+  afterEach: restoreClock,
+  /** Mocha runs this after each file if files run in parallel, otherwise after the last file. */
   async afterAll(): Promise<void> {
     // Other processes of the tests then need not strip and compile the same sources.
     flushCompileCache();

@@ -73,7 +73,6 @@ describe('link proxy', () => {
     for (const socket of dialled.splice(0)) socket.destroy();
     proxy.close();
     receiver.close();
-    clock[Symbol.dispose]();
   });
 
   it('should forward bytes in both directions, and the end of the stream', async () => {

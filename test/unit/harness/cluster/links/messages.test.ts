@@ -35,7 +35,6 @@ describe('messages through a link proxy', () => {
   });
 
   afterEach(async () => {
-    using _clock = clock;
     await Promise.all([a.close(), b.close()]);
     proxy.close();
   });

@@ -51,7 +51,6 @@ describe('peer network', () => {
   });
 
   afterEach(async () => {
-    using _clock = clock;
     await Promise.all(open.splice(0).map((network) => network.close()));
   });
 

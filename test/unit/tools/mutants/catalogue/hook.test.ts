@@ -9,7 +9,6 @@ const SEARCH =
   'explore abd-register --seeds 2 --jobs 1 --nemesis none --rate 200 --time-limit 400ms --json'.split(' ');
 
 describe('the hook for planted mistakes', () => {
-
   it('should patch the processes of a pool, and count the runs that pass each patched line', async () => {
     const store = mkdtempSync(join(tmpdir(), 'hook-'));
     try {
