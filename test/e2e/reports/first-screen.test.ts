@@ -12,7 +12,7 @@ import { writeRun, type WrittenRun } from '../../../harness/explore/evaluate/wri
 import { html } from '../../../harness/stock/html-report.ts';
 import { groupProblems } from '../../../reports/story.ts';
 import { terminalSummary } from '../../../reports/terminal.ts';
-import { seriousFindings } from '../../support/accessibility.ts';
+import { seriousFindings } from '../../support/e2e/accessibility.ts';
 import { frame, hiddenOperations, useBrowser } from '../../support/browser.ts';
 import { scenarioOf, testbedOf } from '../../support/simulate.ts';
 

@@ -4,7 +4,7 @@ import type { Page } from 'playwright-core';
 import type { Problem } from '../../../harness/history/checker.ts';
 import type { RunRecord } from '../../../harness/store/reporter.ts';
 import { MARGIN_LEFT, MARGIN_RIGHT } from '../../../reports/html/page/surface.ts';
-import { seriousFindings } from '../../support/accessibility.ts';
+import { seriousFindings } from '../../support/e2e/accessibility.ts';
 import { frame, hiddenOperations, press, useBrowser } from '../../support/browser.ts';
 import { pictureOf, useReportPages } from '../../support/report-pages.ts';
 import { longRecord } from '../../support/run-record.ts';

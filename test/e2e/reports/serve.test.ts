@@ -22,7 +22,7 @@ import { checkRequest } from '../../../harness/tasks/serve/guard.ts';
 import { writeSuite } from '../../../harness/tasks/pages/suite-page.ts';
 import { ownMark } from '../../../harness/engine/owner.ts';
 import { noteFacts } from '../../../harness/store/running.ts';
-import { seriousFindings } from '../../support/accessibility.ts';
+import { seriousFindings } from '../../support/e2e/accessibility.ts';
 import { useBrowser } from '../../support/browser.ts';
 import { storeRun } from '../../support/store.ts';
 import { splitbrain, temporaryDirectory, type CliResult } from '../../support/e2e/cli.ts';

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { loadRun } from '../../../harness/store/load.ts';
 import { markdown } from '../../../reports/markdown.ts';
-import { seriousFindings } from '../../support/accessibility.ts';
+import { seriousFindings } from '../../support/e2e/accessibility.ts';
 import { useBrowser } from '../../support/browser.ts';
 import { splitbrain, temporaryDirectory } from '../../support/e2e/cli.ts';
 import { Attached, startDebugging } from '../../support/e2e/debugger.ts';
