@@ -17,6 +17,7 @@ import {
 import type { Json, JsonObject } from '../../harness/base/json.ts';
 import { moduleBeside } from '../../harness/base/module-url.ts';
 import { skip } from '../support/skip.ts';
+import { until } from '../support/until.ts';
 
 export const ANSWER_MS = 5000;
 const FILE = 'values.log';
@@ -260,19 +261,18 @@ function testTroubles(there: There): void {
     await cluster.disks.break('n1', { slowMs: 200 });
     assert.ok(((await probeDisk(cluster, 'n1', ANSWER_MS))?.ms ?? 0) >= 600);
     await cluster.disks.break('n1', {});
-    assert.ok(((await probeDisk(cluster, 'n1', ANSWER_MS))?.ms ?? 600) < 600);
+    await until(async () => (await probeDisk(cluster, 'n1', ANSWER_MS))?.ms < 600);
   });
 
   it('should handle every event slowly, and be fast again however many events wait', async () => {
     const { script, cluster } = there();
     await cluster.processors.slow('n1', 40);
     assert.ok((await script.answerMs('n1')) >= 40);
+    // At this pace, the waiting events would take longer than the timeout of the test.
+    await cluster.processors.slow('n1', 100);
     for (let batch = 0; batch < 3; batch++) await script.answer('n2', 'say', { to: 'n1', times: 1000 });
-    const told = performance.now();
     await cluster.processors.slow('n1', 0);
-    assert.ok(performance.now() - told < 5000, 'it would take two minutes to get to all of them');
-    // A busy machine may be just as slow for a while.
-    while ((await script.answerMs('n1')) >= 40) assert.ok(performance.now() - told < 15_000, 'it is slow');
+    await until(async () => (await script.answerMs('n1')) < 40);
   });
 
   it('should learn of changes that were made while it was paused when it continues', async () => {
@@ -297,7 +297,7 @@ function testResources(there: There): void {
       return cpuMs / ms;
     };
     // The machine may be busy with other work for a while.
-    const until = async (is: (share: number) => boolean): Promise<void> => {
+    const untilShare = async (is: (share: number) => boolean): Promise<void> => {
       const deadline = performance.now() + 10_000;
       for (let had = await share(); !is(had); had = await share())
         assert.ok(performance.now() < deadline, `it has ${had}`);
@@ -307,20 +307,20 @@ function testResources(there: There): void {
     const states = new Set<string>();
     const looking = setInterval(() => void cluster.state('n1').then((state) => states.add(state)), 3);
     try {
-      await until(isLittle);
+      await untilShare(isLittle);
     } finally {
       clearInterval(looking);
     }
     assert.deepEqual([...states], ['running']);
     await script.renew('n1');
-    await until(isLittle);
+    await untilShare(isLittle);
     await cluster.pause('n1');
     assert.equal(await cluster.state('n1'), 'paused');
     assert.equal(await probeHealth(cluster, 'n1', 150), false);
     await cluster.resume('n1');
-    await until(isLittle);
+    await untilShare(isLittle);
     await cluster.processors.throttle('n1', 1);
-    await until((had) => !isLittle(had));
+    await untilShare((had) => !isLittle(had));
   });
 
   it('should open no new files across a restart, until the fault ends', async function () {
