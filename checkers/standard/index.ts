@@ -7,6 +7,7 @@ import { errors } from './errors.ts';
 import { invariants } from './invariants.ts';
 import { logPatterns } from './log-patterns.ts';
 import { recovery } from './recovery.ts';
+import { startup } from './startup.ts';
 import { stats } from './stats.ts';
 import { uncaught } from './uncaught.ts';
 
@@ -20,4 +21,5 @@ export const standardCheckers: readonly Checker[] = [
   errors,
   logPatterns(),
   recovery,
+  startup,
 ];

@@ -214,6 +214,8 @@ export interface ClusterPlan {
   readonly directory: string;
   /** Reports progress to the user, a line at a time: "building the base image". */
   readonly progress: (line: string) => void;
+  /** Present if the cluster only shows whether the system can start. With `alone`, that node's replicas stay down. */
+  readonly trial?: { readonly alone?: NodeId | undefined };
 }
 
 /** The inside of the nodes that are up, at one moment. */

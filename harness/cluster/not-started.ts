@@ -6,10 +6,35 @@ import { tryParseJson } from '../base/attempt.ts';
 import { HarnessError, UsageError } from '../base/errors.ts';
 import { isJsonObject } from '../base/json.ts';
 import { atPlace } from '../base/mistake.ts';
+import type { StartFailure } from '../history/startup.ts';
 import type { NodeId } from '../node/program.ts';
 import { userPlaceIn } from '../base/stack.ts';
 
 const LINES_SHOWN = 5;
+
+/** What it takes to find out why an external system did not start. */
+export interface StartTrouble {
+  /** Absent if the system under test is not what failed: a database that it uses, or the target's `setup`. */
+  readonly failure: StartFailure | undefined;
+  /** The instance that failed, if it may start without the others. */
+  readonly alone: NodeId | undefined;
+  /** Whether the time ran out. */
+  readonly isLate: boolean;
+  /** Waits for this much longer, and tells whether the node has got ready. */
+  readonly awaitLonger: (ms: number) => Promise<boolean>;
+  /** Whether this cluster must stop before another one can start. */
+  readonly isExclusive: boolean;
+}
+
+/** An external system did not start. That is a mistake in its target, unless it can start (run/start.ts). */
+export class NotStarted extends UsageError {
+  readonly trouble: StartTrouble;
+
+  constructor(message: string, trouble: StartTrouble) {
+    super(message);
+    this.trouble = trouble;
+  }
+}
 
 export interface FailedStart {
   readonly node: NodeId;

@@ -17,9 +17,10 @@ import {
 import { getOrInsert } from '../base/collections.ts';
 import { settledWithin, within } from '../base/settle.ts';
 import { HarnessError, UsageError, messageOf } from '../base/errors.ts';
-import type { Json, JsonObject } from '../base/json.ts';
+import { type Json, type JsonObject, defined } from '../base/json.ts';
 import { isProgrammingError, describeThrown } from '../base/mistake.ts';
 import { unreachable } from '../cluster/node-group.ts';
+import { NotStarted } from '../cluster/not-started.ts';
 import { UPGRADE } from '../cluster/operator.ts';
 import type { NodeId } from '../node/program.ts';
 import { type ClusterTime, realTime, sleep } from '../base/time.ts';
@@ -28,11 +29,10 @@ import type { DatabaseAddress } from '../cluster/application.ts';
 import { type BackgroundEvent, UNCAUGHT } from '../history/background.ts';
 import type { LogEntry } from '../history/checker.ts';
 import { ApplicationControl } from './app/control.ts';
-import { START_FAILED } from './app/instance-protocol.ts';
 import { Supervisor } from './app/supervisor.ts';
 import { ClientProxies } from './client-proxies.ts';
 import { notUnderFaketime, tryClock } from './clock-trial.ts';
-import type { Deployment, Site } from './deployment.ts';
+import type { Deployment, Site, Unready } from './deployment.ts';
 import { HttpClient } from './http/client.ts';
 import { strictly } from './launch.ts';
 import { SystemOperator } from './operator.ts';
@@ -83,6 +83,8 @@ export class OutsideCluster implements Cluster {
   /** Events that came before the first listener. */
   readonly #earlyEvents: BackgroundEvent[] = [];
   #report = (event: BackgroundEvent): void => void this.#earlyEvents.push(event);
+  /** Whether a program has been started. The statement proxies are open by then. */
+  #hasLaunched = false;
   #hasStarted = false;
   readonly #notes = new Map<'await' | 'leads', string>();
 
@@ -104,10 +106,14 @@ export class OutsideCluster implements Cluster {
     this.#plan = plan;
     this.#protocol = protocol;
     this.#roles = roles;
-    this.#startup = new Startup(roles, async (role) => {
-      await this.#requireReady(role.nodes);
-      await this.#setUp(role.spec.setup, role.nodes[0]);
-    });
+    this.#startup = new Startup(
+      roles,
+      async (role) => {
+        await this.#requireReady(role.nodes);
+        await this.#setUp(role.spec.setup, role.nodes[0]);
+      },
+      plan.trial?.alone,
+    );
     this.#supervisor = new Supervisor(
       roles.flatMap(({ nodes, spec }) => (spec.supervised === true ? nodes : [])),
     );
@@ -116,7 +122,11 @@ export class OutsideCluster implements Cluster {
       log: (node) => this.#log(node),
       access: (node, timeoutMs) => this.#access(node, timeoutMs),
       kill: (node) => this.kill(node),
-      launch: (node, start) => this.#startup.launch(node, start),
+      launch: (node, start) => {
+        this.#hasLaunched = true;
+        return this.#startup.launch(node, start);
+      },
+      explain: (unready) => this.#explain(unready),
       stopped: this.#stopping.signal,
     });
     this.#deployment = deployment;
@@ -171,11 +181,13 @@ export class OutsideCluster implements Cluster {
     this.#starting = this.#deployment.start();
     await this.#starting;
     await this.#requireReady(this.#serving);
+    if (this.#plan.trial?.alone !== undefined) return;
     await this.#tryProbes();
     for (const { spec, nodes } of this.#startup.unprepared) await this.#setUp(spec.setup, nodes[0]);
     await this.#setUp(this.#protocol.setup, this.system.entries[0]);
     await this.#deployment.settle?.();
     for (const id of this.#everyone) await this.#proxies?.open(id, this.#deployment.addresses(id));
+    await this.#requireUp();
     this.#hasStarted = true;
     if (this.#roles.length < 2 && !this.nodes.some((node) => this.#supervisor.covers(node))) return;
     const { signal } = this.#stopping;
@@ -184,8 +196,8 @@ export class OutsideCluster implements Cluster {
     this.#beforeStop.push(() => Promise.all([watching, saving]));
   }
 
-  awaitReady(signal = this.#stopping.signal): Promise<string | undefined> {
-    return this.#readiness.awaitAll(this.#serving, signal);
+  async awaitReady(signal = this.#stopping.signal): Promise<string | undefined> {
+    return (await this.#readiness.awaitAll(this.#serving, signal))?.message;
   }
 
   endpoint(node: NodeId): string {
@@ -254,7 +266,7 @@ export class OutsideCluster implements Cluster {
   }
 
   async collect(options: { readonly disks: boolean }): Promise<void> {
-    if (this.#hasStarted) await this.#application?.saveStatements(true);
+    if (this.#hasLaunched) await this.#application?.saveStatements(true);
     await this.#deployment.collect(options);
     for (const log of this.#logs.values()) log.requireWhole();
   }
@@ -293,7 +305,11 @@ export class OutsideCluster implements Cluster {
       ask: (check, node, timeoutMs) => this.#ask(check, node, timeoutMs),
       log: (node) => this.#log(node),
       hasStarted: () => this.#hasStarted,
-      comesBack: (node) => this.#hasStarted && this.#supervisor.covers(node),
+      comesBack: async (node) => {
+        if (!this.#supervisor.covers(node)) return false;
+        if (!this.#hasStarted) await this.#supervisor.retryStart(node, this.#deployment);
+        return true;
+      },
       progress: (nodes, reason) => {
         // A simulated wait takes no time that a person would notice.
         if (this.enter === undefined)
@@ -332,16 +348,44 @@ export class OutsideCluster implements Cluster {
   }
 
   async #requireReady(nodes: readonly NodeId[]): Promise<void> {
-    const flaw = await this.#readiness.awaitAll(nodes, this.#stopping.signal);
-    if (flaw === undefined) return;
-    if (this.#usesFaketime) throw notUnderFaketime(flaw);
-    throw flaw.includes(START_FAILED) ? new UsageError(flaw) : new HarnessError(flaw);
+    const starting = nodes.filter((node) => this.#startup.starts(node));
+    const unready = await this.#readiness.awaitAll(starting, this.#stopping.signal);
+    if (unready !== undefined) throw this.#explain(unready);
+  }
+
+  /** A program may listen first, and exit later in its start. */
+  async #requireUp(): Promise<void> {
+    const states = await Promise.all(this.nodes.map((node) => this.state(node)));
+    const down = this.nodes.filter((_, at) => states[at] === 'down');
+    if (down.length > 0) await this.#requireReady(down);
   }
 
   async #setUp(setup: Protocol['setup'], node: NodeId): Promise<void> {
-    await this.#ask(setup, node, this.#protocol.readyTimeoutMs ?? READY_MS).catch((error: unknown) => {
+    await this.#ask(setup, node, this.#protocol.readyTimeoutMs ?? READY_MS).catch(async (error: unknown) => {
       if (error instanceof UsageError) throw error;
-      throw new HarnessError(`system.setup failed: ${describeThrown(error)}`, { cause: error });
+      if ((await this.state(node)) === 'down') await this.#requireReady([node]);
+      const output =
+        this.#deployment.isBorrowed === true ? '' : `\n  ${node}: ${this.#log(node).lastWords()}`;
+      const message = `system.setup failed: ${describeThrown(error)}${output}`;
+      throw this.#explain({ node, isLate: false, message }, false);
+    });
+  }
+
+  /** @param isUnderTest false if what failed is not the system under test */
+  #explain(
+    { node, isLate, message }: Unready,
+    isUnderTest = splitApplication(this.#roles)?.databases.includes(node) !== true,
+  ): Error {
+    const { isBorrowed = false, isExclusive = false, simulation } = this.#deployment;
+    const { signal } = this.#stopping;
+    if (isBorrowed || signal.aborted) return new HarnessError(message);
+    if (this.#usesFaketime) return notUnderFaketime(message);
+    return new NotStarted(message, {
+      failure: isUnderTest ? { node, message, ...defined({ exit: this.#log(node).lastExit }) } : undefined,
+      alone: isUnderTest && this.#startup.mayStartAlone(node) ? node : undefined,
+      isLate,
+      awaitLonger: async (ms) => (await this.#readiness.awaitAll([node], signal, ms)) === undefined,
+      isExclusive: isExclusive || simulation !== undefined,
     });
   }
 

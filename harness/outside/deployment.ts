@@ -18,6 +18,15 @@ export interface AllAddresses extends NodeAddresses {
   readonly published?: readonly string[];
 }
 
+/** A node that did not get ready. */
+export interface Unready {
+  readonly node: NodeId;
+  /** Whether the time ran out. Otherwise the program has exited. */
+  readonly isLate: boolean;
+  /** What happened, with the program's output. */
+  readonly message: string;
+}
+
 export interface Site {
   /** The log of a node, or of a bystander (see `Deployment.bystanders`). */
   readonly log: (node: NodeId) => OutputLog;
@@ -26,6 +35,8 @@ export interface Site {
   readonly kill: (node: NodeId) => Promise<void>;
   /** Calls `start` when the roles that the node comes `after` are ready. Every first start goes through this. */
   readonly launch: (node: NodeId, start: () => Promise<void>) => Promise<void>;
+  /** The error for a first start that has failed. */
+  readonly explain: (unready: Unready) => Error;
   /** Aborts when the cluster is stopped, which may happen while it starts. */
   readonly stopped: AbortSignal;
 }
@@ -41,6 +52,8 @@ export interface Deployment
   readonly entries?: readonly NodeId[];
   /** True if the nodes existed before this run. They may hold data, and only the user's functions control them. */
   readonly isBorrowed?: boolean;
+  /** True if the cluster holds ports of the host or a subnet, for which a second one would wait. */
+  readonly isExclusive?: boolean;
   /** Present in the simulator. All methods must then be called within `enter`. */
   readonly simulation?: Pick<Simulation, 'time' | 'enter' | 'end'>;
   /** The time as the node's program reads it. Without this method, the user's `clock` confirms clock faults. */

@@ -9,9 +9,10 @@ import type { Readable } from 'node:stream';
 import { tryParseJson } from '../base/attempt.ts';
 import { HarnessError, messageOf } from '../base/errors.ts';
 import { hidePasswords } from '../base/passwords.ts';
-import { type BackgroundEvent, EXITED, UNCAUGHT } from '../history/background.ts';
+import { type BackgroundEvent, EXITED, UNCAUGHT, type Uncaught } from '../history/background.ts';
 import type { LogEntry } from '../history/checker.ts';
-import type { JsonObject } from '../base/json.ts';
+import { type Exit, STARTUP } from '../history/startup.ts';
+import { type JsonObject, defined, isJsonObject } from '../base/json.ts';
 import type { NodeId } from '../node/program.ts';
 import { CrashReader } from './crash.ts';
 
@@ -20,11 +21,13 @@ const LINES_SHOWN = { first: 2, last: 7 };
 const SHOWN_LENGTH_MAX = 300;
 /** Longer lines become several entries. */
 const LINE_LENGTH_MAX = 10_000;
-const EVENT = /@splitbrain (ran|holding|uncaught) (.*)$/;
+const EVENT = /@splitbrain (ran|holding|uncaught|startup) (.*)$/;
 
 export class OutputLog {
   /** Kept only if there is no file. */
   readonly entries: LogEntry[] = [];
+  /** The latest exit that the harness did not cause. */
+  lastExit: Exit | undefined;
   readonly #file: string;
   readonly #report: ((event: BackgroundEvent) => void) | undefined;
   readonly #countsErrors: () => boolean;
@@ -35,6 +38,8 @@ export class OutputLog {
   #failure: string | undefined;
   /** Whether the current incarnation has reported the error that ends it. */
   #hasReportedError = false;
+  /** What the `start` function of the current incarnation has thrown. */
+  #startError: Uncaught | undefined;
 
   /**
    * @param run the run's directory; empty for a simulation in memory
@@ -64,6 +69,7 @@ export class OutputLog {
     this.#latest = [];
     this.#crash = new CrashReader();
     this.#hasReportedError = false;
+    this.#startError = undefined;
     this.event('info', 'started');
   }
 
@@ -75,6 +81,7 @@ export class OutputLog {
    */
   ended(level: LogEntry['level'], ending: string, fields: JsonObject = {}): void {
     const message = `${ending}: ${this.tellingLine ?? 'it printed nothing'}`;
+    this.lastExit = { ending, ...defined({ message: this.tellingLine }), ...this.#startError };
     // One crash is one finding, or a user who accepts it as a known failure would have to list it twice.
     const own = level === 'error' && this.#hasReportedError ? 'warn' : level;
     this.event(own, 'ended', { ending, message, output: this.#latest, ...fields });
@@ -140,7 +147,10 @@ export class OutputLog {
     const value = match === null ? undefined : tryParseJson(match[2]);
     if (match === null || value === undefined) return line;
     const [, f] = match;
-    if (f !== UNCAUGHT || this.#countsErrors()) {
+    if (f === STARTUP) {
+      const { message, stack } = isJsonObject(value) ? value : {};
+      if (typeof message === 'string' && typeof stack === 'string') this.#startError = { message, stack };
+    } else if (f !== UNCAUGHT || this.#countsErrors()) {
       this.#hasReportedError ||= f === UNCAUGHT;
       this.#report?.({ f, value });
     }

@@ -3,7 +3,7 @@ import { UsageError, messageOf } from '../base/errors.ts';
 import { describeThrown, isProgrammingError } from '../base/mistake.ts';
 import { sleep } from '../base/time.ts';
 import type { NodeId } from '../node/program.ts';
-import type { Deployment, Site } from './deployment.ts';
+import type { Deployment, Site, Unready } from './deployment.ts';
 import type { Protocol } from './system.ts';
 
 export const ANSWER_MS = 2000;
@@ -19,7 +19,7 @@ export interface ReadinessOptions extends Pick<Site, 'log'> {
   readonly ask: (check: Protocol['ready'], node: NodeId, timeoutMs: number) => Promise<unknown>;
   readonly hasStarted: () => boolean;
   /** Whether a node that is down will be restarted. */
-  readonly comesBack: (node: NodeId) => boolean;
+  readonly comesBack: (node: NodeId) => boolean | Promise<boolean>;
   readonly progress: (waiting: readonly NodeId[], reason: string) => void;
 }
 
@@ -30,9 +30,13 @@ export class Readiness {
     this.#options = options;
   }
 
-  /** Waits until all these nodes are ready. If one is not, returns a message about it. */
-  async awaitAll(nodes: readonly NodeId[], signal: AbortSignal): Promise<string | undefined> {
-    const { deployment, timeoutMs, log, comesBack, progress } = this.#options;
+  /** Waits until all these nodes are ready. If one is not, says which and why. */
+  async awaitAll(
+    nodes: readonly NodeId[],
+    signal: AbortSignal,
+    timeoutMs = this.#options.timeoutMs,
+  ): Promise<Unready | undefined> {
+    const { deployment, log, comesBack, progress } = this.#options;
     const begun = performance.now();
     let waiting = nodes;
     let told = 0;
@@ -41,19 +45,21 @@ export class Readiness {
       waiting = waiting.filter((_, index) => reasons[index] !== undefined);
       if (waiting.length === 0) return undefined;
       for (const node of waiting)
-        if (!comesBack(node) && (await deployment.state(node)) === 'down') return this.describeExit(node);
+        if ((await deployment.state(node)) === 'down' && !(await comesBack(node)))
+          return { node, isLate: false, message: await this.describeExit(node) };
       await sleep(POLL_MS);
       const waitedMs = performance.now() - begun;
       if (waitedMs < Math.min(told + PROGRESS_MS, timeoutMs)) continue;
       const reason = [reasons.find(Boolean), await deployment.hint?.(waiting[0])].filter(Boolean).join('; ');
       if (waitedMs >= timeoutMs) {
         const output = deployment.isBorrowed === true ? '' : `. ${log(waiting[0]).lastWords()}`;
-        return `${waiting[0]} was not ready within ${timeoutMs / 1000} s (readyTimeoutMs): ${reason}${output}`;
+        const message = `${waiting[0]} was not ready within ${timeoutMs / 1000} s (readyTimeoutMs): ${reason}${output}`;
+        return { node: waiting[0], isLate: true, message };
       }
       told = waitedMs;
       progress(waiting, reason);
     }
-    return 'the cluster was stopped before it was ready';
+    return { node: waiting[0], isLate: false, message: 'the cluster was stopped before it was ready' };
   }
 
   async whyUnready(node: NodeId, timeoutMs: number): Promise<string | undefined> {

@@ -1,28 +1,49 @@
 /**
  * The first start of a system with roles: each role starts when those that it comes `after` are ready and set up. It
- * works alike for processes and containers, because deployments hand over each start (`Site.launch`).
+ * works alike for processes and containers, because deployments hand over each start (`Site.launch`). If that start
+ * fails, run/start.ts decides what it means.
  */
 import { getOrInsert } from '../base/collections.ts';
 import type { NodeId } from '../node/program.ts';
-import { type PlacedRole, findRole } from './roles.ts';
+import { type PlacedRole, findRole, splitApplication } from './roles.ts';
 
 export class Startup {
   readonly #roles: readonly PlacedRole[];
   readonly #prepare: (role: PlacedRole) => Promise<void>;
+  readonly #leftOut: readonly NodeId[];
   readonly #launches = new Map<NodeId, PromiseWithResolvers<void>>();
   readonly #prepared = new Map<PlacedRole, Promise<void>>();
 
-  /** @param prepare waits until the role's nodes, which have been started, are ready, and runs its `setup` */
-  constructor(roles: readonly PlacedRole[], prepare: (role: PlacedRole) => Promise<void>) {
+  /**
+   * @param prepare waits until the role's nodes, which have been started, are ready, and runs its `setup`
+   * @param alone the only node of its role that starts
+   */
+  constructor(roles: readonly PlacedRole[], prepare: (role: PlacedRole) => Promise<void>, alone?: NodeId) {
     this.#roles = roles;
     this.#prepare = prepare;
+    const replicas = alone === undefined ? [] : (findRole(roles, alone)?.nodes ?? []);
+    this.#leftOut = replicas.filter((node) => node !== alone);
+  }
+
+  starts(node: NodeId): boolean {
+    return !this.#leftOut.includes(node);
+  }
+
+  /** Whether the node is an instance with replicas. Unlike the members of a cluster, it needs no peer to get ready. */
+  mayStartAlone(node: NodeId): boolean {
+    const isInstance = splitApplication(this.#roles)?.instances.includes(node) === true;
+    return isInstance && findRole(this.#roles, node)?.nodes.length !== 1;
   }
 
   launch(node: NodeId, start: () => Promise<void>): Promise<void> {
     const { after = [] } = findRole(this.#roles, node)?.spec ?? {};
     const earlier = this.#roles.filter(({ name }) => after.includes(name));
     const { promise, resolve } = this.#launchOf(node);
-    resolve(Promise.all(earlier.map((role) => this.#awaitPrepared(role))).then(start));
+    resolve(
+      this.starts(node)
+        ? Promise.all(earlier.map((role) => this.#awaitPrepared(role))).then(start)
+        : undefined,
+    );
     return promise;
   }
 

@@ -2,7 +2,7 @@
  * One test, from a plan to a verdict. `runTest` is the table of contents:
  *
  * - the plan and the fault schedule are written down (faults/schedule.ts has generated the faults);
- * - the cluster starts, and must be healthy (cluster-health.ts);
+ * - the cluster starts (start.ts), and must be healthy (cluster-health.ts);
  * - clients work on it while the nemesis injects faults; then everything is healed (drive.ts);
  * - logs and disks are collected, and the cluster goes down whatever happened;
  * - checkers read the history, and their verdicts and the claims give the verdict of the run (checks/);
@@ -14,7 +14,7 @@
 import { randomInt } from 'node:crypto';
 import { rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import type { Cluster, Runtime } from '../cluster/cluster.ts';
+import type { ClusterPlan, Runtime } from '../cluster/cluster.ts';
 import { ownMark } from '../engine/owner.ts';
 import { HarnessError, messageOf } from '../base/errors.ts';
 import { loadRunRepro } from './repro/run-repro.ts';
@@ -46,6 +46,7 @@ import { selectDecidingCheckers, isPrefixClosed } from './checks/online-checks.t
 import type { Reporter, RunRecord } from '../store/reporter.ts';
 import type { CheckResult, Gap } from '../store/results.ts';
 import { RunLog } from './run-log.ts';
+import { startCluster } from './start.ts';
 import { formatSchedule } from './faults/schedule-file.ts';
 import { buildResults } from './checks/verdicts.ts';
 import { releaseMemory } from '../base/threads/memory.ts';
@@ -220,9 +221,9 @@ async function withCluster(
   follower: Follower | undefined,
   log: RunLog,
 ): Promise<DriveOutcome> {
-  const { plan, directory, runtime, trace } = request;
+  const { plan, directory, runtime, trace, signal } = request;
   const needed = collectAbilities([...request.nemesis, ...familiesThatRemoveNodes(request)]);
-  const cluster = runtime.create({
+  const clusterPlan: ClusterPlan = {
     runId: plan.runId,
     ...clusterNodes(plan, request.target, needed),
     seed: plan.seed,
@@ -230,10 +231,28 @@ async function withCluster(
     directory,
     // The runtime of an external system also reports warnings here, and why a node is not ready.
     progress: (line) => log.phase(line, request.target.system === undefined ? 'routine' : undefined),
-  });
+  };
+  const cluster = runtime.create(clusterPlan);
+  let isDown = false;
+  const takeDown = async (): Promise<void> => {
+    if (isDown) return;
+    isDown = true;
+    log.phase('collecting logs, stopping the cluster', 'routine');
+    await log.attempt(LOGS_LOST, () => cluster.collect({ disks: true }));
+    await log.attempt('The cluster could not be stopped', () => cluster.stop());
+    await log.attempt('The trace could not be written to its end', () => trace?.close());
+    log.throwRefusal();
+  };
   try {
     log.phase(`starting ${plan.nodes.join(' ')} on ${plan.runtime}`, 'routine');
-    await startUnlessAborted(cluster, request.signal);
+    const failedStart = await startCluster(cluster, {
+      runtime,
+      plan: clusterPlan,
+      recorder,
+      takeDown,
+      signal,
+    });
+    if (failedStart !== undefined) return failedStart;
     // For people who want to query a node themselves, with curl or a browser.
     log.phase(`the nodes listen at ${plan.nodes.map((node) => cluster.endpoint(node)).join(' ')}`, 'routine');
     await assertHealthy(cluster);
@@ -242,11 +261,7 @@ async function withCluster(
     const hooks = { observer: log, note: log.note.bind(log), follower };
     return await drive({ ...request, ...hooks, abilities, simulated: simulates }, cluster, recorder);
   } finally {
-    log.phase('collecting logs, stopping the cluster', 'routine');
-    await log.attempt(LOGS_LOST, () => cluster.collect({ disks: true }));
-    await log.attempt('The cluster could not be stopped', () => cluster.stop());
-    await log.attempt('The trace could not be written to its end', () => trace?.close());
-    log.throwRefusal();
+    await takeDown();
   }
 }
 
@@ -254,21 +269,6 @@ async function withCluster(
 function familiesThatRemoveNodes({ plan, families = [] }: TestRequest): NemesisPart[] {
   const removing = families.filter((family) => 'takeAway' in family && (plan.progressLimitMs ?? 0) > 0);
   return removing.map((family) => ({ family, kinds: Object.keys(family.kinds) }));
-}
-
-/** Starts the cluster. An interruption does not wait until it has started. */
-async function startUnlessAborted(cluster: Cluster, signal: AbortSignal): Promise<void> {
-  if (signal.aborted) throw new HarnessError('interrupted before the cluster was started');
-  const settled = new AbortController();
-  const interrupted = new Promise<never>((_, reject) => {
-    const onAbort = (): void => reject(new HarnessError('interrupted while the cluster was starting'));
-    signal.addEventListener('abort', onAbort, { once: true, signal: settled.signal });
-  });
-  try {
-    await Promise.race([cluster.start(), interrupted]);
-  } finally {
-    settled.abort();
-  }
 }
 
 /** Every check's result. An interrupted run is not checked. */

@@ -72,7 +72,10 @@ export class KeptCluster {
   constructor(runtime: Runtime, scratch: string) {
     this.#inner = runtime;
     this.#scratch = scratch;
-    this.runtime = { ...runtime, create: (plan) => this.#lend(plan) };
+    this.runtime = {
+      ...runtime,
+      create: (plan) => (plan.trial === undefined ? this.#lend(plan) : runtime.create(plan)),
+    };
   }
 
   /** Whether the latest run had a cluster that had served another run before. */
@@ -93,13 +96,18 @@ export class KeptCluster {
     const kept = (this.#kept ??= this.#create(plan));
     const { cluster } = kept;
     const isUsed = ++kept.runs > 1;
+    let isUp = false;
     const own: Partial<Cluster> = {
-      start: () => (isUsed ? requireReady(cluster) : this.#start(cluster)),
+      start: async () => {
+        await (isUsed ? requireReady(cluster) : this.#start(cluster));
+        isUp = true;
+      },
       collect: async () => {
         await cluster.collect({ disks: false });
         copyLogs(kept, plan.directory);
       },
-      stop: () => Promise.resolve(),
+      // A cluster that did not start may hold ports for which the next one waits.
+      stop: () => (isUp ? Promise.resolve() : this.release()),
       ...(isUsed && cluster.system && { system: { ...cluster.system, keyPrefix: `try${kept.runs}-` } }),
     };
     return new Proxy(cluster, {

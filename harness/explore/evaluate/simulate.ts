@@ -16,6 +16,7 @@ import { clusterNodes } from '../../run/cluster-nodes.ts';
 import { collectAbilities } from '../../run/faults/nemesis-spec.ts';
 import { selectDecidingCheckers } from '../../run/checks/online-checks.ts';
 import { assertHealthy } from '../../run/cluster-health.ts';
+import { startCluster } from '../../run/start.ts';
 import { findWorkload } from '../../run/load-target.ts';
 import type {
   CheckResult,
@@ -82,14 +83,15 @@ export async function simulate(
   });
   const parts = listScheduledFamilies(scenario.faults, testbed.families);
   const runtime = await findSimRuntime(testbed, scenario.variant);
-  const cluster = runtime.create({
+  const clusterPlan = {
     runId: plan.runId,
     ...clusterNodes(plan, target, collectAbilities(parts)),
     seed: scenario.seed,
     settings: scenario.settings,
     directory: '',
     progress: () => undefined,
-  }) as SimulatedCluster;
+  };
+  const cluster = runtime.create(clusterPlan) as SimulatedCluster;
   const { observer, journal, future } = options;
   Object.assign(cluster.world, { observer, journal, future });
   options.started?.(cluster.time);
@@ -100,34 +102,34 @@ export async function simulate(
       ? selectDecidingCheckers(target, workload, plan)
       : [];
   const follower = checkers.length === 0 ? undefined : await followHere(checkers);
-  let outcome: DriveOutcome;
-  let startedNs: number;
-  // Taken before the cluster stops, because stopping draws random numbers to tear unsynced writes.
+  const request = {
+    plan,
+    target,
+    workload,
+    nemesis: parts,
+    schedule: scenario.faults,
+    families: testbed.families,
+    abilities: runtime.abilities,
+    simulated: true,
+    ...(scenario.operations === undefined ? {} : { operations: scenario.operations }),
+    final: scenario.final,
+    worked: () => options.future?.calmDown(),
+    ...(follower === undefined ? {} : { follower }),
+    signal: options.signal ?? new AbortController().signal,
+    observer: { phase: () => undefined, live: () => undefined },
+  };
+  let outcome: DriveOutcome | undefined;
+  let startedNs = cluster.time.now();
   let checksum: string;
   try {
-    await cluster.start();
-    await assertHealthy(cluster);
-    startedNs = cluster.time.now();
-    outcome = await drive(
-      {
-        plan,
-        target,
-        workload,
-        nemesis: parts,
-        schedule: scenario.faults,
-        families: testbed.families,
-        abilities: runtime.abilities,
-        simulated: true,
-        ...(scenario.operations === undefined ? {} : { operations: scenario.operations }),
-        final: scenario.final,
-        worked: () => options.future?.calmDown(),
-        ...(follower === undefined ? {} : { follower }),
-        signal: options.signal ?? new AbortController().signal,
-        observer: { phase: () => undefined, live: () => undefined },
-      },
-      cluster,
-      recorder,
-    );
+    const takeDown = (): Promise<void> => cluster.stop();
+    outcome = await startCluster(cluster, { runtime, plan: clusterPlan, recorder, takeDown });
+    if (outcome === undefined) {
+      await assertHealthy(cluster);
+      startedNs = cluster.time.now();
+      outcome = await drive(request, cluster, recorder);
+    }
+    // Taken before the cluster stops, because stopping draws random numbers to tear unsynced writes.
     checksum = cluster.world.checksum;
   } finally {
     // `stop` rejects if the program is not deterministic. That error replaces any other, because it explains them.

@@ -112,13 +112,13 @@ function buildStoredPlan(
   return { ...plan, ...own, ...requested, ...defined({ checkLimitMs }), ...readOrigin(scenario.target) };
 }
 
-/** The simulator, with this observer in each of its clusters. */
+/** The simulator, with this observer in the cluster of each run. */
 function withTracing(simulator: Runtime, trace: TraceWriter): Runtime {
   return {
     ...simulator,
     create(plan) {
       const cluster = simulator.create(plan) as SimulatedCluster;
-      cluster.world.observer = trace;
+      if (plan.trial === undefined) cluster.world.observer = trace;
       return cluster;
     },
   };

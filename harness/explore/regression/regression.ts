@@ -6,6 +6,7 @@
 import { capitalized } from '../../base/words.ts';
 import { ASSERTIONS } from '../../history/assertions.ts';
 import { RECOVERY } from '../../history/recovery.ts';
+import { STARTUP } from '../../history/startup.ts';
 import {
   ANY_FAULT,
   Checklist,
@@ -37,7 +38,7 @@ export function regressionRequirements({ scenario, failure, shrunk, kept }: Regr
   const steps = [...new Set([...faults, ...operations])].filter((one) => kept?.met?.includes(one) !== false);
   // These checks leave no result in a run that gives them no cause.
   const isSilent =
-    failure === undefined || isFatal(failure.kind) || [RECOVERY, ASSERTIONS].includes(failure.kind);
+    failure === undefined || isFatal(failure.kind) || [RECOVERY, ASSERTIONS, STARTUP].includes(failure.kind);
   return isSilent ? steps : [`check ${failure.kind}`, ...steps];
 }
 

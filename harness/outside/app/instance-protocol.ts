@@ -5,9 +5,6 @@ export const INSTANCE_PORT = 'http';
 /** The environment variable that holds the instance's `InstanceConfig`. */
 export const CONFIG_VARIABLE = 'SPLITBRAIN_INSTANCE';
 
-/** Begins the last line of an instance whose `start` has thrown. */
-export const START_FAILED = "the application's start failed:";
-
 export const CONTROL = {
   /** Returns an `InstanceInfo`. */
   info: '/info',

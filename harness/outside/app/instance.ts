@@ -13,13 +13,13 @@ import { describeThrown, describeValue, isProgrammingError } from '../../base/mi
 import { hidePasswords } from '../../base/passwords.ts';
 import { Bell, sleep } from '../../base/time.ts';
 import { HOLDING, type Holding, RAN, UNCAUGHT } from '../../history/background.ts';
+import { STARTUP } from '../../history/startup.ts';
 import { Refusal } from '../../node/program.ts';
 import type { System } from '../system.ts';
 import { describeUncaught } from '../uncaught.ts';
 import type { InstanceCall, InstanceOperations } from './app.ts';
 import {
   CONTROL,
-  START_FAILED,
   type InstanceConfig,
   type InstanceInfo,
   type Outcome,
@@ -35,6 +35,7 @@ const HOLDING_MS = 100;
 const PAUSE_MS = 500;
 /** Exit code of a process that SIGTERM has ended. */
 const TERMINATED = 143;
+const START_FAILED = "the application's start failed:";
 
 /** What an instance reads of the target, which the harness has validated. */
 export interface LoadedTarget {
@@ -106,7 +107,7 @@ function handleEnd(server: Server, process: NodeJS.Process, report: Report): voi
   process.on('uncaughtException', (error: unknown) => {
     if (process.listenerCount('uncaughtException') > 1) return;
     const uncaught = describeUncaught(error);
-    if (server.listening) report(UNCAUGHT, uncaught);
+    report(server.listening ? UNCAUGHT : STARTUP, uncaught);
     // Until the server listens, the harness shows the last lines of output, and a stack would push the message out.
     process.stderr.write(
       `${server.listening ? uncaught.stack : `${START_FAILED} ${describeThrown(error)}`}\n`,

@@ -1,6 +1,8 @@
 /**
  * Restarts nodes that exit on their own, as systemd or Kubernetes would. It covers the roles that are `supervised`.
  *
+ * Their first start is covered too: an instance that loses a race for the migrations may win the next one.
+ *
  * It also covers any instance from a restart until it listens. Many programs exit if their database is away at that
  * moment, and every deployment tries again.
  */
@@ -10,11 +12,15 @@ import type { NodeId } from '../../node/program.ts';
 import type { Deployment } from '../deployment.ts';
 
 const POLL_MS = 250;
+/** The longest wait before another try of a first start. */
+const BACK_OFF_MS_MAX = 4000;
 
 export class Supervisor {
   readonly #supervised: readonly NodeId[];
   readonly #starting = new Set<NodeId>();
   readonly #restarts = new Map<NodeId, number>();
+  /** When each node may try its first start again, by `performance.now`. */
+  readonly #dueMs = new Map<NodeId, number>();
 
   constructor(supervised: readonly NodeId[]) {
     this.#supervised = supervised;
@@ -37,6 +43,15 @@ export class Supervisor {
 
   release(node: NodeId): void {
     this.#starting.delete(node);
+  }
+
+  /** Restarts a node that has exited during its first start, unless it has to back off for longer. */
+  async retryStart(node: NodeId, deployment: Deployment): Promise<void> {
+    if (performance.now() < (this.#dueMs.get(node) ?? 0)) return;
+    const count = (this.#restarts.get(node) ?? 0) + 1;
+    this.#restarts.set(node, count);
+    this.#dueMs.set(node, performance.now() + Math.min(BACK_OFF_MS_MAX, POLL_MS * 2 ** count));
+    await deployment.restart(node);
   }
 
   /** Watches until the signal aborts. Never rejects: a node that stays down shows when the run ends. */

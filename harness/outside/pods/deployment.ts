@@ -153,6 +153,10 @@ export class Pods implements Deployment {
     return [...this.#notes, ...this.power.notes];
   }
 
+  get isExclusive(): boolean {
+    return this.#exclusive.length > 0;
+  }
+
   async start(): Promise<void> {
     const { progress } = this.#plan;
     const { stopped } = this.#site;
@@ -270,8 +274,8 @@ export class Pods implements Deployment {
   }
 
   get #launchOptions(): LaunchOptions {
-    const { stopped, launch } = this.#site;
-    return { timeoutMs: this.#launchMs, progress: this.#plan.progress, stopped, launch };
+    const { stopped, launch, explain } = this.#site;
+    return { timeoutMs: this.#launchMs, progress: this.#plan.progress, stopped, launch, explain };
   }
 
   #noteLinks(how: string, links: readonly Link[], isInForce: boolean): void {

@@ -5,7 +5,7 @@
  * While a pod waits, the harness runs the health check itself. The engine's first check often comes only after 30 s.
  */
 import { allOrAbort } from '../../base/settle.ts';
-import { HarnessError, UsageError } from '../../base/errors.ts';
+import { UsageError } from '../../base/errors.ts';
 import type { NodeId } from '../../node/program.ts';
 import { sleep } from '../../base/time.ts';
 import type { Site } from '../deployment.ts';
@@ -18,7 +18,7 @@ const SETTLE_MS = 20_000;
 /** A program that was restarted has settled when it has run for this long. */
 const STEADY_MS = 2000;
 
-export interface LaunchOptions extends Pick<Site, 'launch'> {
+export interface LaunchOptions extends Pick<Site, 'launch' | 'explain'> {
   /** Time for a pod to become healthy or to complete, from its own start. */
   readonly timeoutMs: number;
   readonly progress: (line: string) => void;
@@ -70,7 +70,11 @@ export async function settle(pods: readonly Pod[], options: LaunchOptions): Prom
     for (const { plan, program } of pods) {
       if (program.crash?.comesBack !== false) continue;
       const what = `${plan.spec.id} exited (${program.crash.ending}) before the test began`;
-      throw new HarnessError(`${what}. ${plan.log.lastWords()}`);
+      throw options.explain({
+        node: plan.spec.id,
+        isLate: false,
+        message: `${what}. ${plan.log.lastWords()}`,
+      });
     }
     const now = performance.now();
     const running = idsOf(jobs.filter((_, index) => states[index] !== 'down'));
@@ -98,12 +102,13 @@ async function awaitStage(pod: Pod, stage: keyof typeof OBSTACLES, options: Laun
   for (;;) {
     await sleep(POLL_MS, stopped);
     stopped.throwIfAborted();
-    const obstacle = await OBSTACLES[stage](pod);
+    const obstacle = await OBSTACLES[stage](pod, options);
     if (obstacle === undefined) return;
     const waitedMs = performance.now() - begun;
     if (waitedMs > timeoutMs) {
       const limit = `${timeoutMs / 1000} s (readyTimeoutMs)`;
-      throw new HarnessError(`${spec.id} was not ${stage} within ${limit}: ${obstacle}. ${log.lastWords()}`);
+      const message = `${spec.id} was not ${stage} within ${limit}: ${obstacle}. ${log.lastWords()}`;
+      throw options.explain({ node: spec.id, isLate: true, message });
     }
     if (waitedMs < tellAt) continue;
     tellAt = 2 * waitedMs;
@@ -111,26 +116,28 @@ async function awaitStage(pod: Pod, stage: keyof typeof OBSTACLES, options: Laun
   }
 }
 
-async function whyIncomplete(pod: Pod): Promise<string | undefined> {
+async function whyIncomplete(pod: Pod, options: LaunchOptions): Promise<string | undefined> {
   if ((await pod.program.state()) !== 'down') return 'it is still running';
-  if ((await pod.program.container.inspect()).ExitCode !== 0) throw await endOf(pod);
+  if ((await pod.program.container.inspect()).ExitCode !== 0) throw await explainExit(pod, options);
   return undefined;
 }
 
-async function whyUnhealthy(pod: Pod): Promise<string | undefined> {
+async function whyUnhealthy(pod: Pod, options: LaunchOptions): Promise<string | undefined> {
   const { id } = pod.plan.spec;
   const command = await healthcheckOf(pod);
   if (command === undefined)
     throw new UsageError(
       `another service waits for ${id} to be healthy, but ${id} has no health check; give it a \`healthcheck\``,
     );
-  if ((await pod.program.state()) === 'down') throw await endOf(pod);
+  if ((await pod.program.state()) === 'down') throw await explainExit(pod, options);
   return pod.check(command);
 }
 
-async function endOf({ plan: { spec, log }, program }: Pod): Promise<HarnessError> {
+async function explainExit(
+  { plan: { spec, log }, program }: Pod,
+  { explain }: LaunchOptions,
+): Promise<Error> {
   const ending = await program.ending();
-  return new HarnessError(
-    `${spec.id} exited (${ending}) while another service waited for it. ${log.lastWords()}`,
-  );
+  const message = `${spec.id} exited (${ending}) while another service waited for it. ${log.lastWords()}`;
+  return explain({ node: spec.id, isLate: false, message });
 }

@@ -13,6 +13,7 @@ import { SILENT_EXIT } from '../../cluster/silent-exit.ts';
 import type { CheckContext, Checker, LogEntry, Verdict } from '../../history/checker.ts';
 import { requireEvidence } from '../../history/examined.ts';
 import type { History } from '../../history/operation.ts';
+import { STARTUP, findFailedStart } from '../../history/startup.ts';
 import { PackedHistory, pack } from '../../history/formats/packed.ts';
 import { canonical, isJsonObject } from '../../base/json.ts';
 import { OUT_OF_MEMORY, isOutOfMemory, releaseMemory } from '../../base/threads/memory.ts';
@@ -198,6 +199,8 @@ export function filterApplicable(
   logs?: CheckContext['logs'],
   watched?: CheckContext['watched'],
 ): Checker[] {
+  // A system that did not start has given the other checkers nothing to judge.
+  if (findFailedStart(history) !== undefined) return [...checkers].filter(({ name }) => name === STARTUP);
   return [...checkers].filter((checker) => checker.applies?.(history, logs, watched) ?? true);
 }
 

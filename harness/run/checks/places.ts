@@ -18,6 +18,7 @@ import { brokenTitle } from '../../history/assertions.ts';
 import { UNCAUGHT_KIND } from '../../history/background.ts';
 import type { Problem } from '../../history/checker.ts';
 import type { CodePlace } from '../../history/code-place.ts';
+import { STARTUP } from '../../history/startup.ts';
 import type { CheckResult, TestPlan } from '../../store/results.ts';
 import type { Target } from '../target.ts';
 
@@ -42,8 +43,8 @@ export async function addCodeLocations(
   checks: readonly CheckResult[],
   run: TargetCode & { readonly plan: Pick<TestPlan, 'started'> },
 ): Promise<CheckResult[]> {
-  const placed = async ({ stack, ...problem }: Problem): Promise<Problem> => {
-    if (stack !== undefined && problem.kind === UNCAUGHT_KIND)
+  const placed = async ({ stack, ...problem }: Problem, checker: string): Promise<Problem> => {
+    if (stack !== undefined && (problem.kind === UNCAUGHT_KIND || checker === STARTUP))
       return { ...(await placeUncaught(stack, run)), ...problem };
     const frames = stack === undefined ? invariantOf(problem, run) : await ownFrames(stack, run);
     if (frames.length === 0) return problem;
@@ -51,7 +52,10 @@ export async function addCodeLocations(
     return { place, ...problem, explanation: withOnly(frames, problem.explanation) };
   };
   return Promise.all(
-    checks.map(async (check) => ({ ...check, problems: await Promise.all(check.problems.map(placed)) })),
+    checks.map(async (check) => ({
+      ...check,
+      problems: await Promise.all(check.problems.map((one) => placed(one, check.checker))),
+    })),
   );
 }
 

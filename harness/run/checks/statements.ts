@@ -14,6 +14,7 @@ import { NANOS_PER_MS } from '../../base/time.ts';
 import type { Problem } from '../../history/checker.ts';
 import type { Cell, TableFigure } from '../../history/figure.ts';
 import { type Call, type History, callsAt, pairCalls } from '../../history/operation.ts';
+import { findFailedStart } from '../../history/startup.ts';
 import { STATEMENTS_FILE, type SavedStatement } from '../../history/statement.ts';
 import { callWords, keyText, nodeOf } from '../../history/words.ts';
 import type { CheckResult } from '../../store/results.ts';
@@ -50,6 +51,7 @@ export async function withStatements(
   all: Iterable<SavedStatement> | AsyncIterable<SavedStatement>,
   { history, startedMs }: { readonly history: History; readonly startedMs: number },
 ): Promise<Problem> {
+  if (findFailedStart(history) !== undefined) return withStartStatements(problem, all, startedMs);
   const calls = chooseCalls(problem, history);
   if (calls.length === 0) return problem;
   const found: Timed[] = [];
@@ -61,6 +63,34 @@ export async function withStatements(
   found.sort((a, b) => a.time - b.time);
   const statements = compare(calls, found, history);
   return statements.rows.length === 0 ? problem : { ...problem, statements };
+}
+
+/** A start has no operations, so each instance gets a column. A retry loop must not push out the race before it. */
+async function withStartStatements(
+  problem: Problem,
+  all: Iterable<SavedStatement> | AsyncIterable<SavedStatement>,
+  startedMs: number,
+): Promise<Problem> {
+  const sent: Timed[] = [];
+  for await (const one of all) sent.push({ ...one, time: Math.round((one.atMs - startedMs) * NANOS_PER_MS) });
+  sent.sort((a, b) => a.time - b.time);
+  const repeats = Map.groupBy(sent, ({ from, text, outcome }) => `${from}\n${text}\n${outcome}`);
+  const firsts = sent.length <= SHOWN.rows ? sent : [...repeats.values()].map(([first]) => first);
+  const shown = firsts.toSpliced(SHOWN.rows / 2, Math.max(0, firsts.length - SHOWN.rows));
+  if (shown.length === 0) return problem;
+  const instances = [...new Set(shown.map(({ from }) => from))].sort();
+  const part =
+    shown.length < sent.length ? ` (${shown.length} of ${sent.length}; see ${STATEMENTS_FILE})` : '';
+  const statements: TableFigure = {
+    shape: 'table',
+    title: `The statements of the start, in the order in which the database got them${part}`,
+    columns: ['time', ...instances],
+    rows: shown.map((one) => [
+      { at: one.time },
+      ...instances.map((from) => (from === one.from ? toCell(one) : '')),
+    ]),
+  };
+  return { ...problem, statements };
 }
 
 function chooseCalls({ operations = [], culprit }: Problem, history: History): Call[] {

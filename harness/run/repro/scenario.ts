@@ -7,6 +7,7 @@ import { UsageError } from '../../base/errors.ts';
 import { LIMITS, atMost } from '../../base/limits.ts';
 import type { History } from '../../history/operation.ts';
 import { faultSpans, waitsIn } from '../../history/recovery.ts';
+import { findFailedStart } from '../../history/startup.ts';
 import type { JsonObject } from '../../base/json.ts';
 import { parseSettings, type SimSettings } from '../../runtimes/sim/options.ts';
 import type { FieldShapes } from '../../store/field-shapes.ts';
@@ -182,6 +183,9 @@ export function asRecorded(scenario: Scenario, history: History): Scenario {
     recoveryLimitMs: _limit,
     ...rest
   } = withoutGenerator(scenario);
+  // Nothing that was planned has had a part in a failed start.
+  if (findFailedStart(history) !== undefined)
+    return { ...rest, faults: [], operations: [], timeLimitMs: 1, progressLimitMs: 0 };
   const last = waitsIn(history).at(-1);
   const endNs =
     last === undefined ? scenario.timeLimitMs * NANOS_PER_MS : Math.max(last.time, last.value.limit);

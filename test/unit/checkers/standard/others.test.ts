@@ -231,7 +231,7 @@ describe('standard checkers', () => {
   it('should have names of their own', () => {
     assert.deepEqual(
       standardCheckers.map(({ name }) => name),
-      ['assertions', 'uncaught', 'invariants', 'stats', 'errors', 'log-patterns', 'recovery'],
+      ['assertions', 'uncaught', 'invariants', 'stats', 'errors', 'log-patterns', 'recovery', 'startup'],
     );
   });
 });
