@@ -1,4 +1,4 @@
-/** `splitbrain clean`: removes the images that splitbrain has built, and what dead runs have left in the engine. */
+/** `splitbrain clean`: removes the images that splitbrain has built, and what dead runs have left behind. */
 import { Command } from 'commander';
 import { EXIT } from '../base/errors.ts';
 import { clean } from '../tasks/clean.ts';
@@ -6,12 +6,13 @@ import { print } from './common/print.ts';
 
 const HELP = `
 The next test rebuilds the images that it needs. Your own images and BuildKit's cache are not removed.
+Without Docker, it removes the rest and says so.
 
-Exit codes: 0 everything was removed, 2 something is in use and was kept, 255 Docker does not respond.`;
+Exit codes: 0 everything that it found was removed, 2 something is in use and was kept, 255 Docker stopped responding.`;
 
 export function cleanCommand(): Command {
   return new Command('clean')
-    .description('remove the Docker images that splitbrain built, and containers left by interrupted runs')
+    .description('remove the Docker images that splitbrain built, and what killed runs left behind')
     .option('--dry-run', 'list what would be removed, without removing anything')
     .addHelpText('after', HELP)
     .action(async ({ dryRun = false }: { readonly dryRun?: boolean }) => {

@@ -1,7 +1,8 @@
-/** Removes the images that splitbrain has built, and what dead runs have left in Docker. */
-import { findEngine } from '../engine/docker/engine.ts';
+/** Removes the images that splitbrain has built, and what dead runs have left in Docker and on this machine. */
+import { EngineError, findEngine } from '../engine/docker/engine.ts';
 import { findLeftovers, reapLeftovers } from '../engine/docker/reap.ts';
 import { type BuiltImage, builtImages, removeImage } from '../engine/image/remove.ts';
+import { listDeadRuns, reapMarked } from '../engine/process/marks.ts';
 
 /** An image of several gigabytes takes long to remove. */
 const REMOVE_MS = 120_000;
@@ -10,8 +11,31 @@ const describeImage = ({ name, bytes }: BuiltImage): string => `image ${name} ($
 
 /** Returns how many things could not be removed. */
 export async function clean(dryRun: boolean, say: (line: string) => void): Promise<number> {
+  try {
+    return await cleanDocker(dryRun, say);
+  } finally {
+    // Only now, because containers use the disks that a run has mounted.
+    const lines = dryRun
+      ? listDeadRuns().map(
+          ({ runId }) => `would remove the processes, files and shared memory of run ${runId}`,
+        )
+      : reapMarked();
+    for (const line of lines) say(line);
+    if (lines.length === 0) say('no run has left processes on this machine');
+  }
+}
+
+async function cleanDocker(dryRun: boolean, say: (line: string) => void): Promise<number> {
   const engine = findEngine();
-  const [leftovers, images] = await Promise.all([findLeftovers(engine), builtImages(engine)]);
+  const found = await Promise.all([findLeftovers(engine), builtImages(engine)]).catch((error: unknown) => {
+    if (!(error instanceof EngineError)) throw error;
+    say(
+      `did not look for containers, networks, volumes and images, because Docker cannot be used at ${engine.address} ` +
+        `(${error.reason}); if you use Docker, run \`splitbrain doctor\``,
+    );
+  });
+  if (found === undefined) return 0;
+  const [leftovers, images] = found;
   if (leftovers.length + images.length === 0) say(`nothing to remove at ${engine.address}`);
   if (dryRun) {
     for (const { kind, name } of leftovers) say(`would remove ${kind} ${name}`);

@@ -24,7 +24,8 @@ import { tryParseJson, tryReadFile } from '../../base/attempt.ts';
 import { HarnessError, UsageError } from '../../base/errors.ts';
 import type { NodeId } from '../../node/program.ts';
 import { isAlive, ownMark } from '../owner.ts';
-import { killGroup, type Group } from './group.ts';
+import { killGroup, membersOf, type Group } from './group.ts';
+import { removeMappedFiles, removeSegments } from './shared-memory.ts';
 
 /** An unfinished record of this age must have been left by a dead process. */
 const WRITING_MS_MAX = 60_000;
@@ -37,6 +38,7 @@ const RECORD = z.object({
   owner: z.string(),
   /** The PID namespace in which the marks are valid. Containers may share the temporary directory. */
   namespace: z.string().optional(),
+  startedMs: z.number().optional(),
   nodes: z.record(z.string(), z.string()),
   // A short tag could also match unrelated processes.
   tags: z.record(z.string(), z.string().min(32).optional()).default({}),
@@ -48,6 +50,7 @@ export class RunMarks {
   readonly #record: z.infer<typeof RECORD> = {
     owner: ownMark(),
     namespace: ownNamespace(),
+    startedMs: Date.now(),
     nodes: {},
     tags: {},
   };
@@ -95,22 +98,33 @@ export class RunMarks {
   }
 }
 
-/** Ends the nodes of runs whose owner is dead, and removes their records; returns one line for each action. */
-export function reapMarked(): string[] {
+/** The runs whose owner is dead, with their records. */
+export function listDeadRuns(): { runId: string; file: string; record: z.infer<typeof RECORD> }[] {
   const directory = marksDirectory();
-  const done: string[] = [];
-  removeUnfinished(directory);
-  for (const name of readdirSync(directory).filter((file) => file.endsWith('.json'))) {
+  const names = readdirSync(directory).filter((file) => file.endsWith('.json'));
+  return names.flatMap((name) => {
     const file = join(directory, name);
     const record = RECORD.safeParse(tryParseJson(tryReadFile(file))).data;
-    if (record === undefined || isAlive(record.owner)) continue;
-    if (record.namespace !== undefined && record.namespace !== ownNamespace()) continue;
+    if (record === undefined || isAlive(record.owner)) return [];
+    if (record.namespace !== undefined && record.namespace !== ownNamespace()) return [];
+    return [{ runId: basename(name, '.json'), file, record }];
+  });
+}
+
+/** Ends the nodes of runs whose owner is dead, and removes what they have left; returns one line for each action. */
+export function reapMarked(): string[] {
+  const done: string[] = [];
+  removeUnfinished(marksDirectory());
+  for (const { runId, file, record } of listDeadRuns()) {
     for (const [node, leader] of Object.entries(record.nodes)) {
-      for (const { mark } of killGroup({ leader, tag: record.tags[node] }))
-        done.push(`killed leftover process ${mark} (${node} of ${basename(name, '.json')})`);
+      const group = { leader, tag: record.tags[node] };
+      for (const path of removeMappedFiles(membersOf(group), record.startedMs ?? Infinity))
+        done.push(`removed leftover shared memory ${path} (${node} of ${runId})`);
+      for (const { mark } of killGroup(group))
+        done.push(`killed leftover process ${mark} (${node} of ${runId})`);
     }
-    removeRecord(file);
-    done.push(`removed the record of run ${basename(name, '.json')}, whose splitbrain process has exited`);
+    for (const id of removeRecord(file)) done.push(`removed leftover shared memory segment ${id} (${runId})`);
+    done.push(`removed the record of run ${runId}, whose splitbrain process has exited`);
   }
   return done;
 }
@@ -145,10 +159,13 @@ function unmountBelow(directory: string): void {
   }
 }
 
-function removeRecord(file: string): void {
+/** Returns the ids of the shared memory segments that it has removed too. */
+function removeRecord(file: string): string[] {
+  const segments = removeSegments(filesOf(file));
   unmountBelow(filesOf(file));
   rmSync(filesOf(file), { recursive: true, force: true, maxRetries: 3 });
   rmSync(file, { force: true });
+  return segments;
 }
 
 /** One private directory per user, because its records decide which processes get killed. */

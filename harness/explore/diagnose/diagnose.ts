@@ -4,6 +4,7 @@
  */
 import { HarnessError } from '../../base/errors.ts';
 import { defined } from '../../base/json.ts';
+import { STARTUP } from '../../history/startup.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import type { Diagnosis } from '../../store/results.ts';
 import type { Evaluator, Failure } from '../evaluate/evaluate.ts';
@@ -59,7 +60,11 @@ async function examine(
   // The run differs if the program is not deterministic, or if its `status()` throws or acts.
   if (witnessed === undefined || checksum !== outcome.checksum) return undefined;
   const needs = [...witnessed.faults, ...unscheduledOf(scenario).map(({ words }) => ({ words }))];
-  const certain = await findCertain(scenario, witnessed, evaluator, isOver).catch(ignoreHarnessError);
+  // A failed start is told by its statements, and its futures would take too long.
+  const certain =
+    outcome.failure?.kind === STARTUP
+      ? undefined
+      : await findCertain(scenario, witnessed, evaluator, isOver).catch(ignoreHarnessError);
   return { ...witnessed.small, ...(isProved === true && { needs }), ...defined({ certain }) };
 }
 

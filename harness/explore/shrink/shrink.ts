@@ -6,6 +6,7 @@
 import { createHash } from 'node:crypto';
 import fc from 'fast-check';
 import { PROGRESS } from '../../history/progress.ts';
+import { STARTUP } from '../../history/startup.ts';
 import type { Evaluator, Extras, Failure, Outcome } from '../evaluate/evaluate.ts';
 import { byName } from '../../runtimes/sim/late.ts';
 import type { Testbed } from '../testbed.ts';
@@ -110,7 +111,8 @@ export async function shrink(
   if (!(await search.follow(deadline))) await search.start(scenario);
   await search.spellOut();
   const wasGenerated = search.isGenerated;
-  let finished = await simplify(search, deadline, rules);
+  // A failed start has no operations and no faults to remove, and each try may take a whole `readyTimeoutMs`.
+  let finished = failure.kind === STARTUP || (await simplify(search, deadline, rules));
   if (finished && wasGenerated !== search.isGenerated) finished = await simplify(search, deadline, rules);
   if (finished && (await search.unroll())) finished = await simplify(search, deadline, rules);
   await search.end();
