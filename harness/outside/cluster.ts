@@ -85,6 +85,8 @@ export class OutsideCluster implements Cluster {
   #report = (event: BackgroundEvent): void => void this.#earlyEvents.push(event);
   /** Whether a program has been started. The statement proxies are open by then. */
   #hasLaunched = false;
+  /** Whether all nodes have been ready once. A trial of one instance ends there, so it says nothing of later exits. */
+  #wasReady = false;
   #hasStarted = false;
   readonly #notes = new Map<'await' | 'leads', string>();
 
@@ -181,6 +183,7 @@ export class OutsideCluster implements Cluster {
     this.#starting = this.#deployment.start();
     await this.#starting;
     await this.#requireReady(this.#serving);
+    this.#wasReady = true;
     if (this.#plan.trial?.alone !== undefined) return;
     await this.#tryProbes();
     for (const { spec, nodes } of this.#startup.unprepared) await this.#setUp(spec.setup, nodes[0]);
@@ -382,7 +385,7 @@ export class OutsideCluster implements Cluster {
     if (this.#usesFaketime) return notUnderFaketime(message);
     return new NotStarted(message, {
       failure: isUnderTest ? { node, message, ...defined({ exit: this.#log(node).lastExit }) } : undefined,
-      alone: isUnderTest && this.#startup.mayStartAlone(node) ? node : undefined,
+      alone: isUnderTest && !this.#wasReady && this.#startup.mayStartAlone(node) ? node : undefined,
       isLate,
       awaitLonger: async (ms) => (await this.#readiness.awaitAll([node], signal, ms)) === undefined,
       isExclusive: isExclusive || simulation !== undefined,
