@@ -29,3 +29,15 @@ describe('an application in a compose file', () => {
     assert.match(JSON.stringify(problem.statements.rows), /reply lost/);
   });
 });
+
+describe('an application with a start function in Docker', () => {
+  const store = temporaryDirectory();
+  before(requireDocker);
+  after(store.remove);
+
+  it('should fail if an instance starts only alone', async () => {
+    const { findings, problem } = await runApp('starts --runtime docker --param fails=second', store.path, 1);
+    assert.match(findings, /^startup: app-\d exited while it started/);
+    assert.match(JSON.stringify(problem.statements.rows), /incr migrating/i);
+  });
+});

@@ -115,7 +115,7 @@ describe('the start of pods', function () {
     [
       'a program that ends at once',
       { args: ['exit', 3] },
-      'HarnessError',
+      'UsageError',
       /n1 exited \(exit code 3\).*leaving at once/s,
     ],
     ['a missing command', { command: 'sh' }, 'UsageError', /^n1 cannot start .*"sh".*set `command`/],
@@ -125,7 +125,7 @@ describe('the start of pods', function () {
     [
       'a port on loopback',
       { env: { CHATTER_LOOPBACK: 1 }, readyTimeoutMs: 1000 },
-      'HarnessError',
+      'UsageError',
       /only on 127\.0\.0\.1:7001/,
     ],
   ];

@@ -1,0 +1,56 @@
+/** Instances that race as they start: from the finding to its regression. */
+import assert from 'node:assert/strict';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { runApp } from '../../../fixtures/outside/app/run.ts';
+import { splitbrain, temporaryDirectory } from '../../../support/e2e/cli.ts';
+import { requirePrograms } from '../../../support/programs.ts';
+
+describe('a simulated start that fails', () => {
+  const store = temporaryDirectory();
+  const run = (param, code) =>
+    runApp(
+      `starts --runtime sim --no-shrink --nemesis none --time-limit 1s --param ${param}`,
+      store.path,
+      code,
+    );
+  before(function () {
+    requirePrograms(this, 'redis-server', 'cc');
+  });
+  after(store.remove);
+
+  it('should be a finding with its code and statements, whose regression passes after the fix', async () => {
+    const { findings, problem } = await run('fails=together', 1);
+    assert.match(findings, /^startup: app-\d exited while it started.*lock \S+ is taken\.$/);
+    assert.match(problem.explanation, /the migration is locked/);
+    assert.match(problem.place.source.lines.join('\n'), /throw new Error/);
+    assert.deepEqual(problem.statements.columns, ['time', 'app-1', 'app-2']);
+    assert.match(JSON.stringify(problem.statements.rows), /incr migrating/i);
+
+    const cli = async (code, ...args) => {
+      const result = await splitbrain(args, { cwd: store.path });
+      assert.equal(result.code, code, result.stdout + result.stderr);
+    };
+    const target = join(import.meta.dirname, '../../../fixtures/outside/app/starts.ts');
+    writeFileSync(
+      join(store.path, 'splitbrain.config.ts'),
+      `export default ${JSON.stringify({ tests: [{ target }] })}`,
+    );
+    await cli(0, 'keep', 'latest', '--name', 'race');
+    await cli(1, 'suite', '--grep', 'regression');
+    const file = join(store.path, 'regressions/race.json');
+    writeFileSync(file, readFileSync(file, 'utf8').replace('together', 'never'));
+    await cli(0, 'suite', '--grep', 'regression');
+  });
+
+  it('should be a finding if the instance hangs, with the statement that it waits for', async () => {
+    const { findings, problem } = await run('by=hanging', 1);
+    assert.match(findings, /^startup: app-\d never got ready/);
+    assert.match(JSON.stringify(problem.statements.rows), /blpop unlocked/i);
+  });
+
+  it('should be tried again by a supervisor', async () => {
+    const { read } = await run('supervised=true', 0);
+    assert.match(read('results.json'), /The supervisor restarted app-\d/);
+  });
+});
