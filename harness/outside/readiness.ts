@@ -18,8 +18,8 @@ export interface ReadinessOptions extends Pick<Site, 'log'> {
   readonly findCheck: (node: NodeId) => Protocol['ready'];
   readonly ask: (check: Protocol['ready'], node: NodeId, timeoutMs: number) => Promise<unknown>;
   readonly hasStarted: () => boolean;
-  /** Whether a node that is down will be restarted. */
-  readonly comesBack: (node: NodeId) => boolean | Promise<boolean>;
+  /** Whether this node, which is down, is restarted. During the first start, this function does that. */
+  readonly comesBack: (node: NodeId) => Promise<boolean>;
   readonly progress: (waiting: readonly NodeId[], reason: string) => void;
 }
 
@@ -53,8 +53,8 @@ export class Readiness {
       const reason = [reasons.find(Boolean), await deployment.hint?.(waiting[0])].filter(Boolean).join('; ');
       if (waitedMs >= timeoutMs) {
         const output = deployment.isBorrowed === true ? '' : `. ${log(waiting[0]).lastWords()}`;
-        const message = `${waiting[0]} was not ready within ${timeoutMs / 1000} s (readyTimeoutMs): ${reason}${output}`;
-        return { node: waiting[0], isLate: true, message };
+        const late = `${waiting[0]} was not ready within ${timeoutMs / 1000} s (readyTimeoutMs)`;
+        return { node: waiting[0], isLate: true, message: `${late}: ${reason}${output}` };
       }
       told = waitedMs;
       progress(waiting, reason);

@@ -30,8 +30,8 @@ async function cleanDocker(dryRun: boolean, say: (line: string) => void): Promis
   const found = await Promise.all([findLeftovers(engine), builtImages(engine)]).catch((error: unknown) => {
     if (!(error instanceof EngineError)) throw error;
     say(
-      `did not look for containers, networks, volumes and images, because Docker cannot be used at ${engine.address} ` +
-        `(${error.reason}); if you use Docker, run \`splitbrain doctor\``,
+      `did not look for containers, networks, volumes and images, because Docker cannot be used ` +
+        `at ${engine.address} (${error.reason}); if you use Docker, run \`splitbrain doctor\``,
     );
   });
   if (found === undefined) return 0;

@@ -3,7 +3,7 @@
  * same place, so only what can be traced to the run is removed.
  */
 import { spawnSync } from 'node:child_process';
-import { readdirSync, rmSync, statSync } from 'node:fs';
+import { existsSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { attempt, tryReadFile } from '../../base/attempt.ts';
 import { type ProcessEntry, listProcesses } from '../process-table.ts';
@@ -50,8 +50,8 @@ export function removeMappedFiles(owners: readonly ProcessEntry[], sinceMs: numb
   const shared = new Set(others.flatMap(listMappedFiles));
   const isNew = (file: string): boolean => (attempt(() => statSync(file).birthtimeMs) ?? 0) >= sinceMs;
   const own = mapped.filter((file) => !shared.has(file) && isNew(file));
-  for (const file of own) rmSync(file, { force: true });
-  return own;
+  for (const file of own) attempt(() => rmSync(file));
+  return own.filter((file) => !existsSync(file));
 }
 
 function listMappedFiles({ pid }: ProcessEntry): string[] {

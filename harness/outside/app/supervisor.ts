@@ -1,7 +1,6 @@
 /**
- * Restarts nodes that exit on their own, as systemd or Kubernetes would. It covers the roles that are `supervised`.
- *
- * Their first start is covered too: an instance that loses a race for the migrations may win the next one.
+ * Restarts nodes that exit on their own, as systemd or Kubernetes would. It covers the roles that are `supervised`,
+ * from their first start on: an instance that loses a race for the migrations may win the next one.
  *
  * It also covers any instance from a restart until it listens. Many programs exit if their database is away at that
  * moment, and every deployment tries again.

@@ -37,7 +37,7 @@ describe('a simulated start that fails', () => {
       `export default ${JSON.stringify({ tests: [{ target }] })}`,
     );
     await cli(0, 'keep', 'latest', '--name', 'race');
-    await cli(1, 'suite', '--grep', 'regression');
+    await cli(1, 'replay', 'regressions/race.json');
     const file = join(store.path, 'regressions/race.json');
     writeFileSync(file, readFileSync(file, 'utf8').replace('together', 'never'));
     await cli(0, 'suite', '--grep', 'regression');
