@@ -16,8 +16,9 @@ const DEPTH_MAX = 4;
 /** Removes the segments of the PostgreSQL servers that were killed below this directory, and returns their ids. */
 export function removeSegments(directory: string): string[] {
   return findLockFiles(directory, DEPTH_MAX).flatMap((file) => {
-    const [, key, id] = /^\s*(\d+)\s+(\d+)$/.exec(tryReadFile(file).split('\n').at(LOCK.line) ?? '') ?? [];
-    if (key === undefined || id === undefined || !hasSegment(key, id)) return [];
+    const [, key = '', id = ''] =
+      /^\s*(\d+)\s+(\d+)$/.exec(tryReadFile(file).split('\n').at(LOCK.line) ?? '') ?? [];
+    if (id === '' || !hasSegment(key, id)) return [];
     return spawnSync('ipcrm', ['-m', id]).status === 0 ? [id] : [];
   });
 }
