@@ -8,4 +8,6 @@ import { CONFIG_VARIABLE, type InstanceConfig } from './instance-protocol.ts';
 
 shortenOwnImports();
 const { runInstance } = await import('./instance.ts');
+// Node.js writes its cache when it exits, but most instances are killed.
+process.getBuiltinModule('node:module').flushCompileCache();
 await runInstance(JSON.parse(process.env[CONFIG_VARIABLE] ?? '') as InstanceConfig);

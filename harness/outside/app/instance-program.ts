@@ -15,6 +15,8 @@ import { describePlace } from './app.ts';
 import { CONFIG_VARIABLE, type InstanceConfig } from './instance-protocol.ts';
 
 const MAIN = fileURLToPath(moduleBeside(import.meta.url, './instance-main'));
+/** A container keeps its files when it restarts. Without a cache, each restart would take three times as long. */
+const CONTAINER_CACHE = '/tmp/splitbrain-compile-cache';
 
 export function withInstancePrograms(
   system: Service | Roles,
@@ -24,7 +26,7 @@ export function withInstancePrograms(
   return mapRoles(system, (role): Role => {
     if (role.start === undefined) return role;
     const { env = {} } = role;
-    const cache = runtime === 'process' ? process.env['NODE_COMPILE_CACHE'] : undefined;
+    const cache = runtime === 'process' ? process.env['NODE_COMPILE_CACHE'] : CONTAINER_CACHE;
     return {
       ...role,
       ...(runtime === 'process' ? { command: process.execPath } : inContainer(role, target.targetModule)),
