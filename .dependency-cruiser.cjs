@@ -24,7 +24,7 @@ const LAYERS = {
   'harness/engine': 'docker',
   'harness/explore': 'coverage evaluate shrink',
   'harness/history/formats': 'entries',
-  'harness/outside': 'statements strace pods app',
+  'harness/outside': 'statements strace pods app invariants',
   'harness/runtimes/sim/builtins': 'modules',
   'harness/run': 'faults checks application',
   'harness/runtimes/sim': 'guard builtins',
@@ -79,7 +79,7 @@ module.exports = {
     ),
     only('reports-see-results', 'A report is made from results and histories.', '^reports/', [
       '^reports/',
-      '^harness/(base/|history/|store/(results|diagnosis|reporter)\\.ts|suite/gate\\.ts)',
+      '^harness/(base/|history/|store/(results|diagnosis|reporter|secrets)\\.ts|suite/gate\\.ts)',
       '^harness/explore/(coverage/tally|pairs)\\.ts',
     ]),
     only(

@@ -9,13 +9,14 @@ import { pairCalls } from '../harness/history/operation.ts';
 import { callWords, nodeOf } from '../harness/history/words.ts';
 import type { Reporter, RunRecord } from '../harness/store/reporter.ts';
 import { NANOS_PER_MS } from '../harness/base/time.ts';
+import { narrowToHeld } from './fault-effect.ts';
 import { DELIVERED } from './html/page/diagram/trace-items.ts';
 import { logLines } from './html/payload.ts';
 import { tracePart, type TracePart } from './html/trace-part.ts';
 import { buildScene } from './scene.ts';
 import { problemSentence } from '../harness/history/problem-kind.ts';
 import { listProblems } from './words.ts';
-import { withSystemKeys } from './system-keys.ts';
+import { toShownRecord } from './shown-record.ts';
 
 /** A run counts as short up to this many entries of history and logs. */
 const SHORT_ENTRIES = 20_000;
@@ -29,7 +30,7 @@ export const chromeTrace: Reporter = {
   wanted: ({ results, history, logs, trace }) =>
     (results.valid === false || trace !== undefined) &&
     Object.values(logs).reduce((entries, log) => entries + log.length, history.length) <= SHORT_ENTRIES,
-  render: (record) => render(withSystemKeys(record)),
+  render: (record) => render(toShownRecord(record)),
 };
 
 interface Track {
@@ -118,7 +119,8 @@ function periods(record: RunRecord): TraceEvent[] {
     window: [0, durationNs],
     args: { summary },
   };
-  const faults = results.faults.map(({ start, end = Math.max(start, durationNs), description, ...args }) => ({
+  const held = results.faults.map(narrowToHeld);
+  const faults = held.map(({ start, end = Math.max(start, durationNs), description, ...args }) => ({
     pid: GROUPS.Faults,
     cat: 'fault',
     name: description,

@@ -10,6 +10,7 @@ import { placeLines, type CodePlace } from '../harness/history/code-place.ts';
 import type { Reporter, RunRecord } from '../harness/store/reporter.ts';
 import type { FaultRecord, RunResults } from '../harness/store/results.ts';
 import { plural, printable } from '../harness/base/words.ts';
+import { narrowToHeld } from './fault-effect.ts';
 import {
   faultWords,
   claimWords,
@@ -19,12 +20,12 @@ import {
   stoppedWords,
   targetWords,
 } from './words.ts';
-import { withSystemKeys } from './system-keys.ts';
+import { toShownRecord } from './shown-record.ts';
 
 export const junit: Reporter = {
   name: 'junit',
   file: 'junit.xml',
-  render: (record) => renderJunit(withSystemKeys(record)),
+  render: (record) => renderJunit(toShownRecord(record)),
 };
 
 type Outcome =
@@ -35,6 +36,8 @@ export interface TestCase {
   readonly name: string;
   readonly seconds: number;
   readonly outcome: Outcome;
+  /** Becomes `system-out`, which CI services also show for a case that passed. */
+  readonly output?: string | undefined;
   /** Becomes the attributes `file` and `line`, from which CI services make links and annotations. */
   readonly place?: CodePlace | undefined;
 }
@@ -47,7 +50,7 @@ function renderJunit({ plan, results }: RunRecord): string {
     cases: testCases(results),
     properties: {
       target: targetWords(plan),
-      setup: setupWords(plan),
+      setup: setupWords(plan, results),
       nemesis: plan.nemesis,
       seed: plan.seed,
       ...(results.stopped === undefined ? {} : { stopped: stoppedWords(results.stopped) }),
@@ -138,7 +141,7 @@ function faultsOutcome(faults: readonly FaultRecord[]): Outcome {
   const unseen = faults.filter((fault) => confirmationWords(fault) === 'no' || !fault.healed);
   if (unseen.length === 0) return { kind: 'passed' };
   const text = unseen.map((fault) => {
-    const start = (fault.start / 1e9).toFixed(3);
+    const start = (narrowToHeld(fault).start / 1e9).toFixed(3);
     const { done, how } = faultWords(fault);
     const seen = `injected: ${fault.evidence}; healed: ${fault.healEvidence}`;
     return `${fault.family} ${fault.kind} at ${start} s (${done}; ${how}): ${seen}`;
@@ -160,12 +163,14 @@ function problemText(problem: Problem): string {
   return [title, ...leadLines(problem), ...placeLines(problem.place), `${explanation}${where}`].join('\n');
 }
 
-function renderCase(suite: string, { name, seconds, outcome, place }: TestCase): string {
+function renderCase(suite: string, { name, seconds, outcome, place, output }: TestCase): string {
   const head = `    <testcase classname="${escapeXml(suite)}" name="${escapeXml(name)}" time="${seconds.toFixed(3)}"`;
-  if (outcome.kind === 'passed') return `${head}/>`;
+  const printed = output === undefined ? '' : `      <system-out>${escapeXml(output)}</system-out>\n`;
+  if (outcome.kind === 'passed') return printed === '' ? `${head}/>` : `${head}>\n${printed}    </testcase>`;
   const { kind, message, text } = outcome;
   const at = place === undefined ? '' : ` file="${escapeXml(place.file)}" line="${place.line}"`;
-  return `${head}${at}>\n      <${kind} message="${escapeXml(message)}">${escapeXml(text)}</${kind}>\n    </testcase>`;
+  const told = `      <${kind} message="${escapeXml(message)}">${escapeXml(text)}</${kind}>\n`;
+  return `${head}${at}>\n${told}${printed}    </testcase>`;
 }
 
 const ENTITIES: Readonly<Record<string, string>> = { '&': '&amp;', '<': '&lt;', '>': '&gt;', '"': '&quot;' };

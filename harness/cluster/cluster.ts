@@ -348,8 +348,11 @@ export interface Parts {
     exhaust(node: NodeId): Promise<void>;
   };
   readonly power: {
-    /** Kills the node as a power failure does: a part of its unsynced writes may be on the disk, torn. */
-    cut(node: NodeId): Promise<void>;
+    /**
+     * Kills the node as a power failure does: a part of its unsynced writes may be on the disk, torn. If more work
+     * follows the kill, `isOff` is called before it.
+     */
+    cut(node: NodeId, isOff?: () => void): Promise<void>;
   };
   readonly shutdowns: {
     /** Asks the node to exit, as SIGTERM does, and kills it after `graceMs`. Resolves when it is down. */
@@ -398,6 +401,8 @@ export interface Runtime {
   readonly lacks?: Readonly<Partial<Record<Ability, string>>>;
   /** The nodes, if the system itself fixes their names. */
   readonly nodes?: readonly NodeId[];
+  /** For an application: the roles whose protocol the proxies know. Its instances must use each. */
+  readonly services?: readonly string[];
   /** The number in the name of the first node. Default: 1. */
   readonly firstNumber?: number;
   /** The default of `--nemesis`, if it is not the usual one. */

@@ -26,7 +26,7 @@ import type { NodeId } from '../node/program.ts';
 import { type ClusterTime, realTime, sleep } from '../base/time.ts';
 import { type Access, NeverSent, type NodeAccess, type SystemAccess } from '../cluster/access.ts';
 import type { DatabaseAddress } from '../cluster/application.ts';
-import { type BackgroundEvent, UNCAUGHT } from '../history/background.ts';
+import { type BackgroundEvent, RESTARTED, UNCAUGHT } from '../history/background.ts';
 import type { LogEntry } from '../history/checker.ts';
 import { ApplicationControl } from './app/control.ts';
 import { Supervisor } from './app/supervisor.ts';
@@ -118,6 +118,10 @@ export class OutsideCluster implements Cluster {
     );
     this.#supervisor = new Supervisor(
       roles.flatMap(({ nodes, spec }) => (spec.supervised === true ? nodes : [])),
+      (node) =>
+        this.#log(node).event('warn', RESTARTED, {
+          message: this.#log(node).tellingLine ?? 'it printed nothing',
+        }),
     );
     this.nodes = plan.nodes;
     const deployment = deploy({
@@ -170,7 +174,7 @@ export class OutsideCluster implements Cluster {
   }
 
   get notes(): readonly string[] {
-    const parts = [this.#deployment, this.#watch, this.#supervisor];
+    const parts = [this.#deployment, this.#watch];
     return [...parts.flatMap(({ notes = [] }) => notes), ...this.#notes.values()];
   }
 
@@ -338,6 +342,10 @@ export class OutsideCluster implements Cluster {
     return new ApplicationControl({
       ...nodes,
       proxy,
+      locate: (node) => ({
+        wire: this.#roles.find((role) => role.nodes.includes(node))?.spec.protocol ?? 'bytes',
+        address: this.endpoint(node),
+      }),
       access: (node, timeoutMs) => this.#access(node, timeoutMs),
       stepping: this.#roles.flatMap((role) => (role.spec.start === undefined ? [] : role.nodes)),
       directory: this.#plan.directory,

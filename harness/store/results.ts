@@ -84,7 +84,7 @@ export interface TestPlan extends RunFields {
   readonly nemesis: string;
   /** The file with the faults (`--schedule`). */
   readonly scheduleFile?: string;
-  /** The faults that the user named, and that a pass needs: `fault kill:leader`. Absent: one fault is enough. */
+  /** What a pass needs, such as `fault kill:leader` (run/checks/requirements.ts). Absent: one fault is enough. */
   readonly requires?: readonly string[];
   /** Mean milliseconds between two faults of one family; 0 when the faults were given one by one. */
   readonly intervalMs: number;
@@ -214,9 +214,14 @@ export interface FaultRecord {
   readonly errors?: readonly string[];
   /** The sides of a partition: groups of nodes that could not reach each other. */
   readonly sides?: readonly (readonly string[])[];
+  /** When the injection began. */
   readonly start: number;
-  /** Absent if the fault was never healed. */
+  /** When the healing was over. Absent if the fault was never healed. */
   readonly end?: number;
+  /** When the fault took effect, if that was after `start`. */
+  readonly heldFrom?: number;
+  /** When the healing began, if that was before `end`. */
+  readonly heldUntil?: number;
   /** Whether a probe saw that the fault held. */
   readonly confirmed: boolean;
   /** Other faults left no node that could observe this one. It counts neither as confirmed nor as a doubt. */

@@ -6,7 +6,6 @@
  * moment, and every deployment tries again.
  */
 import { sleep } from '../../base/time.ts';
-import { formatList, plural } from '../../base/words.ts';
 import type { NodeId } from '../../node/program.ts';
 import type { Deployment } from '../deployment.ts';
 
@@ -17,17 +16,14 @@ const BACK_OFF_MS_MAX = 4000;
 export class Supervisor {
   readonly #supervised: readonly NodeId[];
   readonly #starting = new Set<NodeId>();
-  readonly #restarts = new Map<NodeId, number>();
-  /** When each node may try its first start again, by `performance.now`. */
-  readonly #dueMs = new Map<NodeId, number>();
+  /** For each node whose first start has failed: how often, and when it may try again, by `performance.now`. */
+  readonly #retries = new Map<NodeId, { readonly count: number; readonly dueMs: number }>();
+  readonly #onCrash: (node: NodeId) => void;
 
-  constructor(supervised: readonly NodeId[]) {
+  /** @param onCrash called before a node is restarted, unless it was coming back from a kill */
+  constructor(supervised: readonly NodeId[], onCrash: (node: NodeId) => void) {
     this.#supervised = supervised;
-  }
-
-  get notes(): string[] {
-    const counts = [...this.#restarts].map(([node, count]) => `${node} ${plural(count, 'time')}`);
-    return counts.length === 0 ? [] : [`The supervisor restarted ${formatList(counts)}; the logs say why.`];
+    this.#onCrash = onCrash;
   }
 
   /** Whether the node is restarted when it exits. */
@@ -46,10 +42,11 @@ export class Supervisor {
 
   /** Restarts a node that has exited during its first start, unless it has to back off for longer. */
   async retryStart(node: NodeId, deployment: Deployment): Promise<void> {
-    if (performance.now() < (this.#dueMs.get(node) ?? 0)) return;
-    const count = (this.#restarts.get(node) ?? 0) + 1;
-    this.#restarts.set(node, count);
-    this.#dueMs.set(node, performance.now() + Math.min(BACK_OFF_MS_MAX, POLL_MS * 2 ** count));
+    const { count = 0, dueMs = 0 } = this.#retries.get(node) ?? {};
+    if (performance.now() < dueMs) return;
+    const waitMs = Math.min(BACK_OFF_MS_MAX, 2 * POLL_MS * 2 ** count);
+    this.#retries.set(node, { count: count + 1, dueMs: performance.now() + waitMs });
+    this.#onCrash(node);
     await deployment.restart(node);
   }
 
@@ -65,8 +62,8 @@ export class Supervisor {
         return;
       }
       if (isKilled(node) || stopped.aborted) return;
+      if (!this.#starting.has(node)) this.#onCrash(node);
       await deployment.restart(node);
-      if (!this.#starting.has(node)) this.#restarts.set(node, (this.#restarts.get(node) ?? 0) + 1);
     };
     while (!stopped.aborted) {
       await Promise.allSettled([...new Set([...this.#supervised, ...this.#starting])].map(look));

@@ -24,6 +24,8 @@ import { startThreadApart, type Thread } from '../../base/threads/thread.ts';
 import { examinedShape, sanitizeProblem } from '../../store/problem-shape.ts';
 import type { CheckResult, FaultRecord, Gap } from '../../store/results.ts';
 import { withTimeUp } from '../../history/time-up.ts';
+import { hideInTexts } from '../../base/passwords.ts';
+import { findSecretsOfRun } from '../../store/secrets.ts';
 
 export interface CheckRequest {
   /**
@@ -214,7 +216,10 @@ export async function runChecker(
   try {
     const answer = await checker.check(history, context);
     assertVerdict(answer);
-    const verdict = requireEvidence(answer);
+    const verdict = hideInTexts(
+      requireEvidence(answer),
+      findSecretsOfRun(answer.valid === true ? [] : history),
+    );
     const problems = verdict.problems.map(sanitizeProblem);
     const tookMs = Math.round(performance.now() - begun);
     return {
@@ -234,7 +239,9 @@ export async function runChecker(
 /** Users write checkers too, so an answer that is not a verdict must not count as a pass. */
 function assertVerdict(verdict: unknown): asserts verdict is Verdict {
   const fields: Readonly<Record<string, unknown>> = isJsonObject(verdict) ? verdict : {};
-  const { valid, summary, problems, examined } = fields;
+  const { valid, summary, problems, examined, notes = [] } = fields;
+  if (!Array.isArray(notes) || notes.some((note) => typeof note !== 'string'))
+    throw new TypeError(`expected notes: a list of sentences, got ${JSON.stringify(notes)}`);
   if (examined !== undefined && !examinedShape.safeParse(examined).success)
     throw new TypeError(
       `expected examined: { judged, what?, leftOut?, remedy? }, got ${JSON.stringify(examined)}`,
