@@ -152,6 +152,8 @@ export interface SystemAccess {
   access(node: NodeId, timeoutMs: number): Access;
   /** Whether the harness has killed the node, and has not started it again. */
   isKilled(node: NodeId): boolean;
+  /** The nodes that are restarted whenever they exit. */
+  readonly supervised?: readonly NodeId[];
   sockets(): ClientSockets;
   /** Present if the plan has the ability `client-proxy`. */
   readonly troubles: ClientTroubles | undefined;

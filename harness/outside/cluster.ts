@@ -116,12 +116,11 @@ export class OutsideCluster implements Cluster {
       },
       plan.trial?.alone,
     );
-    this.#supervisor = new Supervisor(
-      roles.flatMap(({ nodes, spec }) => (spec.supervised === true ? nodes : [])),
-      (node) =>
-        this.#log(node).event('warn', RESTARTED, {
-          message: this.#log(node).tellingLine ?? 'it printed nothing',
-        }),
+    const supervised = roles.flatMap(({ nodes, spec }) => (spec.supervised === true ? nodes : []));
+    this.#supervisor = new Supervisor(supervised, (node) =>
+      this.#log(node).event('warn', RESTARTED, {
+        message: this.#log(node).tellingLine ?? 'it printed nothing',
+      }),
     );
     this.nodes = plan.nodes;
     const deployment = deploy({
@@ -159,6 +158,7 @@ export class OutsideCluster implements Cluster {
       keyPrefix: deployment.isBorrowed === true ? `${plan.runId}-` : '',
       access: (node, timeoutMs) => this.#access(node, timeoutMs, true),
       isKilled: (node) => this.#killed.has(node),
+      supervised,
       sockets: () => new WatchedSockets(this.#watch),
       troubles: this.#proxies,
       application: this.#application,

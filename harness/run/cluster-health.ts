@@ -81,6 +81,9 @@ export async function findProblemAfterHealing(
     const states = await Promise.all(unresponsive.map((node) => cluster.state(node).catch(() => undefined)));
     const blamesSystem = states.every((state) => state === 'running' || (state === 'down' && isHealed));
     const mayAnswer = blamesSystem && !states.includes('down') && cluster.time.now() < deadline;
+    // These were ready a moment ago, so they have crashed since, which their supervisor excuses.
+    const areExcused = unresponsive.every((node) => cluster.system?.supervised?.includes(node) === true);
+    if (!mayAnswer && isHealed && areExcused) return undefined;
     if (!mayAnswer || signal.aborted)
       return {
         why: describeUnresponsive(unresponsive),

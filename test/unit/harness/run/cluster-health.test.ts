@@ -2,7 +2,12 @@
 import assert from 'node:assert/strict';
 import { SimCluster } from '../../../../harness/runtimes/sim/cluster.ts';
 import { moduleBeside } from '../../../../harness/base/module-url.ts';
-import { findHealthProblem, assertHealthy, watchNodes } from '../../../../harness/run/cluster-health.ts';
+import {
+  findHealthProblem,
+  findProblemAfterHealing,
+  assertHealthy,
+  watchNodes,
+} from '../../../../harness/run/cluster-health.ts';
 import { Bell } from '../../../../harness/base/time.ts';
 import { createLedger } from '../../../../harness/cluster/ledger.ts';
 import { stopSimulations } from '../../../support/hooks.ts';
@@ -25,6 +30,16 @@ describe('a healthy cluster', () => {
     const cluster = new FakeCluster(['n1', 'n2', 'n3']);
     assert.equal(await findHealthProblem(cluster), undefined);
     await assertHealthy(cluster);
+  });
+
+  it('should excuse a node that exits after it was ready again, but only a supervised one', async () => {
+    const cluster = new FakeCluster(['n1', 'n2']);
+    await cluster.kill('n2');
+    const healing = { isHealed: true, limitMs: 0, signal: new AbortController().signal };
+    const judge = (supervised) =>
+      findProblemAfterHealing(Object.assign(cluster, { system: { supervised } }), cluster.nodes, healing);
+    assert.equal(await judge(['n2']), undefined);
+    assert.partialDeepStrictEqual(await judge(['n1']), { nodes: ['n2'], blamesSystem: true });
   });
 
   it('should be denied with the names of nodes that do not answer', async () => {
