@@ -14,6 +14,7 @@
  * transactions has its keys inside its values, and transactions.ts judges it.
  */
 import type { CheckContext, Problem, Verdict } from '../../harness/history/checker.ts';
+import { SERVICES } from '../../harness/history/background.ts';
 import { isClient, type Call, type History } from '../../harness/history/operation.ts';
 import type { Json } from '../../harness/base/json.ts';
 import { entriesOf } from '../common/calls.ts';
@@ -107,9 +108,11 @@ function duplicated({ value, read }: { readonly value: Json; readonly read: Read
   };
 }
 
-/** Index of the last entry of the nemesis. A broken invariant is recorded as one too, but it is not a fault. */
+/** Index of the last entry of the nemesis. A broken invariant and the use of services are no faults. */
 function lastFault(history: History): number {
-  return history.findLast((entry) => !isClient(entry) && entry.f !== ASSERTIONS)?.index ?? -1;
+  return (
+    history.findLast((entry) => !isClient(entry) && ![ASSERTIONS, SERVICES].includes(entry.f))?.index ?? -1
+  );
 }
 
 /** Adds why acknowledged writes were not read back, if there are any. */
