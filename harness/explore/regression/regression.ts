@@ -7,6 +7,7 @@ import { capitalized } from '../../base/words.ts';
 import { ASSERTIONS } from '../../history/assertions.ts';
 import { UNCAUGHT } from '../../history/background.ts';
 import { RECOVERY } from '../../history/recovery.ts';
+import { STARTUP } from '../../history/startup.ts';
 import {
   ANY_FAULT,
   Checklist,
@@ -29,7 +30,7 @@ export const REGRESSION_REMEDY =
   'if the system was changed on purpose, change the faults in the file or add operations';
 
 /** These checks leave no result in a run that gives them no cause. */
-const SILENT_CHECKS = [RECOVERY, ASSERTIONS, UNCAUGHT];
+const SILENT_CHECKS = [RECOVERY, ASSERTIONS, UNCAUGHT, STARTUP];
 /** Every released repro names an invariant of its target in these words, and not all of them have `kept`. */
 const VIOLATED_INVARIANT = /^The (?:nodes violated the )?invariant "(.*?)" (?:is violated|after \d)/s;
 

@@ -1,5 +1,6 @@
 /**
- * Restarts nodes that exit on their own, as systemd or Kubernetes would. It covers the roles that are `supervised`.
+ * Restarts nodes that exit on their own, as systemd or Kubernetes would. It covers the roles that are `supervised`,
+ * from their first start on: an instance that loses a race for the migrations may win the next one.
  *
  * It also covers any instance from a restart until it listens. Many programs exit if their database is away at that
  * moment, and every deployment tries again.
@@ -9,13 +10,17 @@ import type { NodeId } from '../../node/program.ts';
 import type { Deployment } from '../deployment.ts';
 
 const POLL_MS = 250;
+/** The longest wait before another try of a first start. */
+const BACK_OFF_MS_MAX = 4000;
 
 export class Supervisor {
   readonly #supervised: readonly NodeId[];
   readonly #starting = new Set<NodeId>();
+  /** For each node whose first start has failed: how often, and when it may try again, by `performance.now`. */
+  readonly #retries = new Map<NodeId, { readonly count: number; readonly dueMs: number }>();
   readonly #onCrash: (node: NodeId) => void;
 
-  /** @param onCrash called before a node that had started is restarted */
+  /** @param onCrash called before a node is restarted, unless it was coming back from a kill */
   constructor(supervised: readonly NodeId[], onCrash: (node: NodeId) => void) {
     this.#supervised = supervised;
     this.#onCrash = onCrash;
@@ -33,6 +38,16 @@ export class Supervisor {
 
   release(node: NodeId): void {
     this.#starting.delete(node);
+  }
+
+  /** Restarts a node that has exited during its first start, unless it has to back off for longer. */
+  async retryStart(node: NodeId, deployment: Deployment): Promise<void> {
+    const { count = 0, dueMs = 0 } = this.#retries.get(node) ?? {};
+    if (performance.now() < dueMs) return;
+    const waitMs = Math.min(BACK_OFF_MS_MAX, 2 * POLL_MS * 2 ** count);
+    this.#retries.set(node, { count: count + 1, dueMs: performance.now() + waitMs });
+    this.#onCrash(node);
+    await deployment.restart(node);
   }
 
   /** Watches until the signal aborts. Never rejects: a node that stays down shows when the run ends. */
