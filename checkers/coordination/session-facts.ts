@@ -9,6 +9,7 @@
 import { addTo } from '../../harness/base/collections.ts';
 import { NANOS_PER_MS } from '../../harness/base/time.ts';
 import { canonical, isJsonObject, type Json, type JsonObject } from '../../harness/base/json.ts';
+import { isNemesisAction } from '../../harness/history/background.ts';
 import { pairCalls, type Call, type History, type Operation } from '../../harness/history/operation.ts';
 import { answerOf, byKey } from '../common/calls.ts';
 
@@ -219,7 +220,7 @@ export function sessionFactsOf(history: History, goneWithinMs: number): SessionF
   const sessions = new Sessions();
   for (const call of calls) sessions.add(call);
   const goneWithin = goneWithinMs * NANOS_PER_MS;
-  const faultsOver = history.findLast(({ process }) => process === 'nemesis')?.time ?? 0;
+  const faultsOver = history.findLast(isNemesisAction)?.time ?? 0;
   const silences = silencesOf(calls, faultsOver, goneWithin);
   for (const session of sessions.all.values()) {
     const silence = silences.get(session.process)?.find(({ from }) => from >= session.since);

@@ -20,6 +20,7 @@
 import { firstIndexWhere, lowerBound } from '../../harness/base/searching.ts';
 import { NANOS_PER_MS } from '../../harness/base/time.ts';
 import { isJsonObject, type Json } from '../../harness/base/json.ts';
+import { isNemesisAction } from '../../harness/history/background.ts';
 import type { Checker, Verdict } from '../../harness/history/checker.ts';
 import { pairCalls, type Call, type History } from '../../harness/history/operation.ts';
 import { spanWords } from '../../harness/base/words.ts';
@@ -271,7 +272,7 @@ function lostProblem(watch: Call, change: Change): Sketch {
 
 /** The time at which the cluster had recovered from the last fault, in nanoseconds since the start of the test. */
 function recoveredAt(history: History, { recoveredWithinMs }: WatchBounds): number {
-  const last = history.findLast(({ process }) => process === 'nemesis');
+  const last = history.findLast(isNemesisAction);
   return last === undefined ? 0 : last.time + recoveredWithinMs * NANOS_PER_MS;
 }
 

@@ -13,8 +13,8 @@
  * It needs no order of all operations. So it also judges systems that are not linearizable. A history of
  * transactions has its keys inside its values, and transactions.ts judges it.
  */
+import { isNemesisAction } from '../../harness/history/background.ts';
 import type { CheckContext, Problem, Verdict } from '../../harness/history/checker.ts';
-import { SERVICES } from '../../harness/history/background.ts';
 import { isClient, type Call, type History } from '../../harness/history/operation.ts';
 import type { Json } from '../../harness/base/json.ts';
 import { entriesOf } from '../common/calls.ts';
@@ -31,7 +31,6 @@ import { lossesInRegister, valueOf } from './register.ts';
 import { lossesAmongSiblings } from './siblings.ts';
 import { judgeFinalReads } from './transactions.ts';
 import { examinedWrites, explain, isRead, Value, type Loss, type LossFound, type Read } from './values.ts';
-import { ASSERTIONS } from '../../harness/history/assertions.ts';
 import { commonestError } from '../standard/errors.ts';
 
 export interface DurabilityOptions {
@@ -108,11 +107,8 @@ function duplicated({ value, read }: { readonly value: Json; readonly read: Read
   };
 }
 
-/** Index of the last entry of the nemesis. A broken invariant and the use of services are no faults. */
 function lastFault(history: History): number {
-  return (
-    history.findLast((entry) => !isClient(entry) && ![ASSERTIONS, SERVICES].includes(entry.f))?.index ?? -1
-  );
+  return history.findLast(isNemesisAction)?.index ?? -1;
 }
 
 /** Adds why acknowledged writes were not read back, if there are any. */

@@ -10,6 +10,7 @@
  * Attempts to read and attempts to write are examined separately: readers that keep getting the lock prove nothing
  * about writers.
  */
+import { isNemesisAction } from '../../harness/history/background.ts';
 import { withRoundedMs } from '../../harness/history/words.ts';
 import { NANOS_PER_MS } from '../../harness/base/time.ts';
 import { canonical, isJsonObject } from '../../harness/base/json.ts';
@@ -74,7 +75,7 @@ function attemptsOf(acquires: readonly Call[], end: number): Attempts {
 }
 
 function callsAfterFaults(history: History): Call[] {
-  const over = history.findLastIndex(({ process }) => process === 'nemesis');
+  const over = history.findLastIndex(isNemesisAction);
   return pairCalls(history).filter(({ invoke }) => invoke.index > over);
 }
 

@@ -8,6 +8,7 @@
  * none of them replaces another one, none is there twice, and a version has the same value on every node. This file
  * reads the vectors with code of its own, so that it does not repeat a mistake of the system.
  */
+import { isNemesisAction } from '../../harness/history/background.ts';
 import type { Checker, Problem, Verdict } from '../../harness/history/checker.ts';
 import type { TableFigure } from '../../harness/history/figure.ts';
 import { isClient, type Call } from '../../harness/history/operation.ts';
@@ -209,7 +210,7 @@ function explain(kind: string): (flaw: Flaw) => Problem {
 export const convergence: Checker & Named<'convergence'> = {
   name: 'convergence',
   check(history, context) {
-    const lastFault = history.findLastIndex((entry) => !isClient(entry));
+    const lastFault = history.findLastIndex(isNemesisAction);
     return perKey({ name: 'convergence', judge: (calls) => judge(calls, lastFault) }).check(history, context);
   },
 };

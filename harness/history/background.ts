@@ -4,6 +4,8 @@
  * checkers of clients' operations never see them. A run writes them and checkers read them.
  */
 import type { Json } from '../base/json.ts';
+import { ASSERTIONS } from './assertions.ts';
+import { ANSWER } from './errors.ts';
 import type { History, Operation } from './operation.ts';
 
 /** A job has done its work. The value is that of its `enqueue`. */
@@ -93,4 +95,12 @@ export function backgroundEntries<Value extends Json = Json>(history: History, n
 
 export function isApplicationRun(history: History): boolean {
   return history.findLast(({ process, f }) => process === 'nemesis' && f === SERVICES) !== undefined;
+}
+
+/** Entries that share the process `nemesis`, though they say what the system did and not what was done to it. */
+const OBSERVATIONS = [RAN, HOLDING, UNCAUGHT, EXITED, DRAINED, INVARIANTS, SERVICES, ANSWER, ASSERTIONS];
+
+/** Whether the entry belongs to a fault, or to the recovery from it. */
+export function isNemesisAction({ process, f }: Operation): boolean {
+  return process === 'nemesis' && !OBSERVATIONS.includes(f);
 }

@@ -70,7 +70,8 @@ export class Stalls {
 
   /** Takes the next entry of the history. For a completion, returns the time of its invocation. */
   add(entry: Operation): number | undefined {
-    if (!isClient(entry)) return void this.answers.add(entry);
+    this.answers.add(entry);
+    if (!isClient(entry)) return undefined;
     const { process, type, f, time } = entry;
     if (type === 'invoke') return void this.#invoked.set(process, time);
     const invoked = this.#invoked.get(process) ?? time;

@@ -222,7 +222,12 @@ class Drive {
       nemesis: this.#nemesis,
       instances,
       // If a start fails, `#heal` tries again and reports it.
-      startMembers: () => this.#ledger.settleMembers(0).catch(() => undefined),
+      startMembers: (lags) => {
+        const starting = this.#ledger.settleMembers(0).catch(() => undefined);
+        return instances === undefined
+          ? starting
+          : starting.then(() => instances.giveWayTo(lags, this.#time));
+      },
       record: (wait) => this.#recordMarker(RECOVERY, wait),
       report: (line) => this.#announce(line, 'routine'),
     });

@@ -15,7 +15,8 @@ const USER_TABLES = 'SELECT schemaname, relname FROM pg_stat_user_tables ORDER B
 const LOCKED_TABLES = `
   SELECT relation::regclass::text AS name, relkind IN ('r', 'p') AS "isLockable",
     relfilenode IS DISTINCT FROM coalesce(pg_relation_filenode(relation), 0)
-      OR to_regclass(relnamespace::regnamespace || '.' || quote_ident(relname)) IS DISTINCT FROM relation AS "isReplaced"
+      OR to_regclass(relnamespace::regnamespace || '.' || quote_ident(relname)) IS DISTINCT FROM relation
+      AS "isReplaced"
   FROM pg_locks LEFT JOIN pg_class ON pg_class.oid = relation
   WHERE pid = pg_backend_pid() AND relation >= 16384 AND coalesce(relkind, 'r') IN ('r', 'p', 'm')`;
 /** A table that has ever had a row has a page. The counter covers one that VACUUM or TRUNCATE has cut back. */

@@ -26,7 +26,6 @@ class Result<T> extends Promise<T> {
   static override readonly [Symbol.species] = Promise;
   isAwaited = false;
 
-  // oxlint-disable-next-line unicorn/no-thenable -- it is a promise
   override then<A = T, B = never>(
     onResult?: ((value: T) => A | PromiseLike<A>) | null,
     onError?: ((error: unknown) => B | PromiseLike<B>) | null,
@@ -119,13 +118,13 @@ export class Reads {
         (error: unknown) => {
           read.isPending = false;
           if (error instanceof Unreachable) this.failure ??= error;
-          reject(error as Error);
+          reject(error);
         },
       );
     });
     const read = { result, isPending: true };
     // Without a handler, a failed read that nothing waits for would be an unhandled rejection.
-    Promise.prototype.then.call(result, undefined, () => undefined);
+    void Promise.prototype.then.call(result, undefined, () => undefined);
     if (!isSetting) this.#reads.push(read);
     return result;
   }

@@ -6,7 +6,7 @@
  * One success does not show it: a pool with one live connection has some. So the rate of errors must be low again too.
  */
 import { getOrInsert } from '../../base/collections.ts';
-import { NANOS_PER_MS } from '../../base/time.ts';
+import { NANOS_PER_MS, type Time } from '../../base/time.ts';
 import type { Application } from '../../cluster/application.ts';
 import type { Holding } from '../../history/background.ts';
 import {
@@ -34,6 +34,8 @@ const RATE = { attempts: 30, errorsMin: 3 };
 /** An instance has shown its rate after this many attempts in a row without an error. Pools often have ten. */
 const SAMPLE = 15;
 
+const GIVING_WAY = { ms: 2000, trouble: { kind: 'delay', share: 0.5, delayMs: 150 } } as const;
+
 /** These faults only slow an instance down. */
 export const MILD_FAULTS = ['statements:delay', 'steps:wait'];
 
@@ -56,7 +58,7 @@ interface Attempt {
 }
 
 export class Instances {
-  readonly #nodes: Pick<Application, 'instances' | 'databases'>;
+  readonly #nodes: Pick<Application, 'instances' | 'databases' | 'disturb'>;
   readonly #recurring: Readonly<Record<string, string>>;
   readonly #mayFail: readonly string[];
   readonly #allowedErrors: AllowedErrors | undefined;
@@ -66,7 +68,7 @@ export class Instances {
   readonly #activities = new Map<NodeId, Map<string, Activity>>();
 
   constructor(
-    nodes: Pick<Application, 'instances' | 'databases'>,
+    nodes: Pick<Application, 'instances' | 'databases' | 'disturb'>,
     { background, mayFail = [] }: Pick<Workload, 'background' | 'mayFail'>,
     operationTimeoutMs: number,
     allowedErrors?: AllowedErrors,
@@ -158,6 +160,19 @@ export class Instances {
     const isHigh = errors.length >= RATE.errorsMin && errors.length > allowed * attempts.length;
     const isRecent = errors.some(({ endedNs }) => nowNs - endedNs < this.#recentNs);
     return isHigh && isRecent ? { errors: errors.length, attempts: attempts.length } : undefined;
+  }
+
+  /**
+   * Delays the other instances for a moment. Workers that poll in step let the same one win every job, and the loser
+   * would look dead. Never rejects.
+   */
+  async giveWayTo(lags: readonly Lag[], time: Time): Promise<void> {
+    const idle = lags.flatMap(({ node, f }) => (Object.hasOwn(this.#recurring, f) ? node : []));
+    const from = this.#nodes.instances.filter((node) => !idle.includes(node));
+    if (idle.length === 0 || from.length === 0) return;
+    const end = await this.#nodes.disturb({ ...GIVING_WAY.trouble, from }).catch(() => undefined);
+    await time.sleep(GIVING_WAY.ms);
+    await end?.().catch(() => undefined);
   }
 
   /**

@@ -38,15 +38,15 @@ export function listNotes({ plan, history, logs, checks }: NotedRun, valid: Vali
 /** One note for all crashes that `supervised` has excused. */
 function describeRestarts(logs: CheckContext['logs']): string[] {
   const restarts = Object.entries(logs).flatMap(([node, log]) =>
-    log.flatMap(({ event, message }) => (event === RESTARTED ? { node, message } : [])),
+    log.flatMap(({ event, message }) =>
+      event === RESTARTED && typeof message === 'string' ? { node, message } : [],
+    ),
   );
   const byNode = [...Map.groupBy(restarts, ({ node }) => node)];
   const counts = byNode.map(([node, own]) => `${node} ${plural(own.length, 'time')}`);
   return restarts
     .slice(0, 1)
-    .map(
-      ({ message }) => `The supervisor restarted ${counts.join(', ')}. The first crash: ${String(message)}`,
-    );
+    .map(({ message }) => `The supervisor restarted ${counts.join(', ')}. The first crash: ${message}`);
 }
 
 /** The notes of many runs. Notes that differ only in their numbers are one kind, and the first stands for all. */

@@ -13,7 +13,7 @@
 import { getOrInsert } from '../../base/collections.ts';
 import type { Thread } from '../../generator/generator.ts';
 import { type Operation, isClient } from '../../history/operation.ts';
-import type { Wait } from '../../history/recovery.ts';
+import type { Lag, Wait } from '../../history/recovery.ts';
 import { isError } from '../../history/errors.ts';
 import { Stalls, type Streak, stallThresholdMs } from '../../history/stalls.ts';
 import { NANOS_PER_MS, formatDuration } from '../../base/time.ts';
@@ -44,8 +44,8 @@ export interface RecoveryOptions {
   readonly nemesis: Pick<Nemesis, 'records' | 'inForce' | 'failures'>;
   /** Present for an application: each of its instances must recover. */
   readonly instances?: Pick<Instances, 'findLags' | 'needsMoreAttempts'> | undefined;
-  /** Starts the members that healed faults have left down. Never rejects. */
-  readonly startMembers: () => Promise<unknown>;
+  /** Starts the members that healed faults have left down, and lets instances that lag get work. Never rejects. */
+  readonly startMembers: (lags: readonly Lag[]) => Promise<unknown>;
   readonly record: (wait: Wait) => void;
   readonly report: (line: string) => void;
 }
@@ -164,16 +164,16 @@ export class Recovery {
         this.#endWait(waiting, now, { healed });
     } else if (now - healed >= this.#limitNs || (isShortOver && !this.#stalls.hasSucceeded))
       this.#endWait(waiting, now, { healed, stuck, ...(lags.length > 0 && { lags }) });
-    else if (now - (waiting.started ?? healed) >= this.#stallNs) this.#startMembers(waiting, now);
+    else if (now - (waiting.started ?? healed) >= this.#stallNs) this.#startMembers(waiting, now, lags);
   }
 
   /**
    * A change of members can take effect after its fault has ended, and so make a member of a node that faults have left
    * down. The system is not to blame if it needs that node.
    */
-  #startMembers(waiting: Waiting, now: number): void {
+  #startMembers(waiting: Waiting, now: number, lags: readonly Lag[]): void {
     waiting.started = now;
-    this.starting = this.#options.startMembers().then(() => (this.starting = undefined));
+    this.starting = this.#options.startMembers(lags).then(() => (this.starting = undefined));
   }
 
   /** The current stalls of functions that clients still invoke and that are not in `#neverSucceeded`. */

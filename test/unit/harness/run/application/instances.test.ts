@@ -5,8 +5,8 @@ const SECOND = 1e9;
 const OUTAGE = { family: 'outage', nodes: ['db'], start: 2 * SECOND, end: 3 * SECOND };
 
 /** Both instances have run a job and served a request before the outage. */
-function createInstances() {
-  const nodes = { instances: ['app-1', 'app-2'], databases: ['db'] };
+function createInstances(disturb) {
+  const nodes = { instances: ['app-1', 'app-2'], databases: ['db'], disturb };
   const instances = new Instances(nodes, { background: { recurring: { ran: 'ran no job' } } }, 1000);
   const ran = (node, at) =>
     instances.add({ process: 'nemesis', type: 'info', f: 'ran', node, time: at * SECOND });
@@ -18,6 +18,8 @@ function createInstances() {
   return {
     ran,
     call,
+    giveWay: () =>
+      instances.giveWayTo(instances.findLags(OUTAGE.end, 5 * SECOND), { sleep: () => undefined }),
     findCutOff: (...faults) => instances.findCutOff('app-1', faults),
     lags: () => instances.findLags(OUTAGE.end, 5 * SECOND).map(({ node, symptom }) => `${node} ${symptom}`),
     whyNotKill: (node, faults = [OUTAGE]) =>
@@ -47,6 +49,20 @@ describe("the recovery of an application's instances", () => {
     assert.match(whyNotKill('app-2'), /has not recovered yet/);
     for (let count = 0; count < 30; count++) call('app-2', 4);
     assert.deepEqual(lags(), []);
+  });
+
+  it('should briefly delay the workers that win every job, and none if all or none get jobs', async () => {
+    const steps = [];
+    const { ran, giveWay } = createInstances(async ({ kind, from }) => {
+      steps.push(`${kind} ${from}`);
+      return async () => steps.push('end');
+    });
+    await giveWay();
+    ran('app-1', 4);
+    await giveWay();
+    ran('app-2', 4);
+    await giveWay();
+    assert.deepEqual(steps, ['delay app-1', 'end']);
   });
 
   it('should protect an instance from kills until it has recovered', () => {
