@@ -9,6 +9,7 @@ export type { FullCluster as Cluster } from './cluster/full-cluster.ts';
 export type { Membership, MembershipChange, MembershipView } from './cluster/membership.ts';
 export * from './generator/index.ts';
 export type {
+  AllowedErrors,
   CheckContext,
   Checker,
   Examined,

@@ -15,7 +15,7 @@
  */
 import { isNemesisAction } from '../../harness/history/background.ts';
 import type { CheckContext, Problem, Verdict } from '../../harness/history/checker.ts';
-import { isClient, type Call, type History } from '../../harness/history/operation.ts';
+import type { Call, History } from '../../harness/history/operation.ts';
 import type { Json } from '../../harness/base/json.ts';
 import { entriesOf } from '../common/calls.ts';
 import { callWords, show } from '../../harness/history/words.ts';

@@ -11,7 +11,7 @@
 import { isNemesisAction } from '../../harness/history/background.ts';
 import type { Checker, Problem, Verdict } from '../../harness/history/checker.ts';
 import type { TableFigure } from '../../harness/history/figure.ts';
-import { isClient, type Call } from '../../harness/history/operation.ts';
+import type { Call } from '../../harness/history/operation.ts';
 import { canonical, equal, isJsonObject, type Json, type JsonObject } from '../../harness/base/json.ts';
 import { entriesOf } from '../common/calls.ts';
 import { formatList, plural, spanWords } from '../../harness/base/words.ts';

@@ -4,7 +4,6 @@
  */
 import type { Json, JsonObject } from '../base/json.ts';
 import type { CodePlace } from './code-place.ts';
-import type { AllowedErrors } from './errors.ts';
 import type { Figure, Linearization } from './figure.ts';
 import type { History, Operation } from './operation.ts';
 
@@ -123,6 +122,9 @@ export interface LogEntry {
   /** The fields that were logged with the event. */
   readonly [field: string]: Json;
 }
+
+/** A share from 0 to 1 for all operations, or shares by the names of operations. */
+export type AllowedErrors = number | Readonly<Record<string, number>>;
 
 /** What a checker can look at besides the history. */
 export interface CheckContext {

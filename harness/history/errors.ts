@@ -4,6 +4,7 @@
  * counts as an *answer* only if the run has seen it before any fault that could break something. The run records that
  * once for each kind, and everything that reads the history agrees on it.
  */
+import type { AllowedErrors } from './checker.ts';
 import { messageTemplate } from './failure-name.ts';
 import type { Operation } from './operation.ts';
 
@@ -11,9 +12,6 @@ import type { Operation } from './operation.ts';
 export const ANSWER = 'answer';
 
 export type Ending = Pick<Operation, 'process' | 'type' | 'f' | 'error'>;
-
-/** A share from 0 to 1 for all operations, or shares by the names of operations. */
-export type AllowedErrors = number | Readonly<Record<string, number>>;
 
 /**
  * The default shares: of the errors that an external system reports as its own, and of those with another possible

@@ -5,8 +5,7 @@
 import type { ClientFactory } from '../client/client.ts';
 import type { Membership } from '../cluster/membership.ts';
 import type { Generator } from '../generator/generator.ts';
-import type { CheckContext, Checker } from '../history/checker.ts';
-import type { AllowedErrors } from '../history/errors.ts';
+import type { AllowedErrors, CheckContext, Checker } from '../history/checker.ts';
 import type { History } from '../history/operation.ts';
 import type { TagsOf } from '../history/tag.ts';
 import type { Json, JsonObject } from '../base/json.ts';
