@@ -1,9 +1,10 @@
 /** Instances that race as they start: from the finding to its regression. */
 import assert from 'node:assert/strict';
-import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { regressionRequirements } from '../../../../harness/explore/regression/regression.ts';
+import { readRepro } from '../../../../harness/run/repro/repro.ts';
 import { runApp } from '../../../fixtures/outside/app/run.ts';
-import { splitbrain, temporaryDirectory } from '../../../support/e2e/cli.ts';
+import { temporaryDirectory } from '../../../support/e2e/cli.ts';
 import { requirePrograms } from '../../../support/programs.ts';
 
 describe('a simulated start that fails', () => {
@@ -19,28 +20,17 @@ describe('a simulated start that fails', () => {
   });
   after(store.remove);
 
-  it('should be a finding with its code and statements, whose regression passes after the fix', async () => {
-    const { findings, problem } = await run('fails=together', 1);
+  it('should be a finding with its code and statements, whose regression needs only a start', async () => {
+    const { findings, problem } = await runApp('starts --runtime sim --shrink 1m', store.path, 1);
     assert.match(findings, /^startup: app-\d exited while it started.*lock \S+ is taken\.$/);
     assert.match(problem.explanation, /the migration is locked/);
     assert.match(problem.place.source.lines.join('\n'), /throw new Error/);
     assert.deepEqual(problem.statements.columns, ['time', 'app-1', 'app-2']);
     assert.match(JSON.stringify(problem.statements.rows), /incr migrating/i);
 
-    const cli = async (code, ...args) => {
-      const result = await splitbrain(args, { cwd: store.path });
-      assert.equal(result.code, code, result.stdout + result.stderr);
-    };
-    const target = join(import.meta.dirname, '../../../fixtures/outside/app/starts.ts');
-    writeFileSync(
-      join(store.path, 'splitbrain.config.ts'),
-      `export default ${JSON.stringify({ tests: [{ target }] })}`,
-    );
-    await cli(0, 'keep', 'latest', '--name', 'race');
-    await cli(1, 'replay', 'regressions/race.json');
-    const file = join(store.path, 'regressions/race.json');
-    writeFileSync(file, readFileSync(file, 'utf8').replace('together', 'never'));
-    await cli(0, 'suite', '--grep', 'regression');
+    const { scenario, ...repro } = readRepro(join(store.path, 'latest/repro.json'));
+    assert.deepEqual([scenario.faults, scenario.operations], [[], []]);
+    assert.deepEqual(regressionRequirements({ ...repro, scenario }), []);
   });
 
   it('should be a finding if the instance hangs, with the statement that it waits for', async () => {
