@@ -6,7 +6,7 @@
 import { canonical, type Json } from '../../harness/base/json.ts';
 import { formatDuration } from '../../harness/base/time.ts';
 import { plural } from '../../harness/base/words.ts';
-import { DRAINED, type Drained, RAN, backgroundEntries } from '../../harness/history/background.ts';
+import { DRAINED, type Drained, RAN, backgroundEntries } from '../../harness/history/external/background.ts';
 import type { Checker, Problem, Verdict } from '../../harness/history/checker.ts';
 import { type Lane, callMark } from '../../harness/history/figure.ts';
 import { type Call, type History, type Operation, pairCalls } from '../../harness/history/operation.ts';

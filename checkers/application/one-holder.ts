@@ -13,7 +13,7 @@
 import { getOrInsert } from '../../harness/base/collections.ts';
 import { plural, spanWords } from '../../harness/base/words.ts';
 import { NANOS_PER_MS } from '../../harness/base/time.ts';
-import { HOLDING, type Holding, backgroundEntries } from '../../harness/history/background.ts';
+import { HOLDING, type Holding, backgroundEntries } from '../../harness/history/external/background.ts';
 import type { Checker, Problem, Verdict } from '../../harness/history/checker.ts';
 import type { History } from '../../harness/history/operation.ts';
 import type { Named } from '../../harness/history/tag.ts';

@@ -9,7 +9,7 @@
 import { addTo } from '../../harness/base/collections.ts';
 import { NANOS_PER_MS } from '../../harness/base/time.ts';
 import { canonical, isJsonObject, type Json, type JsonObject } from '../../harness/base/json.ts';
-import { isNemesisAction } from '../../harness/history/background.ts';
+import { isNemesisAction } from '../../harness/history/external/background.ts';
 import { pairCalls, type Call, type History, type Operation } from '../../harness/history/operation.ts';
 import { answerOf, byKey } from '../common/calls.ts';
 

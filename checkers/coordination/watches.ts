@@ -20,7 +20,7 @@
 import { firstIndexWhere, lowerBound } from '../../harness/base/searching.ts';
 import { NANOS_PER_MS } from '../../harness/base/time.ts';
 import { isJsonObject, type Json } from '../../harness/base/json.ts';
-import { isNemesisAction } from '../../harness/history/background.ts';
+import { isNemesisAction } from '../../harness/history/external/background.ts';
 import type { Checker, Verdict } from '../../harness/history/checker.ts';
 import { pairCalls, type Call, type History } from '../../harness/history/operation.ts';
 import { spanWords } from '../../harness/base/words.ts';

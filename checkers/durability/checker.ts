@@ -13,7 +13,7 @@
  * It needs no order of all operations. So it also judges systems that are not linearizable. A history of
  * transactions has its keys inside its values, and transactions.ts judges it.
  */
-import { isNemesisAction } from '../../harness/history/background.ts';
+import { isNemesisAction } from '../../harness/history/external/background.ts';
 import type { CheckContext, Problem, Verdict } from '../../harness/history/checker.ts';
 import type { Call, History } from '../../harness/history/operation.ts';
 import type { Json } from '../../harness/base/json.ts';

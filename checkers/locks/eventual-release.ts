@@ -10,7 +10,7 @@
  * Attempts to read and attempts to write are examined separately: readers that keep getting the lock prove nothing
  * about writers.
  */
-import { isNemesisAction } from '../../harness/history/background.ts';
+import { isNemesisAction } from '../../harness/history/external/background.ts';
 import { withRoundedMs } from '../../harness/history/words.ts';
 import { NANOS_PER_MS } from '../../harness/base/time.ts';
 import { canonical, isJsonObject } from '../../harness/base/json.ts';

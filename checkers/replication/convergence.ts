@@ -8,7 +8,7 @@
  * none of them replaces another one, none is there twice, and a version has the same value on every node. This file
  * reads the vectors with code of its own, so that it does not repeat a mistake of the system.
  */
-import { isNemesisAction } from '../../harness/history/background.ts';
+import { isNemesisAction } from '../../harness/history/external/background.ts';
 import type { Checker, Problem, Verdict } from '../../harness/history/checker.ts';
 import type { TableFigure } from '../../harness/history/figure.ts';
 import type { Call } from '../../harness/history/operation.ts';

@@ -25,7 +25,7 @@ import {
   type Operation,
 } from '../../harness/history/operation.ts';
 import { faultSpans, waitsIn } from '../../harness/history/recovery.ts';
-import { isApplicationRun } from '../../harness/history/background.ts';
+import { isApplicationRun } from '../../harness/history/external/background.ts';
 import {
   Answers,
   USUAL_ERRORS,
@@ -150,11 +150,12 @@ function calmParts(history: History): History[] {
 function calmOutcomes(history: History, isByNode: boolean): Map<string, Operation[]> {
   const working = new Set(history.filter(({ type }) => type === 'ok').map(({ f }) => f));
   // The errors of an instance that did not recover are a finding of the check `recovery`.
-  const endNs = waitsIn(history).find(({ value }) => value.lags !== undefined)?.value.healed ?? Infinity;
+  const { healed = 0, lags = [] } = waitsIn(history).at(-1)?.value ?? {};
+  const isLag = ({ f, time }: Operation): boolean => time >= healed && lags.some((lag) => lag.f === f);
   const outcomes = calmParts(history).flatMap((part, faultsBefore) => {
     const served = new Set<string>();
     return pairCalls(part).flatMap(({ completion }) => {
-      if (completion === undefined || (faultsBefore > 0 && completion.time >= endNs)) return [];
+      if (completion === undefined || (faultsBefore > 0 && isLag(completion))) return [];
       const { f, node, type } = completion;
       const place = isByNode && faultsBefore > 0 && node !== undefined ? `${f} ${node}` : f;
       if (type === 'ok') served.add(f).add(place);

@@ -7,7 +7,11 @@
  */
 import { type Json, canonical, listScalars } from '../../harness/base/json.ts';
 import { formatList, plural } from '../../harness/base/words.ts';
-import { INVARIANTS, type InvariantOutcome, backgroundEntries } from '../../harness/history/background.ts';
+import {
+  INVARIANTS,
+  type InvariantOutcome,
+  backgroundEntries,
+} from '../../harness/history/external/background.ts';
 import type { Checker, Problem } from '../../harness/history/checker.ts';
 import { type Call, type History, pairCalls } from '../../harness/history/operation.ts';
 import type { Named } from '../../harness/history/tag.ts';
@@ -90,7 +94,7 @@ function findDoubt(outcome: InvariantOutcome): Record<'why' | 'remedy', string> 
     return {
       why: `a check gave no clear answer: ${unclear}`,
       remedy:
-        'Read only one database, with `query` or `command`, or put the invariant inside { eventually }.',
+        'Let it read one database with `query` or `command`, and return the result, or use { eventually }.',
     };
   if (error !== undefined)
     return {

@@ -3,7 +3,7 @@
  * The nemesis waits for that and records the outcome (harness/history/recovery.ts). This checker decides who is to
  * blame. Unlike `progress`, it needs nothing of a workload, and it leaves the system a generous time.
  */
-import { UNCAUGHT, backgroundEntries, isApplicationRun } from '../../harness/history/background.ts';
+import { UNCAUGHT, backgroundEntries, isApplicationRun } from '../../harness/history/external/background.ts';
 import { type Checker, type Problem, type Verdict, worst } from '../../harness/history/checker.ts';
 import type { Lane } from '../../harness/history/figure.ts';
 import { type History, isClient, pairCalls } from '../../harness/history/operation.ts';

@@ -4,7 +4,7 @@
  */
 import type { Checker, Problem } from '../../harness/history/checker.ts';
 import { messageTemplate } from '../../harness/history/failure-name.ts';
-import { STARTUP, type StartFailure, findFailedStart } from '../../harness/history/startup.ts';
+import { STARTUP, type StartFailure, findFailedStart } from '../../harness/history/external/startup.ts';
 
 function explain({ node, message, exit }: StartFailure, time: number): Problem & { sentence: string } {
   const cause = exit && (exit.message?.split('\n', 1)[0] ?? exit.ending);

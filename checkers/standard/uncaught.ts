@@ -9,7 +9,7 @@ import {
   UNCAUGHT_KIND,
   type Uncaught,
   backgroundEntries,
-} from '../../harness/history/background.ts';
+} from '../../harness/history/external/background.ts';
 import type { Checker, Problem } from '../../harness/history/checker.ts';
 import { messageTemplate } from '../../harness/history/failure-name.ts';
 import type { History, Operation } from '../../harness/history/operation.ts';

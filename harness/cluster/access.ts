@@ -3,7 +3,7 @@
  * the functions `ready`, `leads`, `clock` and `setup` all get the same access.
  */
 import type { Json, JsonObject } from '../base/json.ts';
-import type { BackgroundEvent } from '../history/background.ts';
+import type { BackgroundEvent } from '../history/external/background.ts';
 import type { NodeId } from '../node/program.ts';
 import type { Application, DatabaseAddress } from './application.ts';
 import type { Operator } from './operator.ts';

@@ -6,7 +6,7 @@ import { tryParseJson } from '../base/attempt.ts';
 import { HarnessError, UsageError } from '../base/errors.ts';
 import { isJsonObject } from '../base/json.ts';
 import { atPlace } from '../base/mistake.ts';
-import type { StartFailure } from '../history/startup.ts';
+import type { StartFailure } from '../history/external/startup.ts';
 import type { NodeId } from '../node/program.ts';
 import { userPlaceIn } from '../base/stack.ts';
 

@@ -26,7 +26,7 @@ import type { NodeId } from '../node/program.ts';
 import { type ClusterTime, realTime, sleep } from '../base/time.ts';
 import { type Access, NeverSent, type NodeAccess, type SystemAccess } from '../cluster/access.ts';
 import type { DatabaseAddress } from '../cluster/application.ts';
-import { type BackgroundEvent, RESTARTED, UNCAUGHT } from '../history/background.ts';
+import { type BackgroundEvent, RESTARTED, UNCAUGHT } from '../history/external/background.ts';
 import type { LogEntry } from '../history/checker.ts';
 import { ApplicationControl } from './app/control.ts';
 import { Supervisor } from './app/supervisor.ts';

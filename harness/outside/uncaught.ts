@@ -6,7 +6,7 @@
 import { attempt } from '../base/attempt.ts';
 import { messageOf } from '../base/errors.ts';
 import { hidePasswords } from '../base/passwords.ts';
-import type { Uncaught } from '../history/background.ts';
+import type { Uncaught } from '../history/external/background.ts';
 
 /** The event must fit into one line of a node's output. */
 const LENGTH_MAX = { message: 500, stack: 4000 };

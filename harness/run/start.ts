@@ -10,7 +10,7 @@ import { HarnessError } from '../base/errors.ts';
 import type { Cluster, ClusterPlan, Runtime } from '../cluster/cluster.ts';
 import { NotStarted } from '../cluster/not-started.ts';
 import type { Recorder } from '../history/recorder.ts';
-import { STARTUP, type StartFailure } from '../history/startup.ts';
+import { STARTUP, type StartFailure } from '../history/external/startup.ts';
 import type { DriveOutcome } from './drive.ts';
 
 /** The most trials. A simulated one is cheap, and a real one that never gets ready takes a minute. */

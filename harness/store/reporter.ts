@@ -5,11 +5,10 @@ import type { RunResults, TestPlan, TraceEntry } from './results.ts';
 
 /** The `repro.json` of a failing run. */
 export interface RunRepro {
-  /**
-   * The file's content. It works when it is saved in the directory in which the run's command ran. Empty in a report if
-   * it has secrets.
-   */
+  /** The file's content. It works when it is saved in the directory in which the run's command ran. */
   readonly text: string;
+  /** Present in a report if the file has secrets. `text` is then empty. */
+  readonly hasSecrets?: true;
   /** The command that repeats it from there. */
   readonly command: string;
   /** The size of the shrunk run. Absent if the run was not shrunk. */

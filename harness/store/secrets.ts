@@ -49,6 +49,6 @@ function hideInRecord(record: RunRecord): RunRecord {
     logs: Object.fromEntries(Object.entries(logs).map(([node, log]) => [node, hide(log)])),
     ...(trace && { trace: { [Symbol.iterator]: () => hideEach(trace) } }),
     // With its secrets hidden, the repro would be another run.
-    ...(repro && hasSecrets && { repro: { ...repro, text: '' } }),
+    ...(repro && hasSecrets && { repro: { ...repro, text: '', hasSecrets } }),
   };
 }

@@ -109,7 +109,8 @@ function repeat(record: RunRecord): Markup {
 /** A link to download repro.json. The link embeds the file, so the page alone is enough to repeat the failure. */
 function download(repro: RunRepro, given: string): Markup {
   const { text, command } = repro;
-  if (text === '') return markup`<p class="hint">This page omits repro.json, because it has secrets.</p>`;
+  if (repro.hasSecrets)
+    return markup`<p class="hint">This page omits repro.json, because it has secrets.</p>`;
   const size = describeRepro(repro);
   const address = `data:application/json;base64,${Buffer.from(text).toString('base64')}`;
   const use = given.endsWith(command) ? '' : markup` for <code>${command}</code>`;

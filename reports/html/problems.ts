@@ -2,7 +2,7 @@
  * The section "What failed and why": a card for each group of equal problems, with its explanation, figures and
  * operations. The first card leaves out what the first screen shows.
  */
-import { UNCAUGHT_KIND } from '../../harness/history/background.ts';
+import { UNCAUGHT_KIND } from '../../harness/history/external/background.ts';
 import type { Call } from '../../harness/history/operation.ts';
 import { showKey } from '../../harness/history/words.ts';
 import type { RunRecord } from '../../harness/store/reporter.ts';

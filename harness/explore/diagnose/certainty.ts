@@ -4,7 +4,7 @@
  * after which at most one does.
  */
 import { UsageError } from '../../base/errors.ts';
-import { INVARIANTS } from '../../history/background.ts';
+import { INVARIANTS } from '../../history/external/background.ts';
 import { problemKind } from '../../history/problem-kind.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import type { Certain } from '../../store/diagnosis.ts';

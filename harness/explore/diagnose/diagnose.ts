@@ -4,7 +4,7 @@
  */
 import { HarnessError } from '../../base/errors.ts';
 import { defined } from '../../base/json.ts';
-import { STARTUP } from '../../history/startup.ts';
+import { STARTUP } from '../../history/external/startup.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import type { Diagnosis } from '../../store/results.ts';
 import type { Evaluator, Failure } from '../evaluate/evaluate.ts';

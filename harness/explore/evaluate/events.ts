@@ -8,7 +8,7 @@
 import { isAbsolute } from 'node:path';
 import { isJsonObject, type Json } from '../../base/json.ts';
 import { isOfHarness, isOfPackage, stackHere, type StackFrame } from '../../base/stack.ts';
-import type { SavedStatement } from '../../history/statement.ts';
+import type { SavedStatement } from '../../history/external/statement.ts';
 import { typeOf } from '../../node/message-type.ts';
 import type { SimEvent } from '../../runtimes/sim/event-queue.ts';
 import type { SimEntry, SimObserver } from '../../runtimes/sim/observer.ts';

@@ -3,7 +3,7 @@ import { defined } from '../../base/json.ts';
 import { NANOS_PER_MS } from '../../base/time.ts';
 import type { CodePlace } from '../../history/code-place.ts';
 import { callsAt, pairCalls } from '../../history/operation.ts';
-import type { SavedStatement } from '../../history/statement.ts';
+import type { SavedStatement } from '../../history/external/statement.ts';
 import { addCodeLocations, placeAt } from '../../run/checks/places.ts';
 import { withStatements } from '../../run/checks/statements.ts';
 import type { Need, NodeEvent, Sighting } from '../../store/diagnosis.ts';

@@ -5,9 +5,9 @@
  */
 import { capitalized } from '../../base/words.ts';
 import { ASSERTIONS } from '../../history/assertions.ts';
-import { UNCAUGHT } from '../../history/background.ts';
+import { UNCAUGHT } from '../../history/external/background.ts';
 import { RECOVERY } from '../../history/recovery.ts';
-import { STARTUP } from '../../history/startup.ts';
+import { STARTUP } from '../../history/external/startup.ts';
 import {
   ANY_FAULT,
   Checklist,

@@ -6,7 +6,7 @@
 import { createHash } from 'node:crypto';
 import fc from 'fast-check';
 import { PROGRESS } from '../../history/progress.ts';
-import { STARTUP } from '../../history/startup.ts';
+import { STARTUP } from '../../history/external/startup.ts';
 import type { Evaluator, Extras, Failure, Outcome } from '../evaluate/evaluate.ts';
 import { byName } from '../../runtimes/sim/late.ts';
 import type { Testbed } from '../testbed.ts';

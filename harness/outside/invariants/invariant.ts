@@ -92,6 +92,8 @@ export class InvariantReader {
         previousReplies = found === MIXED ? reads.replies : undefined;
       } catch (error) {
         if (error instanceof UsageError) throw error;
+        if (reads.isStuck && !this.#hasDriver)
+          return { outcome: 'unclear', why: `its function did not return within ${options.timeoutMs} ms` };
         return { outcome: 'unreachable', why: messageOf(error) };
       } finally {
         done.resolve(undefined);
@@ -124,6 +126,7 @@ export class InvariantReader {
   ): Promise<Answer | string> {
     const check = this.#check;
     const [answer] = await Promise.allSettled([this.#call(reads.databases, succeeded)]);
+    reads.hasEnded = true;
     // The function may have caught this error, and returned as if it had seen the data.
     if (reads.failure !== undefined) throw reads.failure;
     if (answer.status === 'fulfilled' && reads.isUnawaited)

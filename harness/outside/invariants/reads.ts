@@ -41,6 +41,8 @@ export class Reads {
   readonly readers: (PostgresReader | RedisReader)[] = [];
   /** The first read that a database did not serve. */
   failure: Unreachable | undefined;
+  /** Whether the function has returned or thrown. */
+  hasEnded = false;
   readonly #reads: { readonly result: Result<unknown>; isPending: boolean; reply?: unknown }[] = [];
   #hasUnreadable = false;
 
@@ -76,6 +78,12 @@ export class Reads {
 
   get isUnawaited(): boolean {
     return this.#reads.some(({ result, isPending }) => isPending || !result.isAwaited);
+  }
+
+  /** Whether the function has got all its replies, and has still not ended. */
+  get isStuck(): boolean {
+    const isServed = this.#reads.length > 0 && this.failure === undefined;
+    return !this.hasEnded && isServed && !this.#reads.some(({ isPending }) => isPending);
   }
 
   get replies(): string {

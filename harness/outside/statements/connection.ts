@@ -8,7 +8,7 @@ import type { Socket } from 'node:net';
 import type { Random } from '../../base/random.ts';
 import type { StatementTrouble, Wire } from '../../cluster/application.ts';
 import { Relay, type Route } from '../../cluster/links/relay.ts';
-import type { Statement } from '../../history/statement.ts';
+import type { Statement } from '../../history/external/statement.ts';
 import type { NodeId } from '../../node/program.ts';
 import { ByteFraming, type Framing, type GetEffects } from './framing.ts';
 import { PostgresFraming } from './postgres.ts';

@@ -14,7 +14,7 @@ import { createRandom, type Random } from '../../base/random.ts';
 import type { Catalog, StatementTally, StatementTrouble, Wire } from '../../cluster/application.ts';
 import type { Relay, Route } from '../../cluster/links/relay.ts';
 import { TcpProxy } from '../../cluster/links/tcp-proxy.ts';
-import type { Statement } from '../../history/statement.ts';
+import type { Statement } from '../../history/external/statement.ts';
 import type { Address } from '../../node/config.ts';
 import type { NodeId } from '../../node/program.ts';
 import { DatabaseConnection } from './connection.ts';

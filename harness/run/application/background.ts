@@ -17,7 +17,7 @@ import {
   INVARIANTS,
   SERVICES,
   UNCAUGHT,
-} from '../../history/background.ts';
+} from '../../history/external/background.ts';
 import type { Operation } from '../../history/operation.ts';
 import type { Recorder } from '../../history/recorder.ts';
 import { waitsIn } from '../../history/recovery.ts';

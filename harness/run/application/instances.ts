@@ -8,7 +8,7 @@
 import { getOrInsert } from '../../base/collections.ts';
 import { NANOS_PER_MS, type Time } from '../../base/time.ts';
 import type { Application } from '../../cluster/application.ts';
-import type { Holding } from '../../history/background.ts';
+import type { Holding } from '../../history/external/background.ts';
 import type { AllowedErrors } from '../../history/checker.ts';
 import {
   Answers,

@@ -8,7 +8,7 @@ import { type Json, defined } from '../../base/json.ts';
 import { hidePasswords, hideSecrets } from '../../base/passwords.ts';
 import { Bell, NANOS_PER_MS, type Time } from '../../base/time.ts';
 import type { DatabaseAddress } from '../../cluster/application.ts';
-import type { InvariantOutcome, SomeChecks } from '../../history/background.ts';
+import type { InvariantOutcome, SomeChecks } from '../../history/external/background.ts';
 import { isClient } from '../../history/operation.ts';
 import type { Recorder } from '../../history/recorder.ts';
 import {

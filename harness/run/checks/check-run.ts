@@ -13,7 +13,7 @@ import { SILENT_EXIT } from '../../cluster/silent-exit.ts';
 import type { CheckContext, Checker, LogEntry, Verdict } from '../../history/checker.ts';
 import { requireEvidence } from '../../history/examined.ts';
 import type { History } from '../../history/operation.ts';
-import { STARTUP, findFailedStart } from '../../history/startup.ts';
+import { STARTUP, findFailedStart } from '../../history/external/startup.ts';
 import { PackedHistory, pack } from '../../history/formats/packed.ts';
 import { canonical, isJsonObject } from '../../base/json.ts';
 import { OUT_OF_MEMORY, isOutOfMemory, releaseMemory } from '../../base/threads/memory.ts';

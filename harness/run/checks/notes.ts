@@ -3,7 +3,12 @@
  * They follow from the record of the run, so a simulation in memory has them too. A search and a suite add them up.
  */
 import { plural } from '../../base/words.ts';
-import { RESTARTED, SERVICES, type ServiceUse, backgroundEntries } from '../../history/background.ts';
+import {
+  RESTARTED,
+  SERVICES,
+  type ServiceUse,
+  backgroundEntries,
+} from '../../history/external/background.ts';
 import type { CheckContext, Validity, Verdict } from '../../history/checker.ts';
 import type { History } from '../../history/operation.ts';
 import type { TestPlan } from '../../store/results.ts';

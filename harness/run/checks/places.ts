@@ -15,10 +15,10 @@ import { hidePasswords } from '../../base/passwords.ts';
 import { fromHere } from '../../base/shell.ts';
 import { framesIn, isOfHarness, isOfPackage, pathOf, type StackFrame } from '../../base/stack.ts';
 import { brokenTitle } from '../../history/assertions.ts';
-import { UNCAUGHT_KIND } from '../../history/background.ts';
+import { UNCAUGHT_KIND } from '../../history/external/background.ts';
 import type { Problem } from '../../history/checker.ts';
 import type { CodePlace } from '../../history/code-place.ts';
-import { STARTUP } from '../../history/startup.ts';
+import { STARTUP } from '../../history/external/startup.ts';
 import type { CheckResult, TestPlan } from '../../store/results.ts';
 import type { Target } from '../target.ts';
 

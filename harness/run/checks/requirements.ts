@@ -14,7 +14,7 @@ import { capitalized } from '../../base/words.ts';
 import { isApplication } from '../../cluster/application.ts';
 import type { Runtime } from '../../cluster/cluster.ts';
 import { type FaultPlan, plannedAim } from '../../cluster/fault.ts';
-import { SERVICES, type ServiceUse, backgroundEntries } from '../../history/background.ts';
+import { SERVICES, type ServiceUse, backgroundEntries } from '../../history/external/background.ts';
 import type { History } from '../../history/operation.ts';
 import { PROGRESS } from '../../history/progress.ts';
 import {

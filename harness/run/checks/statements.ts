@@ -14,8 +14,8 @@ import { NANOS_PER_MS } from '../../base/time.ts';
 import type { Problem } from '../../history/checker.ts';
 import type { Cell, TableFigure } from '../../history/figure.ts';
 import { type Call, type History, callsAt, pairCalls } from '../../history/operation.ts';
-import { findFailedStart } from '../../history/startup.ts';
-import { STATEMENTS_FILE, type SavedStatement } from '../../history/statement.ts';
+import { findFailedStart } from '../../history/external/startup.ts';
+import { STATEMENTS_FILE, type SavedStatement } from '../../history/external/statement.ts';
 import { callWords, keyText, nodeOf } from '../../history/words.ts';
 import type { CheckResult } from '../../store/results.ts';
 

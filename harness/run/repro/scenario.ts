@@ -7,7 +7,7 @@ import { UsageError } from '../../base/errors.ts';
 import { LIMITS, atMost } from '../../base/limits.ts';
 import type { History } from '../../history/operation.ts';
 import { faultSpans, waitsIn } from '../../history/recovery.ts';
-import { findFailedStart } from '../../history/startup.ts';
+import { findFailedStart } from '../../history/external/startup.ts';
 import type { JsonObject } from '../../base/json.ts';
 import { parseSettings, type SimSettings } from '../../runtimes/sim/options.ts';
 import type { FieldShapes } from '../../store/field-shapes.ts';

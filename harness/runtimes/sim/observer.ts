@@ -4,7 +4,7 @@
  * the same with and without one.
  */
 import { equal, type Json } from '../../base/json.ts';
-import type { SavedStatement } from '../../history/statement.ts';
+import type { SavedStatement } from '../../history/external/statement.ts';
 import type { NodeId, NodeStatus } from '../../node/program.ts';
 
 /** Why a message does not arrive. */

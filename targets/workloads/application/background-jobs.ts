@@ -1,7 +1,7 @@
 /** Jobs that clients enqueue and an application's own workers run. The workers report each job with `ran`. */
 import { countWaitingJobs, hasRepeatedJob, jobsRun } from '../../../checkers/application/jobs.ts';
 import { delay, fromFunction } from '../../../harness/generator/index.ts';
-import { RAN } from '../../../harness/history/background.ts';
+import { RAN } from '../../../harness/history/external/background.ts';
 import { type TypedWorkload, defineWorkload, is } from '../../../harness/run/define-workload.ts';
 import { requireOptions } from '../messages/common.ts';
 

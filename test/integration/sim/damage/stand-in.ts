@@ -5,7 +5,7 @@
 import { plainClient, type ClientFactory } from '../../../../harness/client/client.ts';
 import type { Reply } from '../../../../harness/cluster/cluster.ts';
 import type { Json, JsonObject } from '../../../../harness/base/json.ts';
-import { DRAINED, HOLDING, RAN } from '../../../../harness/history/background.ts';
+import { DRAINED, HOLDING, RAN } from '../../../../harness/history/external/background.ts';
 import type { History } from '../../../../harness/history/operation.ts';
 import type { Workload } from '../../../../harness/run/target.ts';
 import { requestKey } from '../../../../targets/workloads/index.ts';

@@ -3,10 +3,10 @@
  * crashes, and checks of invariants. These entries belong to no client, so they carry the process `nemesis`, and
  * checkers of clients' operations never see them. A run writes them and checkers read them.
  */
-import type { Json } from '../base/json.ts';
-import { ASSERTIONS } from './assertions.ts';
-import { ANSWER } from './errors.ts';
-import type { History, Operation } from './operation.ts';
+import type { Json } from '../../base/json.ts';
+import { ASSERTIONS } from '../assertions.ts';
+import { ANSWER } from '../errors.ts';
+import type { History, Operation } from '../operation.ts';
 
 /** A job has done its work. The value is that of its `enqueue`. */
 export const RAN = 'ran';

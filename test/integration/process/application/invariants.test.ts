@@ -1,12 +1,13 @@
 /** One look at an invariant, on real servers. The functions change the data between their own reads. */
 import assert from 'node:assert/strict';
-import { UsageError } from '../../../harness/base/errors.ts';
-import { LOOPBACK, choosePort } from '../../../harness/cluster/ports.ts';
-import { postgres, redis } from '../../../harness/outside/app/databases.ts';
-import { withPostgres, withRedis } from '../../../harness/outside/app/queries.ts';
-import { InvariantReader } from '../../../harness/outside/invariants/invariant.ts';
-import { requirePrograms } from '../../support/programs.ts';
-import { startServer } from './statements/conversation.ts';
+import { UsageError } from '../../../../harness/base/errors.ts';
+import { LOOPBACK, choosePort } from '../../../../harness/cluster/ports.ts';
+import { postgres, redis } from '../../../../harness/outside/app/databases.ts';
+import { withPostgres, withRedis } from '../../../../harness/outside/app/queries.ts';
+import { InvariantReader } from '../../../../harness/outside/invariants/invariant.ts';
+import { FakeClock } from '../../../support/clock.ts';
+import { requirePrograms } from '../../../support/programs.ts';
+import { startServer } from '../statements/conversation.ts';
 
 const TIMEOUT_MS = 30_000;
 const OPTIONS = { succeeded: [], wantsDigest: true, phase: 'last', timeoutMs: TIMEOUT_MS };
@@ -95,6 +96,18 @@ describe('a look at an invariant', () => {
     for (const [what, check] of Object.entries(SLIPS))
       it(`should be refused if it does not await ${what}`, () =>
         assert.rejects(look(check), /did not wait for the result of a read \(at .*\); add await/));
+
+    it('should be unclear if it never returns, though the database has served it', async () => {
+      using clock = new FakeClock();
+      const served = Promise.withResolvers();
+      const looking = look(async ({ db }) => {
+        served.resolve(await db.query(NEGATIVE));
+        await Promise.withResolvers().promise;
+      });
+      await served.promise;
+      await clock.advance(TIMEOUT_MS);
+      assert.partialDeepStrictEqual(await looking, { outcome: 'unclear' });
+    });
 
     it('should accept reads that are awaited together, and a setting that is not', async () => {
       const check = async ({ db }) => {

@@ -1,10 +1,10 @@
 /** Starts that fail on processes. test/unit/harness/run/start.test.ts has the rules that judge them. */
 import assert from 'node:assert/strict';
-import { serviceAsProcesses } from '../../../harness/outside/processes/runtime.ts';
-import { runApp } from '../../fixtures/outside/app/run.ts';
-import { Chatters } from '../../fixtures/outside/chatter.ts';
-import { temporaryDirectory } from '../../support/e2e/cli.ts';
-import { requirePrograms } from '../../support/programs.ts';
+import { serviceAsProcesses } from '../../../../harness/outside/processes/runtime.ts';
+import { runApp } from '../../../fixtures/outside/app/run.ts';
+import { Chatters } from '../../../fixtures/outside/chatter.ts';
+import { temporaryDirectory } from '../../../support/e2e/cli.ts';
+import { requirePrograms } from '../../../support/programs.ts';
 
 describe('a start that fails on processes', () => {
   const store = temporaryDirectory();

@@ -3,7 +3,7 @@
  * is its whole history.
  */
 import { type Uncaught, backgroundEntries } from './background.ts';
-import type { History, Operation } from './operation.ts';
+import type { History, Operation } from '../operation.ts';
 
 /** The name of the checker, and of the entry. The value is a `StartFailure`. */
 export const STARTUP = 'startup';
