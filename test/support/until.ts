@@ -26,7 +26,8 @@ export async function until(condition: () => unknown): Promise<void> {
  * counts round trips on another connection, which a busy machine slows down just as much.
  */
 export async function drainLoopback(): Promise<void> {
-  await using server = createServer((peer) => peer.on('error', () => undefined).pipe(peer)).listen(
+  // Not `await using`: Node 22 loads this file too.
+  const server = createServer((peer) => peer.on('error', () => undefined).pipe(peer)).listen(
     0,
     '127.0.0.1',
   );
@@ -38,4 +39,5 @@ export async function drainLoopback(): Promise<void> {
   }
   // After an orderly close, the kernel would hold the ports for a minute.
   socket.resetAndDestroy();
+  await server[Symbol.asyncDispose]();
 }
