@@ -27,10 +27,7 @@ export async function until(condition: () => unknown): Promise<void> {
  */
 export async function drainLoopback(): Promise<void> {
   // Not `await using`: Node 22 loads this file too.
-  const server = createServer((peer) => peer.on('error', () => undefined).pipe(peer)).listen(
-    0,
-    '127.0.0.1',
-  );
+  const server = createServer((peer) => peer.on('error', () => undefined).pipe(peer)).listen(0, '127.0.0.1');
   await once(server, 'listening');
   const socket = connect((server.address() as AddressInfo).port, '127.0.0.1');
   for (let trip = 0; trip < ROUND_TRIPS; trip++) {
