@@ -85,7 +85,7 @@ export class OutsideCluster implements Cluster {
   #report = (event: BackgroundEvent): void => void this.#earlyEvents.push(event);
   /** Whether a program has been started. The statement proxies are open by then. */
   #hasLaunched = false;
-  /** Whether all nodes have been ready once. A trial of one instance ends there, so it says nothing of later exits. */
+  /** Whether all nodes have been ready once. A trial of one instance ends there, and cannot show a later exit. */
   #wasReady = false;
   #hasStarted = false;
   readonly #notes = new Map<'await' | 'leads', string>();
