@@ -100,7 +100,7 @@ describe('peer network', () => {
     for (let number = 0; number < megabytes + 2; number++) a.send('b', `${number}`.padEnd(1024 * 1024));
     const atB = inbox(await start('b'));
     await clock.advanceUntil(() => a.connections()['b'].out.open);
-    // The clock stands still, however long the kernel takes for so many bytes.
+    // The fake clock does not advance while the kernel transfers these bytes.
     await until(() => atB.messages.length === megabytes - 1);
     assert.equal((atB.messages[0] as string).trim(), '3');
   });
