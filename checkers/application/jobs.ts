@@ -10,7 +10,7 @@ import { DRAINED, type Drained, RAN, backgroundEntries } from '../../harness/his
 import type { Checker, Problem, Verdict } from '../../harness/history/checker.ts';
 import { type Lane, callMark } from '../../harness/history/figure.ts';
 import { type Call, type History, type Operation, pairCalls } from '../../harness/history/operation.ts';
-import { faultSpans } from '../../harness/history/recovery.ts';
+import { faultSpans } from '../../harness/history/faults.ts';
 import type { Named } from '../../harness/history/tag.ts';
 import { show } from '../../harness/history/words.ts';
 import { finding, undecided, verdictOn } from '../common/findings.ts';

@@ -14,7 +14,7 @@ import { plural } from '../../harness/base/words.ts';
 import type { Checker, Problem } from '../../harness/history/checker.ts';
 import { requireEvidence } from '../../harness/history/examined.ts';
 import { pairCalls, type Call, type History } from '../../harness/history/operation.ts';
-import { faultSpans } from '../../harness/history/recovery.ts';
+import { faultSpans } from '../../harness/history/faults.ts';
 import type { Json } from '../../harness/base/json.ts';
 import { show } from '../../harness/history/words.ts';
 import { blame, labelledCalls } from '../common/blame.ts';

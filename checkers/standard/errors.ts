@@ -24,7 +24,7 @@ import {
   type History,
   type Operation,
 } from '../../harness/history/operation.ts';
-import { faultSpans, waitsIn } from '../../harness/history/recovery.ts';
+import { waitsIn } from '../../harness/history/recovery.ts';
 import { isApplicationRun } from '../../harness/history/external/background.ts';
 import {
   Answers,
@@ -36,6 +36,7 @@ import {
 } from '../../harness/history/errors.ts';
 import { formatCount } from '../../harness/base/words.ts';
 import { messageTemplate } from '../../harness/history/failure-name.ts';
+import { faultSpans } from '../../harness/history/faults.ts';
 
 /** The beginning of the error that the harness records if a client threw. */
 const CLIENT_BUG = 'client threw:';

@@ -12,11 +12,11 @@ import {
   RECOVERY,
   type Unhealthy,
   type Wait,
-  faultSpans,
   unhealthyIn,
   waitsIn,
 } from '../../harness/history/recovery.ts';
 import { isError, isRefusal } from '../../harness/history/errors.ts';
+import { faultSpans } from '../../harness/history/faults.ts';
 import { formatList, plural, spanWords } from '../../harness/base/words.ts';
 import { errorWords, isClientBug } from './errors.ts';
 import { firstAndLast } from '../common/sketch.ts';

@@ -80,6 +80,9 @@ export interface Fault {
   heal(): Promise<Confirmation>;
 }
 
+/** Why a fault that is aimed at the leader is skipped. */
+export const NO_LEADER = 'no node says that it leads';
+
 /** Splits `loss@leader` into the kind and the nodes to aim at. */
 export function splitKind(text: string): { readonly kind: string; readonly aim?: string } {
   const [kind, aim] = text.split('@', 2) as [string, string?];

@@ -10,8 +10,9 @@ import { parseSettings } from '../runtimes/sim/options.ts';
 import type { FaultPlan } from '../cluster/fault.ts';
 import { availabilityOf, type ClientAvailability, type Phases, type Span } from '../history/availability.ts';
 import { isClient, type History } from '../history/operation.ts';
+import { listRequestedFaults } from '../history/faults.ts';
 import type { NodeId } from '../node/program.ts';
-import { NONE_SUCCEEDED } from '../run/checks/claims.ts';
+import { lacksSuccess } from '../run/checks/claims.ts';
 import type { ClaimResult, FaultRecord } from '../store/results.ts';
 import { NANOS_PER_MS } from '../base/time.ts';
 import type { Scenario } from '../run/repro/scenario.ts';
@@ -79,7 +80,7 @@ export function measure({ scenario, history, faults, claims }: FinishedTrial): T
   const skipped = family === undefined ? undefined : whySkipped(history, family, record);
   return {
     // Omit the claims that need another workload or fault: a trial has only one of each.
-    claims: claims.filter(({ why = NONE_SUCCEEDED }) => why === NONE_SUCCEEDED),
+    claims: claims.filter((claim) => claim.why === undefined || lacksSuccess(claim)),
     succeeded: history.filter((entry) => entry.type === 'ok' && isClient(entry)).length,
     clients: clients.map((client) => ({ ...client, ...sideOf(nodes[client.thread % nodes.length], record) })),
     ...(record === undefined ? {} : { fault: sightOf(record) }),
@@ -116,6 +117,6 @@ function sideOf(node: NodeId, record: FaultRecord | undefined): { readonly side?
  */
 function whySkipped(history: History, family: string, record: FaultRecord | undefined): string | undefined {
   if (record !== undefined) return record.masked === true ? record.evidence : undefined;
-  const told = history.findLast(({ process, f }) => process === 'nemesis' && f === `start-${family}`)?.value;
-  return typeof told === 'string' ? told.replace(/^skipped: /, '') : 'the fault was never injected';
+  const requested = listRequestedFaults(history).findLast((fault) => fault.family === family);
+  return requested?.whySkipped ?? 'the fault was never injected';
 }

@@ -46,32 +46,3 @@ export function unhealthyIn(history: History): Marked<Unhealthy> | undefined {
 export function isMark({ process, f, value }: Operation, name: string, field: string): boolean {
   return process === 'nemesis' && f === name && isJsonObject(value) && field in value;
 }
-
-/** A fault from its injection to its healing, as the history has it. */
-export interface FaultSpan {
-  readonly id: number;
-  readonly start: number;
-  /** When the healing began (`stop`), and when it finished (`end`). Infinity if that never happened. */
-  stop: number;
-  end: number;
-}
-
-/** The faults of a history, in order. Each operation of the nemesis has two entries, and the first names the fault. */
-export function faultSpans(history: History): FaultSpan[] {
-  const spans = new Map<number, FaultSpan>();
-  let span: FaultSpan | undefined;
-  for (const { process, f, time, value } of history) {
-    if (process !== 'nemesis' || !/^(start|stop)-/.test(f)) continue;
-    const id = isJsonObject(value) ? value['id'] : undefined;
-    const isStart = f.startsWith('start-');
-    if (typeof id === 'number') {
-      if (isStart) spans.set(id, { id, start: time, stop: Infinity, end: Infinity });
-      span = spans.get(id);
-      if (span !== undefined && !isStart) span.stop = Math.min(span.stop, time);
-    } else if (span !== undefined && typeof value === 'string') {
-      if (!isStart) span.end = Math.min(span.end, time);
-      else if (value.startsWith('skipped')) spans.delete(span.id);
-    }
-  }
-  return [...spans.values()];
-}

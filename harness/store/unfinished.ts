@@ -1,16 +1,14 @@
 /**
  * Makes results for a run that wrote none, because it was stopped or killed. Its faults are in `running.jsonl`. Runs of
- * older versions lack that file, and their faults are found in the history: the nemesis writes two entries for each
- * action, first the request with the fault's number and then the outcome in words.
+ * older versions lack that file, and their faults are found in the history.
  */
 import { countOutcomes, type History } from '../history/operation.ts';
-import { isJsonObject } from '../base/json.ts';
+import { type FaultSpan, faultSpans } from '../history/faults.ts';
 import type { FaultRecord, RunResults, TestPlan } from './results.ts';
 import { RUN_FILES } from './directory.ts';
 import { readFacts } from './shapes.ts';
 
-type MutableRecord = { -readonly [Field in keyof FaultRecord]: FaultRecord[Field] };
-
+const CUT_SHORT = 'the run ended while this fault was being injected';
 const UNTOLD = 'reconstructed from the history, because the run saved no results';
 
 /** Results that say what is missing, with the faults and counts that were recorded. */
@@ -23,7 +21,7 @@ export function unfinishedResults(directory: string, plan: TestPlan, history: Hi
       `what was recorded, run: splitbrain check ${directory}`,
     claims: [],
     checks: [],
-    faults: faults === undefined ? faultsOf(history) : Object.values(faults),
+    faults: faults === undefined ? faultSpans(history).flatMap(toRecord) : Object.values(faults),
     ...(startedMs === undefined ? {} : { startedMs }),
     ...(watched === undefined ? {} : { watched }),
     ...(recorded ? {} : { gaps: ['history', 'logs'] }),
@@ -40,41 +38,9 @@ export function unfinishedResults(directory: string, plan: TestPlan, history: Hi
   };
 }
 
-/**
- * The injected faults, in order. None counts as confirmed, because the answers of the probes were in the missing
- * results.
- */
-function faultsOf(history: History): FaultRecord[] {
-  const faults = new Map<number, MutableRecord>();
-  let requested: number | undefined;
-  for (const { process, f, time, value } of history) {
-    if (process !== 'nemesis') continue;
-    if (isJsonObject(value)) {
-      const { id, kind } = value;
-      if (typeof id !== 'number') continue;
-      requested = id;
-      if (typeof kind === 'string') faults.set(requested, begun(f.slice('start-'.length), kind, time));
-      continue;
-    }
-    const fault = requested === undefined ? undefined : faults.get(requested);
-    if (fault === undefined || requested === undefined || typeof value !== 'string') continue;
-    if (f.startsWith('start-') && value.startsWith('skipped')) faults.delete(requested);
-    else if (f.startsWith('start-')) fault.description = value;
-    else fault.end = time;
-  }
-  return [...faults.values()];
-}
-
-function begun(family: string, kind: string, start: number): MutableRecord {
-  return {
-    family,
-    kind,
-    description: 'the run ended while this fault was being injected',
-    nodes: [],
-    start,
-    confirmed: false,
-    evidence: UNTOLD,
-    healed: false,
-    healEvidence: UNTOLD,
-  };
+/** No fault counts as confirmed, because the responses to the probes were in the missing results. */
+function toRecord({ family, kind, description = CUT_SHORT, start, end }: FaultSpan): FaultRecord | [] {
+  if (typeof kind !== 'string') return [];
+  const probes = { confirmed: false, evidence: UNTOLD, healed: false, healEvidence: UNTOLD };
+  return { family, kind, description, nodes: [], start, ...(end !== Infinity && { end }), ...probes };
 }

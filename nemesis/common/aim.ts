@@ -10,7 +10,7 @@
 import { z } from 'zod';
 import { UsageError } from '../../harness/base/errors.ts';
 import { allLinks, type Link, type NodeState } from '../../harness/cluster/cluster.ts';
-import type { Aiming, FaultFamily, FaultLedger } from '../../harness/cluster/fault.ts';
+import { type Aiming, type FaultFamily, type FaultLedger, NO_LEADER } from '../../harness/cluster/fault.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import type { Random } from '../../harness/base/random.ts';
 
@@ -175,7 +175,7 @@ export async function strikeable(
   const isName = drawn.length === 1 && drawn[0] === aim;
   const isRole = !isName && (isLeader(aim) || aim === 'follower');
   const leader = isRole ? await ledger.leader() : undefined;
-  if (isRole && isLeader(aim)) return leader === undefined ? 'no node says that it leads' : [leader];
+  if (isRole && isLeader(aim)) return leader === undefined ? NO_LEADER : [leader];
   const meant = drawn.filter((node) => node !== leader);
   // The runtime knows the state: a node may also have died by itself.
   const found = await Promise.all(meant.map((node) => ledger.cluster.state(node)));

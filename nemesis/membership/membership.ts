@@ -6,7 +6,7 @@
  * its name. No consensus protocol survives that, and it is an operator's mistake, not a fault of the machine.
  */
 import { z } from 'zod';
-import type { Confirmation, Fault, FaultLedger } from '../../harness/cluster/fault.ts';
+import { type Confirmation, type Fault, type FaultLedger, NO_LEADER } from '../../harness/cluster/fault.ts';
 import type { MembershipChange } from '../../harness/cluster/membership.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import { defineFamily } from '../common/family.ts';
@@ -128,7 +128,7 @@ function createFault(kind: string, swap: Swap, description: string, ledger: Faul
 /** Returns the given node or the leader, if it can leave; a sentence otherwise. */
 async function findLeaver(node: NodeId | null, ledger: FaultLedger): Promise<{ node: NodeId } | string> {
   const goes = node ?? (await ledger.leader());
-  if (goes === undefined) return 'no node says that it leads';
+  if (goes === undefined) return NO_LEADER;
   const members = ledger.members();
   if (!members.includes(goes)) return `${goes} is no member`;
   const permanent = ledger.membership?.permanent ?? [];
@@ -175,7 +175,7 @@ export const membership = defineFamily({
     if ('turns' in parameters) return rivalChanges(parameters, ledger);
     if (ledger.cluster.system !== undefined) {
       const node = parameters.node ?? (await ledger.leader());
-      return node === undefined ? 'no node says that it leads' : leaveAndRejoin(node, ledger);
+      return node === undefined ? NO_LEADER : leaveAndRejoin(node, ledger);
     }
     if (ledger.membership === undefined) return 'the target does not say how its members are changed';
     const [action] = kind.split('-');

@@ -13,7 +13,7 @@
  */
 import { z } from 'zod';
 import type { Ability, Link } from '../../harness/cluster/cluster.ts';
-import type { Confirmation, Fault, FaultLedger } from '../../harness/cluster/fault.ts';
+import { type Confirmation, type Fault, type FaultLedger, NO_LEADER } from '../../harness/cluster/fault.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import type { Random } from '../../harness/base/random.ts';
 import { settleAll } from '../../harness/base/settle.ts';
@@ -261,7 +261,7 @@ export async function hunt(
   description: string,
   ledger: FaultLedger,
 ): Promise<Fault | string> {
-  if ((await ledger.leader()) === undefined) return 'no node says that it leads';
+  if ((await ledger.leader()) === undefined) return NO_LEADER;
   const stops = plan.chases.some(({ by, restarts }) => by === 'crash' || by === 'pause' || restarts === true);
   const effect = stops ? { stops } : {};
   return new Hunt(plan, ledger).toFault({ description, effect, nodes: ledger.cluster.nodes });

@@ -13,7 +13,7 @@
 import { z } from 'zod';
 import { allLinks, type Cluster } from '../../harness/cluster/cluster.ts';
 import type { Condition } from '../../harness/cluster/condition.ts';
-import type { Confirmation } from '../../harness/cluster/fault.ts';
+import { type Confirmation, NO_LEADER } from '../../harness/cluster/fault.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import { isJsonObject } from '../../harness/base/json.ts';
 import { NANOS_PER_MS } from '../../harness/base/time.ts';
@@ -152,7 +152,7 @@ export const leadersInTurn = defineScenario({
   draw: (nodes, random) => ({ turns: drawRounds(random, TURNS_DRAWN, PHASES), order: random.shuffle(nodes) }),
 
   async begin(drawn, ledger) {
-    if ((await ledger.leader()) === undefined) return 'no node says that it leads';
+    if ((await ledger.leader()) === undefined) return NO_LEADER;
     return new Turns(drawn, ledger).toFault({
       description:
         'each new leader cut off before anybody has its first entry, and those before it given back',

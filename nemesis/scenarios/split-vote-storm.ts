@@ -6,7 +6,7 @@
  */
 import { z } from 'zod';
 import { type Link, allLinks } from '../../harness/cluster/cluster.ts';
-import type { Confirmation } from '../../harness/cluster/fault.ts';
+import { type Confirmation, NO_LEADER } from '../../harness/cluster/fault.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import { NANOS_PER_MS } from '../../harness/base/time.ts';
 import { confirmCarrying } from '../common/confirm.ts';
@@ -102,7 +102,7 @@ export const splitVoteStorm = defineScenario({
   },
 
   async begin(drawn, ledger) {
-    if ((await ledger.leader()) === undefined) return 'no node says that it leads';
+    if ((await ledger.leader()) === undefined) return NO_LEADER;
     const description = 'votes lost and answered late, so that nobody is elected';
     return new Storms(drawn, ledger).toFault({ description, nodes: ledger.cluster.nodes });
   },

@@ -8,7 +8,7 @@ import type { FaultPlan } from '../../cluster/fault.ts';
 import type { Problem } from '../../history/checker.ts';
 import { type Call, type History, callsAt, pairCalls } from '../../history/operation.ts';
 import { problemKind } from '../../history/problem-kind.ts';
-import { faultSpans } from '../../history/recovery.ts';
+import { faultSpans } from '../../history/faults.ts';
 import type { ScheduledFault } from '../../run/faults/schedule.ts';
 import type { ScheduledOperation } from '../../run/operations.ts';
 import { LISTED_MAX, isShortList } from '../../run/repro/recipe.ts';

@@ -11,6 +11,9 @@ import type { Claim, Happenings, Need, Target, Workload } from '../target.ts';
 
 export const NONE_SUCCEEDED = 'no client operation succeeded';
 
+/** Whether the claim is untested for that reason. Results store the reason only as its words. */
+export const lacksSuccess = ({ why }: ClaimResult): boolean => why === NONE_SUCCEEDED;
+
 export interface ClaimsRequest extends Happenings {
   readonly plan: Pick<TestPlan, 'nemesis' | 'claims' | 'workload' | 'progressLimitMs'>;
   readonly target: Pick<Target, 'claims' | 'workloads' | 'checkers'>;

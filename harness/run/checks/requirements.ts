@@ -9,14 +9,15 @@
  *
  * Requirements are plain strings, because plans and journals store them.
  */
-import { isJsonObject } from '../../base/json.ts';
+import assert from 'node:assert/strict';
 import { capitalized } from '../../base/words.ts';
 import { isApplication } from '../../cluster/application.ts';
 import type { Runtime } from '../../cluster/cluster.ts';
-import { type FaultPlan, plannedAim } from '../../cluster/fault.ts';
+import { type FaultPlan, NO_LEADER, plannedAim } from '../../cluster/fault.ts';
 import { SERVICES, type ServiceUse, backgroundEntries } from '../../history/external/background.ts';
 import type { History } from '../../history/operation.ts';
 import { PROGRESS } from '../../history/progress.ts';
+import { SKIPPED, listRequestedFaults } from '../../history/faults.ts';
 import {
   type FaultRecord,
   type RunResults,
@@ -67,8 +68,9 @@ export class Checklist {
     }
     for (const [requirement, obstacle] of Object.entries(obstacles)) {
       const open = this.#open.get(requirement);
-      if (open === undefined ? requirement === READ_BACK : open.obstacle === undefined)
-        this.#open.set(requirement, { requirement, obstacle, seed });
+      const isUnexplained = open !== undefined && open.obstacle === undefined;
+      const isFirstUnread = open === undefined && requirement === READ_BACK;
+      if (isUnexplained || isFirstUnread) this.#open.set(requirement, { requirement, obstacle, seed });
     }
     return this;
   }
@@ -156,25 +158,27 @@ export function runRequirements(plan: FaultOptions): readonly Requirement[] {
   return plan.requires ?? (asksForFaults(plan) ? [ANY_FAULT] : []);
 }
 
+const UNCONFIRMED = 'not confirmed: ';
+
+/** What kept a fault from counting. Results and journals store an obstacle only as its words. */
+function classifyObstacle(obstacle = ''): 'unconfirmed' | 'leaderless' | 'other' {
+  if (obstacle === SKIPPED + NO_LEADER) return 'leaderless';
+  return obstacle.startsWith(UNCONFIRMED) ? 'unconfirmed' : 'other';
+}
+
 /** The faults that a probe confirmed, and why others were skipped or had no effect. */
 function collectFaultEvidence(history: History, faults: readonly FaultRecord[]): Shown {
   const obstacles: Record<Requirement, string> = {};
-  let starting: FaultPlan | undefined;
-  for (const { process, f, value } of history) {
-    if (process !== 'nemesis' || !f.startsWith('start-')) continue;
-    if (isJsonObject(value)) {
-      const { kind, parameters = null } = value;
-      starting =
-        typeof kind === 'string' ? { family: f.slice('start-'.length), kind, parameters } : undefined;
-    } else if (starting !== undefined && typeof value === 'string' && value.startsWith('skipped'))
-      for (const requirement of metByPlan(starting)) obstacles[requirement] ??= value;
+  for (const { family, kind, parameters, whySkipped } of listRequestedFaults(history)) {
+    if (whySkipped === undefined || typeof kind !== 'string') continue;
+    for (const one of metByPlan({ family, kind, parameters })) obstacles[one] ??= SKIPPED + whySkipped;
   }
   const met = new Set<Requirement>();
   // The fault of the progress phase follows every run, whatever was asked for.
   for (const fault of faults.filter(({ family }) => family !== PROGRESS))
     for (const requirement of metByFault(fault)) {
       if (fault.confirmed) met.add(requirement);
-      else obstacles[requirement] = `not confirmed: ${fault.evidence}`;
+      else obstacles[requirement] = UNCONFIRMED + fault.evidence;
     }
   const open = Object.entries(obstacles).filter(([requirement]) => !met.has(requirement));
   return { met: [...met], obstacles: Object.fromEntries(open) };
@@ -236,7 +240,7 @@ export function underFault(workload: Requirement): Requirement {
 const WORDS: Readonly<Partial<Record<string, (name: string, obstacle?: string) => string>>> = {
   fault(name, obstacle) {
     if (name !== '') return `the fault ${name} never occurred`;
-    return `no fault was ${obstacle?.startsWith('not confirmed') === true ? 'confirmed' : 'injected'}`;
+    return `no fault was ${classifyObstacle(obstacle) === 'unconfirmed' ? 'confirmed' : 'injected'}`;
   },
   operation: (name) => `no operation "${name}" succeeded`,
   invariant: (name) => `the invariant "${name}" was not tested`,
@@ -258,6 +262,7 @@ const NAMED_MAX = 3;
  * @param remedy how to test more, in the terms of the command: `raise --time-limit`
  */
 export function describeMissing(missing: readonly Missing[], remedy: string): string {
+  assert(missing.length > 0, 'something is missing');
   const [{ requirement: first, obstacle: cause = '' }] = missing;
   if (first === READ_BACK) return cause.replace(/\.$/, '');
   const clauses = missing.slice(0, NAMED_MAX).map(({ requirement, obstacle }) => {
@@ -266,7 +271,7 @@ export function describeMissing(missing: readonly Missing[], remedy: string): st
     return obstacle === undefined ? words : `${words} (${obstacle.replace(/\.$/, '')})`;
   });
   if (missing.length > NAMED_MAX) clauses.push(`and ${missing.length - NAMED_MAX} more`);
-  const lacksLeader = /^skipped: .*\blead(s|er)\b/.test(cause);
+  const lacksLeader = classifyObstacle(cause) === 'leaderless';
   const hint = lacksLeader
     ? "A leader needs role: 'leader' in its status, or `leads` in an external system. "
     : '';

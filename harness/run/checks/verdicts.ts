@@ -20,7 +20,7 @@ import { PROGRESS } from '../../history/progress.ts';
 import { RECOVERY } from '../../history/recovery.ts';
 import { formatDuration, NANOS_PER_MS } from '../../base/time.ts';
 import { collectCheckers } from './checkers.ts';
-import { type ClaimsRequest, NONE_SUCCEEDED, judgeClaims } from './claims.ts';
+import { type ClaimsRequest, NONE_SUCCEEDED, judgeClaims, lacksSuccess } from './claims.ts';
 import { hasOnlyKnown } from './known-failures.ts';
 import { listNotes } from './notes.ts';
 import {
@@ -201,7 +201,7 @@ function explainNothingTested(
   const ran = checks.filter(({ checker }) => targetCheckers.includes(checker));
   if (hasClaim && (targetCheckers.length === 0 || ran.some(({ checker }) => decides(checker, claims))))
     return undefined;
-  if (claims.some(({ why }) => why === NONE_SUCCEEDED)) return `${NONE_SUCCEEDED}, so no claim was tested`;
+  if (claims.some(lacksSuccess)) return `${NONE_SUCCEEDED}, so no claim was tested`;
   const none = hasClaim ? "no check of the system's responses counts for the verdict" : 'no claim was tested';
   if (claims.some(({ claimed, untested }) => claimed === 'no' && !untested)) {
     const made = `the target makes ${hasClaim ? 'no such claim' : 'none'} under the faults ${plan.nemesis}`;

@@ -6,6 +6,7 @@
  *
  * The nemesis injects and heals one fault at a time. With `probesAside`, it goes on while a probe confirms a fault.
  */
+import assert from 'node:assert/strict';
 import { defined, type Json } from '../../base/json.ts';
 import type { Abilities, Ability } from '../../cluster/cluster.ts';
 import {
@@ -21,6 +22,7 @@ import {
 } from '../../cluster/fault.ts';
 import { messageOf } from '../../base/errors.ts';
 import { PROGRESS } from '../../history/progress.ts';
+import { SKIPPED } from '../../history/faults.ts';
 import { NANOS_PER_MS, type Time } from '../../base/time.ts';
 import type { FaultRecord } from '../../store/results.ts';
 import type { GivenFault, ScheduledFault } from './schedule.ts';
@@ -105,10 +107,10 @@ export class Nemesis {
   get happened(): readonly GivenFault[] {
     return this.#records.flatMap(({ start, end }, index) => {
       const plan = this.#plans.at(index);
+      assert(plan !== undefined, 'each record has its plan');
       // The fault of the progress phase does not belong to the schedule.
-      if (plan === undefined || plan.family === PROGRESS) return [];
-      const until = end === undefined ? {} : { end: toMs(end) };
-      return [{ ...plan, start: toMs(start), ...until }];
+      if (plan.family === PROGRESS) return [];
+      return [{ ...plan, start: toMs(start), ...(end !== undefined && { end: toMs(end) }) }];
     });
   }
 
@@ -173,17 +175,17 @@ export class Nemesis {
   async #start(id: number): Promise<NemesisOutcome> {
     const scheduled = this.#schedule.get(id);
     const family = this.#families.get(scheduled?.plan.family ?? '');
-    if (scheduled === undefined || family === undefined)
-      return { value: `skipped: no fault ${id} in the schedule` };
+    if (scheduled === undefined || family === undefined) return skip(`no fault ${id} in the schedule`);
     const { ledger, time, probesAside } = this.#options;
-    if (this.#options.isLone?.() === true && needsPeers({ needs: [], ...family }, scheduled.plan.kind))
-      return { value: 'skipped: this fault needs at least two nodes' };
+    const isLone = this.#options.isLone?.() === true;
+    if (isLone && needsPeers({ needs: [], ...family }, scheduled.plan.kind))
+      return skip('this fault needs at least two nodes');
     const fault = await family.aim(scheduled.plan, ledger);
-    if (typeof fault === 'string') return { value: `skipped: ${fault}` };
+    if (typeof fault === 'string') return skip(fault);
     const objection = this.#restarts(scheduled.plan)
       ? this.#options.whyNotKill?.(fault.nodes, (earlier) => this.#restarts(earlier))
       : undefined;
-    if (objection !== undefined) return { value: `skipped: ${objection}` };
+    if (objection !== undefined) return skip(objection);
     const record = this.#createRecord(scheduled, family, fault);
     // Recorded before it is injected: a fault that fails half-way is partly active, and must be healed.
     const active: ActiveFault = { fault, record };
@@ -201,9 +203,9 @@ export class Nemesis {
       this.#notifyChanged(record);
       return { value: `${fault.description} (armed)` };
     }
-    const lasts =
-      (scheduled.end ?? Infinity) - (scheduled.trigger === undefined ? 0 : (scheduled.start ?? 0));
-    const endNs = (scheduled.trigger === undefined ? 0 : record.start) + lasts * NANOS_PER_MS;
+    // A fault with a trigger keeps its length, whenever it begins.
+    const { start = 0, end = Infinity, trigger } = scheduled;
+    const endNs = trigger === undefined ? end * NANOS_PER_MS : record.start + (end - start) * NANOS_PER_MS;
     const probe = confirmWithRetry(fault, () => time.now() < endNs);
     if (probesAside === true && family.name !== PROGRESS) {
       active.probed = this.#confirmInBackground(active, probe, upheavals);
@@ -359,6 +361,7 @@ export async function confirmWithRetry(fault: Fault, lasts: () => boolean): Prom
   return { ...second, evidence: `${second.evidence}, at the second look, after: ${first.evidence}` };
 }
 
+const skip = (reason: string): NemesisOutcome => ({ value: SKIPPED + reason });
 const toMs = (ns: number): number => Math.round(ns / NANOS_PER_MS);
 
 const describeConfirmation = ({ confirmed, masked, evidence }: Confirmation): string =>

@@ -8,7 +8,8 @@ import { type Scenario, asRecorded } from '../../../harness/run/repro/scenario.t
 import { judge, simulate } from '../../../harness/explore/evaluate/simulate.ts';
 import { findTestbed } from '../../../harness/stock/testbed.ts';
 import { fromFunction } from '../../../harness/generator/index.ts';
-import { faultSpans, waitsIn } from '../../../harness/history/recovery.ts';
+import { waitsIn } from '../../../harness/history/recovery.ts';
+import { faultSpans } from '../../../harness/history/faults.ts';
 import { findDecidingCheck } from '../../../harness/store/results.ts';
 import type { Target } from '../../../harness/run/target.ts';
 import type { Ailment } from '../../fixtures/targets/ailing-target.ts';

@@ -1,7 +1,7 @@
 /** Tests the causes of a diagnosis by replays. It takes faults away by rules of its own, and not by the product's. */
 import { judge, simulate } from '../../../harness/explore/evaluate/simulate.ts';
 import type { Testbed } from '../../../harness/explore/testbed.ts';
-import { faultSpans } from '../../../harness/history/recovery.ts';
+import { faultSpans } from '../../../harness/history/faults.ts';
 import type { Scenario } from '../../../harness/run/repro/scenario.ts';
 import type { NodeEvent } from '../../../harness/store/diagnosis.ts';
 import type { Diagnosis } from '../../../harness/store/results.ts';
