@@ -7,7 +7,7 @@
  */
 import type { Validity } from '../harness/history/checker.ts';
 import { formatDuration } from '../harness/base/time.ts';
-import { headLines, labelled, roomIn, wrap, wrapCommand, type TerminalOptions } from './terminal.ts';
+import { headLines, labelled, roomIn, wrap, wrapCommand, type TerminalOptions } from './terminal/layout.ts';
 import { plural, printable } from '../harness/base/words.ts';
 import { cut } from './words.ts';
 

@@ -8,16 +8,11 @@ import { capitalized, formatList, plural } from '../harness/base/words.ts';
 import { nodeOf } from '../harness/history/words.ts';
 import type { RunRecord, RunRepro } from '../harness/store/reporter.ts';
 import type { Diagnosis, FaultRecord } from '../harness/store/results.ts';
-import { effectOf, narrowToHeld } from './fault-effect.ts';
+import { readEffect, narrowToHeld, familyInLabel } from '../harness/store/fault-record.ts';
 import { type Period, type Scene, periodOf } from './scene.ts';
 
 const SUSPECTS_MAX = 2;
 const NEEDS_MAX = 4;
-const STOPS = new Map([
-  ['killed', 'kill'],
-  ['paused', 'pause'],
-  ['without power', 'power loss'],
-]);
 const NUMBERS = ['two', 'three', 'four', 'five', 'six', 'seven', 'eight', 'nine'];
 
 /**
@@ -32,8 +27,8 @@ export function findSuspects(scene: Scene, { results, repro }: RunRecord): Fault
   const period = findExposure(scene);
   if (period === undefined) return [];
   const begun = results.faults.filter(({ start, masked }) => start <= period[1] && masked !== true);
-  const isNeeded = ({ family }: FaultRecord): boolean =>
-    repro?.shrunk?.faults.some((words) => words.startsWith(family)) === true;
+  const shrunkFamilies = repro?.shrunk?.faults.map(familyInLabel) ?? [];
+  const isNeeded = ({ family }: FaultRecord): boolean => shrunkFamilies.includes(family);
   const during = begun.filter((fault) => isDuring(fault, period));
   const families = [...Map.groupBy(during, ({ family }) => family).values()];
   const next = new Set(
@@ -46,10 +41,10 @@ export function findSuspects(scene: Scene, { results, repro }: RunRecord): Fault
     ({ confirmed }) => confirmed,
     // The progress check ends every run with a fault, which therefore overlaps every long scene.
     ({ family }) => family !== PROGRESS,
-    (fault) => effectOf(fault).stops === true || fault.family === 'partition',
+    (fault) => readEffect(fault).stops === true || fault.family === 'partition',
     (fault) => next.has(fault) || calls.some((call) => isDuring(fault, spanOfCall(call))),
     (fault) => nodes.some((node) => strikes(fault, node)),
-    (fault) => (effectOf(fault).stops === true ? fault.nodes.length : 0),
+    (fault) => (readEffect(fault).stops === true ? fault.nodes.length : 0),
     ({ start }) => (calls.length > 1 ? -start : start),
   ];
   const before = begun.filter((fault) => !isDuring(fault, period)).sort((a, b) => endOf(b) - endOf(a));
@@ -66,7 +61,7 @@ const spanOfCall = ({ invoke, completion = invoke }: Call): Period => [invoke.ti
 
 /** Whether the fault stopped a node inside a call that failed. One that waits for a step begins before that call. */
 function interrupts(fault: FaultRecord, calls: readonly Call[]): boolean {
-  if (fault.family === PROGRESS || !STOPS.has(effectOf(fault).state ?? '')) return false;
+  if (fault.family === PROGRESS || readEffect(fault).by === undefined) return false;
   return calls.some(
     (call) =>
       hasFailed(call) &&
@@ -138,7 +133,7 @@ function neededSentence(
   concerned: readonly string[],
 ): string {
   const { family, nodes, start, confirmed } = narrowToHeld(fault);
-  const noun = STOPS.get(effectOf(fault).state ?? '');
+  const noun = readEffect(fault).by;
   const whose = noun === undefined ? `${nodes.join()}'s` : 'its';
   const when =
     between === undefined
@@ -179,7 +174,7 @@ export function isDuring(fault: FaultRecord, [from, to]: Period): boolean {
 
 /** Whether the fault affects the node. A partition lists all nodes, but affects only those left without a majority. */
 function strikes(fault: FaultRecord, node: string): boolean {
-  const { sides } = effectOf(fault);
+  const { sides } = readEffect(fault);
   if (sides === undefined) return fault.nodes.includes(node);
   return sides.some((side) => side.includes(node) && 2 * side.length <= sides.flat().length);
 }
@@ -187,7 +182,7 @@ function strikes(fault: FaultRecord, node: string): boolean {
 /** The fault as seen from these nodes: `n5 was cut off from the other four`, or else its description. */
 export function faultClause(fault: FaultRecord, concerned: readonly string[]): string {
   const { nodes, description } = fault;
-  const { sides, links, flaps = false, state } = effectOf(fault);
+  const { sides, links, flaps = false, state } = readEffect(fault);
   const were = (names: readonly string[]): string =>
     `${formatList(names.toSorted())} ${names.length === 1 ? 'was' : 'were'}`;
   if (sides !== undefined && sides.length > 1) {
@@ -204,7 +199,7 @@ export function faultClause(fault: FaultRecord, concerned: readonly string[]): s
 }
 
 function faultSentence(fault: FaultRecord, concerned: readonly string[]): string {
-  const clause = faultClause(fault, concerned) + (effectOf(fault).state === 'killed' ? ' and down' : '');
+  const clause = faultClause(fault, concerned) + (readEffect(fault).by === 'kill' ? ' and down' : '');
   const when = spanOf(fault);
   const told = clause === fault.description ? `${capitalized(when)}: ${clause}` : `${clause} ${when}`;
   return `${told}${doubtWords(fault)}.`;

@@ -8,8 +8,8 @@
 import { pairCalls } from '../harness/history/operation.ts';
 import { callWords, nodeOf } from '../harness/history/words.ts';
 import type { Reporter, RunRecord } from '../harness/store/reporter.ts';
+import { narrowToHeld } from '../harness/store/fault-record.ts';
 import { NANOS_PER_MS } from '../harness/base/time.ts';
-import { narrowToHeld } from './fault-effect.ts';
 import { DELIVERED } from './html/page/diagram/trace-items.ts';
 import { logLines } from './html/payload.ts';
 import { tracePart, type TracePart } from './html/trace-part.ts';

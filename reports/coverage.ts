@@ -6,7 +6,7 @@ import {
   assertionWords,
 } from '../harness/explore/coverage/tally.ts';
 import { formatCount, plural, printable } from '../harness/base/words.ts';
-import { labelled, wrap } from './terminal.ts';
+import { labelled, wrap } from './terminal/layout.ts';
 
 interface Share {
   readonly reached: number;

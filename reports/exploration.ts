@@ -1,6 +1,6 @@
 /**
  * The output of `splitbrain explore`: a status line during the search, and a summary that fits on a screen (24 lines).
- * Pure functions of small states, like the output of a single test in terminal.ts.
+ * Pure functions of small states, like the output of a single test in terminal/.
  */
 import type { Recipe } from '../harness/store/reporter.ts';
 import { WHY_RECIPE, describeFailureRate, describeRecipe } from './recipe.ts';
@@ -16,7 +16,7 @@ import {
   wrap,
   wrapCommand,
   type TerminalOptions,
-} from './terminal.ts';
+} from './terminal/layout.ts';
 import { formatCount, plural } from '../harness/base/words.ts';
 import { type AssertionCount, assertionWords } from '../harness/explore/coverage/tally.ts';
 import type { PairCoverage } from '../harness/explore/pairs.ts';

@@ -24,7 +24,9 @@ export {
   type CapTarget,
   type Kept,
 } from './cap.ts';
-export { liveLine, terminalSummary, type LiveState, type TerminalOptions } from './terminal.ts';
+export type { TerminalOptions } from './terminal/layout.ts';
+export { liveLine, type LiveState } from './terminal/live-line.ts';
+export { terminalSummary } from './terminal/summary.ts';
 
 /** The reporters, in the order in which `splitbrain list` names them. */
 // One line each, so that a new reporter changes one line.

@@ -9,8 +9,8 @@ import { leadLines, type Problem, type Validity } from '../harness/history/check
 import { placeLines, type CodePlace } from '../harness/history/code-place.ts';
 import type { Reporter, RunRecord } from '../harness/store/reporter.ts';
 import type { FaultRecord, RunResults } from '../harness/store/results.ts';
+import { narrowToHeld } from '../harness/store/fault-record.ts';
 import { plural, printable } from '../harness/base/words.ts';
-import { narrowToHeld } from './fault-effect.ts';
 import {
   faultWords,
   claimWords,

@@ -3,7 +3,7 @@
  * repeat it. The page, the terminal and the Markdown summary all take it from here, so they agree.
  */
 import { describeMismatch, type Problem, type Validity } from '../harness/history/checker.ts';
-import type { Lane } from '../harness/history/figure.ts';
+import { type Lane, findLaneProcess } from '../harness/history/figure.ts';
 import { countProblems, problemKind, problemSentence } from '../harness/history/problem-kind.ts';
 import { formatList, plural } from '../harness/base/words.ts';
 import { canonical } from '../harness/base/json.ts';
@@ -155,7 +155,7 @@ export function buildGroupStory(group: ProblemGroup, record: RunRecord): Story {
  */
 function labelClientLanes(scene: Scene, clients: number): Scene {
   const named = (lane: Lane): Lane => {
-    const process = Number(/^process (\d+)$/.exec(lane.name)?.[1]);
+    const process = findLaneProcess(lane);
     return clients > 0 && process >= clients
       ? { ...lane, name: `${lane.name} (client ${process % clients})` }
       : lane;
@@ -261,16 +261,19 @@ function describeReplays({ replays }: RunResults): Reason {
 /** One command that repeats the run from a checkout, and what may keep it from giving the same result. */
 export function buildRepeatCommand({ plan, repro }: RunRecord): {
   readonly command: string;
+  readonly needsRepro: boolean;
   readonly caveats: readonly string[];
 } {
-  const { checkout, runtime } = plan;
+  const { checkout, invocation, runtime } = plan;
   // A replay or a schedule reads a file that a checkout may lack. The page embeds the repro, so use its command.
-  const needsRepro = repro !== undefined && / replay | --schedule /.test(plan.command);
+  const readsFile = invocation?.name === 'replay' || invocation?.schedule === true;
+  const needsRepro = repro !== undefined && readsFile;
   const command = needsRepro ? repro.command : plan.command;
   // Accept only hex digits: the plan may come from a file, and the reader pastes the command into a shell.
   const commit = /^[\da-f]{7,12}/.exec(checkout?.commit ?? '')?.[0];
   return {
     command: commit === undefined ? command : `git checkout ${commit} && ${command}`,
+    needsRepro,
     caveats: [
       ...(needsRepro ? ['Download repro.json from the report first.'] : []),
       ...(checkout?.dirty === true ? ['The checkout had changes that were not committed.'] : []),

@@ -8,7 +8,7 @@ import { formatDuration } from '../../harness/base/time.ts';
 import { plural } from '../../harness/base/words.ts';
 import { DRAINED, type Drained, RAN, backgroundEntries } from '../../harness/history/external/background.ts';
 import type { Checker, Problem, Verdict } from '../../harness/history/checker.ts';
-import { type Lane, callMark } from '../../harness/history/figure.ts';
+import { type Lane, callMark, nameProcessLane } from '../../harness/history/figure.ts';
 import { type Call, type History, type Operation, pairCalls } from '../../harness/history/operation.ts';
 import { faultSpans } from '../../harness/history/faults.ts';
 import type { Named } from '../../harness/history/tag.ts';
@@ -63,7 +63,7 @@ function explain({ value, call, runs }: Job, kind: string, sentence: string, exp
     marks: own.map(({ time }) => ({ from: time, label: `ran ${show(value)}`, look: 'wrong' })),
   }));
   const client = call && {
-    name: `process ${call.invoke.process}`,
+    name: nameProcessLane(call.invoke.process),
     marks: [callMark(call, runs.length === 0)],
   };
   return {

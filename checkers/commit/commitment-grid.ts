@@ -6,7 +6,7 @@
  * steps as its value, the figure shows that operation too.
  */
 import type { CheckContext, Problem } from '../../harness/history/checker.ts';
-import { callMark, type Lane, type Mark } from '../../harness/history/figure.ts';
+import { callMark, type Lane, type Mark, nameProcessLane } from '../../harness/history/figure.ts';
 import { pairCalls, type Call, type History } from '../../harness/history/operation.ts';
 import { canonical, isJsonObject, type Json } from '../../harness/base/json.ts';
 import { entriesOf } from '../common/calls.ts';
@@ -46,7 +46,7 @@ function barsOf(own: readonly Transition[], wrong: readonly Blamed[1][]): Mark[]
 function clientLane(call: Call): Lane {
   const { process, f } = call.invoke;
   const label = `${f} ${TOLD[call.completion?.type ?? 'info']}`;
-  return { name: `process ${process}`, marks: [{ ...callMark(call), label }] };
+  return { name: nameProcessLane(process), marks: [{ ...callMark(call), label }] };
 }
 
 export class CommitmentGrids {

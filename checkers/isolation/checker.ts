@@ -5,7 +5,7 @@ import type { Named } from '../../harness/history/tag.ts';
 import { formatList } from '../../harness/base/words.ts';
 import type { JsonObject } from '../../harness/base/json.ts';
 import { leftOutOf } from '../common/calls.ts';
-import { NOTHING_TO_JUDGE } from './doubts.ts';
+import { lacksEvidence } from './doubts.ts';
 import type { Assumptions } from './graph/assumptions.ts';
 import { checkIsolation, type IsolationOptions, type IsolationResult } from './index.ts';
 import { weakerThan, type Level } from './levels.ts';
@@ -50,8 +50,7 @@ export function isolation(options: IsolationCheckerOptions = {}): Checker & Name
 
 function sentencesOn(result: IsolationResult, { implied, advice = '' }: IsolationCheckerOptions): string[] {
   const { valid, summary, why, asked, levels, examined } = result;
-  if (valid !== false)
-    return [summary, why?.endsWith(NOTHING_TO_JUDGE) === true ? (examined.remedy ?? '') : ''];
+  if (valid !== false) return [summary, lacksEvidence(why) ? (examined.remedy ?? '') : ''];
   if (implied === undefined) return [summary, advice];
   const broken = asked.filter((level) => levels[level] === false);
   return [summaryOf(broken, { ...result, strongest: [], violated: [], isComplete: false }), advice];

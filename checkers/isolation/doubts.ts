@@ -8,7 +8,10 @@ import type { Question } from './question.ts';
 import type { Anomaly, Violation } from './report.ts';
 import { ABORTED, NEVER, READ, READ_OWN, type Transactions } from './versions/transactions.ts';
 
-export const NOTHING_TO_JUDGE = 'so there is nothing to check';
+const NOTHING_TO_JUDGE = 'so there is nothing to check';
+
+/** Whether this result of `doubtOf` means that the history shows too little. */
+export const lacksEvidence = (why: string | null): boolean => why?.endsWith(NOTHING_TO_JUDGE) === true;
 
 interface Judged {
   readonly transactions: Transactions;

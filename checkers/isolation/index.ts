@@ -12,6 +12,7 @@
  */
 import type { Examined, Validity } from '../../harness/history/checker.ts';
 import type { Operation, StepSink } from '../../harness/history/operation.ts';
+import { TIMED_OUT } from '../../harness/history/time-up.ts';
 import type { Json } from '../../harness/base/json.ts';
 import type { Assumptions } from './graph/assumptions.ts';
 import { findCycles } from './cycle-kinds.ts';
@@ -185,7 +186,7 @@ export function judgeTransactions(recorded: Recorded, options: IsolationOptions)
 
 /** Why these levels are undecided although the history leaves no doubt. */
 function limitOf(remainingMs: number, undecided: readonly Level[]): string {
-  if (remainingMs <= 0) return 'the check timed out';
+  if (remainingMs <= 0) return TIMED_OUT;
   return undecided.some((level) => level === 'monotonic-view' || level === 'update-serializable')
     ? 'the likely order of the writes does not prove the isolation level, and other orders were not tried'
     : 'the search would take too long or too much memory';

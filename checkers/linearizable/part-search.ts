@@ -5,6 +5,7 @@
 import { getOrInsert } from '../../harness/base/collections.ts';
 import type { Json } from '../../harness/base/json.ts';
 import type { Validity } from '../../harness/history/checker.ts';
+import { TIMED_OUT } from '../../harness/history/time-up.ts';
 import { ModelError } from '../models/guard.ts';
 import type { Model } from '../models/model.ts';
 import { countObserving, Sample } from '../models/observing.ts';
@@ -58,8 +59,8 @@ const EXPLAINED_FACTOR = 5;
 const samples = new WeakMap<PartSettings, Sample>();
 
 const GAVE_UP = {
-  deadline: 'the check timed out before all operation orders were tried',
-  steps: 'the check timed out before all operation orders were tried',
+  deadline: `${TIMED_OUT} before all operation orders were tried`,
+  steps: `${TIMED_OUT} before all operation orders were tried`,
   memory: 'the memory limit was reached before all operation orders were tried',
   undecided: 'the search pass that could decide this history is disabled',
 } as const;

@@ -22,6 +22,7 @@ import {
 } from './part-search.ts';
 import { sizeOf, type Part } from './split.ts';
 import { searchInWorkers, type PoolRequest } from './worker-pool.ts';
+import { TIMED_OUT } from '../../harness/history/time-up.ts';
 
 /**
  * Steps of a part's first time slice, some tenths of a second at most. Each further one is SLICE_GROWTH times longer.
@@ -75,7 +76,7 @@ class PartsSearch {
     this.#parts = parts;
     this.#request = request;
     this.#deadline = Deadline.at(absoluteNow() + request.timeoutMs);
-    const unseen = emptyOutcome('the check timed out before it reached this key', 'deadline');
+    const unseen = emptyOutcome(`${TIMED_OUT} before it reached this key`, 'deadline');
     this.#outcomes = parts.map(() => unseen);
   }
 

@@ -17,10 +17,11 @@ import type { Deadline } from './deadline.ts';
 import { emptyOutcome, type PartOutcome, type PartSettings } from './part-search.ts';
 import type { Part } from './split.ts';
 import { NIL, type ValueList } from '../common/values.ts';
+import { TIMED_OUT } from '../../harness/history/time-up.ts';
 
 /** Milliseconds between checks of the deadline. */
 const POLL_MS = 20;
-const TIMED_OUT = 'the check timed out, and its worker thread had to be terminated';
+const TERMINATED = `${TIMED_OUT}, and its worker thread had to be terminated`;
 /** A thread's heap in addition to the memory limit of its search. With too little to start, it kills the process. */
 const HEAP_BASE_MIB = 256;
 
@@ -79,7 +80,7 @@ class SearchWorker extends PoolWorker<WorkerTask, PartOutcome> {
   override run(task: WorkerTask): Promise<PartOutcome> {
     const { deadline, graceMs } = this.#request;
     this.timer = setInterval(() => {
-      if (deadline.remainingMs < -graceMs) this.abandon(emptyOutcome(TIMED_OUT));
+      if (deadline.remainingMs < -graceMs) this.abandon(emptyOutcome(TERMINATED));
     }, POLL_MS);
     return super.run(task);
   }

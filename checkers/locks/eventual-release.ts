@@ -16,7 +16,7 @@ import { NANOS_PER_MS } from '../../harness/base/time.ts';
 import { canonical, isJsonObject } from '../../harness/base/json.ts';
 import type { Checker, Problem, Verdict } from '../../harness/history/checker.ts';
 import { pairCalls, type Call, type History } from '../../harness/history/operation.ts';
-import { callMark, type Lane } from '../../harness/history/figure.ts';
+import { callMark, type Lane, nameProcessLane } from '../../harness/history/figure.ts';
 import type { Named } from '../../harness/history/tag.ts';
 import { plural, spanWords } from '../../harness/base/words.ts';
 import { byKey, entriesOf, nameOf } from '../common/calls.ts';
@@ -94,7 +94,7 @@ function lanesOf({ calls, from, to }: Streak, grants: readonly Call[] = []): Lan
   const last = grants.findLast(({ invoke }) => invoke.index < calls[0].invoke.index);
   if (last === undefined) return [waiting];
   return [
-    { name: `process ${last.invoke.process}`, marks: [callMark(last, false, 'last known grant')] },
+    { name: nameProcessLane(last.invoke.process), marks: [callMark(last, false, 'last known grant')] },
     waiting,
   ];
 }

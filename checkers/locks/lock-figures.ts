@@ -4,7 +4,7 @@
  * the history does not tell when within the call the resource took it.
  */
 import { canonical } from '../../harness/base/json.ts';
-import type { Lane, LanesFigure, Mark } from '../../harness/history/figure.ts';
+import { type Lane, type LanesFigure, type Mark, nameProcessLane } from '../../harness/history/figure.ts';
 import { pairCalls, type Call, type History } from '../../harness/history/operation.ts';
 import type { Effect } from './effects.ts';
 import { answerOf, byKey } from '../common/calls.ts';
@@ -22,7 +22,7 @@ export function holderLane(hold: Hold, verb = 'holds', look: NonNullable<Mark['l
   const token = tokenOf(hold);
   const label = `${verb}${shared ? ' to read' : ''}${token === undefined ? '' : `, token ${token}`}`;
   return {
-    name: `process ${call.invoke.process}`,
+    name: nameProcessLane(call.invoke.process),
     marks: [{ from, to: to === Infinity ? 'open' : to, label, look }],
   };
 }

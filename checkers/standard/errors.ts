@@ -33,21 +33,19 @@ import {
   isError,
   isRefusal,
   isServerError,
+  isClientBug,
+  isTimeout,
 } from '../../harness/history/errors.ts';
 import { formatCount } from '../../harness/base/words.ts';
 import { messageTemplate } from '../../harness/history/failure-name.ts';
 import { faultSpans } from '../../harness/history/faults.ts';
 
-/** The beginning of the error that the harness records if a client threw. */
-const CLIENT_BUG = 'client threw:';
 /** The most kinds of errors that a sentence names. */
 const KINDS_SHOWN = 3;
 /** A fault explains errors for this long after its end, and then until the function has succeeded once. */
 const AFTERMATH_NS = 5e9;
 /** Fewer errors than this, or timeouts within a shorter time, may be a brief stall of the machine. */
 const LEAST = { errors: 10, ns: 2e9 };
-/** How the harness's clients say that they gave up. */
-const TIMEOUT = /^(?:timed out after|no answer within) /;
 
 interface ErrorGroup {
   readonly error: string;
@@ -95,10 +93,6 @@ function kindWords(texts: readonly string[]): string {
 
 function largestFirst(texts: readonly string[], keyOf: (text: string) => string): string[][] {
   return [...Map.groupBy(texts, keyOf).values()].sort((a, b) => b.length - a.length);
-}
-
-export function isClientBug({ error }: Pick<Operation, 'error'>): boolean {
-  return typeof error === 'string' && error.startsWith(CLIENT_BUG);
 }
 
 function groupErrors(history: History): ErrorGroup[] {
@@ -185,7 +179,7 @@ function listCalmCalls(history: History, answers: Answers, { logs, isExternal }:
     const { error = '' } = outcome;
     if (isServerError(error) || thrown.has(error)) return true;
     // The drivers of an application are a part of what is tested.
-    return isApplication && !isRefusal(outcome) && !TIMEOUT.test(textOf(error));
+    return isApplication && !isRefusal(outcome) && !isTimeout(outcome);
   };
   return [...calmOutcomes(history, isExternal === true)].map(([f, outcomes]) => {
     const erred = outcomes.filter((one) => isError(one) && !isClientBug(one) && !answers.has(one));

@@ -14,11 +14,12 @@ import {
   type Wait,
   unhealthyIn,
   waitsIn,
+  isExitOf,
 } from '../../harness/history/recovery.ts';
-import { isError, isRefusal } from '../../harness/history/errors.ts';
+import { isError, isRefusal, isClientBug } from '../../harness/history/errors.ts';
 import { faultSpans } from '../../harness/history/faults.ts';
 import { formatList, plural, spanWords } from '../../harness/base/words.ts';
-import { errorWords, isClientBug } from './errors.ts';
+import { errorWords } from './errors.ts';
 import { firstAndLast } from '../common/sketch.ts';
 
 type Finding = {
@@ -31,8 +32,9 @@ const AFTER_FAULT_NS = 1e9;
 /** The mark of a cluster that is not healthy, unless an uncaught error has ended the node. That is another finding. */
 function findUnhealthy(history: History): Marked<Unhealthy> | undefined {
   const unhealthy = unhealthyIn(history);
+  if (unhealthy === undefined) return undefined;
   const isExplained = backgroundEntries(history, UNCAUGHT).some(({ node }) =>
-    unhealthy?.value.why.includes(`of ${node} exited`),
+    isExitOf(unhealthy.value, node),
   );
   return isExplained ? undefined : unhealthy;
 }

@@ -16,6 +16,7 @@ import { firstSliceMs, Turns } from '../common/turns.ts';
 import type { OperationEvidence } from '../linearizable/index.ts';
 import { guarded, ModelError, withPlace } from '../models/guard.ts';
 import { show } from '../../harness/history/words.ts';
+import { TIMED_OUT } from '../../harness/history/time-up.ts';
 import type { Model } from '../models/model.ts';
 import { countObserving, examinedAnswers } from '../models/observing.ts';
 import { plural } from '../../harness/base/words.ts';
@@ -91,7 +92,7 @@ const NOTHING_FOUND: Found = {
 };
 
 const GAVE_UP = {
-  deadline: 'the check timed out before all operation orders were tried',
+  deadline: `${TIMED_OUT} before all operation orders were tried`,
   memory: 'the memory limit was reached before all operation orders were tried',
 } as const;
 

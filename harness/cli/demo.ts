@@ -129,13 +129,15 @@ async function chooseRuntime(): Promise<string> {
 
 /** Does one run. Undefined if the user stopped it. */
 async function runAndPrint(options: DemoOptions, watch: Watch): Promise<WrittenRun | undefined> {
+  const subject = await loadSubject(TARGET, options);
   // The user has not named these faults, so one of them is enough.
-  const test = withRequiredFaults(planTest(await loadSubject(TARGET, options), options));
+  const test = withRequiredFaults(planTest(subject, options));
   const store = prepareOutDirectory(options.out);
   await prepareRuntime(test.runtime, watch.observer);
   // Stopping early is the demo's choice, so the output and the report do not mention the flag.
-  const command = (seed?: string): string => test.command(seed).replace(' --fail-fast', '');
-  const run = await runOnce({ ...test, command }, listSeeds(undefined, 1)[0], { store }, watch).finally(() =>
+  const { command, invocation } = planTest(subject, { ...options, failFast: undefined });
+  const [seed] = listSeeds(undefined, 1);
+  const run = await runOnce({ ...test, command, invocation }, seed, { store }, watch).finally(() =>
     watch.observer.end(),
   );
   print(terminalSummary(run.record, summaryOptions(run.directory, options.verbose)));

@@ -16,6 +16,7 @@ import type { Client, ClientFactory, Completion, Invocation } from './client.ts'
 import type { Disturbance, Impatience } from './impatience.ts';
 import type { TargetBugDetector } from './mistakes.ts';
 import { Refusals } from './refusals.ts';
+import { CLIENT_BUG } from '../history/errors.ts';
 
 /** How long the worker waits for a client beyond the client's own timeout. */
 const GRACE_MS = 250;
@@ -123,7 +124,7 @@ export class ClientWorker {
       const called: unknown = Reflect.get(this.#opened?.client ?? {}, 'invoke') ?? factory;
       mistakes?.suspect(f, isProgrammingError(error), () => describeClientError(error, called));
       await time.sleep(PAUSE_MS);
-      return { type: 'info', error: `client threw: ${messageOf(error)}` };
+      return { type: 'info', error: CLIENT_BUG + messageOf(error) };
     }
   }
 

@@ -35,6 +35,8 @@ export interface Confirmation {
 export interface FaultEffect {
   /** Some nodes are killed or paused. */
   readonly stops?: boolean;
+  /** What stops them, if the fault does nothing else. */
+  readonly by?: 'kill' | 'pause' | 'power loss';
   /** The state of each of the fault's nodes, in words that continue "n1 was": `killed`, `slow by 40 ms`. */
   readonly state?: string;
   /** The cut links divide the nodes into these groups. */

@@ -42,7 +42,7 @@ export interface StoredRun {
   /** What shrinking has found out about the run in the directory. */
   readonly diagnosis?: Diagnosis | undefined;
   /** The `test` or `explore` command that made the run, if it was simulated. */
-  readonly command?: string | undefined;
+  readonly madeBy?: Pick<TestPlan, 'command' | 'invocation'> | undefined;
   /** The faults as the plan described them; absent if a repetition may pass without a confirmed one. */
   readonly requested?: RequestedFaults | undefined;
   /** The history file of a simulated run: a repetition must give the same text. */
@@ -81,6 +81,7 @@ async function readRunDirectory(directory: string): Promise<StoredRun> {
   const run = await loadRun(directory);
   const { plan, results, complete, notes } = run;
   const file = join(directory, RUN_FILES.plan);
+  const { command, invocation } = plan;
   const simulated = plan.runtime === simRuntime.name;
   return {
     path: directory,
@@ -92,7 +93,7 @@ async function readRunDirectory(directory: string): Promise<StoredRun> {
     failure: findDecidingCheck(results, false),
     requested: asksForFaults(plan) ? pickRequestedFaults(plan) : undefined,
     history: simulated ? readHistoryText(directory) : undefined,
-    command: simulated && !plan.command.startsWith('npx splitbrain replay') ? plan.command : undefined,
+    madeBy: simulated && invocation?.name !== 'replay' ? { command, ...defined({ invocation }) } : undefined,
     repro: storedRepro(directory),
     diagnosis: results.diagnosis,
     complete: complete && results.gaps?.includes('history') !== true,

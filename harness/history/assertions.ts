@@ -6,6 +6,7 @@ import type { JsonObject } from '../base/json.ts';
 import type { CheckContext, LogEntry } from './checker.ts';
 import type { History, Operation } from './operation.ts';
 import { isMark, type Marked } from './recovery.ts';
+import { CLIENT_BUG } from './errors.ts';
 
 /** Name of the checker, and of the nemesis entries about assertions. Their value is `Broken`. */
 export const ASSERTIONS = 'assertions';
@@ -54,7 +55,7 @@ export function brokenIn(history: History): Marked<Broken>[] {
 }
 
 /** The error of an operation whose client failed an `always`, which throws outside a node. */
-const IN_CLIENT = /^client threw: the invariant "(.*)" is broken$/s;
+const IN_CLIENT = new RegExp(`^${CLIENT_BUG}the invariant "(.*)" is broken$`, 's');
 
 /** The name of the `always` that failed in the client of this operation. */
 export function brokenInClient({ error }: Operation): string | undefined {

@@ -24,6 +24,18 @@ const REFUSING_STATUS = /^status 4(?!0[178])\d\d\b/;
 /** The ways in which the harness's clients say that a request reached no program. */
 const NOT_SENT =
   /^\S+ is down$|^no connection: |^connect E[A-Z]+|^no answer within |^the time of the operation was over$/;
+/** How they say that they gave up. */
+const TIMEOUT = /^(?:timed out after|no answer within) /;
+/** The beginning of the error that the harness records if a client threw. */
+export const CLIENT_BUG = 'client threw: ';
+
+export function isTimeout({ error }: Pick<Operation, 'error'>): boolean {
+  return typeof error === 'string' && TIMEOUT.test(error);
+}
+
+export function isClientBug({ error }: Pick<Operation, 'error'>): boolean {
+  return typeof error === 'string' && error.startsWith(CLIENT_BUG);
+}
 
 /**
  * Whether the operation ended in an error: an unknown outcome, or a failure with a server error. Any other failure,

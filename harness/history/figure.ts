@@ -89,11 +89,15 @@ export function callMark(call: Call, isWrong = false, words: string = callWords(
   return { ...bar, to: completion.time, ...(completion.type === 'fail' ? { look: 'refused' } : {}) };
 }
 
+export const nameProcessLane = (process: number | string): string => `process ${process}`;
+/** NaN if the lane stands for no process. Older results and users' checkers tell that only by its name. */
+export const findLaneProcess = ({ name }: Lane): number => Number(/^process (\d+)$/.exec(name)?.[1]);
+
 /** A lane for each process, in the order of their first calls. */
 export function processLanes(calls: readonly Call[], markOf: (call: Call) => Mark): Lane[] {
   const sorted = calls.toSorted((left, right) => left.invoke.index - right.invoke.index);
   return [...Map.groupBy(sorted, ({ invoke }) => invoke.process)].map(([process, own]) => ({
-    name: `process ${process}`,
+    name: nameProcessLane(process),
     marks: own.map((call) => markOf(call)),
   }));
 }

@@ -146,6 +146,9 @@ const ADVICE: Readonly<Record<string, string | undefined>> = {
   EISDIR: 'it is a directory; name a file',
 };
 
+/** Whether the harness failed on a full disk. Problems keep only messages, in which Node and `explain` put the code. */
+export const tellsOfFullDisk = (message: string): boolean => message.includes('ENOSPC');
+
 function explain(error: unknown): string {
   const code = error instanceof Error && 'code' in error ? String(error.code) : '';
   const advice = ADVICE[code];

@@ -33,6 +33,10 @@ export type Lag = {
 
 export type Unhealthy = { readonly nodes: readonly string[]; readonly why: string };
 
+export const describeExit = (node: string): string => `the program of ${node} exited`;
+/** Whether the exit of this node is the reason. The history has only the words. */
+export const isExitOf = ({ why }: Unhealthy, node = ''): boolean => why.startsWith(describeExit(node));
+
 export type Marked<Value> = Operation & { readonly value: Value };
 
 export function waitsIn(history: History): Marked<Wait>[] {

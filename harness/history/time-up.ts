@@ -2,9 +2,12 @@
  * Tells the user how to give a check more time. Checkers say only that their time was up, because each command has its
  * own option for it.
  */
+import { capitalized } from '../base/words.ts';
 import type { Verdict } from './checker.ts';
 
-const TIME_UP = /\bthe check timed out\b|\bthe time was up\b|\bno verdict within \d/i;
+/** Checkers quote each other's results, and journals keep only summaries. So these words are what tells of a timeout. */
+export const TIMED_OUT = 'the check timed out';
+export const TIME_UP = 'the time was up';
 
 export const MORE_TIME = {
   test: 'Raise --check-limit.',
@@ -15,7 +18,7 @@ export const MORE_TIME = {
 } as const;
 
 export function mentionsTimeout(text: string): boolean {
-  return TIME_UP.test(text);
+  return [TIMED_OUT, TIME_UP].some((words) => text.toLowerCase().includes(words));
 }
 
 /**
@@ -27,7 +30,7 @@ export function withTimeUp(verdict: Verdict, isLate: boolean): Verdict {
   const { valid, summary, problems } = verdict;
   if (valid !== 'unknown' || mentionsTimeout(summary)) return verdict;
   const wasUp = isLate || problems.some(({ explanation }) => mentionsTimeout(explanation));
-  return wasUp ? { ...verdict, summary: `${closed(summary)} The time was up.` } : verdict;
+  return wasUp ? { ...verdict, summary: `${closed(summary)} ${capitalized(TIME_UP)}.` } : verdict;
 }
 
 /** Adds the command's remedy to a text that tells of a check whose time was up. It replaces that of another command. */
@@ -37,12 +40,12 @@ export function withMoreTime(text: string, command: keyof typeof MORE_TIME): str
   return `${closed(bare)} ${MORE_TIME[command]}`;
 }
 
-/** The checks of a stored run, with the remedy for the command line that made the run. */
+/** The checks of a stored run, with the remedy for the command that made the run. */
 export function addTimeoutAdvice<Check extends Verdict>(
   checks: readonly Check[],
-  commandLine: string,
+  commandName: string | undefined,
 ): Check[] {
-  const command = commandLine.startsWith('npx splitbrain test ') ? 'test' : 'stored';
+  const command = commandName === 'test' ? 'test' : 'stored';
   return checks.map((check) =>
     check.valid === 'unknown' ? { ...check, summary: withMoreTime(check.summary, command) } : check,
   );

@@ -5,6 +5,7 @@ import { sleep } from '../base/time.ts';
 import type { NodeId } from '../node/program.ts';
 import type { Deployment, Site, Unready } from './deployment.ts';
 import type { Protocol } from './system.ts';
+import { describeExit } from '../history/recovery.ts';
 
 export const ANSWER_MS = 2000;
 export const POLL_MS = 100;
@@ -82,6 +83,6 @@ export class Readiness {
   async describeExit(node: NodeId): Promise<string> {
     const { deployment, log } = this.#options;
     const ending = await deployment.ending(node);
-    return `the program of ${node} exited (${ending}). ${log(node).lastWords()}`;
+    return `${describeExit(node)} (${ending}). ${log(node).lastWords()}`;
   }
 }

@@ -22,6 +22,7 @@ import { canSimulate, resolveRuntime } from '../stock/registry.ts';
 import { findTestbed } from '../stock/testbed.ts';
 import { type Mode, type RunOptions, type RunValues, parseOptions, toFlag, withDefaults } from './options.ts';
 import { wholeNumber } from './values.ts';
+import type { Invocation } from '../store/results.ts';
 
 /** What is tested, and where. */
 export interface Subject {
@@ -41,6 +42,7 @@ export interface Plan extends Subject {
   /** The settings of the simulator that the user gave. */
   readonly settings: JsonObject;
   readonly fixed: FixedFields;
+  readonly invocation: Invocation;
 }
 
 /** A plan with a run for each seed. */
@@ -105,7 +107,9 @@ export function createPlan<In extends Mode>(
     final: true,
   };
   const settings = planSettings(sim, subject);
-  return { ...plan, values: values as RunValues & RunValues<In>, settings, fixed };
+  const flags = { failFast: fixed.failFast === true, schedule: values.schedule !== undefined };
+  const invocation = { name: mode === 'real' ? 'explore' : mode, ...flags };
+  return { ...plan, values: values as RunValues & RunValues<In>, settings, fixed, invocation };
 }
 
 function planSettings(text: string | undefined, { runtime, testbed }: Subject): JsonObject {

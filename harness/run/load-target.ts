@@ -11,7 +11,13 @@ import { fileURLToPath, pathToFileURL } from 'node:url';
 import { z } from 'zod';
 import { importUserModule, requireUserModule, whyNotLoaded } from '../base/loading/loader.ts';
 import { isSplitbrainFile } from '../base/loading/entry-points.ts';
-import { loadWithParameters, readParam, realPath, withParam } from '../base/loading/parameters.ts';
+import {
+  loadWithParameters,
+  readParam,
+  realPath,
+  withParam,
+  ParamError,
+} from '../base/loading/parameters.ts';
 import { LIMITS, atMost } from '../base/limits.ts';
 import { UsageError, didYouMean } from '../base/errors.ts';
 import { isOfPackage, pathOf } from '../base/stack.ts';
@@ -54,9 +60,7 @@ export async function loadTarget(url: string): Promise<Target> {
   const module = await loadWithParameters(url, () =>
     importUserModule(url).catch((error: unknown) => {
       // A wrong value is the fault of the option, and not of the file.
-      throw error instanceof UsageError && error.message.startsWith('--param:')
-        ? error
-        : unloadable(url, error);
+      throw error instanceof ParamError ? error : unloadable(url, error);
     }),
   );
   return passParamToPrograms(targetIn(module, url), url);

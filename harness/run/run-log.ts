@@ -15,6 +15,7 @@ import { hidePasswords } from '../base/passwords.ts';
 
 export class RunLog implements RunObserver {
   readonly problems: Problem[] = [];
+  hasLostLogs = false;
   readonly live: RunObserver['live'];
   /** The noted facts are also kept in memory, because a full disk loses the lines of `running.jsonl`. */
   readonly noted: { startedMs?: number; watched?: readonly string[]; readonly faults: FaultRecord[] } = {
@@ -54,17 +55,19 @@ export class RunLog implements RunObserver {
     noteFacts(this.#directory, facts);
   }
 
-  /** Runs the action. If it fails, that becomes a problem with this title, and the run goes on. */
-  async attempt(title: string, action: () => Promise<void> | void): Promise<void> {
+  /** Tells whether the action succeeds. A failure becomes a problem with this title, and the run goes on. */
+  async attempt(title: string, action: () => Promise<void> | void): Promise<boolean> {
     try {
       await action();
+      return true;
     } catch (error) {
       if (error instanceof UsageError) {
         this.#refusal ??= error;
-        return;
+        return false;
       }
       this.problems.push({ title, explanation: messageOf(error) });
       this.phase(`${title}: ${messageOf(error)}`);
+      return false;
     }
   }
 

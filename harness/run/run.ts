@@ -52,8 +52,6 @@ import { buildResults } from './checks/verdicts.ts';
 import { releaseMemory } from '../base/threads/memory.ts';
 import { defined } from '../base/json.ts';
 
-const LOGS_LOST = 'Logs could not be collected';
-
 export interface TestRequest extends RunSetup {
   readonly directory: string;
   /** URL of the module whose default export is the target; the checkers' thread loads it again. */
@@ -121,7 +119,7 @@ export async function runTest(request: TestRequest): Promise<RunRecord> {
   const { history: packed, faults, startedMs, watched, error } = recorded;
   const logs = readNodeLogs(directory, [...plan.nodes, ...(plan.spares ?? [])]);
   const gaps: Gap[] = error !== undefined || signal.aborted ? ['history'] : [];
-  if (!areLogsComplete(logs) || log.problems.some(({ title }) => title === LOGS_LOST)) gaps.push('logs');
+  if (!areLogsComplete(logs) || log.hasLostLogs) gaps.push('logs');
   if (gaps.length === 0) log.note({ recorded: true });
 
   log.phase(`checking ${packed.length} entries of history`, 'routine');
@@ -134,7 +132,7 @@ export async function runTest(request: TestRequest): Promise<RunRecord> {
   // Only now, so that this process and the checkers' do not hold all entries at the same time.
   const history = packed.operations;
   releaseMemory(history);
-  const placed = await addCodeLocations(addTimeoutAdvice(found, plan.command), request);
+  const placed = await addCodeLocations(addTimeoutAdvice(found, plan.invocation?.name), request);
   const checks = await addStatements(placed, directory, { history, startedMs });
 
   // The checks of an interrupted run cannot confirm the violation at which it was stopped.
@@ -176,7 +174,8 @@ async function recordHistory(request: TestRequest, log: RunLog): Promise<Recorde
     );
     // The follower adds its last note when it is closed.
     await follower?.close();
-    const notes = isFailFastGiven(request.plan) ? (follower?.notes ?? []) : [];
+    // Notes on the limits of a flag help only those who gave it.
+    const notes = request.plan.invocation?.failFast === true ? (follower?.notes ?? []) : [];
     return { ...outcome, history, notes: [...outcome.notes, ...notes] };
   } catch (error) {
     await follower?.close();
@@ -194,11 +193,6 @@ async function recordHistory(request: TestRequest, log: RunLog): Promise<Recorde
   }
 }
 
-/** The demo and searches also stop early, but notes on the limits of a flag help only those who gave it. */
-function isFailFastGiven({ command }: TestRequest['plan']): boolean {
-  return command.includes(' --fail-fast');
-}
-
 /** With --fail-fast: the checks that follow the run, and notes on those that cannot. */
 async function startOnlineChecks(
   { plan, target, targetModule, workload, runtime, observer }: TestRequest,
@@ -207,7 +201,7 @@ async function startOnlineChecks(
   if (plan.failFast !== true || plan.known !== undefined) return undefined;
   const checkers = selectDecidingCheckers(target, workload, plan);
   const report = (note: string): void => {
-    if (isFailFastGiven(plan)) observer.phase(note, 'routine');
+    if (plan.invocation?.failFast === true) observer.phase(note, 'routine');
   };
   if (runtime.simulates === true || !checkers.some(isPrefixClosed)) return followHere(checkers, report);
   const names = checkers.map(({ name }) => name);
@@ -238,7 +232,8 @@ async function withCluster(
     if (isDown) return;
     isDown = true;
     log.phase('collecting logs, stopping the cluster', 'routine');
-    await log.attempt(LOGS_LOST, () => cluster.collect({ disks: true }));
+    const collect = (): Promise<void> => cluster.collect({ disks: true });
+    log.hasLostLogs = !(await log.attempt('Logs could not be collected', collect));
     await log.attempt('The cluster could not be stopped', () => cluster.stop());
     await log.attempt('The trace could not be written to its end', () => trace?.close());
     log.throwRefusal();

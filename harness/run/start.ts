@@ -15,7 +15,7 @@ import type { DriveOutcome } from './drive.ts';
 
 /** The most trials. A simulated one is cheap, and a real one that never gets ready takes a minute. */
 const TRIALS = { simulated: 8, real: 3, realAndLate: 1 };
-/** Output that blames the machine, whatever the trials show. */
+/** Errors of the operating system in a program's output. They blame the machine, whatever the trials show. */
 const OF_MACHINE =
   /EADDRINUSE|address already in use|ENOSPC|no space left|E[MN]FILE|too many open files|ENOMEM/i;
 /** Exits that a busy machine can cause. They count only if they happen again. */
@@ -83,13 +83,15 @@ async function confirmFailure(error: NotStarted, request: StartRequest): Promise
 async function findStart({ trouble }: NotStarted, request: StartRequest): Promise<boolean> {
   const { alone, isLate } = trouble;
   const { runtime, plan } = request;
-  const count = runtime.simulates === true ? TRIALS.simulated : isLate ? TRIALS.realAndLate : TRIALS.real;
-  if (runtime.simulates !== true && isLate)
+  const isReal = runtime.simulates !== true;
+  const realCount = isLate ? TRIALS.realAndLate : TRIALS.real;
+  const count = isReal ? realCount : TRIALS.simulated;
+  if (isReal && isLate)
     plan.progress('a node is not ready in time; starting a second cluster to see whether it can be');
   for (let number = 1; number <= count; number++) {
     const error = await runTrial(number % 2 === 1 ? { alone } : {}, number, request);
     if (error === undefined) return true;
-    if (runtime.simulates !== true && error.trouble.isLate) break;
+    if (isReal && error.trouble.isLate) break;
   }
   return false;
 }

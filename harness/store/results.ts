@@ -71,6 +71,9 @@ export interface RunFields {
   readonly habits?: Habits;
 }
 
+/** A plan's command as data: its name, and the flags that it has. The demo and searches stop early without a flag. */
+export type Invocation = { readonly name: string; readonly failFast?: boolean; readonly schedule?: boolean };
+
 export interface TestPlan extends RunFields {
   /** Unique; names the run's directory, containers and labels. */
   readonly runId: string;
@@ -98,6 +101,7 @@ export interface TestPlan extends RunFields {
   readonly started: string;
   /** Command that repeats this run. */
   readonly command: string;
+  readonly invocation?: Invocation;
   /** The directory in which the command ran. Plans of older versions lack it. */
   readonly cwd?: string;
   readonly versions: { readonly splitbrain: string; readonly node: string };

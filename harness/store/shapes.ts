@@ -18,7 +18,12 @@ import { tryParseJson, tryReadFile } from '../base/attempt.ts';
 
 /** Throws a UsageError that names the file and the field. */
 export function readPlan(directory: string): TestPlan {
-  return readShaped<TestPlan>(join(directory, RUN_FILES.plan), planShape);
+  const plan = readShaped<TestPlan>(join(directory, RUN_FILES.plan), planShape);
+  if (plan.invocation !== undefined) return plan;
+  // Older plans have only the command line: `npx splitbrain <name> …`.
+  const [, , name = '', ...words] = plan.command.split(' ');
+  const flags = { failFast: words.includes('--fail-fast'), schedule: words.includes('--schedule') };
+  return { ...plan, invocation: { name, ...flags } };
 }
 
 /** Throws like `readPlan`, but never because of a malformed problem. */
@@ -122,6 +127,9 @@ const planShape = z.object({
   settings: unchecked,
   started: z.iso.datetime(),
   command: z.string(),
+  invocation: z
+    .object({ name: z.string(), failFast: z.boolean().optional(), schedule: z.boolean().optional() })
+    .optional(),
   cwd: z.string().optional(),
   checkout: z.object({ commit: z.string(), dirty: z.boolean() }).optional(),
   versions: z.object({ splitbrain: z.string(), node: z.string() }),
@@ -140,6 +148,7 @@ const faultShape = z.object({
   effect: z
     .object({
       stops: z.boolean().optional(),
+      by: z.enum(['kill', 'pause', 'power loss']).optional(),
       state: z.string().optional(),
       sides: z.array(z.array(z.string())).optional(),
       links: z.array(z.string()).optional(),

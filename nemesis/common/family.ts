@@ -12,6 +12,7 @@ import {
   type FaultLedger,
   type FaultPlan,
   requiredAbilities,
+  type FaultEffect,
 } from '../../harness/cluster/fault.ts';
 import type { Json } from '../../harness/base/json.ts';
 import type { NodeId } from '../../harness/node/program.ts';
@@ -78,9 +79,9 @@ export function withKinds(family: FaultFamily, more: FaultFamily): FaultFamily {
 export function inState(
   nodes: readonly NodeId[],
   state: string,
-  { stops = false } = {},
+  effect: FaultEffect = {},
 ): Required<Pick<Fault, 'description' | 'nodes' | 'effect'>> {
-  return { description: `${nodes.join(' ')} ${state}`, nodes, effect: { ...(stops && { stops }), state } };
+  return { description: `${nodes.join(' ')} ${state}`, nodes, effect: { ...effect, state } };
 }
 
 /** State that the faults of one run share. It is created at its first use in that run. */

@@ -4,7 +4,7 @@
  * family of its own, so that such faults can overlap.
  */
 import type { Ability, NodeState } from '../../harness/cluster/cluster.ts';
-import type { Confirmation, FaultFamily } from '../../harness/cluster/fault.ts';
+import { type Confirmation, type FaultFamily, type FaultEffect } from '../../harness/cluster/fault.ts';
 import type { FullCluster } from '../../harness/cluster/full-cluster.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import { AIMED_KINDS, drawNodes, NODES } from '../common/aim.ts';
@@ -19,6 +19,7 @@ export interface Crash {
   readonly needs: readonly Ability[];
   /** Completes the sentence "n1 was …", such as `killed`. */
   readonly word: string;
+  readonly by?: NonNullable<FaultEffect['by']>;
   /** The states in which this cause can kill a node. */
   readonly states: readonly NodeState[];
   /** Calls `isDead` at the moment of the death, if it has more to do after that. */
@@ -29,7 +30,7 @@ export interface Crash {
   readonly errors?: readonly string[];
 }
 
-export function crashFamily({ word, die, aftermath, errors, ...family }: Crash): FaultFamily {
+export function crashFamily({ word, by, die, aftermath, errors, ...family }: Crash): FaultFamily {
   return defineNodeFamily({
     ...AIMED_KINDS,
     ...family,
@@ -41,7 +42,7 @@ export function crashFamily({ word, die, aftermath, errors, ...family }: Crash):
       const outage = createOutage(ledger);
       const died: NodeId[] = [];
       return {
-        ...inState(nodes, word, { stops: true }),
+        ...inState(nodes, word, { stops: true, ...(by && { by }) }),
         ...(errors === undefined ? {} : { errors }),
         inject: (holds) =>
           outage.begin(nodes, family.states, (node) => {

@@ -14,6 +14,7 @@ export const kill: FaultFamily = {
       'node programs lose unsynced writes, but external systems keep them, so use the power fault to test that loss',
     needs: ['kill'],
     word: 'killed',
+    by: 'kill',
     states: ALIVE,
     die: (node, cluster) => cluster.kill(node),
   }),

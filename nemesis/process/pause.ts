@@ -48,7 +48,7 @@ export const pause = defineFamily({
     const nodes = await strikeable(pastLease ? 'leader' : plan.kind, plan.parameters, ['running'], ledger);
     if (typeof nodes === 'string') return nodes;
     return {
-      ...inState(nodes, `paused${pastLease ? ', until another leads' : ''}`, { stops: true }),
+      ...inState(nodes, `paused${pastLease ? ', until another leads' : ''}`, { stops: true, by: 'pause' }),
       named: namedPlan(plan, nodes),
       inject() {
         for (const node of nodes) ledger.strike(node);

@@ -39,6 +39,7 @@ export const power: FaultFamily = withChains(
       'simulates a power failure, and restarts the nodes later; unsynced writes may be lost or only partly written',
     needs: ['power'],
     word: 'without power',
+    by: 'power loss',
     states: ALIVE,
     die: (node, cluster, isDead) => cluster.power.cut(node, isDead),
     aftermath: (died, cluster) => cluster.system && confirmLosses(died, cluster),

@@ -94,7 +94,7 @@ function belief(story: Story | undefined, record: RunRecord): Child {
 }
 
 function repeat(record: RunRecord): Markup {
-  const { command, caveats } = buildRepeatCommand(record);
+  const { command, needsRepro, caveats } = buildRepeatCommand(record);
   // The spans keep the browser from breaking a line at the hyphens of an option.
   const words = command
     .split(/( )/)
@@ -102,18 +102,18 @@ function repeat(record: RunRecord): Markup {
   return markup`<div id="repeat"><h2>Repeat it</h2>
     <pre id="command">${words}</pre>
     <p class="hint"><button type="button" data-copy="command">Copy the command</button> ${caveats.join(' ')}</p>
-    ${record.repro === undefined ? '' : download(record.repro, command)}
+    ${record.repro === undefined ? '' : download(record.repro, needsRepro)}
     ${record.repro !== undefined && isDebuggable(record) ? DEBUG : ''}</div>`;
 }
 
 /** A link to download repro.json. The link embeds the file, so the page alone is enough to repeat the failure. */
-function download(repro: RunRepro, given: string): Markup {
+function download(repro: RunRepro, isCommandShown: boolean): Markup {
   const { text, command } = repro;
   if (repro.hasSecrets)
     return markup`<p class="hint">This page omits repro.json, because it has secrets.</p>`;
   const size = describeRepro(repro);
   const address = `data:application/json;base64,${Buffer.from(text).toString('base64')}`;
-  const use = given.endsWith(command) ? '' : markup` for <code>${command}</code>`;
+  const use = isCommandShown ? '' : markup` for <code>${command}</code>`;
   return markup`<p class="hint"><a download="repro.json" href="${address}">Download repro.json</a> (${size})${use}</p>`;
 }
 

@@ -7,8 +7,8 @@ import type { LanesFigure, Mark, Moment } from '../../harness/history/figure.ts'
 import { plural, spanWords } from '../../harness/base/words.ts';
 import type { RunRecord } from '../../harness/store/reporter.ts';
 import type { FaultRecord } from '../../harness/store/results.ts';
+import { readEffect, narrowToHeld } from '../../harness/store/fault-record.ts';
 import { faultClause, isDuring } from '../cause.ts';
-import { effectOf, narrowToHeld } from '../fault-effect.ts';
 import { momentsIn, periodOf, timeOf, type Period } from '../scene.ts';
 import type { Story } from '../story.ts';
 import { cut, seconds } from '../words.ts';
@@ -75,7 +75,7 @@ function rowsOf(
   record: RunRecord,
 ): Row[] {
   const stops = record.results.faults.filter((fault) => {
-    const { stops = false, state } = effectOf(fault);
+    const { stops = false, state } = readEffect(fault);
     return fault.confirmed && stops && state !== undefined && isDuring(narrowToHeld(fault), period);
   });
   const marked = new Set<FaultRecord>();
@@ -85,7 +85,7 @@ function rowsOf(
     if (node === undefined || lanes.find((first) => first.node === node) !== lane) return { name, bars };
     const own = stops.filter(({ nodes }) => nodes.includes(node)).slice(0, CRASHES_A_LANE);
     for (const fault of own) marked.add(fault);
-    const crashes = own.map((fault) => faultBar(fault, effectOf(fault).state, period));
+    const crashes = own.map((fault) => faultBar(fault, readEffect(fault).state, period));
     const earlier = loggedCrash(node, [period[0], own.at(0)?.start ?? period[1]], record);
     return { name, bars: [...bars, ...earlier, ...crashes] };
   });

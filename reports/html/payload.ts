@@ -5,7 +5,7 @@ import { stripVTControlCharacters } from 'node:util';
 import { gzipSync } from 'node:zlib';
 import type { LogEntry } from '../../harness/history/checker.ts';
 import type { RunRecord } from '../../harness/store/reporter.ts';
-import { narrowToHeld } from '../fault-effect.ts';
+import { narrowToHeld } from '../../harness/store/fault-record.ts';
 import { buildScene } from '../scene.ts';
 import { groupProblems } from '../story.ts';
 import { releaseMemory } from '../../harness/base/threads/memory.ts';

@@ -7,9 +7,9 @@ import { varietyOf } from '../../harness/history/variety.ts';
 import type { JsonObject } from '../../harness/base/json.ts';
 import type { RunRecord } from '../../harness/store/reporter.ts';
 import type { FaultRecord } from '../../harness/store/results.ts';
+import { narrowToHeld } from '../../harness/store/fault-record.ts';
 import { formatDuration } from '../../harness/base/time.ts';
 import { capitalized, formatCount } from '../../harness/base/words.ts';
-import { narrowToHeld } from '../fault-effect.ts';
 import {
   faultWords,
   claimsInOrder,

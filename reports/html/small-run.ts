@@ -5,7 +5,7 @@ import { callWords, nodeOf, showKey } from '../../harness/history/words.ts';
 import type { Certain } from '../../harness/store/diagnosis.ts';
 import type { RunRecord } from '../../harness/store/reporter.ts';
 import type { Diagnosis } from '../../harness/store/results.ts';
-import { narrowToHeld } from '../fault-effect.ts';
+import { narrowToHeld } from '../../harness/store/fault-record.ts';
 import { describeCertain, describeEvent, describeFutures } from '../certain.ts';
 import { buildStory } from '../story.ts';
 import { cut, seconds } from '../words.ts';

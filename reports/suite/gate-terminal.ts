@@ -9,7 +9,7 @@ import {
   noteLines,
   roomIn,
   wrap,
-} from '../terminal.ts';
+} from '../terminal/layout.ts';
 import { plural, printable } from '../../harness/base/words.ts';
 import { findingLines, findingTitle } from './gate-words.ts';
 

@@ -5,8 +5,8 @@
 import type { Operation, OutcomeCounts } from '../../harness/history/operation.ts';
 import { show } from '../../harness/history/words.ts';
 import type { FaultRecord } from '../../harness/store/results.ts';
+import { narrowToHeld } from '../../harness/store/fault-record.ts';
 import { NANOS_PER_MS, formatDuration } from '../../harness/base/time.ts';
-import { narrowToHeld } from '../fault-effect.ts';
 import { markup, scrollingTable, type Markup } from '../html/markup.ts';
 import { shortened } from '../html/page/calls.ts';
 import { formatCount, plural } from '../../harness/base/words.ts';

@@ -137,6 +137,7 @@ function samplePlan(valid: Validity, seed: number, lengthNs: number): TestPlan {
     command:
       `npx splitbrain test raft${variant} --runtime docker --workload kv --nemesis partition,kill,pause ` +
       `--nodes 5 --concurrency 10 --time-limit 30s --seed ${seed}`,
+    invocation: { name: 'test' },
     versions: { splitbrain: '0.1.0', node: '24.21.0' },
   };
 }

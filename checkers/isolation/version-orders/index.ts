@@ -20,6 +20,7 @@ import type { VersionOrderProblem, VersionOrders } from './problem.ts';
 import { explain, forkRefutation, knownCycle } from './refutation.ts';
 import { findRuns, INITIAL, type Runs } from './runs.ts';
 import { Search, type Outcome } from './search.ts';
+import { TIMED_OUT } from '../../../harness/history/time-up.ts';
 
 export * from './problem.ts';
 
@@ -65,7 +66,7 @@ export function startOrderSearch(
     return (
       found ?? {
         valid: 'unknown',
-        why: turns.areOver ? 'the search needs too much memory' : 'the check timed out',
+        why: turns.areOver ? 'the search needs too much memory' : TIMED_OUT,
       }
     );
   };

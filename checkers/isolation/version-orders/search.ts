@@ -10,6 +10,7 @@
 import { groupBy, Ints, type Groups } from '../columns.ts';
 import { Choices, type Clause } from './choices.ts';
 import type { Polygraph } from './polygraph.ts';
+import { TIMED_OUT } from '../../../harness/history/time-up.ts';
 
 /** Two runs of versions of one key. */
 export type Pair = readonly [run: number, other: number];
@@ -71,8 +72,7 @@ export class Search {
   /** After the time was up, another call continues the search. */
   run(remainingMs: () => number): Outcome {
     for (let step = 1; ; step++) {
-      if (step % STEPS_BETWEEN_LOOKS === 0 && remainingMs() <= 0)
-        return { valid: 'unknown', why: 'the check timed out' };
+      if (step % STEPS_BETWEEN_LOOKS === 0 && remainingMs() <= 0) return { valid: 'unknown', why: TIMED_OUT };
       if (this.#choices.learned > LEARNED_MAX)
         return { valid: 'unknown', why: 'the search needs too much memory' };
       if (this.#contradiction === undefined) {

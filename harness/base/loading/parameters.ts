@@ -61,6 +61,9 @@ export function parameters<Defaults extends Readonly<Record<string, Value>>>(
   return Object.fromEntries(values) as never;
 }
 
+/** A value in `--param` does not fit its declaration. */
+export class ParamError extends UsageError {}
+
 function checkDeclaration(name: string, value: unknown): void {
   if (ASSIGNMENT.exec(`${name}=`)?.[1] !== name)
     throw new UsageError(`parameters: "${name}": expected a name of letters, digits, "_" and "-"`);
@@ -77,7 +80,7 @@ function convert(name: string, text: string, like: Value): Value {
   if (typeof like === 'boolean' && (text === 'true' || text === 'false')) return text === 'true';
   if (typeof like === 'number' && text.trim() !== '' && Number.isFinite(Number(text))) return Number(text);
   const expected = typeof like === 'number' ? 'a number' : 'true or false';
-  throw new UsageError(`--param: ${name}: expected ${expected}, got "${text}"`);
+  throw new ParamError(`--param: ${name}: expected ${expected}, got "${text}"`);
 }
 
 /** Reads `a=1,b=2`. A comma that is not followed by `name=` belongs to the value. Throws a UsageError. */

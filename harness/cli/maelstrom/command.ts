@@ -69,7 +69,7 @@ async function runTests(command: Command, words: string[]): Promise<void> {
   const repeat = (seed = ''): string => formatRepeatCommand(command, args, seed);
   // The plan was made without `failFast`, so it ends the series at a failure, and each run goes on to its end.
   await runAndPrint(
-    { ...test, command: repeat },
+    { ...test, command: repeat, invocation: { name: 'maelstrom' } },
     { ...options, failFast: true, verbose: command.getOptionValue('verbose') === true },
   );
 }

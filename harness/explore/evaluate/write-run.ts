@@ -35,6 +35,8 @@ export interface WriteRunOptions {
   readonly runtime?: Runtime;
   /** Command that repeats the run; default: `splitbrain replay <its directory>`. */
   readonly command?: string | undefined;
+  /** That command as data; default: a replay. */
+  readonly invocation?: TestPlan['invocation'];
   /** Default: the plan names the families of the scenario's faults, and a pass needs none of them. */
   readonly requested?: RequestedFaults | undefined;
   readonly checkLimitMs?: number | undefined;
@@ -94,7 +96,7 @@ const SILENT: RunObserver = { phase: () => undefined, live: () => undefined };
 function buildStoredPlan(
   scenario: Scenario,
   testbed: Testbed,
-  { command, requested, version = ownVersion(), checkLimitMs }: WriteRunOptions,
+  { command, invocation, requested, version = ownVersion(), checkLimitMs }: WriteRunOptions,
   { directory, runId, started }: NewRun,
   runtime: string,
 ): TestPlan {
@@ -106,6 +108,7 @@ function buildStoredPlan(
     runtime,
     started,
     command: command ?? `npx splitbrain replay ${quoted(fromHere(directory))}`,
+    invocation: (command === undefined ? undefined : invocation) ?? { name: 'replay' },
     versions: { splitbrain: version, node: process.versions.node },
   });
   const own = runtime === simRuntime.name && settings !== undefined ? { settings } : {};

@@ -14,6 +14,7 @@ import type { Scenario } from '../../run/repro/scenario.ts';
 import { ScenarioArbitrary, type TestbedRules } from './arbitrary.ts';
 import type { Repro, Share } from '../../run/repro/repro.ts';
 import type { Symptoms } from '../../store/results.ts';
+import { labelFault } from '../../store/fault-record.ts';
 import { rangesByWorkload } from '../../run/search-options.ts';
 import { withLate } from './simplify/cluster.ts';
 import { stepsOf } from './size.ts';
@@ -129,11 +130,12 @@ export function reproOf(
   notes: Pick<NonNullable<Repro['shrunk']>, 'recipe' | 'unchanged'> = {},
 ): Omit<Repro, 'versions'> {
   const { faults, families } = outcome;
-  const named = families?.map((family, place) => `${family}: ${faults[place]}`) ?? faults;
+  const named = families?.map((family, place) => labelFault(family, faults[place])) ?? faults;
   // List the simulator's own troubles and the progress phase as faults, though no schedule has them. Otherwise a report
   // could say that none is needed.
   const others = isProved === undefined ? [] : unscheduledOf(scenario).map(({ words }) => words);
-  const alone = scenario.progressLimitMs > 0 ? [`${PROGRESS}: a majority left alone at the end`] : [];
+  const alone =
+    scenario.progressLimitMs > 0 ? [labelFault(PROGRESS, 'a majority left alone at the end')] : [];
   const shrunk = {
     // A process that died has counted no operations.
     operations: outcome.operations || (scenario.operations?.length ?? 0),

@@ -20,3 +20,9 @@ export interface Statement {
 export type SavedStatement = Statement & { readonly to: string };
 
 export const STATEMENTS_FILE = 'statements.jsonl';
+
+const DELAYED = 'delayed by ';
+
+export const describeDelay = (ms: number): string => `${DELAYED}${Math.round(ms)} ms`;
+/** Whether a fault has broken the statement's connection, or its reply. The file has only the words. */
+export const wasBroken = ({ fault }: Statement): boolean => fault !== '' && !fault.startsWith(DELAYED);

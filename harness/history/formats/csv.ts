@@ -8,14 +8,13 @@
  * A last line without a line end may be complete or cut off. It counts as cut only if it cannot be read as it stands.
  */
 import { exactNumber } from '../../base/decimal.ts';
-import { UsageError } from '../../base/errors.ts';
 import type { Json, JsonObject } from '../../base/json.ts';
 import type { HistoryBuilder } from './builder.ts';
 import { onlyForm } from './edn/reader.ts';
 import { FIELDS, plainName, rankOf } from './fields/vocabulary.ts';
 import type { HistoryFormat, HistoryParser } from './format.ts';
 import { parseExact } from './entries/json-reader.ts';
-import type { TextBlock } from './source.ts';
+import { type TextBlock, Malformed } from './source.ts';
 
 const SEPARATORS = [',', ';', '\t', '|', ' '];
 /** The most lines above the header, such as a title or Excel's `sep=;`. */
@@ -221,7 +220,8 @@ class CsvParser implements HistoryParser {
       this.#row();
       if (longer.some((other) => other.startsWith(ending))) this.#builder.cutLine = this.#rowLine;
     } catch (error) {
-      const isAboutCell = error instanceof UsageError && error.message.includes(`"${this.#names[last]}"`);
+      const cause = error instanceof Error ? (error.cause ?? error) : error;
+      const isAboutCell = cause instanceof Malformed && cause.field === this.#names[last];
       if (!isAboutCell || longer.length === 0) throw error;
       this.#cutRow(last);
     }

@@ -27,6 +27,11 @@ const BRACKETED_BYTES = 200;
 /** No string of JSON can hold this text. Looking for it in the tail of a block saves a pass over all quotes. */
 const BETWEEN_OBJECTS = /\}, ?\{"\w+":/;
 
+/** An error in a history. `field` is the field of the entry that is at fault, if one is. */
+export class Malformed extends UsageError {
+  field: string | undefined;
+}
+
 /** The name of a history in errors, and the errors that point into it. */
 export class SourceName {
   readonly name: string;
@@ -36,13 +41,13 @@ export class SourceName {
   }
 
   /** An error at this line, counted from 1. */
-  malformed(line: number, message: string): UsageError {
-    return new UsageError(`${this.name}:${line}: ${message}`);
+  malformed(line: number, message: string, field?: string): UsageError {
+    return Object.assign(new Malformed(`${this.name}:${line}: ${message}`), { field });
   }
 
   /** An error in a field of the entry at this line. */
   malformedField(line: number, field: string, expected: string, got: unknown): UsageError {
-    return this.malformed(line, `field "${field}": expected ${expected}, got ${abridged(got)}`);
+    return this.malformed(line, `field "${field}": expected ${expected}, got ${abridged(got)}`, field);
   }
 }
 

@@ -8,7 +8,7 @@ import type { Socket } from 'node:net';
 import type { Random } from '../../base/random.ts';
 import type { StatementTrouble, Wire } from '../../cluster/application.ts';
 import { Relay, type Route } from '../../cluster/links/relay.ts';
-import type { Statement } from '../../history/external/statement.ts';
+import { type Statement, describeDelay } from '../../history/external/statement.ts';
 import type { NodeId } from '../../node/program.ts';
 import { ByteFraming, type Framing, type GetEffects } from './framing.ts';
 import { PostgresFraming } from './postgres.ts';
@@ -123,7 +123,7 @@ export class DatabaseConnection extends Relay {
     const isInside = this.#framing.isInTransaction;
     const isBroken = texts.length > 0 && isInside && take('transaction') !== undefined;
     const delayMs = texts.length === 0 || isBroken ? 0 : random.next() * (take('delay')?.delayMs ?? 0);
-    const fault = isBroken ? 'connection broken' : delayMs >= 1 ? `delayed by ${Math.round(delayMs)} ms` : '';
+    const fault = isBroken ? 'connection broken' : delayMs >= 1 ? describeDelay(delayMs) : '';
     const continues = isInside && !(this.#framing instanceof ByteFraming);
     this.#arrivedBytes += bytes.length;
     for (const text of texts) {

@@ -23,7 +23,8 @@ import { moduleBeside } from '../../base/module-url.ts';
 import { startThreadApart, type Thread } from '../../base/threads/thread.ts';
 import { examinedShape, sanitizeProblem } from '../../store/problem-shape.ts';
 import type { CheckResult, FaultRecord, Gap } from '../../store/results.ts';
-import { withTimeUp } from '../../history/time-up.ts';
+import { withTimeUp, TIMED_OUT } from '../../history/time-up.ts';
+import { tellsOfFullDisk } from '../../history/recorder.ts';
 import { hideInTexts } from '../../base/passwords.ts';
 import { findSecretsOfRun } from '../../store/secrets.ts';
 
@@ -93,7 +94,7 @@ export async function checkRun(request: CheckRequest, signal?: AbortSignal): Pro
   releaseMemory(request.history);
   const checks = new Checks(request, end);
   const { timeoutMs } = request;
-  const deadline = setTimeout(end, timerMs(timeoutMs), `the check timed out after ${timeoutMs / 1000} s`);
+  const deadline = setTimeout(end, timerMs(timeoutMs), `${TIMED_OUT} after ${timeoutMs / 1000} s`);
   const interrupt = (): void =>
     end('interrupted before the check finished; `splitbrain check` can check what was recorded');
   signal?.addEventListener('abort', interrupt);
@@ -271,7 +272,7 @@ export function downgradeExpectedErrors(
   faults: readonly Pick<FaultRecord, 'nodes' | 'errors'>[],
   problems: readonly { readonly explanation: string }[] = [],
 ): CheckContext['logs'] {
-  const wasFull = problems.some(({ explanation }) => explanation.includes('ENOSPC'));
+  const wasFull = problems.some(({ explanation }) => tellsOfFullDisk(explanation));
   return Object.fromEntries(
     Object.entries(logs).map(([node, log]) => {
       const texts = faults.flatMap(({ nodes, errors = [] }) => (nodes.includes(node) ? errors : []));

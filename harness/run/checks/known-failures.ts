@@ -9,6 +9,7 @@ import { failureName, isKnownFailure } from '../../history/failure-name.ts';
 import { type History, type Operation, pairCalls } from '../../history/operation.ts';
 import { problemKind } from '../../history/problem-kind.ts';
 import { type CheckResult, type FaultRecord, namedFailures } from '../../store/results.ts';
+import { readEffect } from '../../store/fault-record.ts';
 import { isPrefixClosed } from './online-checks.ts';
 
 /** A history alone gives these kinds both to a replica that lags and to a node that has lost its data. */
@@ -77,9 +78,7 @@ class Reads {
 
   constructor(history: History, faults: readonly FaultRecord[]) {
     this.#history = history;
-    this.#crashes = faults.filter(
-      ({ confirmed, effect }) => confirmed && effect?.stops === true && !effect.state?.startsWith('paused'),
-    );
+    this.#crashes = faults.filter(isCrash);
     const successes = pairCalls(history).filter((call): call is Success => call.completion?.type === 'ok');
     for (const call of successes) this.#calls.set(call.invoke.index, call).set(call.completion.index, call);
     this.#byPlace = Map.groupBy(successes, nodeAndKey);
@@ -131,6 +130,10 @@ class Reads {
       ({ nodes, start }) => nodes.includes(node) && invoke.time <= start && start < time,
     );
   }
+}
+
+function isCrash(fault: FaultRecord): boolean {
+  return fault.confirmed && fault.effect?.stops === true && readEffect(fault).by !== 'pause';
 }
 
 function isRead({ invoke }: Success): boolean {

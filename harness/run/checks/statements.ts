@@ -15,7 +15,7 @@ import type { Problem } from '../../history/checker.ts';
 import type { Cell, TableFigure } from '../../history/figure.ts';
 import { type Call, type History, callsAt, pairCalls } from '../../history/operation.ts';
 import { findFailedStart } from '../../history/external/startup.ts';
-import { STATEMENTS_FILE, type SavedStatement } from '../../history/external/statement.ts';
+import { STATEMENTS_FILE, type SavedStatement, wasBroken } from '../../history/external/statement.ts';
 import { callWords, keyText, nodeOf } from '../../history/words.ts';
 import type { CheckResult } from '../../store/results.ts';
 
@@ -51,37 +51,29 @@ export async function withStatements(
   all: Iterable<SavedStatement> | AsyncIterable<SavedStatement>,
   { history, startedMs }: { readonly history: History; readonly startedMs: number },
 ): Promise<Problem> {
-  if (findFailedStart(history) !== undefined) return withStartStatements(problem, all, startedMs);
+  const isStart = findFailedStart(history) !== undefined;
   const calls = chooseCalls(problem, history);
-  if (calls.length === 0) return problem;
+  if (!isStart && calls.length === 0) return problem;
   const found: Timed[] = [];
   for await (const statement of all) {
     const time = Math.round((statement.atMs - startedMs) * NANOS_PER_MS);
-    if (calls.some((call) => nodeOf(call) === statement.from && isAtWork(call, time)))
-      found.push({ ...statement, time });
+    const mayHaveSent = (call: Call): boolean => nodeOf(call) === statement.from && isAtWork(call, time);
+    if (isStart || calls.some(mayHaveSent)) found.push({ ...statement, time });
   }
   found.sort((a, b) => a.time - b.time);
-  const statements = compare(calls, found, history);
+  const statements = isStart ? tabulateStart(found) : compare(calls, found, history);
   return statements.rows.length === 0 ? problem : { ...problem, statements };
 }
 
 /** A start has no operations, so each instance gets a column. A retry loop must not push out the race before it. */
-async function withStartStatements(
-  problem: Problem,
-  all: Iterable<SavedStatement> | AsyncIterable<SavedStatement>,
-  startedMs: number,
-): Promise<Problem> {
-  const sent: Timed[] = [];
-  for await (const one of all) sent.push({ ...one, time: Math.round((one.atMs - startedMs) * NANOS_PER_MS) });
-  sent.sort((a, b) => a.time - b.time);
+function tabulateStart(sent: readonly Timed[]): TableFigure {
   const repeats = Map.groupBy(sent, ({ from, text, outcome }) => `${from}\n${text}\n${outcome}`);
   const firsts = sent.length <= SHOWN.rows ? sent : [...repeats.values()].map(([first]) => first);
   const shown = firsts.toSpliced(SHOWN.rows / 2, Math.max(0, firsts.length - SHOWN.rows));
-  if (shown.length === 0) return problem;
   const instances = [...new Set(shown.map(({ from }) => from))].sort();
   const part =
     shown.length < sent.length ? ` (${shown.length} of ${sent.length}; see ${STATEMENTS_FILE})` : '';
-  const statements: TableFigure = {
+  return {
     shape: 'table',
     title: `The statements of the start, in the order in which the database got them${part}`,
     columns: ['time', ...instances],
@@ -90,7 +82,6 @@ async function withStartStatements(
       ...instances.map((from) => (from === one.from ? toCell(one) : '')),
     ]),
   };
-  return { ...problem, statements };
 }
 
 function chooseCalls({ operations = [], culprit }: Problem, history: History): Call[] {
@@ -189,10 +180,11 @@ function compare(shown: readonly Call[], statements: readonly Timed[], history: 
   };
 }
 
-function toCell({ text, outcome, fault }: Timed): Cell {
+function toCell(statement: Timed): Cell {
+  const { text, outcome, fault } = statement;
   // The values of a statement stand at its end, and matter more than the middle.
   const half = SHOWN.characters / 2;
   const short = text.length > SHOWN.characters ? `${text.slice(0, half)} … ${text.slice(-half)}` : text;
   const words = `${short} → ${outcome.slice(0, half)}${fault === '' ? '' : ` (${fault})`}`;
-  return fault === '' || fault.startsWith('delayed') ? words : { wrong: words };
+  return wasBroken(statement) ? { wrong: words } : words;
 }

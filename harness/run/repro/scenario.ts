@@ -117,7 +117,7 @@ export function isScenario(value: unknown): boolean {
 export function toTestPlan(
   scenario: Scenario,
   about: Pick<TestPlan, 'runId' | 'targetName' | 'runtime' | 'started' | 'command' | 'versions'> &
-    Partial<Pick<TestPlan, 'mistake'>>,
+    Partial<Pick<TestPlan, 'mistake' | 'invocation'>>,
 ): TestPlan {
   const { faults, settings, operations: _operations, final: _final, ...same } = scenario;
   const families = [...new Set(faults.map(({ plan }) => plan.family))];

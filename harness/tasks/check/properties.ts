@@ -16,6 +16,7 @@ import { UsageError } from '../../base/errors.ts';
 import type { LeftOut } from '../../history/checker.ts';
 import { requireEvidence } from '../../history/examined.ts';
 import type { History } from '../../history/operation.ts';
+import { TIME_UP } from '../../history/time-up.ts';
 import * as evidence from './evidence.ts';
 import {
   checkWhole,
@@ -281,7 +282,7 @@ export function createTimeoutResult(
   file: ReadFile,
   options: CheckOptions,
 ): Checked & TimedJudgement {
-  const summary = 'The check was stopped because the time was up.';
+  const summary = `The check was stopped because ${TIME_UP}.`;
   const requested = describeRequest(getPropertyName(options) ?? 'linearizable', options, false);
   return { path, ...file, ...requested, valid: 'unknown', result: null, summary, tookMs: options.timeoutMs };
 }

@@ -78,7 +78,7 @@ export async function finishRun(directory: string, say?: (line: string) => void)
     const checked = {
       ...run,
       results: buildResults(
-        { ...evidence, plan, checks: addTimeoutAdvice(evidence.checks, plan.command) },
+        { ...evidence, plan, checks: addTimeoutAdvice(evidence.checks, plan.invocation?.name) },
         run.results,
       ),
       complete: true,

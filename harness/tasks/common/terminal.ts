@@ -4,7 +4,8 @@
  * so standard output holds only results.
  */
 import { fromHere, knownWidth } from '../../base/shell.ts';
-import { liveLine, type TerminalOptions } from '../../../reports/terminal.ts';
+import type { TerminalOptions } from '../../../reports/terminal/layout.ts';
+import { liveLine } from '../../../reports/terminal/live-line.ts';
 import { printable, printableLines } from '../../base/words.ts';
 import type { LiveCounts, RunObserver } from '../../run/drive.ts';
 

@@ -46,7 +46,7 @@ export interface StoredFailure extends Omit<FoundFailure, 'shrunk'> {
   readonly isRerun?: boolean;
 }
 
-export type Destination = Pick<WriteRunOptions, 'store' | 'run' | 'command' | 'wasChecked'>;
+export type Destination = Pick<WriteRunOptions, 'store' | 'run' | 'command' | 'invocation' | 'wasChecked'>;
 type Written = Pick<StoredFailure, 'directory' | 'record'>;
 
 /** Time limit for checks in a pool process. A hanging checker must time out before the pool kills the process. */

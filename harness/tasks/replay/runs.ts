@@ -55,12 +55,11 @@ function summarize(results: Pick<RunResults, 'valid' | 'checks' | 'claims'>): Ju
 export async function replaySimulated(replay: Replay, trace: boolean): Promise<SimulatedReplay> {
   const { stored, testbed, times, store, watch } = replay;
   const flag = defaultReplayRuntime(stored, testbed) === 'sim' ? '' : ' --runtime sim';
-  const {
-    scenario,
-    requested,
-    command = `npx splitbrain replay ${quoted(fromHere(stored.path))}${flag}`,
-  } = stored;
-  const first = await runAndStore(scenario, testbed, { store, requested, trace, command }, watch);
+  const { scenario, requested } = stored;
+  const repeat = stored.madeBy ?? {
+    command: `npx splitbrain replay ${quoted(fromHere(stored.path))}${flag}`,
+  };
+  const first = await runAndStore(scenario, testbed, { store, requested, trace, ...repeat }, watch);
   const { history, results } = first.record;
   const isWhole = !watch.signal.aborted;
   const comparison = isWhole && stored.history !== undefined ? compareHistories(stored, history) : undefined;

@@ -91,8 +91,9 @@ export async function prepareExploration(
 }
 
 /** Where the run with this seed is stored. Its command repeats the search with that seed, so it needs no file. */
-export function seedDestination({ flags, command }: PreparedExploration, seed: string): Destination {
-  return { store: flags.out, command: command({ seeds: `${seed}..${seed}` }) };
+export function seedDestination(search: PreparedExploration, seed: string): Destination {
+  const { flags, command, invocation } = search;
+  return { store: flags.out, command: command({ seeds: `${seed}..${seed}` }), invocation };
 }
 
 function withKnownFailures(search: PlannedSearch, { knownFailure, shard }: ExploreOptions): PlannedSearch {

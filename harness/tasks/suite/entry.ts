@@ -37,6 +37,7 @@ export interface PlannedEntry {
   readonly known?: readonly string[] | undefined;
   readonly isSearched?: boolean;
   readonly failFast?: boolean;
+  readonly invocation?: Runs['invocation'];
   readonly shrinkMs?: number | undefined;
 }
 
@@ -89,6 +90,7 @@ export async function planEntry(entry: Entry, home: string, suiteSeed: string): 
     extras: defined({ verifyDeterminism: values.verifyDeterminism, counted, checkMs: values.checkLimit }),
     words: (runSeed) => ['test', target, ...toArguments({ ...options, seed: runSeed })],
     isSearched,
+    invocation: runs.invocation,
     failFast: entry.failFast === true,
     shrinkMs: shrink === false ? undefined : duration('--shrink', shrink === true ? SHRINK : shrink),
   };

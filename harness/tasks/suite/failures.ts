@@ -55,7 +55,8 @@ export async function followUpFirstFailures(
     const command = scenario.known === undefined ? commandFor(about, scenario.seed) : undefined;
     const context = { testbed, runtime: simRuntime, evaluator: getEvaluator(testbed), watch };
     watch.observer.phase(`analysing the failure of ${about.name}, seed ${scenario.seed}`);
-    const stored = await storeFailure(first, { store, run, command }, context).catch((error: unknown) => {
+    const destination = { store, run, command, invocation: entry.invocation };
+    const stored = await storeFailure(first, destination, context).catch((error: unknown) => {
       watch.observer.phase(`could not write the report: ${messageOf(error)}`);
     });
     if (stored === undefined) continue;

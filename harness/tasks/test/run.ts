@@ -79,14 +79,14 @@ export async function runSeries(test: PlannedTest, settings: SeriesSettings, wat
 
 /** Makes the run with this seed, and follows up a failure. */
 export async function runOnce(
-  { testbed, runtime, requested, values, createScenario, command }: PlannedTest,
+  { testbed, runtime, requested, values, createScenario, command, invocation }: PlannedTest,
   seed: string,
   { store, shrinkMs }: RunSettings,
   watch: Watch,
 ): Promise<WrittenRun> {
   const scenario = createScenario(seed);
-  const options = { store, runtime, requested, command: command(seed), checkLimitMs: values.checkLimit };
-  const run = await runAndStore(scenario, testbed, options, watch);
+  const options = { store, runtime, requested, invocation, checkLimitMs: values.checkLimit };
+  const run = await runAndStore(scenario, testbed, { ...options, command: command(seed) }, watch);
   const failure = findDecidingCheck(run.record.results, false);
   if (failure === undefined || watch.signal.aborted) return run;
   const stored = { ...run, scenario, failure };

@@ -11,7 +11,7 @@ import type { Page } from 'playwright-core';
 import { writeRun, type WrittenRun } from '../../../harness/explore/evaluate/write-run.ts';
 import { html } from '../../../harness/stock/html-report.ts';
 import { groupProblems } from '../../../reports/story.ts';
-import { terminalSummary } from '../../../reports/terminal.ts';
+import { terminalSummary } from '../../../reports/terminal/summary.ts';
 import { seriousFindings } from '../../support/e2e/accessibility.ts';
 import { frame, hiddenOperations, useBrowser } from '../../support/browser.ts';
 import { scenarioOf, testbedOf } from '../../support/simulate.ts';

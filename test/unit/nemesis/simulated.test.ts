@@ -3,7 +3,6 @@
  * nothing, and heals without leaving a node behind.
  */
 import assert from 'node:assert/strict';
-import { effectOf } from '../../../reports/fault-effect.ts';
 import type { Confirmation } from '../../../harness/cluster/fault.ts';
 import { createLedger } from '../../../harness/cluster/ledger.ts';
 import { UsageError } from '../../../harness/base/errors.ts';
@@ -27,6 +26,7 @@ import {
   whileWriting,
 } from './simulated-nodes.ts';
 import { stopSimulations } from '../../support/hooks.ts';
+import { readEffect } from '../../../harness/store/fault-record.ts';
 
 /** Faults that come and go. At the moment of healing, they may be absent anyway. */
 const PASSING: readonly string[] = [
@@ -78,7 +78,7 @@ describe('fault families on simulated nodes', () => {
             assert.ok(fault.nodes.length > 0);
             const { effect, ...older } = fault;
             assert.ok(effect, 'the effect is data');
-            if (!SAY_MORE.includes(name)) assert.deepEqual(effect, effectOf(older), fault.description);
+            if (!SAY_MORE.includes(name)) assert.deepEqual(effect, readEffect(older), fault.description);
             const held = await fault.confirm();
             assert.equal(held.confirmed, true, `${fault.description}: ${held.evidence}`);
             const healed = await fault.heal();

@@ -10,7 +10,7 @@ import { firstScreen } from '../../../reports/html/first-screen.ts';
 import { pageJson } from '../../../reports/html/markup.ts';
 import { junit } from '../../../reports/junit.ts';
 import { markdown } from '../../../reports/markdown.ts';
-import { terminalSummary } from '../../../reports/terminal.ts';
+import { terminalSummary } from '../../../reports/terminal/summary.ts';
 import { sampleRecord } from '../../support/run-record.ts';
 import { storeRun } from '../../support/store.ts';
 

@@ -5,7 +5,7 @@ import { firstScreen } from '../../../reports/html/first-screen.ts';
 import { markdown } from '../../../reports/markdown.ts';
 import { groupProblems, reasonsToBelieve, buildRepeatCommand, buildStory } from '../../../reports/story.ts';
 import { fold } from '../../../harness/cli/check/output.ts';
-import { terminalSummary } from '../../../reports/terminal.ts';
+import { terminalSummary } from '../../../reports/terminal/summary.ts';
 import { sampleRecord } from '../../support/run-record.ts';
 import { alone, history } from '../checkers/histories.ts';
 
@@ -203,10 +203,11 @@ describe('story of a run', () => {
   });
 
   it('should repeat by the repro if the command of the run needs a file', () => {
-    const commandOf = (command) =>
-      buildRepeatCommand(run({ plan: { command }, repro: { command: 'by repro' } })).command;
-    assert.equal(commandOf('npx splitbrain replay store/latest'), 'by repro');
-    assert.equal(commandOf('npx splitbrain test raft'), 'npx splitbrain test raft');
+    const commandOf = (plan) => buildRepeatCommand(run({ plan, repro: { command: 'by repro' } })).command;
+    const test = { command: 'npx splitbrain test raft', invocation: { name: 'test' } };
+    assert.equal(commandOf({ invocation: { name: 'replay' } }), 'by repro');
+    assert.equal(commandOf({ ...test, invocation: { name: 'test', schedule: true } }), 'by repro');
+    assert.equal(commandOf(test), 'npx splitbrain test raft');
   });
 
   it('should warn on the first screen if the run was cut short', () => {

@@ -340,6 +340,7 @@ export class Translation {
       `"${name}" is ${word === '' ? 'missing' : JSON.stringify(word)} without an error; add --field outcome=${name} ` +
         `if the outcome is then unknown, --field found=${name} if a read found nothing, --field matched=${name} if a ` +
         `cas did not match, or --field ${success}`,
+      name,
     );
   }
 
@@ -355,6 +356,7 @@ export class Translation {
       line,
       `"${name}" may be what the call returned, or whether it succeeded; ` +
         `choose with --field output=${name} or --field outcome=${name}`,
+      name,
     );
   }
 
@@ -364,6 +366,7 @@ export class Translation {
     if (word !== undefined && this.layout.paths.f?.[0] !== 'type') return error;
     return new UsageError(
       `${error.message}; add --field type=<name>, or --field start=<name>,end=<name> if an entry is a whole call`,
+      { cause: error },
     );
   }
 

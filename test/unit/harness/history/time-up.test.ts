@@ -4,7 +4,7 @@ import { addTimeoutAdvice, withMoreTime, withTimeUp } from '../../../../harness/
 describe('a check whose time was up', () => {
   const undecided = { valid: 'unknown', summary: 'I gave up', problems: [] };
   const summaryOf = (isLate, command) =>
-    addTimeoutAdvice([withTimeUp(undecided, isLate)], `npx splitbrain ${command} raft`)[0].summary;
+    addTimeoutAdvice([withTimeUp(undecided, isLate)], command)[0].summary;
 
   it("should name the option of the user's command", () => {
     assert.equal(summaryOf(true, 'test'), 'I gave up. The time was up. Raise --check-limit.');

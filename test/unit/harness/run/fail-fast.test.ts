@@ -57,7 +57,7 @@ describe('a run with --fail-fast', () => {
       intervalMs: 100,
       operationTimeoutMs: 100,
       failFast: true,
-      command: 'npx splitbrain test followed --fail-fast',
+      invocation: { name: 'test', failFast: true },
       ...changes,
     };
     const parts = parseNemesis(nemesis, { families: faults, runtime, nodes: NODES });
@@ -139,7 +139,7 @@ describe('a run with --fail-fast', () => {
   });
 
   it('should not mention the flag to a user who did not give it', async () => {
-    const { results } = await run('none', { timeLimitMs: 100, command: 'npx splitbrain test followed' });
+    const { results } = await run('none', { timeLimitMs: 100, invocation: { name: 'test' } });
     assert.doesNotMatch([...lines, ...(results.notes ?? [])].join(), /--fail-fast/);
   });
 

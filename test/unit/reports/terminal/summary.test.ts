@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict';
 import { stripVTControlCharacters } from 'node:util';
 import fc from 'fast-check';
-import type { Validity } from '../../../harness/history/checker.ts';
-import type { RunRecord } from '../../../harness/store/reporter.ts';
-import type { ClaimResult } from '../../../harness/store/results.ts';
-import { liveLine, terminalSummary, wrapCommand, type LiveState } from '../../../reports/terminal.ts';
-import { sampleRecord } from '../../support/run-record.ts';
+import type { Validity } from '../../../../harness/history/checker.ts';
+import type { RunRecord } from '../../../../harness/store/reporter.ts';
+import type { ClaimResult } from '../../../../harness/store/results.ts';
+import { terminalSummary } from '../../../../reports/terminal/summary.ts';
+import { sampleRecord } from '../../../support/run-record.ts';
 
 const VALIDITIES: readonly Validity[] = [true, false, 'unknown'];
 const plain = { colour: false, width: 100, directory: 'store/raft/latest' } as const;
@@ -69,15 +69,6 @@ describe('terminal summary', () => {
       /^Crash +n2 \(the first of 2 nodes\) exited with code 2$/m,
     );
     assert.doesNotMatch(terminalSummary(record, plain), /Crash/);
-  });
-
-  it('should break a command before its options, but not inside quotes', () => {
-    const parts = ['run', "--bin 'a --b'", String.raw`--c 'it'\''s --d'`, '-- e'];
-    assert.deepEqual(wrapCommand(parts.join(' '), 1), [
-      ...parts.slice(0, 3).map((part) => `${part} \\`),
-      '-- e',
-    ]);
-    assert.deepEqual(wrapCommand(parts.join(' '), 100), [parts.join(' ')]);
   });
 
   for (const valid of VALIDITIES) {
@@ -165,42 +156,5 @@ describe('terminal summary', () => {
     const command = text.slice(text.indexOf('Repeat') + 'Repeat'.length);
     assert.equal(command.replaceAll(/ \\\n\s+/g, ' ').trim(), record.plan.command);
     assert.match(command, /\\\n/, 'the sample is long enough to be wrapped');
-  });
-});
-
-const state: LiveState = {
-  remainingMs: 12_340,
-  operations: 4812,
-  operationsPerSecond: 160.4,
-  errorsPerSecond: 1.2,
-  faults: ['n1 n2 | n3 cut', 'n4 killed'],
-};
-
-describe('live line', () => {
-  it('should tell time left, operations, rates and faults in force', () => {
-    assert.equal(
-      liveLine(state, 200),
-      '12.3 s left · 4,812 operations · 160/s · 1 errors/s · active faults: n1 n2 | n3 cut; n4 killed',
-    );
-  });
-
-  it('should say that the time is up rather than that nothing is left of it', () => {
-    assert.match(liveLine({ ...state, remainingMs: -3 }, 200), /^time is up · /);
-    assert.match(liveLine({ ...state, remainingMs: 3 }, 200), /^3 ms left · /);
-  });
-
-  it('should say when no fault is in force, and name the phase when there is one', () => {
-    assert.match(liveLine({ ...state, faults: [] }, 200), /no active fault$/);
-    assert.match(liveLine({ ...state, phase: 'healing' }, 200), /^healing · /);
-  });
-
-  it('should never be longer than the terminal, nor break the line', () => {
-    fc.assert(
-      fc.property(fc.array(fc.string()), fc.integer({ min: 1, max: 200 }), (faults, columns) => {
-        const line = liveLine({ ...state, faults }, columns);
-        assert(line.length <= columns);
-        assert(!/[\n\r]/.test(line));
-      }),
-    );
   });
 });

@@ -1,9 +1,9 @@
 /** The summary that a test prints without --verbose. */
 import assert from 'node:assert/strict';
-import { pairCalls } from '../../../harness/history/operation.ts';
-import { formatProofTable } from '../../../reports/proof-table.ts';
-import { terminalSummary } from '../../../reports/terminal.ts';
-import { sampleRecord } from '../../support/run-record.ts';
+import { pairCalls } from '../../../../harness/history/operation.ts';
+import { formatProofTable } from '../../../../reports/proof-table.ts';
+import { terminalSummary } from '../../../../reports/terminal/summary.ts';
+import { sampleRecord } from '../../../support/run-record.ts';
 
 function summarize(valid, changes = {}): string {
   const record = sampleRecord({ valid, operations: 500 });

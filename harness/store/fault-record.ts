@@ -1,14 +1,20 @@
 /**
- * The effect of a recorded fault. Runs of older releases, unfinished runs and users' own families may record no effect.
- * It is then parsed from the fault's description, as those releases worded it.
+ * What a recorded fault did, and when. Runs of older releases, unfinished runs and users' own families may record no
+ * effect, or only a part of it. The rest is then parsed from the fault's words, as those releases wrote them.
  */
-import type { FaultRecord } from '../harness/store/results.ts';
+import type { FaultEffect } from '../cluster/fault.ts';
+import type { FaultRecord } from './results.ts';
 
-type Effect = NonNullable<FaultRecord['effect']>;
+type Described = Pick<FaultRecord, 'effect' | 'description' | 'nodes' | 'sides'>;
 
 const SPLIT = /(?:^|, )([\w.\- |]+) cut both ways/;
 const STOPS = /killed|paused|without power|out of memory|restarted|\bdies?\b/;
 const STATE = /^(killed|paused|without power|out of memory|slow by|busy for)[^;]*$/;
+const STOPPED_BY = [
+  ['kill', /^killed$/],
+  ['pause', /^paused/],
+  ['power loss', /^without power$/],
+] as const;
 
 /**
  * The fault with the times at which it held, for showing it. Its `start` and `end` include the injection and the
@@ -19,13 +25,13 @@ export function narrowToHeld({ heldFrom = 0, heldUntil, ...fault }: FaultRecord)
   return { ...fault, start, ...(heldUntil !== undefined && { end: Math.max(start, heldUntil) }) };
 }
 
-export function effectOf({
-  effect,
-  description,
-  nodes,
-  sides,
-}: Pick<FaultRecord, 'effect' | 'description' | 'nodes' | 'sides'>): Effect {
-  if (effect !== undefined) return effect;
+export function readEffect(fault: Described): FaultEffect {
+  const effect = fault.effect ?? parseDescription(fault);
+  const by = effect.by ?? STOPPED_BY.find(([, words]) => words.test(effect.state ?? ''))?.[0];
+  return by === undefined ? effect : { ...effect, by };
+}
+
+function parseDescription({ description, nodes, sides }: Described): FaultEffect {
   const names = `${nodes.join(' ')} `;
   const state = description.startsWith(names) ? STATE.exec(description.slice(names.length))?.[0] : undefined;
   const groups =
@@ -42,3 +48,7 @@ export function effectOf({
     ...(links.every((link) => /[↮↛]/.test(link)) && { links }),
   };
 }
+
+/** A fault as a shrunk repro lists it. The label is all that the file has about the faults that occurred. */
+export const labelFault = (family: string, description: string): string => `${family}: ${description}`;
+export const familyInLabel = (label: string): string => label.split(/[: ]/, 1)[0];

@@ -1,0 +1,33 @@
+/** The status line that the terminal shows while a test runs. */
+import { formatDuration } from '../../harness/base/time.ts';
+import { formatCount, plural } from '../../harness/base/words.ts';
+import { cut } from '../words.ts';
+import { plain } from './layout.ts';
+
+export interface LiveState {
+  /** The current phase, unless it is the main one: `starting 5 nodes`, `healing`, `checking`. */
+  readonly phase?: string;
+  /** Milliseconds until the clients stop; negative counts as 0. */
+  readonly remainingMs: number;
+  /** Client operations invoked so far. */
+  readonly operations: number;
+  /** Client operations that completed per second, recently. */
+  readonly operationsPerSecond: number;
+  /** The part of those operations that ended in `fail` or `info`. */
+  readonly errorsPerSecond: number;
+  /** Descriptions of the active faults. */
+  readonly faults: readonly string[];
+}
+
+/** The status line, at most `columns` characters long and without a line break. */
+export function liveLine(state: LiveState, columns: number): string {
+  const left = state.remainingMs > 0 ? `${formatDuration(state.remainingMs)} left` : 'time is up';
+  const line = [
+    state.phase ?? left,
+    plural(state.operations, 'operation'),
+    `${formatCount(Math.round(state.operationsPerSecond))}/s`,
+    `${formatCount(Math.round(state.errorsPerSecond))} errors/s`,
+    state.faults.length === 0 ? 'no active fault' : `active faults: ${state.faults.join('; ')}`,
+  ].join(' · ');
+  return cut(plain(line).replaceAll(/\s+/g, ' '), columns);
+}
