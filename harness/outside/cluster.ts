@@ -1,7 +1,7 @@
 /**
  * A cluster of programs that know nothing of splitbrain: a deployment (deployment.ts), and the user's functions that
- * talk to the system. Node programs answer the harness's probes themselves. Here, this class and the deployment answer
- * them instead, so the nemesis needs no second way to confirm a fault.
+ * talk to the system. Node programs answer the harness's probes themselves. Here, probes.ts answers them instead,
+ * so the nemesis needs no second way to confirm a fault.
  *
  * A node that is *healthy* runs and listens. A node that is *ready* also serves clients, which may need a majority of
  * its peers. So a fault can require health of the nodes that it gives back, and only a whole cluster must be ready.
@@ -18,7 +18,7 @@ import { getOrInsert } from '../base/collections.ts';
 import { settledWithin, within } from '../base/settle.ts';
 import { HarnessError, UsageError, messageOf } from '../base/errors.ts';
 import { type Json, type JsonObject, defined } from '../base/json.ts';
-import { isProgrammingError, describeThrown } from '../base/mistake.ts';
+import { describeThrown } from '../base/mistake.ts';
 import { unreachable } from '../cluster/node-group.ts';
 import { NotStarted } from '../cluster/not-started.ts';
 import { UPGRADE } from '../cluster/operator.ts';
@@ -31,12 +31,12 @@ import type { LogEntry } from '../history/checker.ts';
 import { ApplicationControl } from './app/control.ts';
 import { Supervisor } from './app/supervisor.ts';
 import { ClientProxies } from './client-proxies.ts';
-import { notUnderFaketime, tryClock } from './clock-trial.ts';
 import type { Deployment, Site, Unready } from './deployment.ts';
 import { HttpClient } from './http/client.ts';
 import { strictly } from './launch.ts';
 import { SystemOperator } from './operator.ts';
 import { OutputLog } from './output-log.ts';
+import { Probes, notUnderFaketime } from './probes.ts';
 import { ANSWER_MS, POLL_MS, Readiness } from './readiness.ts';
 import { type PlacedRole, findRole, splitApplication } from './roles.ts';
 import { ClientWatch, WatchedSockets } from './sockets.ts';
@@ -64,6 +64,7 @@ export class OutsideCluster implements Cluster {
   readonly #roles: readonly PlacedRole[];
   readonly #deployment: Deployment;
   readonly #readiness: Readiness;
+  readonly #probes: Probes;
   readonly #operator: SystemOperator;
   readonly #startup: Startup;
   readonly #supervisor: Supervisor;
@@ -75,8 +76,6 @@ export class OutsideCluster implements Cluster {
   readonly #logs = new Map<NodeId, OutputLog>();
   readonly #killed = new Set<NodeId>();
   readonly #stopping = new AbortController();
-  /** The shortest silence that shows a node to be unavailable. On a working node, `ready` can take almost this long. */
-  #silenceMs = 0;
   #starting: Promise<void> | undefined;
   /** Work that goes on until the cluster stops, and then what `onStop` has asked for. */
   readonly #beforeStop: (() => Promise<unknown>)[] = [];
@@ -88,14 +87,11 @@ export class OutsideCluster implements Cluster {
   /** Whether all nodes have been ready once. A trial of one instance ends there, and cannot show a later exit. */
   #wasReady = false;
   #hasStarted = false;
-  readonly #notes = new Map<'await' | 'leads', string>();
+  #unawaitedNote: string | undefined;
 
   /** Notes an unhandled rejection in a driver or client. Node.js would otherwise exit, with all faults in force. */
   readonly #noteUnawaited = (error: unknown): void => {
-    this.#notes.set(
-      'await',
-      `Unhandled promise rejection; the target may be missing an await: ${describeThrown(error)}`,
-    );
+    this.#unawaitedNote = `Unhandled promise rejection; the target may be missing an await: ${describeThrown(error)}`;
   };
 
   /** @param roles a role's own functions take the place of those in `protocol` */
@@ -138,6 +134,14 @@ export class OutsideCluster implements Cluster {
     this.time = deployment.simulation?.time ?? realTime();
     this.enter = deployment.simulation?.enter.bind(deployment.simulation);
     this.#readiness = this.#createReadiness();
+    this.#probes = new Probes(this, {
+      protocol,
+      roles,
+      deployment,
+      readiness: this.#readiness,
+      usesFaketime: this.#usesFaketime,
+      ask: (question, node, timeoutMs) => this.#ask(question, node, timeoutMs),
+    });
     this.#operator = this.#createOperator();
     this.#application = this.#createApplication();
     this.runtime = deployment.runtime;
@@ -174,8 +178,8 @@ export class OutsideCluster implements Cluster {
   }
 
   get notes(): readonly string[] {
-    const parts = [this.#deployment, this.#watch];
-    return [...parts.flatMap(({ notes = [] }) => notes), ...this.#notes.values()];
+    const parts = [this.#deployment, this.#watch, this.#probes];
+    return parts.flatMap(({ notes = [] }) => notes).concat(this.#unawaitedNote ?? []);
   }
 
   start(): Promise<void> {
@@ -189,7 +193,7 @@ export class OutsideCluster implements Cluster {
     await this.#requireReady(this.#serving);
     this.#wasReady = true;
     if (this.#plan.trial?.alone !== undefined) return;
-    await this.#tryProbes();
+    await this.#probes.tryOut();
     for (const { spec, nodes } of this.#startup.unprepared) await this.#setUp(spec.setup, nodes[0]);
     await this.#setUp(this.#protocol.setup, this.system.entries[0]);
     await this.#deployment.settle?.();
@@ -223,10 +227,8 @@ export class OutsideCluster implements Cluster {
   /** Any path that is not a probe becomes a `POST` to the node's first port. */
   async #call(node: NodeId, path: string, body: JsonObject, timeoutMs: number): Promise<Reply> {
     try {
-      if (path === '_/health') return { kind: 'answer', body: await this.#health(node, timeoutMs) };
-      if (path === '_/status') return { kind: 'answer', body: await this.#status(node, timeoutMs) };
       if (path.startsWith('_/'))
-        return { kind: 'answer', body: await this.#deployment.probe(node, path.slice(2), body, timeoutMs) };
+        return { kind: 'answer', body: await this.#probes.answer(node, path.slice(2), body, timeoutMs) };
       const { post, reach } = this.system.access(node, timeoutMs);
       return { kind: 'answer', body: await post<Json>(Object.keys(reach)[0], `/${encodeURI(path)}`, body) };
     } catch (error) {
@@ -404,56 +406,6 @@ export class OutsideCluster implements Cluster {
     await dying;
     this.#killed.add(node);
     await this.#application?.setReachable(node, false);
-  }
-
-  #findFunction<Name extends 'leads' | 'clock'>(name: Name, node: NodeId): Protocol[Name] {
-    const own: Protocol = findRole(this.#roles, node)?.spec ?? {};
-    return own[name] ?? this.#protocol[name];
-  }
-
-  /** Tests the user's probes while no fault is in force. Later, a fault would mask their errors and delays. */
-  async #tryProbes(): Promise<void> {
-    const leading = this.nodes.filter((node) => this.#findFunction('leads', node) !== undefined);
-    const asked =
-      leading.find((node) => this.system.entries.includes(node)) ?? leading.at(0) ?? this.nodes[0];
-    const leads = this.#findFunction('leads', asked);
-    await this.#ask(leads, asked, ANSWER_MS).catch((error: unknown) => {
-      if (isProgrammingError(error))
-        throw new UsageError(`system.leads: ${describeThrown(error, leads)}`, { cause: error });
-    });
-    if (this.#usesFaketime)
-      for (const node of this.nodes)
-        await tryClock(this, node, () => this.#ask(this.#findFunction('clock', node), node, ANSWER_MS));
-    if (this.#deployment.isBorrowed !== true) return;
-    const begun = performance.now();
-    await Promise.all(this.nodes.map((node) => this.#readiness.whyUnready(node, ANSWER_MS)));
-    this.#silenceMs = Math.ceil(3 * (performance.now() - begun));
-  }
-
-  /** Also asks a node that should be paused or down: an answer shows that the fault had no effect. */
-  async #health(node: NodeId, timeoutMs: number): Promise<JsonObject> {
-    const isRunning = (await this.state(node)) === 'running';
-    if (!isRunning || !(await this.#deployment.isListening(node))) {
-      const reason = await this.#readiness.whyUnready(node, Math.max(timeoutMs, this.#silenceMs));
-      if (reason !== undefined) throw new Error(reason);
-    }
-    if (this.#deployment.readClock) return { healthy: true, wall: this.#deployment.readClock(node) };
-    const clock = this.#usesFaketime ? this.#findFunction('clock', node) : undefined;
-    return { healthy: true, wall: (await this.#ask(clock, node, timeoutMs).catch(() => null)) ?? null };
-  }
-
-  async #status(node: NodeId, timeoutMs: number): Promise<JsonObject> {
-    if (this.nodes.every((each) => this.#findFunction('leads', each) === undefined)) {
-      this.#notes.set(
-        'leads',
-        'Faults aimed at the leader were skipped or hit another node, because the system has no `leads` function.',
-      );
-      return {};
-    }
-    const leads = await this.#ask(this.#findFunction('leads', node), node, timeoutMs);
-    return typeof leads === 'number'
-      ? { role: 'leader', epoch: leads }
-      : { role: leads ? 'leader' : 'follower' };
   }
 
   get #usesFaketime(): boolean {

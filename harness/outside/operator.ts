@@ -41,7 +41,7 @@ export function withOperator(runtime: Runtime, system: System): Runtime {
   return { ...runtime, abilities, lacks: { ...runtime.lacks, upgrade } };
 }
 
-interface OperatorOptions {
+export interface OperatorOptions {
   readonly protocol: Protocol;
   readonly roles: readonly PlacedRole[];
   readonly deployment: Deployment;

@@ -17,7 +17,7 @@ import { findLocalUser } from '../../engine/process/user.ts';
 import { DISK_ABILITIES } from '../../engine/disk-faults.ts';
 import { processRuntime } from '../../runtimes/process/runtime.ts';
 import { UsageError } from '../../base/errors.ts';
-import { CLOCK_CONDITIONS } from '../clock-trial.ts';
+import { CLOCK_CONDITIONS } from '../probes.ts';
 import { OutsideCluster } from '../cluster.ts';
 import { withPower } from '../power.ts';
 import { mapRoles, mergeProtocols, placeRoles, withRoles } from '../roles.ts';

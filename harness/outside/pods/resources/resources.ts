@@ -20,7 +20,7 @@ import { settleAll } from '../../../base/settle.ts';
 import { UsageError } from '../../../base/errors.ts';
 import type { JsonObject } from '../../../base/json.ts';
 import type { DiskTrouble } from '../../../node/fault-state.ts';
-import { CLOCK_CONDITIONS } from '../../clock-trial.ts';
+import { CLOCK_CONDITIONS } from '../../probes.ts';
 import type { NodeId } from '../../../node/program.ts';
 import { Limits } from './limits.ts';
 import { Tools } from './tools.ts';

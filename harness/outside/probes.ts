@@ -1,0 +1,129 @@
+/** Answers the harness's probes in the place of a system's nodes, from its deployment and the user's functions. */
+import { UsageError } from '../base/errors.ts';
+import type { Json, JsonObject } from '../base/json.ts';
+import { describeThrown, isProgrammingError } from '../base/mistake.ts';
+import type { Cluster } from '../cluster/cluster.ts';
+import type { NodeId } from '../node/program.ts';
+import type { OperatorOptions } from './operator.ts';
+import { ANSWER_MS, type Readiness } from './readiness.ts';
+import { findRole } from './roles.ts';
+import type { Protocol } from './system.ts';
+
+/** What clock faults need besides Docker. */
+export const CLOCK_CONDITIONS =
+  'a `clock` function that asks the program for its time, and a program that libfaketime affects, which rules out ' +
+  'Go and static binaries';
+
+const OFFSET_MS = 5000;
+const READINGS = 3;
+const NO_LEADS =
+  'Faults aimed at the leader were skipped or hit another node, because the system has no `leads` function.';
+
+interface ProbeOptions extends Omit<OperatorOptions, 'isReady'> {
+  readonly readiness: Readiness;
+  readonly usesFaketime: boolean;
+}
+
+export class Probes {
+  notes: readonly string[] = [];
+  readonly #cluster: Cluster;
+  readonly #options: ProbeOptions;
+  /** The shortest silence that shows a node to be unavailable. On a working node, `ready` can take almost this long. */
+  #silenceMs = 0;
+
+  constructor(cluster: Cluster, options: ProbeOptions) {
+    this.#cluster = cluster;
+    this.#options = options;
+  }
+
+  answer(node: NodeId, probe: string, body: JsonObject, timeoutMs: number): Promise<Json> {
+    if (probe === 'health') return this.#health(node, timeoutMs);
+    if (probe === 'status') return this.#status(node, timeoutMs);
+    return this.#options.deployment.probe(node, probe, body, timeoutMs);
+  }
+
+  /** Tests the user's probes while no fault is in force. Later, a fault would mask their errors and delays. */
+  async tryOut(): Promise<void> {
+    const { deployment, readiness, usesFaketime, ask } = this.#options;
+    const { nodes, system } = this.#cluster;
+    const leading = nodes.filter((node) => this.#findFunction('leads', node) !== undefined);
+    const asked = leading.find((node) => system?.entries.includes(node)) ?? leading.at(0) ?? nodes[0];
+    const leads = this.#findFunction('leads', asked);
+    await ask(leads, asked, ANSWER_MS).catch((error: unknown) => {
+      if (isProgrammingError(error))
+        throw new UsageError(`system.leads: ${describeThrown(error, leads)}`, { cause: error });
+    });
+    if (usesFaketime)
+      for (const node of nodes)
+        await tryClock(this.#cluster, node, () => ask(this.#findFunction('clock', node), node, ANSWER_MS));
+    if (deployment.isBorrowed !== true) return;
+    const begun = performance.now();
+    await Promise.all(nodes.map((node) => readiness.whyUnready(node, ANSWER_MS)));
+    this.#silenceMs = Math.ceil(3 * (performance.now() - begun));
+  }
+
+  /** Also asks a node that should be paused or down: an answer shows that the fault had no effect. */
+  async #health(node: NodeId, timeoutMs: number): Promise<JsonObject> {
+    const { deployment, readiness, usesFaketime, ask } = this.#options;
+    const isRunning = (await deployment.state(node)) === 'running';
+    if (!isRunning || !(await deployment.isListening(node))) {
+      const reason = await readiness.whyUnready(node, Math.max(timeoutMs, this.#silenceMs));
+      if (reason !== undefined) throw new Error(reason);
+    }
+    if (deployment.readClock) return { healthy: true, wall: deployment.readClock(node) };
+    const clock = usesFaketime ? this.#findFunction('clock', node) : undefined;
+    return { healthy: true, wall: (await ask(clock, node, timeoutMs).catch(() => null)) ?? null };
+  }
+
+  async #status(node: NodeId, timeoutMs: number): Promise<JsonObject> {
+    if (this.#cluster.nodes.every((each) => this.#findFunction('leads', each) === undefined)) {
+      this.notes = [NO_LEADS];
+      return {};
+    }
+    const leads = await this.#options.ask(this.#findFunction('leads', node), node, timeoutMs);
+    if (typeof leads === 'number') return { role: 'leader', epoch: leads };
+    return { role: leads ? 'leader' : 'follower' };
+  }
+
+  #findFunction<Name extends 'leads' | 'clock'>(name: Name, node: NodeId): Protocol[Name] {
+    const own: Protocol = findRole(this.#options.roles, node)?.spec ?? {};
+    return own[name] ?? this.#options.protocol[name];
+  }
+}
+
+/**
+ * Throws a UsageError unless the program reports a skewed time, precisely enough to confirm faults. libfaketime replaces
+ * functions of the C library, so programs that bypass it, as those in Go do, keep the true time.
+ */
+async function tryClock(
+  { clocks, time }: Cluster,
+  node: NodeId,
+  read: () => Promise<number | undefined>,
+): Promise<void> {
+  await clocks?.skew(node, { offsetMs: OFFSET_MS });
+  const readings: number[] = [];
+  try {
+    while (readings.length < READINGS) readings.push(Number(await time.sleep(2).then(read)));
+  } catch (error) {
+    throw new UsageError(`system.clock failed for ${node}: ${describeThrown(error)}`, { cause: error });
+  }
+  const aheadMs = Math.round(readings[READINGS - 1] - time.wall());
+  await clocks?.skew(node, {});
+  if (!(Math.abs(aheadMs - OFFSET_MS) < OFFSET_MS / 2))
+    throw new UsageError(
+      `the clock fault has no effect on the program of ${node}: its clock was set ${OFFSET_MS} ms ahead, but ` +
+        `system.clock was ${aheadMs} ms ahead; remove clock from --nemesis`,
+    );
+  if (readings.every((ms) => ms % 1000 === 0))
+    throw new UsageError(
+      'system.clock must return the time with millisecond precision: whole seconds cannot confirm a small clock skew',
+    );
+}
+
+export function notUnderFaketime(flaw: string): UsageError {
+  return new UsageError(
+    `${flaw}\nFor the clock fault, the program runs under libfaketime, with which some programs hang or do not ` +
+      'start (jemalloc, as in Redis; musl, as in Alpine). If it starts without this fault, remove clock from ' +
+      '--nemesis.',
+  );
+}
