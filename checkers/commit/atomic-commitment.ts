@@ -53,9 +53,7 @@ class Transaction {
 
   decide(node: string, decision: Decision, when: Pick<Transition, 'time' | 'isRecovered'>): void {
     this.transitions.push({ node, state: DECIDED[decision], ...when });
-    const own = this.decisions.get(node);
-    if (own === undefined) this.decisions.set(node, new Set([decision]));
-    else own.add(decision);
+    getOrInsert(this.decisions, node, () => new Set()).add(decision);
   }
 
   nodesWith(decision: Decision): string[] {

@@ -10,6 +10,7 @@
  * of the memory.
  */
 import { canonical, type Json } from '../../harness/base/json.ts';
+import { getOrInsert } from '../../harness/base/collections.ts';
 import type { OnlineCheck, Violation } from '../../harness/history/checker.ts';
 import { isClient, type Operation } from '../../harness/history/operation.ts';
 import { guarded } from '../models/guard.ts';
@@ -180,11 +181,7 @@ export class OnlineLinearizability implements OnlineCheck {
   #keyOf(key: Json | undefined): LiveKey {
     const named = this.#options.split === false ? undefined : key;
     const name = named === undefined ? '' : canonical(named);
-    let live = this.#keys.get(name);
-    if (live === undefined) {
-      live = new LiveKey(named, this.#options);
-      this.#keys.set(name, live);
-    }
+    const live = getOrInsert(this.#keys, name, () => new LiveKey(named, this.#options));
     this.#active.delete(live);
     this.#active.add(live);
     if (this.#active.size > ACTIVE_MAX) this.#suspendOne();

@@ -6,7 +6,7 @@
  */
 import { UsageError } from '../../harness/base/errors.ts';
 import type { Json } from '../../harness/base/json.ts';
-import { guarded } from '../models/guard.ts';
+import { guarded, refuseUnknown } from '../models/guard.ts';
 import { defineModel, type Model } from '../models/model.ts';
 import { productModel } from './product-model.ts';
 import { ABSENT, NEVER, type Calls } from './calls.ts';
@@ -26,13 +26,7 @@ export function requireKnown(calls: Calls, model: Model): void {
   const unknown = calls.functions.map((f) => !Object.hasOwn(model.operations, f));
   if (!unknown.includes(true)) return;
   const call = calls.columns.f.findIndex((f) => unknown[f]);
-  if (call === -1) return;
-  const known = Object.keys(model.operations).join(', ');
-  throw new UsageError(
-    `operation ${calls.columns.invoked[call]} is a "${calls.operation(call).f}", ` +
-      `which the model ${model.name} does not support (it supports ${known}); ` +
-      'choose a different model, or remove these operations from the history',
-  );
+  if (call !== -1) refuseUnknown(model, { f: calls.operation(call).f, invoked: calls.columns.invoked[call] });
 }
 
 /** Leaves out crashed calls that never change any state. No client received their answers. Uses up `calls`. */

@@ -45,6 +45,16 @@ export function errorOfModel(
   });
 }
 
+/** Throws a UsageError unless the model has the function of this operation. */
+export function refuseUnknown(model: Model, { f, invoked }: Pick<PlacedOperation, 'f' | 'invoked'>): void {
+  if (Object.hasOwn(model.operations, f)) return;
+  const known = Object.keys(model.operations).join(', ');
+  throw new UsageError(
+    `operation ${invoked} is a "${f}", which the model ${model.name} does not support (it supports ${known}); ` +
+      'choose a different model, or remove these operations from the history',
+  );
+}
+
 export type PlacedOperation = ModelOperation & { readonly invoked: number };
 
 /**

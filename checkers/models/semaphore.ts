@@ -4,13 +4,9 @@
  */
 import { UsageError } from '../../harness/base/errors.ts';
 import { lockMonitor } from '../linearizable/monitors/lock/monitor.ts';
+import type { Permits } from '../linearizable/monitors/lock/schedule.ts';
 import { show } from '../../harness/history/words.ts';
 import { defineModel } from './model.ts';
-
-interface Permits {
-  readonly held: number;
-  readonly total: number;
-}
 
 /** The model of a semaphore. It starts with `init` free permits, or with one. */
 export const semaphore = defineModel<Permits>({

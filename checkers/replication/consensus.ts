@@ -14,7 +14,7 @@
  * agree with all others of its instance, on every node and after every restart. Its value must have been proposed,
  * and must be the one that clients saw.
  */
-import { addTo } from '../../harness/base/collections.ts';
+import { addTo, getOrInsert } from '../../harness/base/collections.ts';
 import { canonical, type Json } from '../../harness/base/json.ts';
 import type { Checker, LogEntry } from '../../harness/history/checker.ts';
 import { pairCalls, type Call, type History, type Operation } from '../../harness/history/operation.ts';
@@ -56,13 +56,8 @@ const decisionOf = ({ completion }: Call): Json => (completion?.type === 'ok' ? 
 /** All instances that clients or nodes mention, by the canonical text of their key. */
 class Instances extends Map<string, Instance> {
   at(key: Json): Instance {
-    const name = canonical(key);
-    let instance = this.get(name);
-    if (instance === undefined) {
-      instance = { key, proposals: new Map(), sightings: new Map(), undecided: [] };
-      this.set(name, instance);
-    }
-    return instance;
+    const create = (): Instance => ({ key, proposals: new Map(), sightings: new Map(), undecided: [] });
+    return getOrInsert(this, canonical(key), create);
   }
 
   addCall(call: Call): void {

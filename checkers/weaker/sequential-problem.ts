@@ -6,7 +6,7 @@
 import { UsageError } from '../../harness/base/errors.ts';
 import { canonical, type Json } from '../../harness/base/json.ts';
 import { StateMachine } from '../linearizable/state-machine.ts';
-import { guarded } from '../models/guard.ts';
+import { guarded, refuseUnknown } from '../models/guard.ts';
 import type { Model } from '../models/model.ts';
 import { bySession, type ClientCall } from './client-calls.ts';
 
@@ -38,15 +38,6 @@ export function isCompleted({ calls }: SequentialProblem, call: number): boolean
 
 function isPure(model: Model, call: ClientCall): boolean {
   return guarded(model, 'pure', call, () => model.pure?.(call) === true);
-}
-
-function refuseUnknown(model: Model, { f, invoked }: ClientCall): void {
-  if (Object.hasOwn(model.operations, f)) return;
-  const known = Object.keys(model.operations).join(', ');
-  throw new UsageError(
-    `operation ${invoked} is a "${f}", which the model ${model.name} does not support (it supports ${known}); ` +
-      'choose a different model, or remove these operations from the history',
-  );
 }
 
 /**

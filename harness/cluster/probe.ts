@@ -20,7 +20,7 @@ const POLL_MS = 20;
 /** Milliseconds until a ping is repeated, by default. */
 const ROUND_MS = 250;
 /** Timeout of a request. A busy node answers within it. */
-const ANSWER_MS = 1000;
+export const ANSWER_MS = 1000;
 
 /**
  * Sends a request to splitbrain's own handlers in the node (harness/node/request-router.ts). All probes go through this

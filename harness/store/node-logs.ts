@@ -2,11 +2,12 @@
  * Reads the nodes' logs. A broken node may print anything, in any amount, and its run needs a report all the more. So
  * binary output is only counted, long lines of output are shortened, and only the beginning of a huge log is read.
  */
-import { closeSync, openSync, readSync, statSync } from 'node:fs';
+import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { LogEntry } from '../history/checker.ts';
 import { isJsonObject } from '../base/json.ts';
 import { parseLine } from './shapes.ts';
+import { readFirstBytes } from '../history/formats/input.ts';
 
 /** For all nodes together. The entries must fit into the heap of the harness, and into that of the checkers. */
 const LOGS_MAX = { bytes: 500 * 2 ** 20, lines: 4_000_000 };
@@ -41,7 +42,7 @@ type Line = LogEntry | string | number;
 function readLog(path: string, max: typeof LOGS_MAX): LogEntry[] {
   const stats = statSync(path, { throwIfNoEntry: false });
   if (stats === undefined) return [];
-  const { lines, end } = linesOf(beginningOf(path, Math.min(stats.size, max.bytes)), max.lines);
+  const { lines, end } = linesOf(readFirstBytes(path, Math.min(stats.size, max.bytes)), max.lines);
   // Output has no time, so it gets the time of the previous entry, or of the first entry if there is no previous one.
   let time = lines.find((line) => typeof line === 'object')?.time ?? stats.mtimeMs;
   const entries = lines.map((line): LogEntry => {
@@ -52,16 +53,6 @@ function readLog(path: string, max: typeof LOGS_MAX): LogEntry[] {
   });
   if (end < stats.size) entries.push({ time, level: 'warn', event: UNREAD, bytes: stats.size - end });
   return entries;
-}
-
-function beginningOf(path: string, length: number): Buffer {
-  const file = openSync(path, 'r');
-  try {
-    const bytes = Buffer.allocUnsafe(length);
-    return bytes.subarray(0, readSync(file, bytes));
-  } finally {
-    closeSync(file);
-  }
 }
 
 /** The first non-empty lines, with adjacent binary lines merged, and the offset after them. */

@@ -5,7 +5,7 @@
 import { z } from 'zod';
 import type { ClockSkew, Cluster } from '../../harness/cluster/cluster.ts';
 import { effectOf, type Condition } from '../../harness/cluster/condition.ts';
-import { probeClock } from '../../harness/cluster/probe.ts';
+import { probeClock, ANSWER_MS } from '../../harness/cluster/probe.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import type { Random } from '../../harness/base/random.ts';
 import { NANOS_PER_MS } from '../../harness/base/time.ts';
@@ -13,7 +13,6 @@ import { AIMED, AIMING, drawAim } from '../common/aim.ts';
 import { confirmEach, confirmHealed, observationOf, type Observation } from '../common/confirm.ts';
 import { defineNodeFamily, drawWhole } from '../common/family.ts';
 
-const ANSWER_MS = 1000;
 /** Tolerance when a clock is compared with its expected value: the time that a probe takes on a busy machine. */
 const RIGHT_MS = 100;
 /** How long drift is observed; longer where answers are slow. */

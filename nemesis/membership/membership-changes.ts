@@ -6,7 +6,7 @@
 import type { Reply } from '../../harness/cluster/cluster.ts';
 import type { FaultLedger } from '../../harness/cluster/fault.ts';
 import type { MembershipChange } from '../../harness/cluster/membership.ts';
-import { probeHealth } from '../../harness/cluster/probe.ts';
+import { probeHealth, ANSWER_MS } from '../../harness/cluster/probe.ts';
 import { messageOf } from '../../harness/base/errors.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import { NANOS_PER_MS } from '../../harness/base/time.ts';
@@ -17,7 +17,6 @@ const PATIENCE_MS = 5000;
 /** How long to wait even for a hindered change, because the other fault may end soon. */
 const GRACE_MS = 500;
 const POLL_MS = 50;
-const ANSWER_MS = 1000;
 
 type OnRemoved = (node: NodeId) => Promise<void>;
 

@@ -7,7 +7,7 @@
  * kinds of this family (lost-answers.ts).
  */
 import type { Fault, FaultFamily, FaultLedger } from '../../harness/cluster/fault.ts';
-import { probeHealth } from '../../harness/cluster/probe.ts';
+import { probeHealth, ANSWER_MS } from '../../harness/cluster/probe.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import { NANOS_PER_MS } from '../../harness/base/time.ts';
 import { UsageError } from '../../harness/base/errors.ts';
@@ -22,7 +22,6 @@ import {
 import { defineNodeFamily } from '../common/family.ts';
 import { byProxies, lostAnswers } from './lost-answers.ts';
 
-const ANSWER_MS = 1000;
 /** Client timeout, about 100 times a normal answer. */
 const SILENCE_MS = 300;
 /** Client timeout for a slow node, as a multiple of the time that the node takes to answer. */

@@ -9,7 +9,7 @@ import { z } from 'zod';
 import { linkName, type Ability, type Cluster, type Link } from '../../harness/cluster/cluster.ts';
 import { effectOf, type Condition } from '../../harness/cluster/condition.ts';
 import type { Confirmation, Fault, FaultLedger } from '../../harness/cluster/fault.ts';
-import { hangUp, probeConnections, probeLinks } from '../../harness/cluster/probe.ts';
+import { hangUp, probeConnections, probeLinks, ANSWER_MS } from '../../harness/cluster/probe.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import { AIMED, AIMING, drawAim, linksAround } from '../common/aim.ts';
 import { BackgroundLoop } from '../common/background-loop.ts';
@@ -26,7 +26,6 @@ import {
 import { defineNodeFamily, drawWhole, mapValues, perRun, type Range } from '../common/family.ts';
 import { isInOutage } from '../common/outage.ts';
 
-const ANSWER_MS = 1000;
 /**
  * How long the counts are observed. A sender gives up on a silent connection after a few seconds
  * (harness/node/network/peer-connection.ts).

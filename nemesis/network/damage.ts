@@ -5,10 +5,9 @@
 import type { Cluster, Link } from '../../harness/cluster/cluster.ts';
 import { effectOf } from '../../harness/cluster/condition.ts';
 import type { Confirmation, FaultLedger } from '../../harness/cluster/fault.ts';
-import { probeConnections, probeLinks } from '../../harness/cluster/probe.ts';
+import { probeConnections, probeLinks, ANSWER_MS } from '../../harness/cluster/probe.ts';
 import { confirmCarrying, eventually, maskedBecause, openLinks } from '../common/confirm.ts';
 
-const ANSWER_MS = 1000;
 /** How long to wait for damage. That is time for hundreds of pings on a link, so some are sure to be damaged. */
 const SHOWN_MS = 8000;
 const PINGS = 5;

@@ -7,7 +7,7 @@
 import { z } from 'zod';
 import type { Cluster } from '../../harness/cluster/cluster.ts';
 import type { Confirmation, Fault, FaultFamily, FaultLedger } from '../../harness/cluster/fault.ts';
-import { probePoints } from '../../harness/cluster/probe.ts';
+import { probePoints, ANSWER_MS } from '../../harness/cluster/probe.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import { AIMED, AIMING, drawAim, strikeable } from '../common/aim.ts';
 import { confirmAnswering, confirmEach, eventually, isDown, type Observation } from '../common/confirm.ts';
@@ -16,7 +16,6 @@ import { blowsAt, createOutage, type Outage } from '../common/outage.ts';
 import { withChains } from './chain-kinds.ts';
 import { crashesAtCalls } from './crash-at-call.ts';
 
-const ANSWER_MS = 1000;
 /** How long nodes have to reach their point. */
 const REACHED_MS = 3000;
 const PASSES_MAX = 5;

@@ -5,7 +5,7 @@
  */
 import type { Cluster } from '../../harness/cluster/cluster.ts';
 import type { Condition } from '../../harness/cluster/condition.ts';
-import { probeDescriptors } from '../../harness/cluster/probe.ts';
+import { probeDescriptors, ANSWER_MS } from '../../harness/cluster/probe.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import { AIMED_KINDS, drawNodes, NODES } from '../common/aim.ts';
 import {
@@ -17,8 +17,6 @@ import {
 } from '../common/confirm.ts';
 import { defineNodeFamily } from '../common/family.ts';
 import { isInOutage } from '../common/outage.ts';
-
-const ANSWER_MS = 1000;
 
 async function canOpen(node: NodeId, cluster: Cluster): Promise<boolean> {
   return (await probeDescriptors(cluster, node, ANSWER_MS)) === true;

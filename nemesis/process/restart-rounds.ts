@@ -3,7 +3,7 @@
  * restarts consist of such rounds. Confirmed by each round: the nodes do not answer, and later do.
  */
 import type { Confirmation } from '../../harness/cluster/fault.ts';
-import { probeHealth } from '../../harness/cluster/probe.ts';
+import { probeHealth, ANSWER_MS } from '../../harness/cluster/probe.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import {
   confirmAnswering,
@@ -18,7 +18,6 @@ import type { Beat } from '../common/flapping.ts';
 import { ALIVE, createOutage, isInOutage } from '../common/outage.ts';
 import { RepeatingFault } from '../common/repeating-fault.ts';
 
-const ANSWER_MS = 1000;
 /** How many rounds confirm the fault, and how long to wait for them. */
 const ROUNDS = 2;
 const ROUNDS_MS = 20_000;

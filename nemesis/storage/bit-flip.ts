@@ -13,7 +13,7 @@ import { createRandom } from '../../harness/base/random.ts';
 import type { FlippedBit } from '../../harness/cluster/cluster.ts';
 import type { Confirmation, Fault, FaultLedger } from '../../harness/cluster/fault.ts';
 import type { FullCluster } from '../../harness/cluster/full-cluster.ts';
-import { probeByte, probeHealth } from '../../harness/cluster/probe.ts';
+import { probeByte, probeHealth, ANSWER_MS } from '../../harness/cluster/probe.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import { AIMING } from '../common/aim.ts';
 import {
@@ -30,7 +30,6 @@ import { DAMAGE_AIMED, chooseDamaged, drawDamageAim, mayStayDamaged, noteDamaged
 import { restartOnDamage } from './files.ts';
 import { ALIVE, createOutage } from '../common/outage.ts';
 
-const ANSWER_MS = 1000;
 const BITS_MAX = 8;
 /** The share of an external system's restarts that follow a clean shutdown, and the time for one. */
 const CLEAN_SHARE = 0.7;
@@ -241,14 +240,8 @@ export const bitFlip = defineNodeFamily({
   },
   aimed: AIMING,
   needs: ['bit-flip', 'kill'],
-  // Places for every node, because the struck nodes may be known only when the fault begins.
-  parameters: z.strictObject({ ...DAMAGE_AIMED, places: z.record(z.string(), z.array(z.number())) }),
-  draw(_, nodes, random, aim) {
-    const aimed = drawDamageAim(nodes, random, aim);
-    const drawPlaces = (): number[] => Array.from({ length: 1 + random.int(BITS_MAX) }, () => random.next());
-    const places = Object.fromEntries(nodes.map((node) => [node, drawPlaces()]));
-    return { ...aimed, places };
-  },
+  parameters: z.strictObject(DAMAGE_AIMED),
+  draw: (_, nodes, random, aim) => drawDamageAim(nodes, random, BITS_MAX, aim),
   states: ['running'],
 
   strike(running, { kind, parameters }, ledger) {

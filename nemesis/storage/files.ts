@@ -9,7 +9,7 @@ import { z } from 'zod';
 import type { Ability, SavedDisk } from '../../harness/cluster/cluster.ts';
 import type { Fault, FaultLedger } from '../../harness/cluster/fault.ts';
 import type { FullCluster } from '../../harness/cluster/full-cluster.ts';
-import { probeHealth } from '../../harness/cluster/probe.ts';
+import { probeHealth, ANSWER_MS } from '../../harness/cluster/probe.ts';
 import { HarnessError } from '../../harness/base/errors.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import { AIMING } from '../common/aim.ts';
@@ -19,7 +19,6 @@ import { ANY_ERROR, unlockFiles, lockFiles } from './file-locks.ts';
 import { DAMAGE_AIMED, chooseDamaged, drawDamageAim, noteDamaged } from './minority.ts';
 import { ALIVE, createOutage } from '../common/outage.ts';
 
-const ANSWER_MS = 1000;
 const DAMAGES_MAX = 4;
 const SWAPS_MAX = 16;
 /** The golden ratio. Shifting a position repeatedly by this fraction covers the disk evenly. */
@@ -29,12 +28,7 @@ const AGO_MS: Range = [300, 2000];
 /** How long to watch a restarted program. It may reject its files even after it has begun to listen. */
 const REFUSAL_MS = 2000;
 
-const PARAMETERS = z.strictObject({
-  ...DAMAGE_AIMED,
-  /** Places for every node, because the struck nodes may be known only when the fault begins. */
-  places: z.record(z.string(), z.array(z.number())),
-  agoMs: z.number(),
-});
+const PARAMETERS = z.strictObject({ ...DAMAGE_AIMED, agoMs: z.number() });
 type FileParameters = z.infer<typeof PARAMETERS>;
 
 /** Damages the disk of a node that is down. Returns the number of changes. */
@@ -157,12 +151,7 @@ export const files = defineNodeFamily({
   needs: mapValues(KINDS, ({ needs }) => needs),
   parameters: PARAMETERS,
   draw(_, nodes, random, aim) {
-    const aimed = drawDamageAim(nodes, random, aim);
-    const drawPlaces = (): number[] =>
-      Array.from({ length: 1 + random.int(DAMAGES_MAX) }, () => random.next());
-    const places = Object.fromEntries(nodes.map((node) => [node, drawPlaces()]));
-    const agoMs = drawWhole(random, AGO_MS);
-    return { ...aimed, places, agoMs };
+    return { ...drawDamageAim(nodes, random, DAMAGES_MAX, aim), agoMs: drawWhole(random, AGO_MS) };
   },
   states: ['running'],
 

@@ -15,13 +15,26 @@ export const DAMAGE_AIMED = {
   ...AIMED,
   /** Whether the user gave an aim that could also have been picked at random. */
   isGiven: z.boolean().exactOptional(),
+  /** Places for every node, because the struck nodes may be known only when the fault begins. */
+  places: z.record(z.string(), z.array(z.number())),
 };
 type Aim = z.infer<z.ZodObject<typeof DAMAGE_AIMED>>;
 
 const damagedNodes = perRun(() => new Set<NodeId>());
 
-export function drawDamageAim(nodes: readonly NodeId[], random: Random, given?: string): Aim {
-  return { ...drawAim(nodes, random, given), ...(Object.hasOwn(AIMS, given ?? '') && { isGiven: true }) };
+/** Picks the nodes, and up to `placesMax` places on the disk of each. */
+export function drawDamageAim(
+  nodes: readonly NodeId[],
+  random: Random,
+  placesMax: number,
+  given?: string,
+): Aim {
+  const aimed = {
+    ...drawAim(nodes, random, given),
+    ...(Object.hasOwn(AIMS, given ?? '') && { isGiven: true }),
+  };
+  const drawPlaces = (): number[] => Array.from({ length: 1 + random.int(placesMax) }, () => random.next());
+  return { ...aimed, places: Object.fromEntries(nodes.map((node) => [node, drawPlaces()])) };
 }
 
 /** How many nodes may be damaged. 0 if the nodes are not the replicas of an external system, or are too few. */
@@ -32,7 +45,7 @@ function countTolerated({ cluster: { system, nodes } }: FaultLedger): number {
 /** The nodes to damage in place of the wanted ones, or the reason why there are none. */
 export function chooseDamaged(
   wanted: readonly NodeId[],
-  { aim, isGiven = !Object.hasOwn(AIMS, aim) }: Aim,
+  { aim, isGiven = !Object.hasOwn(AIMS, aim) }: Omit<Aim, 'places'>,
   ledger: FaultLedger,
 ): readonly NodeId[] | string {
   const tolerated = countTolerated(ledger);

@@ -4,6 +4,7 @@
  * draws the conclusions.
  */
 import type { Json } from '../../../harness/base/json.ts';
+import { getOrInsert } from '../../../harness/base/collections.ts';
 import { guarded } from '../../models/guard.ts';
 import type { CellAccess } from '../../models/model.ts';
 import { type Calls, NEVER } from '../calls.ts';
@@ -87,23 +88,18 @@ export class Uses {
 
   /** The use of a value, created on first access. */
   of(value: number): Use {
-    let use = this.#uses.get(value);
-    if (use === undefined) {
-      use = {
-        value,
-        written: 0,
-        matters: false,
-        isFound: false,
-        isLacked: false,
-        neededUntil: 0,
-        changers: 0,
-        changerClass: NO_CLASS,
-        mayBeChanged: false,
-        settledAt: UNKNOWN,
-      };
-      this.#uses.set(value, use);
-    }
-    return use;
+    return getOrInsert(this.#uses, value, () => ({
+      value,
+      written: 0,
+      matters: false,
+      isFound: false,
+      isLacked: false,
+      neededUntil: 0,
+      changers: 0,
+      changerClass: NO_CLASS,
+      mayBeChanged: false,
+      settledAt: UNKNOWN,
+    }));
   }
 
   /** The use of a value. Undefined if the value does not occur in the history. */

@@ -11,6 +11,7 @@
  */
 import type { Draft } from '../../operation.ts';
 import type { ProcessNumbers } from '../process-numbers.ts';
+import { getOrInsert } from '../../../base/collections.ts';
 
 interface Context {
   /** Must know all clients. */
@@ -115,19 +116,15 @@ export class Ties {
 
   #see({ process, type, index }: Draft): Client | undefined {
     if (process === 'nemesis') return undefined;
-    let client = this.#clients.get(process);
-    if (client === undefined) {
-      client = {
-        process,
-        listed: process,
-        idle: [],
-        invoked: NONE,
-        succeeded: NONE,
-        followed: NONE,
-        waitsAt: NONE,
-      };
-      this.#clients.set(process, client);
-    }
+    const client = getOrInsert(this.#clients, process, () => ({
+      process,
+      listed: process,
+      idle: [],
+      invoked: NONE,
+      succeeded: NONE,
+      followed: NONE,
+      waitsAt: NONE,
+    }));
     if (type === 'ok') client.succeeded = index;
     if (type === 'invoke') {
       client.invoked = index;
