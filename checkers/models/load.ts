@@ -2,8 +2,8 @@
  * Loads a model by reference: the name of a built-in model, or a module and its export. Functions cannot be sent to a
  * worker thread, but a reference can. So a model that is given as a value is searched in the calling thread.
  */
-import { fileURLToPath } from 'node:url';
 import { UsageError, didYouMean } from '../../harness/base/errors.ts';
+import { pathOf } from '../../harness/base/stack.ts';
 import { models } from './index.ts';
 import type { Model } from './model.ts';
 
@@ -60,11 +60,6 @@ async function fromModule(reference: ModelReference): Promise<Model> {
       `expected an object with name, summary, operations, init and step (see defineModel); ` +
       `the module exports ${found}`,
   );
-}
-
-/** The path of a `file:` URL. Other URLs stay as they are. */
-function pathOf(module: string): string {
-  return module.startsWith('file:') ? fileURLToPath(module) : module;
 }
 
 function isModel(value: unknown): value is Model {

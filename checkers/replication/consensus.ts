@@ -24,6 +24,7 @@ import type { Named } from '../../harness/history/tag.ts';
 import { firstAndLast, reported, sketchCalls, type Sketch } from '../common/sketch.ts';
 import { earlierWords } from '../common/blame.ts';
 import { examinedBy, type Vocabulary } from '../common/vocabulary.ts';
+import { entriesOf } from '../common/calls.ts';
 import { NANOS_PER_MS } from '../../harness/base/time.ts';
 
 const WORDS: Vocabulary = { what: 'decided instances', needed: [['propose'], ['read']] };
@@ -94,9 +95,7 @@ function instancesOf(history: History, logs: Readonly<Record<string, readonly Lo
 }
 
 const indicesOf = (calls: readonly (Call | undefined)[]): number[] =>
-  calls.flatMap((call) =>
-    call === undefined ? [] : [call.invoke.index, ...(call.completion ? [call.completion.index] : [])],
-  );
+  entriesOf(calls.filter((call) => call !== undefined));
 
 /** The first node and the first client that learned a value. */
 function witnesses(all: readonly Sighting[]): Sighting[] {

@@ -9,6 +9,7 @@
  * or the write began after the read had returned. No consistency property allows such reads.
  */
 import { canonical, type Json } from '../../harness/base/json.ts';
+import { getOrInsert } from '../../harness/base/collections.ts';
 import type { Examined } from '../../harness/history/checker.ts';
 import type { History } from '../../harness/history/operation.ts';
 import { show } from '../../harness/history/words.ts';
@@ -103,10 +104,7 @@ interface Group {
 }
 
 function addTo(groups: Map<string, Group>, value: Json, call: ClientCall): void {
-  const name = canonical(value);
-  const known = groups.get(name);
-  if (known === undefined) groups.set(name, { value, calls: [call] });
-  else known.calls.push(call);
+  getOrInsert(groups, canonical(value), () => ({ value, calls: [] })).calls.push(call);
 }
 
 function mayFollow(read: ClientCall, { process, invoked, earliest }: ClientCall): boolean {

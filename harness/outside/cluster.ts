@@ -37,7 +37,7 @@ import { strictly } from './launch.ts';
 import { SystemOperator } from './operator.ts';
 import { OutputLog } from './output-log.ts';
 import { Probes, notUnderFaketime } from './probes.ts';
-import { ANSWER_MS, POLL_MS, Readiness } from './readiness.ts';
+import { POLL_MS, Readiness } from './readiness.ts';
 import { type PlacedRole, findRole, splitApplication } from './roles.ts';
 import { ClientWatch, WatchedSockets } from './sockets.ts';
 import { Startup } from './startup.ts';
@@ -134,15 +134,9 @@ export class OutsideCluster implements Cluster {
     this.time = deployment.simulation?.time ?? realTime();
     this.enter = deployment.simulation?.enter.bind(deployment.simulation);
     this.#readiness = this.#createReadiness();
-    this.#probes = new Probes(this, {
-      protocol,
-      roles,
-      deployment,
-      readiness: this.#readiness,
-      usesFaketime: this.#usesFaketime,
-      ask: (question, node, timeoutMs) => this.#ask(question, node, timeoutMs),
-    });
-    this.#operator = this.#createOperator();
+    const system = { protocol, roles, deployment, readiness: this.#readiness, ask: this.#ask.bind(this) };
+    this.#probes = new Probes(this, system, this.#usesFaketime);
+    this.#operator = new SystemOperator(system);
     this.#application = this.#createApplication();
     this.runtime = deployment.runtime;
     for (const part of Object.keys(PARTS) as (keyof Parts)[])
@@ -324,16 +318,6 @@ export class OutsideCluster implements Cluster {
         if (this.enter === undefined)
           this.#plan.progress(`waiting for ${nodes.join(' ')} to be ready${how}: ${reason}`);
       },
-    });
-  }
-
-  #createOperator(): SystemOperator {
-    return new SystemOperator({
-      protocol: this.#protocol,
-      roles: this.#roles,
-      deployment: this.#deployment,
-      ask: (question, node, timeoutMs) => this.#ask(question, node, timeoutMs),
-      isReady: async (node) => (await this.#readiness.whyUnready(node, ANSWER_MS)) === undefined,
     });
   }
 

@@ -9,7 +9,7 @@ import type { MemberGroup, Operator } from '../cluster/operator.ts';
 import type { NodeId } from '../node/program.ts';
 import type { Deployment } from './deployment.ts';
 import { FIRST_STAGE, type Stage } from './launch.ts';
-import { ANSWER_MS } from './readiness.ts';
+import { ANSWER_MS, type Readiness } from './readiness.ts';
 import { type PlacedRole, findRole } from './roles.ts';
 import type { Protocol, Service, System } from './system.ts';
 
@@ -41,19 +41,24 @@ export function withOperator(runtime: Runtime, system: System): Runtime {
   return { ...runtime, abilities, lacks: { ...runtime.lacks, upgrade } };
 }
 
-export interface OperatorOptions {
+export interface SystemParts {
   readonly protocol: Protocol;
   readonly roles: readonly PlacedRole[];
   readonly deployment: Deployment;
-  readonly ask: (question: (node: Access) => unknown, node: NodeId, timeoutMs: number) => Promise<unknown>;
-  readonly isReady: (node: NodeId) => Promise<boolean>;
+  readonly readiness: Readiness;
+  /** Calls a function of the user's. Undefined if there is none. */
+  readonly ask: <T>(
+    question: ((node: Access) => T | Promise<T>) | undefined,
+    node: NodeId,
+    ms: number,
+  ) => Promise<T | undefined>;
 }
 
 export class SystemOperator implements Operator {
-  readonly #options: OperatorOptions;
+  readonly #options: SystemParts;
   readonly #stages = new Map<NodeId, Stage>();
 
-  constructor(options: OperatorOptions) {
+  constructor(options: SystemParts) {
     this.#options = options;
   }
 
@@ -66,12 +71,12 @@ export class SystemOperator implements Operator {
   }
 
   findGroup(node: NodeId): MemberGroup | undefined {
-    const { roles, deployment, isReady } = this.#options;
+    const { roles, deployment, readiness } = this.#options;
     const { nodes = [], spec: { members } = {} } = findRole(roles, node) ?? {};
     if (members === undefined) return undefined;
     return {
       nodes,
-      isReady,
+      isReady: async (member) => (await readiness.whyUnready(member, ANSWER_MS)) === undefined,
       startsFirst: members.startsFirst === true,
       list: async (at) => parseMembers(await this.#ask(members.list, at, ANSWER_MS), nodes),
       change: (how, at, member) =>

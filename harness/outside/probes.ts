@@ -4,8 +4,8 @@ import type { Json, JsonObject } from '../base/json.ts';
 import { describeThrown, isProgrammingError } from '../base/mistake.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { NodeId } from '../node/program.ts';
-import type { OperatorOptions } from './operator.ts';
-import { ANSWER_MS, type Readiness } from './readiness.ts';
+import type { SystemParts } from './operator.ts';
+import { ANSWER_MS } from './readiness.ts';
 import { findRole } from './roles.ts';
 import type { Protocol } from './system.ts';
 
@@ -19,21 +19,18 @@ const READINGS = 3;
 const NO_LEADS =
   'Faults aimed at the leader were skipped or hit another node, because the system has no `leads` function.';
 
-interface ProbeOptions extends Omit<OperatorOptions, 'isReady'> {
-  readonly readiness: Readiness;
-  readonly usesFaketime: boolean;
-}
-
 export class Probes {
   notes: readonly string[] = [];
   readonly #cluster: Cluster;
-  readonly #options: ProbeOptions;
+  readonly #options: SystemParts;
+  readonly #usesFaketime: boolean;
   /** The shortest silence that shows a node to be unavailable. On a working node, `ready` can take almost this long. */
   #silenceMs = 0;
 
-  constructor(cluster: Cluster, options: ProbeOptions) {
+  constructor(cluster: Cluster, options: SystemParts, usesFaketime: boolean) {
     this.#cluster = cluster;
     this.#options = options;
+    this.#usesFaketime = usesFaketime;
   }
 
   answer(node: NodeId, probe: string, body: JsonObject, timeoutMs: number): Promise<Json> {
@@ -44,7 +41,7 @@ export class Probes {
 
   /** Tests the user's probes while no fault is in force. Later, a fault would mask their errors and delays. */
   async tryOut(): Promise<void> {
-    const { deployment, readiness, usesFaketime, ask } = this.#options;
+    const { deployment, readiness, ask } = this.#options;
     const { nodes, system } = this.#cluster;
     const leading = nodes.filter((node) => this.#findFunction('leads', node) !== undefined);
     const asked = leading.find((node) => system?.entries.includes(node)) ?? leading.at(0) ?? nodes[0];
@@ -53,7 +50,7 @@ export class Probes {
       if (isProgrammingError(error))
         throw new UsageError(`system.leads: ${describeThrown(error, leads)}`, { cause: error });
     });
-    if (usesFaketime)
+    if (this.#usesFaketime)
       for (const node of nodes)
         await tryClock(this.#cluster, node, () => ask(this.#findFunction('clock', node), node, ANSWER_MS));
     if (deployment.isBorrowed !== true) return;
@@ -64,14 +61,14 @@ export class Probes {
 
   /** Also asks a node that should be paused or down: an answer shows that the fault had no effect. */
   async #health(node: NodeId, timeoutMs: number): Promise<JsonObject> {
-    const { deployment, readiness, usesFaketime, ask } = this.#options;
+    const { deployment, readiness, ask } = this.#options;
     const isRunning = (await deployment.state(node)) === 'running';
     if (!isRunning || !(await deployment.isListening(node))) {
       const reason = await readiness.whyUnready(node, Math.max(timeoutMs, this.#silenceMs));
       if (reason !== undefined) throw new Error(reason);
     }
     if (deployment.readClock) return { healthy: true, wall: deployment.readClock(node) };
-    const clock = usesFaketime ? this.#findFunction('clock', node) : undefined;
+    const clock = this.#usesFaketime ? this.#findFunction('clock', node) : undefined;
     return { healthy: true, wall: (await ask(clock, node, timeoutMs).catch(() => null)) ?? null };
   }
 

@@ -6,11 +6,28 @@ import type { Problem } from '../../harness/history/checker.ts';
 import { placeLines } from '../../harness/history/code-place.ts';
 import { judgedWords } from '../../harness/history/examined.ts';
 import { problemSentence } from '../../harness/history/problem-kind.ts';
+import { ASSERTIONS } from '../../harness/history/assertions.ts';
 import type { RunRecord } from '../../harness/store/reporter.ts';
 import type { RunResults } from '../../harness/store/results.ts';
-import { listOpenClaims } from '../evidence.ts';
-import { buildGroupStory, groupProblems } from '../story.ts';
-import { claimsInOrder, claimWords, cut, faultsByFamily, outcomeWords, totalsOf } from '../words.ts';
+import { listOpenClaims, describeExamined, describeService, frequentErrors } from '../evidence.ts';
+import {
+  buildGroupStory,
+  groupProblems,
+  type Story,
+  describeDecidingEvent,
+  findProblemWithCode,
+} from '../story.ts';
+import {
+  claimsInOrder,
+  claimWords,
+  cut,
+  faultsByFamily,
+  outcomeWords,
+  totalsOf,
+  stoppedWords,
+} from '../words.ts';
+import { describeStatusChange } from '../certain.ts';
+import { formatProofTable } from '../proof-table.ts';
 import { noteLines, paint, plain, wrap } from './layout.ts';
 
 /** A part of the summary that can be shortened. */
@@ -21,35 +38,110 @@ export interface Part {
   readonly size: readonly [most: number, least: number];
 }
 
+interface Subject {
+  readonly record: RunRecord;
+  readonly failure: Story | undefined;
+  /** The target and its setup, in words. */
+  readonly run: string;
+  readonly room: number;
+  readonly colour: boolean;
+}
+
+const BUG_NOT_FOUND = "This run did not trigger the variant's bug. Try more seeds with --test-count 10.";
+const CLAIMS_MAX = 4;
 const SIGNS = { true: '✓', false: '✗', unknown: '?' } as const;
 /** Columns for a claim's verdict. */
 const CLAIM_WIDTH = 11;
 
-export function textParts(room: number): (label: string, words: string, ...size: Part['size']) => Part {
+/** A failure shows one violation and its proof. Other runs show the evidence for each claim. */
+export function listBriefParts({ record, failure, run, room, colour }: Subject): Part[] {
+  const { plan, results } = record;
+  const hasPassed = results.valid === true;
+  const text = textParts(room);
+  if (failure !== undefined)
+    return [
+      text('', `${failure.sentence} ${failure.mismatch ?? ''}`, 4, 2),
+      { label: 'Evidence', lines: (most) => formatProofTable(failure.scene, room, most), size: [6, 4] },
+      codePart(findProblemWithCode(failure), failure.problem, room),
+      text(failure.isProved ? 'Cause' : 'At the time', failure.cause.join(' '), 6, 2),
+      text('Event', describeDecidingEvent(failure).at(0) ?? '', 3, 0),
+      text('Crash', failure.group.foundBy === 'log-patterns' ? '' : crashWords(record), 3, 1),
+      text('Run', run, 2, 0),
+      text('NOT TESTED', listOpenClaims(results, 'NOT TESTED').brief, 3, 3),
+      notesPart(results, room),
+    ];
+  // The summary of an ordinary pass would only repeat the claims.
+  const passWords = plan.variant === undefined ? '' : BUG_NOT_FOUND;
+  return [
+    text('', hasPassed ? passWords : results.summary, 6, 2),
+    {
+      label: 'Problem',
+      lines: (most) => (hasPassed ? [] : problemLines(record, '', room, most)),
+      size: [4, 2],
+    },
+    { label: 'Claims', lines: (most) => evidenceLines(results, room, most, colour), size: [12, 2] },
+    ...openClaimsParts(results, room),
+    text('Errors', hasPassed ? '' : frequentErrors(results), 2, 1),
+    text('Latency', latencyWords(results), 2, 1),
+    text('Faults', summarizeFaults(results), 3, 2),
+    notesPart(results, room),
+  ];
+}
+
+export function listDetailedParts({ record, failure, run, room, colour }: Subject): Part[] {
+  const { results } = record;
+  const { stopped } = results;
+  const text = textParts(room);
+  const hasFailed = results.valid === false;
+  // The sentence about a broken invariant has its name and its time already.
+  const isStopTold = stopped?.checker === ASSERTIONS && failure?.group.foundBy === ASSERTIONS;
+  const lead = failure?.diagnosis === undefined ? '' : 'In the whole run: ';
+  const certain = failure?.diagnosis?.certain;
+  const event = [...describeDecidingEvent(failure), certain && describeStatusChange(certain)];
+  return [
+    text('', failure === undefined ? results.summary : `${failure.sentence} ${failure.mismatch ?? ''}`, 4, 1),
+    codePart(failure && findProblemWithCode(failure), failure?.problem, room),
+    text(failure?.isProved === true ? 'Cause' : 'At the time', failure?.cause.join(' ') ?? '', 6, 1),
+    text('Event', event.join(' '), 4, 2),
+    text('Crash', hasFailed && failure?.group.foundBy !== 'log-patterns' ? crashWords(record) : '', 3, 1),
+    { label: 'Problem', lines: (most) => problemLines(record, lead, room, most), size: [6, 1] },
+    text('Run', failure === undefined ? '' : run, 2, 0),
+    { label: 'Claims', lines: (most) => claimLines(results, room, most, colour), size: [CLAIMS_MAX, 2] },
+    // After a failure, the story needs the space.
+    ...(hasFailed ? [] : openClaimsParts(results, room)),
+    text('Checked', results.valid === true ? describeExamined(results) : '', 3, 1),
+    text('Available', hasFailed ? '' : describeService(results), 2, 2),
+    { label: 'Operations', lines: (most) => operationLines(results, room, most), size: [5, 1] },
+    text('Errors', hasFailed ? '' : frequentErrors(results), 2, 1),
+    text('Stopped', stopped === undefined || isStopTold ? '' : stoppedWords(stopped), 2, 1),
+    text('Latency', latencyWords(results), 2, 1),
+    notesPart(results, room),
+    text('Faults', faultWords(results), 2, 1),
+  ];
+}
+
+function textParts(room: number): (label: string, words: string, ...size: Part['size']) => Part {
   return (label, words, ...size) => ({ label, lines: (most) => wrap(words, room, most), size });
 }
 
 /** If space is short, the reasons are dropped before the names. */
-export function openClaimsPart(results: RunResults, label: 'NOT TESTED' | 'NOT CLAIMED', room: number): Part {
-  const { whole, brief } = listOpenClaims(results, label);
-  const lines = (most: number): string[] =>
-    wrap(wrap(whole, room, Infinity).length > most ? brief : whole, room, most);
-  return { label, lines, size: [8, wrap(brief, room, 4).length] };
+function openClaimsParts(results: RunResults, room: number): Part[] {
+  return (['NOT TESTED', 'NOT CLAIMED'] as const).map((label) => {
+    const { whole, brief } = listOpenClaims(results, label);
+    const lines = (most: number): string[] =>
+      wrap(wrap(whole, room, Infinity).length > most ? brief : whole, room, most);
+    return { label, lines, size: [8, wrap(brief, room, 4).length] };
+  });
 }
 
 /** After a failure, the story needs the space. */
-export function notesPart({ notes = [], valid }: RunResults, room: number): Part {
+function notesPart({ notes = [], valid }: RunResults, room: number): Part {
   const size = valid === false ? ([2, 1] as const) : ([8, Math.min(7, 2 * notes.length)] as const);
   return { label: 'Note', lines: (most) => noteLines(notes, room, most), size };
 }
 
 /** A line for each tested claim, with what its checker examined. A target without claims gets one for each check. */
-export function evidenceLines(
-  results: RunResults,
-  room: number,
-  linesMax: number,
-  colour: boolean,
-): string[] {
+function evidenceLines(results: RunResults, room: number, linesMax: number, colour: boolean): string[] {
   const claims =
     results.claims.length === 0
       ? results.checks.map(({ checker, valid }) => ({ property: checker, checker, valid }))
@@ -71,14 +163,14 @@ export function evidenceLines(
 }
 
 /** The code frame. If it belongs to another problem than the one that is told, that problem's sentence comes first. */
-export function codePart(placed: Problem | undefined, told: Problem | undefined, room: number): Part {
+function codePart(placed: Problem | undefined, told: Problem | undefined, room: number): Part {
   const lead = placed === undefined || placed === told ? [] : wrap(problemSentence(placed), room, 2);
   const lines = (most: number): string[] => [...lead, ...placeLines(placed?.place, room, most - lead.length)];
   return { label: 'Code', lines, size: [6, lead.length + 2] };
 }
 
 /** One line for every broken claim, even if other parts must shrink. Other deciding claims follow if there is room. */
-export function claimLines(results: RunResults, room: number, linesMax: number, colour: boolean): string[] {
+function claimLines(results: RunResults, room: number, linesMax: number, colour: boolean): string[] {
   // A run that was never checked lists no claims, even if its target has some.
   if (results.claims.length === 0 && results.checks.length > 0)
     return [cut('none stated, so every checker decides', room)];
@@ -93,7 +185,7 @@ export function claimLines(results: RunResults, room: number, linesMax: number, 
   return capped(lines, Math.max(linesMax, broken + (lines.length > broken ? 1 : 0)));
 }
 
-export function operationLines(results: RunResults, room: number, linesMax: number): string[] {
+function operationLines(results: RunResults, room: number, linesMax: number): string[] {
   const totals = totalsOf(results.counts);
   const seconds = results.durationNs / 1e9;
   const pace = seconds > 0 ? ` (${formatCount(Math.round(totals.all / seconds))}/s)` : '';
@@ -109,7 +201,7 @@ export function operationLines(results: RunResults, room: number, linesMax: numb
 }
 
 /** The nodes whose programs exited on their own. That often explains why a claim broke. */
-export function crashWords({ logs }: RunRecord): string {
+function crashWords({ logs }: RunRecord): string {
   const crashes = Object.entries(logs).flatMap(([node, log]) => {
     const ended = log.find(({ event, level }) => event === 'ended' && level === 'error');
     return typeof ended?.['message'] === 'string'
@@ -123,7 +215,7 @@ export function crashWords({ logs }: RunRecord): string {
 }
 
 /** The stable latency, or why a checker has not measured it. */
-export function latencyWords({ checks }: RunResults): string {
+function latencyWords({ checks }: RunResults): string {
   const latency = checks.map(({ details }) => details?.['stableLatency']).find(isJsonObject);
   const whyNot = checks
     .map(({ details }) => details?.['noStableLatency'])
@@ -132,7 +224,7 @@ export function latencyWords({ checks }: RunResults): string {
   return `stable after ${Number(latency['medianMs'])} ms (median), ${Number(latency['maxMs'])} ms (maximum)`;
 }
 
-export function faultWords(results: RunResults): string {
+function faultWords(results: RunResults): string {
   const families = faultsByFamily(results.faults);
   if (families.size === 0) return 'none injected';
   const counts = [...families].map(([family, { injected, confirmed, masked }]) => {
@@ -142,7 +234,7 @@ export function faultWords(results: RunResults): string {
   return [...counts, ...describeMissingFaults(results)].join('; ');
 }
 
-export function summarizeFaults(results: RunResults): string {
+function summarizeFaults(results: RunResults): string {
   const { faults, counts } = results;
   const types = [...faultsByFamily(faults).keys()].join(', ');
   const confirmed = faults.filter((fault) => fault.confirmed).length;
@@ -162,7 +254,7 @@ function describeMissingFaults(results: RunResults): string[] {
 }
 
 /** The first problem, even if it does not count for the verdict. */
-export function problemLines(record: RunRecord, lead: string, room: number, linesMax: number): string[] {
+function problemLines(record: RunRecord, lead: string, room: number, linesMax: number): string[] {
   const group = groupProblems(record.results).at(0);
   if (group === undefined) return [];
   const { problem, also } = buildGroupStory(group, record);
