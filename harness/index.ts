@@ -73,7 +73,7 @@ export type {
   Invariant,
   Need,
   OutsideTarget,
-  Target,
+  DefinedTarget as Target,
   Variant,
   Workload,
   WorkloadOptions,

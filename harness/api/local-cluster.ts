@@ -12,7 +12,7 @@ import { startNode, type EmbeddedNode } from '../node/embedded.ts';
 import type { NodeId, NodeProgram } from '../node/program.ts';
 import { programIn } from '../node/start.ts';
 import { nodeNames } from '../run/cluster-nodes.ts';
-import { loadTarget, targetModuleOf } from '../run/load-target.ts';
+import { loadTarget, requireNodeProgram, targetModuleOf } from '../run/load-target.ts';
 
 const NODES = 3;
 
@@ -68,7 +68,9 @@ export async function startCluster(
 }
 
 async function ofTarget(name: string): Promise<{ program: NodeProgram; nodes: number; options: JsonObject }> {
-  const { nodeModule, nodes, options, upOptions } = await loadTarget(targetModuleOf(name, targets));
+  const target = await loadTarget(targetModuleOf(name, targets));
+  requireNodeProgram(target, 'startCluster');
+  const { nodeModule, nodes, options, upOptions } = target;
   const program = programIn(await importUserModule(nodeModule), nodeModule);
   return { program, nodes, options: { ...options, ...upOptions } };
 }

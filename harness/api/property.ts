@@ -14,7 +14,7 @@ import { guardExit, guardExitSync } from '../base/threads/exit-guard.ts';
 import { rate, timeLimit } from '../generator/index.ts';
 import { perfectOutcomes, simulate } from '../generator/simulate.ts';
 import { loadTargetNow, requireNodeProgram } from '../run/load-target.ts';
-import type { Target } from '../run/target.ts';
+import type { ProgramTarget, DefinedTarget as Target } from '../run/target.ts';
 import { checkTargetFields } from '../run/target-fields.ts';
 import { createGenerator, operationsOf } from '../run/operations.ts';
 import { fromHere, quoted } from '../base/shell.ts';
@@ -23,7 +23,7 @@ import { NANOS_PER_MS } from '../base/time.ts';
 import { ScenarioArbitrary } from '../explore/shrink/arbitrary.ts';
 import { describeScenario } from '../explore/describe.ts';
 import { evaluatorHere, type Failure, type Outcome } from '../explore/evaluate/evaluate.ts';
-import type { Testbed } from '../explore/testbed.ts';
+import type { Testbed } from '../run/testbed.ts';
 import { writeRepro } from '../run/repro/repro.ts';
 import { withoutGenerator, type Scenario } from '../run/repro/scenario.ts';
 import { digestOf, failsAlike, rulesOf, type FirstFailure } from '../explore/shrink/shrink.ts';
@@ -101,7 +101,7 @@ export function clusterProperty(
 }
 
 class ClusterRuns {
-  readonly #target: Target;
+  readonly #target: ProgramTarget;
   /** URL of the target's module, if known. */
   #module: string | undefined;
   readonly #options: ClusterPropertyOptions;
@@ -115,9 +115,10 @@ class ClusterRuns {
   constructor(target: Target | string | URL, options: ClusterPropertyOptions) {
     checkFields(options, OPTIONS, 'clusterProperty');
     this.#module = resolveModule(target);
-    this.#target = this.#module === undefined ? (target as Target) : loadTargetNow(this.#module);
-    if (this.#module === undefined) checkTargetFields(this.#target, `clusterProperty: ${this.#target.name}`);
-    requireNodeProgram(this.#target, 'clusterProperty');
+    const loaded = this.#module === undefined ? (target as Target) : loadTargetNow(this.#module);
+    if (this.#module === undefined) checkTargetFields(loaded, `clusterProperty: ${loaded.name}`);
+    requireNodeProgram(loaded, 'clusterProperty');
+    this.#target = loaded;
     this.#options = options;
     try {
       this.#draw = planScenarios(this.#target, this.#module, options);
@@ -216,7 +217,7 @@ function resolveModule(target: Target | string | URL): string | undefined {
 
 /** Draws scenarios with explicit operations. These can be shrunk, and do not depend on the outcomes of earlier ones. */
 function planScenarios(
-  target: Target,
+  target: ProgramTarget,
   module: string | undefined,
   options: ClusterPropertyOptions,
 ): (seed: number) => Scenario {

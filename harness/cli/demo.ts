@@ -7,7 +7,7 @@ import { Command } from 'commander';
 import { terminalSummary } from '../../reports/index.ts';
 import { EXIT, HarnessError } from '../base/errors.ts';
 import { fromHere } from '../base/shell.ts';
-import type { WrittenRun } from '../explore/evaluate/write-run.ts';
+import type { WrittenRun } from '../run/write-run.ts';
 import type { RunOptions } from '../plan/options.ts';
 import { loadSubject } from '../plan/plan.ts';
 import { planTest, withRequiredFaults } from '../plan/test.ts';

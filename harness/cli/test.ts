@@ -6,7 +6,7 @@ import { Command, Option } from 'commander';
 import { terminalSummary } from '../../reports/index.ts';
 import { plural, printable } from '../base/words.ts';
 import { type Assertion, assertedIn, assertionWords } from '../explore/coverage/tally.ts';
-import type { WrittenRun } from '../explore/evaluate/write-run.ts';
+import type { WrittenRun } from '../run/write-run.ts';
 import type { Validity } from '../history/checker.ts';
 import type { RunOptions } from '../plan/options.ts';
 import { loadSubject, requireSimulator } from '../plan/plan.ts';

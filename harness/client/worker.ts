@@ -26,7 +26,20 @@ const AWAY_MS_MIN = 1000;
 /** One thread in this number stays away from a crowded node, because some bugs show only from another node. */
 const UNCROWDED_EVERY = 4;
 
+/** How a thread moves between nodes. The client of a node program needs none of this: it chooses its nodes itself. */
+export interface Routing {
+  /** Whether it advances by one node, and not by two, after an unknown outcome at a node that is down. */
+  readonly triesEveryNode?: boolean;
+  /** Whether it goes back to its own node. Otherwise no client would use a node again after a single fault on it. */
+  readonly returnsHome?: boolean;
+  /** Whether it slows down at a node that refuses its operations, and then leaves. */
+  readonly backsOff?: boolean;
+  /** Whether it keeps one node for the whole run. Leaving a failing instance would hide that it never recovers. */
+  readonly staysWithNode?: boolean;
+}
+
 export interface WorkerOptions {
+  readonly routing?: Routing;
   readonly cluster: Cluster;
   readonly factory: ClientFactory;
   readonly timeoutMs: number;
@@ -42,10 +55,7 @@ export interface WorkerOptions {
   readonly nodes?: () => readonly NodeId[];
   /** The node that most threads prefer first. */
   readonly crowded?: NodeId | undefined;
-  /**
-   * Whether a thread that errors have driven away may go back to its own node now. Otherwise no client would use
-   * a node again after a single fault on it. Default: never.
-   */
+  /** Whether a thread that errors have driven away may go back to its own node now. Default: never. */
   readonly mayReturn?: (() => boolean) | undefined;
   readonly impatience?: Impatience | undefined;
   /** Receives every outcome, to find bugs in the target. */
@@ -75,10 +85,6 @@ export class ClientWorker {
   #pinned: NodeId | undefined;
   /** What happens to the requests of the latest operation. */
   #disturbance: Disturbance | undefined;
-  /**
-   * Present for an external system. The client of a node program chooses its nodes itself, and that of an application
-   * stays with its instance.
-   */
   readonly #refusals: Refusals | undefined;
   readonly #caller: Caller = {};
   readonly #onClose: (() => void)[] = [];
@@ -87,8 +93,7 @@ export class ClientWorker {
     this.#options = options;
     this.#thread = thread;
     this.#process = thread;
-    const { system } = options.cluster;
-    this.#refusals = system !== undefined && system.application === undefined ? new Refusals() : undefined;
+    this.#refusals = options.routing?.backsOff ? new Refusals() : undefined;
   }
 
   get process(): number {
@@ -97,7 +102,7 @@ export class ClientWorker {
 
   /** Performs one operation. Never rejects, and always ends. */
   async perform(invocation: Invocation, timeoutMs = this.#chooseTimeout()): Promise<Completion> {
-    const { cluster, mistakes, factory } = this.#options;
+    const { cluster, mistakes, factory, routing } = this.#options;
     const { time } = cluster;
     const { f } = invocation;
     this.#disturbance = this.#options.impatience?.of(invocation);
@@ -112,13 +117,13 @@ export class ClientWorker {
       if (opened.nodeGone) {
         // After an `info`, `become` opens the next client. Advancing twice would skip a node, or with two nodes return
         // to the same one.
-        if (cluster.system === undefined || completion.type !== 'info') this.#reopen();
+        if (routing?.triesEveryNode !== true || completion.type !== 'info') this.#reopen();
         await time.sleep(PAUSE_MS);
       } else if (completion.type === 'ok') this.#refusals?.served();
       else if (completion.type === 'fail' && this.#refusals !== undefined)
         await this.#backOff(this.#refusals);
       // The recovery of each instance is judged, so a timeout must name its instance too.
-      return cluster.system?.application === undefined ? completion : { node: opened.node, ...completion };
+      return routing?.staysWithNode ? { node: opened.node, ...completion } : completion;
     } catch (error) {
       const called: unknown = Reflect.get(this.#opened?.client ?? {}, 'invoke') ?? factory;
       mistakes?.suspect(f, isProgrammingError(error), () => describeClientError(error, called));
@@ -231,9 +236,7 @@ export class ClientWorker {
   /** The node for the next client. Clients go round the reachable members, starting at the thread's own node. */
   #pickNode(members: readonly NodeId[], near: readonly NodeId[]): NodeId {
     if (this.#pinned !== undefined) return this.#pinned;
-    // A client that left a failing instance would hide that the instance never recovers.
-    if (this.#options.cluster.system?.application !== undefined)
-      return members[this.#thread % members.length];
+    if (this.#options.routing?.staysWithNode) return members[this.#thread % members.length];
     const crowded = members.findIndex((node) => node === this.#options.crowded);
     const first =
       crowded >= 0 && (this.#thread + 1) % UNCROWDED_EVERY > 0 ? crowded : this.#thread % members.length;

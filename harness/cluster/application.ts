@@ -4,11 +4,6 @@
  */
 import type { NodeId } from '../node/program.ts';
 
-/** Whether the clusters of this runtime are applications. */
-export function isApplication({ abilities }: { readonly abilities: ReadonlyMap<string, unknown> }): boolean {
-  return abilities.has('statements');
-}
-
 /** What a database speaks. `bytes` is any other protocol: the proxy then knows requests and replies, but no more. */
 export type Wire = 'postgres' | 'redis' | 'bytes';
 

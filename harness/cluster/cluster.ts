@@ -10,6 +10,7 @@
  * Each runtime also declares its abilities, so that a test that needs a missing one is refused before anything starts.
  * A method resolves when its action is complete. Probes (probe.ts) tell whether the action had its effect.
  */
+import assert from 'node:assert';
 import type { Json, JsonObject } from '../base/json.ts';
 import type { NodeId, NodeStatus } from '../node/program.ts';
 import type { Ambush, ClockSkew, CrashPoint, DiskTrouble } from '../node/fault-state.ts';
@@ -196,8 +197,8 @@ export interface ClusterPlan {
   readonly nodes: readonly NodeId[];
   /** Nodes that can be started later. All nodes know their addresses from the beginning. */
   readonly spares?: readonly NodeId[];
-  /** URL of the module that exports `node` (a NodeProgram). */
-  readonly nodeModule: string;
+  /** URL of the module that exports `node` (a NodeProgram). Absent for an external system. */
+  readonly nodeModule?: string;
   /** Modules with other versions of the program, by the name that `restart` takes. */
   readonly versions?: Readonly<Record<string, string>>;
   /** Abilities that the test needs, if known. A runtime may have to prepare for some of them. */
@@ -216,6 +217,11 @@ export interface ClusterPlan {
   readonly progress: (line: string) => void;
   /** Present if the cluster only shows whether the system can start. With `alone`, that node's replicas stay down. */
   readonly trial?: { readonly alone?: NodeId | undefined };
+}
+
+export function requireProgram({ nodeModule }: ClusterPlan): string {
+  assert(nodeModule !== undefined, 'a runtime of node programs was given an external system');
+  return nodeModule;
 }
 
 /** The inside of the nodes that are up, at one moment. */

@@ -8,34 +8,21 @@ import { defined } from '../base/json.ts';
 import type { Random } from '../base/random.ts';
 import type { Habits } from '../history/habits.ts';
 import type { NodeId } from '../node/program.ts';
-import type { NemesisPart } from '../run/faults/nemesis-spec.ts';
-import type { FixedFields, Scenario } from '../run/repro/scenario.ts';
-import type { Turn } from './rounds.ts';
+import type { Scenario } from '../run/repro/scenario.ts';
+import type { Conditions, SearchSpace } from './strategy.ts';
 import { type LogRange, WEIGHTS, logBetween } from './weights.ts';
 
-/** The part of a search's space that concerns clients. */
-export interface ClientSpace {
-  /** The number of clients for a number of nodes; default: drawn. */
-  readonly concurrency?: ((nodes: number) => number) | undefined;
-  /** Operations per simulated second; default: drawn. */
-  readonly rate?: number | undefined;
-  /** The rates of the workloads that limit theirs. */
-  readonly rates?: Readonly<Record<string, number | undefined>>;
-  /** Whether some clients may wait longer than the operation timeout. */
-  readonly allowsPatience?: boolean;
-  readonly parts: readonly NemesisPart[];
-  /** True: messages always arrive in time, except under faults, because the target's claims depend on it. */
-  readonly isTimely?: boolean | undefined;
-  readonly fixed: FixedFields;
-}
-
 type Clients = Pick<Scenario, 'concurrency' | 'rate' | 'habits'>;
+
+interface ServerRun extends Pick<Conditions, 'workload' | 'nodes'> {
+  readonly stretches: readonly { readonly isLong?: boolean | undefined }[];
+}
 
 /** The fault family that loses the requests and responses of clients. */
 const LOSES_REQUESTS = 'clients';
 
 export function drawClients(
-  space: ClientSpace,
+  space: SearchSpace,
   nodes: readonly NodeId[],
   random: Random,
   { counts, rate: rates }: { readonly counts: readonly number[]; readonly rate: LogRange } = WEIGHTS.clients,
@@ -53,8 +40,8 @@ export function drawClients(
 }
 
 export function drawServerClients(
-  space: ClientSpace,
-  { workload, nodes, stretches }: Turn,
+  space: SearchSpace,
+  { workload, nodes, stretches }: ServerRun,
   random: Random,
 ): Clients {
   const { fullSpeed, counts, countMinInLongFault, rateFactor } = WEIGHTS.clients.ofServer;
@@ -73,7 +60,7 @@ export function drawServerClients(
 }
 
 function drawHabits(
-  { parts, isTimely, allowsPatience, fixed }: ClientSpace,
+  { parts, isTimely, allowsPatience, fixed }: SearchSpace,
   nodes: readonly NodeId[],
   random: Random,
 ): Omit<Habits, 'untilMs'> {

@@ -1,7 +1,7 @@
 /** The pairs of workload and fault family that a search has tested. A pass says nothing about the others. */
 import { COMPLETE_RUN } from '../run/checks/requirements.ts';
 import type { Outcome } from './evaluate/evaluate.ts';
-import type { SearchSpace } from './swarm.ts';
+import type { SearchSpace, Strategy } from './strategy.ts';
 
 export interface PairCoverage {
   readonly tested: number;
@@ -19,12 +19,9 @@ export class Pairs {
   readonly #open: ReadonlyMap<string, Set<string>>;
   readonly #all: number;
 
-  constructor({ workloads, parts, real }: SearchSpace) {
-    const listFamilies = (workload: string): string[] => {
-      const turns = real?.round?.filter((turn) => turn.workload === workload) ?? [];
-      const planned = turns.flatMap(({ stretches }) => stretches.map(({ part }) => part));
-      return [...parts, ...planned].map(({ family }) => family.name);
-    };
+  constructor({ workloads, parts }: SearchSpace, { listPlanned }: Strategy) {
+    const listFamilies = (workload: string): string[] =>
+      [...parts, ...(listPlanned?.(workload) ?? [])].map(({ family }) => family.name);
     this.#open = new Map(workloads.map((workload) => [workload, new Set(listFamilies(workload))]));
     this.#all = this.#countOpen();
   }

@@ -14,12 +14,13 @@ import { requiredAbilities } from '../cluster/fault.ts';
 import { formatLine } from '../history/formats/jsonl.ts';
 import type { History } from '../history/operation.ts';
 import { locateTarget } from '../run/checkout.ts';
+import { findKind } from '../run/kind.ts';
 import { asksForFaults } from '../run/checks/requirements.ts';
 import { RUN_FILES } from '../store/directory.ts';
 import { loadRun } from '../store/load.ts';
 import type { Failure } from './evaluate/evaluate.ts';
 import { type Diagnosis, type RunResults, type TestPlan, findDecidingCheck } from '../store/results.ts';
-import type { Testbed } from './testbed.ts';
+import type { Testbed } from '../run/testbed.ts';
 import { readRepro, type Repro } from '../run/repro/repro.ts';
 import { storedRepro } from '../run/repro/run-repro.ts';
 import { toScenario, type RequestedFaults, type Scenario } from '../run/repro/scenario.ts';
@@ -122,7 +123,7 @@ export function defaultReplayRuntime(
   { target }: Testbed,
 ): string | undefined {
   const wasShrunkThere = path === file && repro?.shrunk !== undefined;
-  if (target.system !== undefined) return runtime;
+  if (!findKind(target).prefersSimulator) return runtime;
   return wasShrunkThere ? (runtime ?? simRuntime.name) : simRuntime.name;
 }
 
@@ -166,7 +167,7 @@ export function assertRuntimeSupports(
     const needs = family === undefined ? [] : requiredAbilities(family, plan.kind);
     const lacking = needs.filter((ability) => !runtime.abilities.has(ability));
     if (lacking.length === 0) continue;
-    const where = testbed.target.system === undefined ? 'in the simulator' : 'on its original runtime';
+    const where = findKind(testbed.target).prefersSimulator ? 'in the simulator' : 'on its original runtime';
     throw new UsageError(
       `${file}: faults: the ${runtime.name} runtime cannot inject ${plan.family}:${plan.kind} here (it lacks: ` +
         `${lacking.join(', ')}); omit --runtime to repeat the run ${where}`,

@@ -1,16 +1,21 @@
 /**
- * The runs of a search on real clusters. Five minutes hold about a dozen, which is too few to leave anything to chance.
- * So the runs follow a round in which every workload meets every family, the most fruitful ones first. The seed is the
- * position in that round, and picks the details.
+ * Rounds: the strategy for real clusters. Five minutes hold about a dozen runs, which is too few to leave anything to
+ * chance. So the runs follow a round in which every workload meets every family, the most fruitful ones first. The seed
+ * is the position in that round, and picks the details.
  *
  * A cluster takes seconds to start, so one run has several families, each in a stretch of time of its own. Some
  * stretches hold a single long fault: only then does a follower need a snapshot, or a lease run out.
  */
+import assert from 'node:assert';
 import type { Random } from '../base/random.ts';
 import { splitKind } from '../cluster/fault.ts';
 import type { NodeId } from '../node/program.ts';
 import type { NemesisPart } from '../run/faults/nemesis-spec.ts';
 import { type ScheduledFault, generateSchedule } from '../run/faults/schedule.ts';
+import { parseSettings } from '../runtimes/sim/options.ts';
+import { drawServerClients } from './draw-clients.ts';
+import type { Conditions, Load, SearchSpace, Strategy } from './strategy.ts';
+import { forkSearch, mergeFaults, planStalls } from './strategy.ts';
 import { WEIGHTS, familyWeights, logBetween } from './weights.ts';
 
 interface Stretch {
@@ -21,8 +26,7 @@ interface Stretch {
   readonly isLong?: boolean | undefined;
 }
 
-/** One run of a round. */
-export interface Turn {
+interface PlannedRun {
   readonly workload: string;
   readonly nodes: readonly NodeId[];
   readonly stretches: readonly Stretch[];
@@ -45,9 +49,38 @@ export interface RoundRequest {
   readonly isNamed: boolean;
 }
 
-type Theme = Omit<Turn, 'workload'>;
+type Theme = Omit<PlannedRun, 'workload'>;
 
-export function planRound(request: RoundRequest): Turn[] {
+type DrawLoad = (space: SearchSpace, run: Conditions & PlannedRun, random: Random) => Load;
+
+export function createRounds(space: SearchSpace, request: RoundRequest, drawLoad: DrawLoad): Strategy {
+  const round = planRound(request);
+  return {
+    turns: round.length,
+    hasFewRuns: true,
+    listPlanned: (workload) =>
+      round.flatMap((run) => (run.workload === workload ? run.stretches.map(({ part }) => part) : [])),
+    draw(seed) {
+      const random = forkSearch(seed);
+      const run = round.at((Number(seed) - 1) % round.length);
+      assert(run !== undefined, 'a round has a run for each workload');
+      const { faults, timeLimitMs } = scheduleRun(run, space.fixed.timeLimitMs, random.fork('turn'));
+      const { workload, nodes } = run;
+      const conditions = { workload, nodes, settings: parseSettings({}), faults: mergeFaults(faults) };
+      const fixed = { ...space.fixed, timeLimitMs };
+      const load = drawLoad({ ...space, fixed }, { ...run, ...conditions }, random);
+      return { ...fixed, seed, ...conditions, failFast: true, ...load };
+    },
+  };
+}
+
+/** A server has no options and no rare paths, and the requests of its clients are lost only by faults. */
+export const drawServerLoad: DrawLoad = (space, run, random) => ({
+  ...drawServerClients({ ...space, isTimely: true }, run, random.fork('clients')),
+  ...planStalls(run.faults, space),
+});
+
+export function planRound(request: RoundRequest): PlannedRun[] {
   const { workloads, nodes, listRare } = request;
   const { first, calm, others, last } = planThemes(request);
   const columns = workloads.map((workload, at) => {
@@ -56,7 +89,7 @@ export function planRound(request: RoundRequest): Turn[] {
     const faulty = [...rotate(first, at), ...rotate(others, at), ...rotate(rare, at), ...rotate(last, at)];
     const hasCalm = !request.isNamed || faulty.length === 0;
     const themes = hasCalm ? faulty.toSpliced(Math.max(1, first.length), 0, calm) : faulty;
-    return themes.map((theme): Turn => ({ ...theme, workload }));
+    return themes.map((theme): PlannedRun => ({ ...theme, workload }));
   });
   const depth = Math.max(...columns.map(({ length }) => length));
   return Array.from({ length: depth }, (_, row) => columns.flatMap((column) => column.at(row) ?? [])).flat();
@@ -76,7 +109,7 @@ function planThemes(request: RoundRequest): Record<'first' | 'others' | 'last', 
   };
   const inSequence = (own: readonly NemesisPart[]): Theme => toTheme(own.map((part) => ({ part })));
   const resolve = (wanted: readonly WantedStretch[]): Theme =>
-    toTheme(wanted.flatMap((stretch) => findStretch(stretch, request) ?? []));
+    toTheme(wanted.flatMap((stretch) => resolveStretch(stretch, request) ?? []));
   const isSmaller = fewestNodes.length < nodes.length;
   const crashes = {
     ...resolve(round.crashes),
@@ -109,7 +142,7 @@ interface WantedStretch extends Omit<Stretch, 'part'> {
 }
 
 /** Undefined if the search does not have that kind of fault. */
-function findStretch(
+function resolveStretch(
   { family, kind, length, isLong }: WantedStretch,
   request: RoundRequest,
 ): Stretch | undefined {
@@ -125,36 +158,33 @@ function rotate<T>(items: readonly T[], by: number): T[] {
   return items.map((_, at) => items[(at + by) % items.length]);
 }
 
-/** The faults of a turn, and the time that they need. That is at most `limitMs`. */
-export function scheduleTurn(
-  turn: Turn,
+/** The faults of a run, and the time that they need. That is at most `limitMs`. */
+export function scheduleRun(
+  run: PlannedRun,
   limitMs: number,
   random: Random,
 ): { faults: ScheduledFault[]; timeLimitMs: number } {
   const { short, margin, runMsMin, besideChance } = WEIGHTS.round;
-  const total = turn.stretches.reduce(
-    (sum, { length = short }) => sum + length,
-    margin.before + margin.after,
-  );
+  const total = run.stretches.reduce((sum, { length = short }) => sum + length, margin.before + margin.after);
   const timeLimitMs = Math.round(Math.min(limitMs, Math.max(runMsMin, total * limitMs)));
   const unitMs = timeLimitMs / total;
   const isFree = ({ family }: NemesisPart): boolean =>
-    turn.stretches.every(({ part }) => part.family !== family);
+    run.stretches.every(({ part }) => part.family !== family);
   // Faults of one family must not overlap.
-  const inner = random.shuffle(turn.inner.filter(isFree));
+  const inner = random.shuffle(run.inner.filter(isFree));
   let end = margin.before * unitMs;
-  const faults = turn.stretches.flatMap((stretch, at) => {
+  const faults = run.stretches.flatMap((stretch, at) => {
     const span = { start: end, end: (end += (stretch.length ?? short) * unitMs) };
     const own = random.fork(`stretch ${at}`);
     const outer =
       stretch.isLong !== true
-        ? repeatFault(stretch.part, span, turn, own)
-        : [planFault(stretch.part, span, turn, own)];
-    return [...outer, ...nestFault(inner.at(at), own.pick(outer), turn, own)];
+        ? repeatFault(stretch.part, span, run, own)
+        : [planFault(stretch.part, span, run, own)];
+    return [...outer, ...nestFault(inner.at(at), own.pick(outer), run, own)];
   });
-  const beside = turn.beside
+  const beside = run.beside
     .filter((part) => isFree(part) && random.chance(besideChance))
-    .flatMap((part) => repeatFault(part, { start: 0, end }, turn, random));
+    .flatMap((part) => repeatFault(part, { start: 0, end }, run, random));
   return { faults: [...beside, ...faults], timeLimitMs };
 }
 
@@ -163,7 +193,7 @@ type Span = Pick<ScheduledFault, 'start' | 'end'>;
 function planFault(
   { family, kinds }: NemesisPart,
   span: Span,
-  { nodes }: Turn,
+  { nodes }: PlannedRun,
   random: Random,
 ): ScheduledFault {
   const { kind, aim } = splitKind(random.pick(kinds));
@@ -172,7 +202,7 @@ function planFault(
 }
 
 /** At least one fault, because the first begins within an interval. */
-function repeatFault(part: NemesisPart, span: Span, { nodes }: Turn, random: Random): ScheduledFault[] {
+function repeatFault(part: NemesisPart, span: Span, { nodes }: PlannedRun, random: Random): ScheduledFault[] {
   const offsetMs = Math.round(span.start);
   const limitMs = span.end - span.start;
   const { intervalMsMin = 0 } = familyWeights(part.family);
@@ -185,9 +215,14 @@ function repeatFault(part: NemesisPart, span: Span, { nodes }: Turn, random: Ran
 }
 
 /** Sometimes a fault within the outer one. It comes late, because it may stop the work that the outer one needs. */
-function nestFault(part: NemesisPart | undefined, outer: Span, turn: Turn, random: Random): ScheduledFault[] {
+function nestFault(
+  part: NemesisPart | undefined,
+  outer: Span,
+  run: PlannedRun,
+  random: Random,
+): ScheduledFault[] {
   const { chance, from, to } = WEIGHTS.round.nested;
   if (part === undefined || !random.chance(chance)) return [];
   const at = (share: number): number => outer.start + share * (outer.end - outer.start);
-  return [planFault(part, { start: at(random.between(...from)), end: at(to) }, turn, random)];
+  return [planFault(part, { start: at(random.between(...from)), end: at(to) }, run, random)];
 }

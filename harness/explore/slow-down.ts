@@ -3,7 +3,6 @@
  * millisecond, and a fault ends as soon as it has done its harm. Real timing varies far more than that. So faults get
  * margins, and all statements are delayed, which makes the requests overlap again.
  */
-import { isApplication } from '../cluster/application.ts';
 import type { Runtime } from '../cluster/cluster.ts';
 import type { ScheduledFault } from '../run/faults/schedule.ts';
 import type { Scenario } from '../run/repro/scenario.ts';
@@ -21,7 +20,11 @@ export function slowDown(
   stored: Pick<StoredRun, 'scenario' | 'runtime'>,
   runtime: Pick<Runtime, 'abilities'>,
 ): Scenario | undefined {
-  if (!isApplication(runtime) || stored.runtime !== 'sim' || stored.scenario.operations === undefined)
+  if (
+    !runtime.abilities.has(STATEMENTS) ||
+    stored.runtime !== 'sim' ||
+    stored.scenario.operations === undefined
+  )
     return undefined;
   const scenario = paced(stored.scenario, Infinity);
   const end = Math.min(scenario.timeLimitMs, lengthOf(scenario) + REQUEST_MS);

@@ -1,8 +1,7 @@
 /**
- * Draws the scenarios of a search, each from its seed. Every run leaves out many features, such as families and kinds
- * of faults, workloads or bad networks. A feature that is always there hides bugs that show only without it, and two
- * features together need room to show their bugs (Groce and others, "Swarm testing", ISSTA 2012). weights.ts has
- * the probabilities.
+ * The swarm: the strategy for node programs in the simulator. Every run leaves out many features, such as families and
+ * kinds of faults, workloads or bad networks. A feature that is always there hides bugs that show only without it, and
+ * two features together need room to show their bugs (Groce and others, "Swarm testing", ISSTA 2012).
  *
  * Some kinds of faults are sequences of several steps (`FaultFamily.takesMs`), which any other fault disturbs. A
  * fifth of the runs has one such sequence and nothing else. Alone, one run in two reproduces figure 8 of the Raft
@@ -18,82 +17,42 @@ import {
   type SimSettings,
 } from '../runtimes/sim/options.ts';
 import { requiredAbilities, type FaultFamily } from '../cluster/fault.ts';
-import { stallThresholdMs } from '../history/stalls.ts';
-import { fnv1a } from '../base/fnv.ts';
-import type { JsonObject } from '../base/json.ts';
 import type { NodeId } from '../node/program.ts';
-import { createRandom, type Random } from '../base/random.ts';
+import type { Random } from '../base/random.ts';
 import { sparesWanted, type NemesisPart } from '../run/faults/nemesis-spec.ts';
 import { generateSchedule, listScheduledFamilies, type ScheduledFault } from '../run/faults/schedule.ts';
-import { findLongestFaultMs } from '../run/faults/stretches.ts';
 import { coveringFamily, GOALS, partitionText } from './covering.ts';
-import { listApplicationTurns, scheduleApplicationTurn } from './draw-application.ts';
-import { drawClients, drawServerClients, type ClientSpace } from './draw-clients.ts';
-import { type Turn, scheduleTurn } from './rounds.ts';
+import { drawClients } from './draw-clients.ts';
+import type { Conditions, Load, SearchSpace, Strategy } from './strategy.ts';
+import { forkSearch, listParts, mergeFaults, planStalls, rotateFamilies } from './strategy.ts';
 import { nodeNames } from '../run/cluster-nodes.ts';
-import { drawOptions, type OptionRanges, type RangesByWorkload } from '../run/search-options.ts';
+import { drawOptions, type OptionRanges } from '../run/search-options.ts';
 import type { Scenario } from '../run/repro/scenario.ts';
 import { WEIGHTS, familyWeights, logBetween } from './weights.ts';
 
-export interface SearchSpace extends ClientSpace {
-  readonly workloads: readonly string[];
-  /** Numbers of nodes, the usual one first. */
-  readonly nodeCounts: readonly number[];
-  /** Families that are drawn rarely, because the target drops some claims under them, which then go untested. */
-  readonly rareParts?: readonly NemesisPart[];
-  /** True: no run has a sequence of faults alone that waits for elections. */
-  readonly hasNoElections?: boolean | undefined;
-  /** Settings of the simulator that are given rather than drawn. */
-  readonly settings?: JsonObject;
-  /** The target's options that are drawn, for each workload. */
-  readonly options?: RangesByWorkload;
-  readonly real?: RealSpace | undefined;
-  /** The nodes of an application, whether it is simulated or real. */
-  readonly application?: readonly NodeId[] | undefined;
-}
-
-/** The part of a space that only a search on real clusters has. */
-interface RealSpace {
-  /** The runs in their order. An application has turns of its own. */
-  readonly round?: readonly Turn[] | undefined;
-  /** An external system has no options and no rare paths. */
-  readonly isOutside: boolean;
-}
-
-/** The fields that the simulator and real clusters pick in different ways. */
-type Conditions = Pick<Scenario, 'workload' | 'nodes' | 'settings' | 'faults' | 'probesAside' | 'failFast'> &
-  Partial<Pick<Scenario, 'timeLimitMs'>>;
-
-/** After this many seeds, the turns of a search begin again. They begin at seed 1, as `--seeds` does. */
-export function countTurns({ real, application, parts, rareParts = [], workloads }: SearchSpace): number {
-  if (application === undefined) return real?.round?.length ?? WEIGHTS.faults.focus.every;
-  return workloads.length * listApplicationTurns([...parts, ...rareParts], real !== undefined).length;
+export function createSwarm(space: SearchSpace): Strategy {
+  return { turns: WEIGHTS.faults.focus.every, draw: (seed) => drawScenario(space, seed), hasFewRuns: false };
 }
 
 export function drawScenario(space: SearchSpace, seed: string): Scenario {
-  const { real, parts, rareParts = [] } = space;
-  const random = createRandom(seed).fork('explore');
-  if (space.application !== undefined) return drawApplication(space, space.application, seed, random);
-  const turn = real?.round?.at((Number(seed) - 1) % real.round.length);
-  const conditions = turn ? drawTurn(space, turn, random) : drawSimulated(space, Number(seed), random);
-  const { workload, nodes, faults, timeLimitMs = space.fixed.timeLimitMs } = conditions;
-  const own = {
-    ...space,
-    fixed: { ...space.fixed, timeLimitMs },
-    ...(real?.isOutside && { isTimely: true }),
-  };
-  const families = [...parts, ...rareParts].map(({ family }) => family);
-  const spares = real?.isOutside ? 0 : sparesWanted(listScheduledFamilies(faults, families));
+  const random = forkSearch(seed);
+  const conditions = drawSimulated(space, Number(seed), random);
+  return { ...space.fixed, seed, ...conditions, ...drawProgramLoad(space, conditions, random) };
+}
+
+/** The rest of a run of node programs: its spare nodes, its clients, and what the program is told. */
+export function drawProgramLoad(
+  space: SearchSpace,
+  { workload, nodes, faults }: Conditions,
+  random: Random,
+): Load {
+  const families = listParts(space).map(({ family }) => family);
+  const spares = sparesWanted(listScheduledFamilies(faults, families));
   return {
-    ...space.fixed,
-    seed,
-    ...conditions,
     ...(spares > 0 && { spares: nodeNames(spares, nodes.length) }),
-    ...(turn && real?.isOutside
-      ? drawServerClients(own, turn, random.fork('clients'))
-      : drawClients(own, nodes, random.fork('clients'))),
-    ...planStalls(faults, own),
-    ...(!real?.isOutside && drawProgram(space.options?.[workload] ?? {}, random.fork('program'))),
+    ...drawClients(space, nodes, random.fork('clients')),
+    ...planStalls(faults, space),
+    ...drawProgram(space.options?.[workload] ?? {}, random.fork('program')),
   };
 }
 
@@ -132,96 +91,12 @@ function drawFocus(
   return { workload: workloads[turn % workloads.length], parts: [lead, ...more] };
 }
 
-/** Each run on a real cluster stops at its first violation. */
-function drawTurn({ fixed }: SearchSpace, turn: Turn, random: Random): Conditions {
-  const { workload, nodes } = turn;
-  const { faults, timeLimitMs } = scheduleTurn(turn, fixed.timeLimitMs, random.fork('turn'));
-  return {
-    workload,
-    nodes,
-    settings: parseSettings({}),
-    faults: mergeFaults(faults),
-    timeLimitMs,
-    failFast: true,
-  };
-}
-
-function drawApplication(
-  space: SearchSpace,
-  nodes: readonly NodeId[],
-  seed: string,
-  random: Random,
-): Scenario {
-  const { workloads, parts: usual, rareParts = [], real } = space;
-  const isIncluded = (): boolean =>
-    usual.length === 0 || random.chance(WEIGHTS.faults.rare.each / rareParts.length);
-  const parts = [...usual, ...rareParts.filter(isIncluded)];
-  const turns = listApplicationTurns([...usual, ...rareParts], real !== undefined);
-  // The seed of a suite's entry may be any text.
-  const number = /^\d{1,15}$/.test(seed) ? Number(seed) : fnv1a(seed);
-  const turn =
-    turns[(rotateFamilies(number, workloads.length, turns.length) + turns.length - 1) % turns.length];
-  const limitMs = space.fixed.timeLimitMs;
-  const { faults, timeLimitMs } = scheduleApplicationTurn(turn, { parts, nodes, limitMs }, random);
-  const rate = space.rate ?? (turn.rate && Math.round(logBetween(random.fork('rate'), turn.rate)));
-  const own = { ...space, fixed: { ...space.fixed, timeLimitMs }, rate, isTimely: true };
-  const network = real === undefined && drawApplicationNetwork(random.fork('settings'));
-  return {
-    ...own.fixed,
-    seed,
-    workload: workloads[number % workloads.length],
-    nodes,
-    settings: parseSettings({ ...network, ...space.settings }),
-    faults,
-    failFast: true,
-    ...drawClients(own, nodes, random.fork('clients'), WEIGHTS.clients.ofApplication),
-    ...planStalls(faults, own),
-  };
-}
-
-function drawApplicationNetwork(random: Random): Partial<SimSettings> {
-  const { worse, applicationLatencyMs } = WEIGHTS.simulator;
-  const { least, mean } = applicationLatencyMs;
-  return random.chance(worse)
-    ? { latencyMs: { exponential: { least, mean: logBetween(random, mean) } } }
-    : {};
-}
-
-/**
- * The index of the family whose turn it is. Workloads and families both advance with the seed, so their pairs would
- * repeat after the least common multiple of their numbers. The families move on by one more then, so that any
- * `workloads * families` consecutive seeds have each pair. Rounds begin at 1, as `--seeds` does.
- */
-function rotateFamilies(seed: number, workloads: number, families: number): number {
-  const pairs = workloads * families;
-  let period = families;
-  while (period % workloads !== 0) period += families;
-  return (seed + Math.floor(((seed - 1 + pairs) % pairs) / period)) % families;
-}
-
-function mergeFaults(faults: readonly ScheduledFault[]): ScheduledFault[] {
-  return faults
-    .toSorted((a, b) => a.start - b.start)
-    .map((fault, id) => ({ ...fault, id, keepsLength: true }));
-}
-
 /** What the node program is told: its options, and its rare paths. */
 function drawProgram(ranges: OptionRanges, random: Random): Pick<Scenario, 'options' | 'rarePaths'> {
   const own = random.fork('options');
   const options = drawOptions(ranges, own.pick(WEIGHTS.options), own);
   const rarePaths = random.pick(WEIGHTS.rarePaths);
   return { ...(Object.keys(options).length > 0 && { options }), ...(rarePaths > 0 && { rarePaths }) };
-}
-
-/** The stall threshold exceeds the longest fault, so a lone fault is never cut short. */
-function planStalls(faults: readonly ScheduledFault[], { fixed }: SearchSpace): Partial<Scenario> {
-  if (fixed.recoveryLimitMs === undefined) return {};
-  const { tolerated, overtimes } = WEIGHTS.stalls;
-  return {
-    stallMs: stallThresholdMs({ ...fixed, intervalMs: findLongestFaultMs(faults) }),
-    toleratedMs: tolerated * fixed.timeLimitMs,
-    overtimes,
-  };
 }
 
 function drawSize([first, ...others]: readonly number[], random: Random): number {

@@ -18,9 +18,9 @@ const CHANGE_MS = 10_000;
 
 /** The settings of each role, or those of a system without roles. */
 export function listSettings(
-  system: System,
+  system: System | undefined,
 ): Pick<Service, 'maintenance' | 'members' | 'upgrade' | 'leads' | 'readyTimeoutMs'>[] {
-  if (system.kind === 'maelstrom') return [];
+  if (system === undefined || system.kind === 'maelstrom') return [];
   return system.kind === 'roles' ? Object.values(system.roles) : [system];
 }
 

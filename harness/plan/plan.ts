@@ -7,11 +7,12 @@ import { resolve } from 'node:path';
 import { didYouMean, UsageError } from '../base/errors.ts';
 import { type JsonObject, defined } from '../base/json.ts';
 import type { Runtime } from '../cluster/cluster.ts';
-import type { Testbed } from '../explore/testbed.ts';
+import type { Testbed } from '../run/testbed.ts';
 import type { NodeId } from '../node/program.ts';
 import { listSettings } from '../outside/operator.ts';
 import type { Requirement } from '../run/checks/requirements.ts';
 import { nodesOn } from '../run/cluster-nodes.ts';
+import { type Kind, findKind } from '../run/kind.ts';
 import { findWorkload, isPath, requireFamilies, requireOperations } from '../run/load-target.ts';
 import { canProveProgress } from '../run/phases/progress.ts';
 import { defaultRecoveryMs } from '../run/phases/recovery.ts';
@@ -32,6 +33,7 @@ export interface Subject {
 }
 
 export interface Plan extends Subject {
+  readonly kind: Kind;
   /** As the user spelt them, with the defaults. */
   readonly options: RunOptions;
   readonly values: RunValues;
@@ -53,22 +55,15 @@ export interface Runs extends Plan {
 /** The default progress limit in the simulator. Testing progress is almost free there, so every run does it. */
 const SIM_PROGRESS_MS = 10_000;
 
-const APPLICATION_SETTINGS = ['latencyMs', 'bootMs'];
-
 /** `defaultRuntime` is for node programs. An external system has its own default. */
 export async function loadSubject(
   reference: string,
-  { runtime, variant, param }: RunOptions,
+  options: RunOptions,
   defaultRuntime?: string,
 ): Promise<Subject> {
-  const testbed = await findTestbed(reference, param);
-  const name = runtime ?? (testbed.target.system === undefined ? defaultRuntime : undefined);
-  const { target, modules } = testbed;
-  return {
-    reference,
-    testbed,
-    runtime: await resolveRuntime(target, modules.targetModule, { runtime: name, variant }),
-  };
+  const testbed = await findTestbed(reference, options.param);
+  const runtime = await resolveRuntime(testbed.target, testbed.modules.targetModule, options, defaultRuntime);
+  return { reference, testbed, runtime };
 }
 
 /** Throws a UsageError that names the flag. */
@@ -90,7 +85,8 @@ export function createPlan<In extends Mode>(
   const nodes = planNodes(values.nodes, target, runtime);
   // Refuses too many clients now, rather than in the first run.
   values.concurrency?.(nodes.length);
-  const plan = { ...subject, options: withDefaults(given, mode), values, nodes, workloads };
+  const kind = findKind(target, runtime);
+  const plan = { ...subject, kind, options: withDefaults(given, mode), values, nodes, workloads };
   const fixed: FixedFields = {
     // An absolute path, so that a run can be repeated from any directory.
     target: isPath(reference) ? resolve(reference) : reference,
@@ -104,17 +100,20 @@ export function createPlan<In extends Mode>(
     ...(values.failFast && { failFast: true }),
     final: true,
   };
-  const settings = planSettings(sim, subject);
+  const settings = planSettings(sim, plan);
   return { ...plan, values: values as RunValues & RunValues<In>, settings, fixed };
 }
 
-function planSettings(text: string | undefined, { runtime, testbed }: Subject): JsonObject {
+function planSettings(
+  text: string | undefined,
+  { runtime, kind }: Pick<Plan, 'runtime' | 'kind'>,
+): JsonObject {
   const changes = text === undefined ? {} : changesFromText('--sim', text);
-  if (runtime.simulates !== true || testbed.target.system === undefined) return changes;
-  if (Object.keys(changes).some((name) => !APPLICATION_SETTINGS.includes(name)))
-    throw new UsageError(`--sim: only latency and boot apply to an application, got "${text}"`);
-  // TCP hides duplicates, so no report may count them among the faults of a run.
-  return { duplicates: 0, ...changes };
+  if (runtime.simulates !== true || kind.simulator === undefined) return changes;
+  const { changeable, settings } = kind.simulator;
+  if (Object.keys(changes).some((name) => !changeable.names.includes(name)))
+    throw new UsageError(`--sim: ${changeable.hint}, got "${text}"`);
+  return { ...settings, ...changes };
 }
 
 export function requireVariant(target: Target, name: string | undefined): void {
@@ -143,8 +142,7 @@ export function planNodes(count: number | undefined, target: Target, runtime: Ru
 
 /** A system that may take minutes to start gets as long after a restart. */
 function planRecovery({ system }: Target, operationTimeoutMs: number): number {
-  const startsMs =
-    system === undefined ? [] : listSettings(system).map(({ readyTimeoutMs = 0 }) => readyTimeoutMs);
+  const startsMs = listSettings(system).map(({ readyTimeoutMs = 0 }) => readyTimeoutMs);
   return Math.max(defaultRecoveryMs(operationTimeoutMs), ...startsMs);
 }
 

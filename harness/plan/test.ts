@@ -1,7 +1,6 @@
 /** Plans a test: all its runs have the same cluster, clients and families of faults. The seed picks the rest. */
 import { UsageError } from '../base/errors.ts';
 import { defined } from '../base/json.ts';
-import { isApplication } from '../cluster/application.ts';
 import { stallThresholdMs } from '../history/stalls.ts';
 import { targetInCommand } from '../run/checkout.ts';
 import { exactFault, requiredFaults, requiredParts, runRequirements } from '../run/checks/requirements.ts';
@@ -9,7 +8,7 @@ import { nodeNames } from '../run/cluster-nodes.ts';
 import { type NemesisPart, parseNemesis, sparesWanted } from '../run/faults/nemesis-spec.ts';
 import { partsOf, readSchedule } from '../run/faults/schedule-file.ts';
 import { type GivenFault, assertFaultCountWithinLimit, scheduleFor } from '../run/faults/schedule.ts';
-import { findLongestFaultMs, generateStretches } from '../run/faults/stretches.ts';
+import { findLongestFaultMs } from '../run/faults/stretches.ts';
 import type { RequestedFaults, Scenario } from '../run/repro/scenario.ts';
 import { parseSettings } from '../runtimes/sim/options.ts';
 import { DEFAULT_NEMESIS, type RunOptions, formatCommand } from './options.ts';
@@ -27,30 +26,25 @@ export interface PlannedTest extends Runs, PlannedFaults {
   readonly command: (seed?: string) => string;
 }
 
-/** Simulated requests take almost no virtual time, so clients at full speed would cost minutes of CPU time. */
-const APPLICATION_RATE = 100;
-
 /** Throws a UsageError that names the flag. */
 export function planTest(subject: Subject, given: RunOptions): PlannedTest {
   const plan = createPlan(subject, given, 'test');
-  const { reference, runtime, options, values, nodes, fixed } = plan;
+  const { reference, runtime, kind, options, values, nodes, fixed } = plan;
   const [workload] = plan.workloads;
   const planned = withRequirements(planFaults(plan), requiredParts(plan.testbed.target, [workload], runtime));
   const { intervalMs } = planned.requested;
   const spares = values.spares ?? (runtime.abilities.has('spares') ? sparesWanted(planned.nemesis) : 0);
   if (spares > 0 && !runtime.abilities.has('spares'))
     throw new UsageError(`--spares: the ${runtime.name} runtime cannot start nodes later; remove the option`);
-  const isSimulatedApplication = runtime.simulates === true && isApplication(runtime);
+  const defaultRate = runtime.simulates === true ? kind.simulator?.rate : undefined;
   const clients = {
     workload: workload.name,
     concurrency: values.concurrency(nodes.length),
-    ...defined({
-      rate: values.rate ?? workload.rate ?? (isSimulatedApplication ? APPLICATION_RATE : undefined),
-    }),
+    ...defined({ rate: values.rate ?? workload.rate ?? defaultRate }),
   };
   // A schedule file fixes its times, so the nemesis waits for recovery only after its last fault.
   const healsStalls = values.recoveryLimit !== 0 && values.schedule === undefined;
-  const generate = isApplication(runtime) ? generateStretches : undefined;
+  const generate = kind.generateFaults;
   const planSchedule = (seed: string): Pick<Scenario, 'stallMs' | 'settings' | 'faults'> => {
     const faults = scheduleFor({ ...planned, plan: { ...fixed, nodes, seed, intervalMs } }, generate);
     const longestMs = Math.max(intervalMs, generate ? findLongestFaultMs(faults) : 0);

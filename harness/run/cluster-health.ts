@@ -111,7 +111,7 @@ async function findLinkProblem(
   roundMs?: number,
 ): Promise<string | undefined> {
   // The links of an already running cluster can be probed only if the user provides a way.
-  if (cluster.system !== undefined && cluster.links === undefined) return undefined;
+  if (cluster.links === undefined) return undefined;
   const silent = await silentLinks(cluster, allLinks(nodes), CARRY_MS, roundMs);
   if (silent.length === 0) return undefined;
   return `no message was delivered on ${silent.map(linkName).join(', ')} within ${CARRY_MS} ms`;

@@ -1,9 +1,10 @@
 /** The nodes of a run's cluster and the programs that they run, for runs with a directory and runs in memory alike. */
+import { defined } from '../base/json.ts';
 import type { Ability, ClusterPlan, Runtime } from '../cluster/cluster.ts';
 import type { NodeId } from '../node/program.ts';
 import type { TestPlan } from '../store/results.ts';
 import { withDrawn } from './search-options.ts';
-import type { Target } from './target.ts';
+import { type Target, findProgram } from './target.ts';
 
 /** Names of `count` nodes: n1, n2, … With `after`, the names that follow the first `after` nodes. */
 export function nodeNames(count: number, after = 0): NodeId[] {
@@ -27,21 +28,20 @@ export function clusterNodes(
   target: Target,
   abilities: ReadonlySet<Ability>,
 ): Pick<ClusterPlan, 'nodes' | 'spares' | 'nodeModule' | 'versions' | 'abilities' | 'options' | 'rarePaths'> {
-  const nodeModule = target.variants?.[variant ?? '']?.nodeModule ?? target.nodeModule;
+  const nodeModule = findProgram(target, variant);
   return {
     nodes,
-    nodeModule,
     options: withDrawn(target.options ?? {}, options),
-    ...(rarePaths === undefined ? {} : { rarePaths }),
+    ...defined({ nodeModule, rarePaths }),
     abilities,
     // Preparing each version takes time, so only runs with upgrades do it.
-    ...(abilities.has('upgrade') ? { versions: versionsOf(target, nodeModule) } : {}),
-    ...(spares.length === 0 ? {} : { spares }),
+    ...(abilities.has('upgrade') && { versions: listVersions(target, nodeModule) }),
+    ...(spares.length > 0 && { spares }),
   };
 }
 
-/** The versions to upgrade to: the variants, and `current` for the one that the run began with. */
-function versionsOf({ variants = {} }: Target, current: string): Record<string, string> {
+/** The programs to upgrade to: the variants, and `current` for the one that the run began with. */
+function listVersions({ variants = {} }: Target, current: string | undefined): Record<string, string> {
   const named = Object.entries(variants).map(([name, variant]) => [name, variant.nodeModule] as const);
-  return { ...Object.fromEntries(named), current };
+  return defined({ ...Object.fromEntries(named), current });
 }

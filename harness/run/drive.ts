@@ -5,23 +5,16 @@
  * found on the way ends the clients' work, and only healing follows. Failures of the harness itself become problems of
  * the run, and the history is kept in any case.
  */
-import { AsyncLocalStorage } from 'node:async_hooks';
-import { plainClient } from '../client/client.ts';
-import { Impatience } from '../client/impatience.ts';
-import { type TargetBugWatch, TargetBugDetector } from '../client/mistakes.ts';
-import { ResultValidator } from '../client/results.ts';
-import { withResultValidation } from '../outside/client.ts';
-import { getSignatures } from './define-workload.ts';
-import { ClientWorker } from '../client/worker.ts';
-import type { Abilities, Cluster } from '../cluster/cluster.ts';
-import type { SystemAccess } from '../cluster/access.ts';
+import assert from 'node:assert';
+import { messageOf, UsageError } from '../base/errors.ts';
+import { isJsonObject, defined, type Json, type JsonObject } from '../base/json.ts';
+import { Bell, NANOS_PER_MS, type Time, fromNow } from '../base/time.ts';
+import type { Cluster } from '../cluster/cluster.ts';
 import type { FaultLedger } from '../cluster/fault.ts';
 import { createLedger } from '../cluster/ledger.ts';
-import { messageOf, UsageError } from '../base/errors.ts';
 import { Workers } from '../generator/context.ts';
-import { clients, clientsAndNemesis, rate, timeLimit } from '../generator/index.ts';
 import type { Generator } from '../generator/generator.ts';
-import { withHabits } from '../generator/habits.ts';
+import { clients, clientsAndNemesis, timeLimit } from '../generator/index.ts';
 import { withDeadline } from '../generator/time.ts';
 import { ASSERTIONS, type Broken } from '../history/assertions.ts';
 import type { Problem } from '../history/checker.ts';
@@ -30,90 +23,28 @@ import { type Operation, isClient } from '../history/operation.ts';
 import { PROGRESS_START, PROGRESS_STOP } from '../history/progress.ts';
 import type { Recorder } from '../history/recorder.ts';
 import { RECOVERY, UNHEALTHY } from '../history/recovery.ts';
-import { isJsonObject, defined, type JsonObject } from '../base/json.ts';
-import { createRandom } from '../base/random.ts';
-import type { RunFacts } from '../store/running.ts';
-import { Bell, NANOS_PER_MS, type Time, fromNow } from '../base/time.ts';
-import type { Follower } from './checks/follow.ts';
-import { type OperationSink, interpret } from './interpreter.ts';
-import { watchInvariants } from './invariants.ts';
-import { Nemesis } from './faults/nemesis.ts';
-import type { NemesisPart } from './faults/nemesis-spec.ts';
-import { describeViolation, stopsAtFailure } from './checks/online-checks.ts';
+import type { EarlyStop } from '../store/results.ts';
 import { BackgroundWork } from './application/background.ts';
 import { Instances } from './application/instances.ts';
+import { describeViolation, stopsAtFailure } from './checks/online-checks.ts';
+import { type Clients, createClients, createWork } from './clients.ts';
 import { findProblemAfterHealing, watchNodes, watchRuntime } from './cluster-health.ts';
-import { FinalPhase } from './phases/final.ts';
-import { planProgress, fetchStatuses, type ProgressPlan, type ProgressRequest } from './phases/progress.ts';
-import { Recovery } from './phases/recovery.ts';
-import type { EarlyStop, FaultRecord } from '../store/results.ts';
-import { type GivenFault, scheduleGenerator } from './faults/schedule.ts';
-import { type ScheduledOperation, createGenerator, scriptGenerator } from './operations.ts';
-import type { Target } from './target.ts';
+import { type DriveOutcome, type DriveRequest, type LiveCounts, moveToHost } from './drive-request.ts';
+import { Nemesis } from './faults/nemesis.ts';
+import { scheduleGenerator } from './faults/schedule.ts';
 import { Triggers } from './faults/triggers.ts';
+import { type OperationSink, interpret } from './interpreter.ts';
+import { type Watcher, watchInvariants } from './invariants.ts';
+import { type Kind, findKind } from './kind.ts';
+import { scriptGenerator } from './operations.ts';
+import { FinalPhase } from './phases/final.ts';
+import { planProgress, fetchStatuses, type ProgressPlan } from './phases/progress.ts';
+import { Recovery } from './phases/recovery.ts';
 
 /** Time that a change of members gets to finish after all faults are healed. */
 const SETTLE_LIMIT_MS = 10_000;
 /** Milliseconds between two probes of a node whose state triggers a fault. A simulated probe costs no real time. */
 const POLL_MS = { real: 20, simulated: 3 };
-
-export interface LiveCounts {
-  readonly elapsedMs: number;
-  readonly limitMs: number;
-  /** Operations that ended `ok`, and those that did not. */
-  readonly succeeded: number;
-  readonly failed: number;
-  /** Descriptions of the active faults. */
-  readonly faults: readonly string[];
-}
-
-export interface RunObserver {
-  /** One line for people about the step that begins now. A routine step stays on screen only with `--verbose`. */
-  phase(line: string, kind?: 'routine'): void;
-  /** Clients are at work from now until the next phase. */
-  live(read: () => LiveCounts): void;
-}
-
-export interface RunSetup extends ProgressRequest {
-  /** The fault families of the schedule. */
-  readonly nemesis: readonly NemesisPart[];
-  /** Exactly these client operations, in place of what the workload would generate. */
-  readonly operations?: readonly ScheduledOperation[];
-  /** Ends the test early; what was recorded is kept. */
-  readonly signal: AbortSignal;
-  readonly observer: RunObserver;
-}
-
-export interface DriveRequest extends RunSetup {
-  /** Whether the workload's final operations follow; they do unless this is false. */
-  readonly final?: boolean;
-  /** The runtime's abilities, each native or emulated. Each fault record says which. */
-  readonly abilities?: Abilities;
-  /** Whether a probe of a node costs no real time, so that triggers can poll more often. */
-  readonly simulated?: boolean;
-  /** Sees each entry, and ends the clients' work when it finds a violation. */
-  readonly follower?: Follower | undefined;
-  /** Receives parts of the outcome as soon as they are known, in case the test is killed. */
-  readonly note?: (facts: RunFacts) => void;
-  /** Called when the clients' work has ended, before healing and the final operations. */
-  readonly worked?: () => void;
-}
-
-/** Everything that a test produces besides its history. */
-export interface DriveOutcome {
-  /** Milliseconds since the epoch at the start of the test's clock. */
-  readonly startedMs: number;
-  /** The names of the target's `invariants`. Present only if they were tested. */
-  readonly watched?: readonly string[];
-  readonly faults: readonly FaultRecord[];
-  /** The same faults as a schedule that can be given to another run. */
-  readonly happened: readonly GivenFault[];
-  readonly problems: readonly Problem[];
-  readonly notes: readonly string[];
-  readonly keyPrefix: string;
-  /** Present if a violation ended it early. */
-  readonly stopped?: EarlyStop;
-}
 
 /**
  * Drives a healthy cluster through the test. Rejects with a HarnessError when the test cannot go on, as with a full
@@ -125,15 +56,8 @@ export async function drive(
   recorder: Recorder,
 ): Promise<DriveOutcome> {
   if (cluster.enter === undefined) return new Drive(request, cluster, recorder).run();
-  // Progress lines need real timers.
-  const { observer } = request;
-  const phase = AsyncLocalStorage.bind(observer.phase.bind(observer));
-  const live = AsyncLocalStorage.bind(observer.live.bind(observer));
-  const target = (cluster.target ?? request.target) as Target;
-  const workload = target.workloads.find(({ name }) => name === request.workload.name) ?? request.workload;
-  return cluster.enter(() =>
-    new Drive({ ...request, target, workload, observer: { phase, live } }, cluster, recorder).run(),
-  );
+  const hosted = moveToHost(request, cluster);
+  return cluster.enter(() => new Drive(hosted, cluster, recorder).run());
 }
 
 class Drive {
@@ -148,13 +72,13 @@ class Drive {
   readonly #nemesis: Nemesis;
   readonly #triggers: Triggers;
   readonly #recovery: Recovery;
-  /** Present for an external system. */
-  readonly #background: BackgroundWork | undefined;
+  readonly #kind: Kind;
+  readonly #isSimulated: boolean;
+  readonly #instances: Instances | undefined;
   /** Undefined when the plan asks for no progress phase. */
   readonly #progress: ProgressPlan | undefined;
   readonly #workers: Workers;
-  readonly #clients: readonly ClientWorker[];
-  readonly #impatience: Impatience | undefined;
+  readonly #clients: Clients;
   readonly #problems: Problem[] = [];
   readonly #stop = new AbortController();
   readonly #violated = new AbortController();
@@ -166,7 +90,6 @@ class Drive {
   #watched: readonly string[] | undefined;
   /** The bug in the target that keeps it from being tested. */
   #targetError: UsageError | undefined;
-  readonly #results: ResultValidator;
   readonly #finalPhase: FinalPhase;
   /** Whether the cluster was healthy, with settled members, when the faults were last healed. */
   #isHealthy = true;
@@ -174,7 +97,9 @@ class Drive {
   #failed = 0;
 
   constructor(request: DriveRequest, cluster: Cluster, recorder: Recorder) {
-    const { plan, target, nemesis, schedule, follower, abilities = new Map() } = request;
+    const { plan, target, nemesis, schedule, follower, runtime } = request;
+    this.#kind = findKind(target, runtime);
+    this.#isSimulated = runtime.simulates === true;
     this.#request = request;
     this.#stopped = AbortSignal.any([request.signal, this.#stop.signal]);
     this.#clientsStopped = AbortSignal.any([this.#stopped, this.#violated.signal]);
@@ -182,16 +107,15 @@ class Drive {
     this.#recorder = recorder;
     this.#time = fromNow(cluster.time);
     this.#startedMs = cluster.time.wall();
-    const { system } = cluster;
+    const { application } = cluster.system ?? {};
     const instances =
-      system?.application &&
-      new Instances(system.application, request.workload, plan.operationTimeoutMs, target.allowedErrors);
-    this.#background = system && this.#createBackground(system, recorder, instances);
+      application &&
+      new Instances(application, request.workload, plan.operationTimeoutMs, target.allowedErrors);
+    this.#instances = instances;
     this.#sink = {
       record: (entry) => {
         const answer = instances?.findNewAnswer(entry, this.#nemesis.records);
-        if (answer !== undefined)
-          this.#sink.record({ process: 'nemesis', type: 'info', f: ANSWER, time: entry.time, value: answer });
+        if (answer !== undefined) this.#recordMarker(ANSWER, answer, entry.time);
         const operation = this.#countOperation(recorder.record(entry));
         instances?.add(operation);
         this.#recovery.add(operation);
@@ -199,7 +123,7 @@ class Drive {
         return operation;
       },
     };
-    this.#finalPhase = new FinalPhase(plan, request.workload, cluster.system !== undefined);
+    this.#finalPhase = new FinalPhase(plan, request.workload, this.#kind);
     this.#progress = planProgress(request);
     const extra = this.#progress === undefined ? [] : [this.#progress];
     this.#ledger = createLedger(cluster, target.membership);
@@ -208,10 +132,10 @@ class Drive {
       schedule: [...schedule, ...extra.map(({ fault }) => fault)],
       ledger: this.#ledger,
       time: this.#time,
-      abilities,
+      abilities: runtime.abilities,
       probesAside: plan.probesAside,
       // A simulated history must stay as it was released.
-      isLone: () => request.simulated !== true && this.#ledger.members().length === 1,
+      isLone: () => !this.#isSimulated && this.#ledger.members().length === 1,
       whyNotKill: (nodes, restarts) =>
         instances?.whyNotKill(nodes, this.#nemesis.records, restarts, this.#time.now()),
       changed: (place, record) => request.note?.({ faults: { [place]: record } }),
@@ -231,42 +155,14 @@ class Drive {
       record: (wait) => this.#recordMarker(RECOVERY, wait),
       report: (line) => this.#announce(line, 'routine'),
     });
-    const pollMs = request.simulated === true ? POLL_MS.simulated : POLL_MS.real;
+    const pollMs = this.#isSimulated ? POLL_MS.simulated : POLL_MS.real;
     this.#triggers = new Triggers(schedule, cluster, this.#time, pollMs);
-    const factory =
-      target.variants?.[plan.variant ?? '']?.client ??
-      target.client ??
-      request.workload.client ??
-      plainClient;
     this.#workers = new Workers(plan.concurrency, plan.seed);
-    const { habits } = plan;
-    this.#impatience =
-      habits && new Impatience(habits, this.#time, createRandom(plan.seed).fork('impatience'));
-    const watch: TargetBugWatch = {
+    this.#clients = createClients(request, this.#kind, this.#ledger, {
       time: this.#time,
       isCalm: () => this.#nemesis.inForce.length === 0,
       found: (targetError) => this.#abortForTargetError(targetError),
-    };
-    const signatures = getSignatures(request.workload);
-    this.#results = new ResultValidator(signatures ?? {}, watch);
-    const workerOptions = {
-      impatience: this.#impatience,
-      crowded: habits?.crowd?.node,
-      // A workload without signatures may keep a session across keys.
-      mayReturn: cluster.system && signatures && watch.isCalm,
-      cluster,
-      factory: withResultValidation(factory, this.#results),
-      timeoutMs: plan.operationTimeoutMs,
-      random: createRandom(plan.seed).fork('clients'),
-      call: this.#ledger.callAsClient.bind(this.#ledger),
-      reaches: plan.localClients === true ? this.#ledger.reaches.bind(this.#ledger) : undefined,
-      nodes: () => this.#ledger.members(),
-      mistakes: new TargetBugDetector(watch),
-    };
-    this.#clients = Array.from(
-      { length: plan.concurrency },
-      (_, thread) => new ClientWorker(thread, workerOptions),
-    );
+    });
   }
 
   async run(): Promise<DriveOutcome> {
@@ -279,18 +175,7 @@ class Drive {
       this.#stopEarly({ ...found, operation: index, why: describeViolation(follower.found, keyPrefix) });
     };
     follower?.signal.addEventListener('abort', stopEarly);
-    const checkInvariantsAtEnd = watchInvariants({
-      cluster: this.#cluster,
-      target: this.#request.target,
-      watched: (names) => {
-        this.#watched = names;
-        note?.({ watched: names });
-      },
-      goesOn: this.#request.plan.known !== undefined,
-      broken: (value) => this.#onAssertionFailed(value),
-      mistake: (targetError) => this.#abortForTargetError(targetError),
-      signal: this.#stopped,
-    });
+    const watcher = this.#createWatcher();
     const watched = watchRuntime(this.#cluster, this.#stopped, (error) => {
       const refused = error instanceof UsageError;
       const title = refused ? 'The test cannot go on' : "The cluster's runtime went away during the test";
@@ -299,28 +184,27 @@ class Drive {
     });
     const clientWarnings: string[] = [];
     try {
-      if (this.#background !== undefined) await this.#background.start();
+      await watcher.start?.();
       await this.#runMainPhase();
       this.#request.worked?.();
       await this.#heal();
       if (!this.#clientsStopped.aborted) await this.#runProgressPhase();
-      if (!this.#clientsStopped.aborted && this.#background)
-        await this.#background.drain(this.#clientsStopped);
+      if (!this.#clientsStopped.aborted) await watcher.drain?.(this.#clientsStopped);
       if (!this.#clientsStopped.aborted && this.#request.final !== false) await this.#runFinalPhase();
-      if (this.#background !== undefined) await this.#background.finish(this.#clientsStopped);
-      await checkInvariantsAtEnd();
+      await watcher.finish(this.#clientsStopped);
       if (this.#targetError !== undefined) throw this.#targetError;
-      if (!signal.aborted) clientWarnings.push(...this.#results.conclude(this.#earlyStop !== undefined));
+      if (!signal.aborted)
+        clientWarnings.push(...this.#clients.results.conclude(this.#earlyStop !== undefined));
     } catch (error) {
       // Some faults recur until they are healed, so heal them before the cluster stops.
       for (const { f, id } of this.#nemesis.healing) await this.#nemesis.perform(f, id);
       throw error;
     } finally {
       this.#stop.abort();
-      for (const client of this.#clients) client.close();
+      for (const worker of this.#clients.workers) worker.close();
       follower?.signal.removeEventListener('abort', stopEarly);
       await watched;
-      if (this.#background !== undefined) await this.#background.stop();
+      await watcher.stop?.();
     }
     if (signal.aborted) this.#addProblem('Interrupted', 'The run was stopped before its time limit.');
     for (const failure of this.#nemesis.failures) this.#addProblem('A fault operation failed', failure);
@@ -335,18 +219,36 @@ class Drive {
     };
   }
 
-  #createBackground(system: SystemAccess, recorder: Recorder, instances?: Instances): BackgroundWork {
+  /** Node programs show their statuses. An external system shows its data, and what it does in the background. */
+  #createWatcher(): Watcher {
+    const { target, plan, note, observer } = this.#request;
+    const { system } = this.#cluster;
+    const mistake = (targetError: UsageError): void => this.#abortForTargetError(targetError);
+    if (target.system === undefined)
+      return watchInvariants({
+        cluster: this.#cluster,
+        target,
+        watched: (names) => {
+          this.#watched = names;
+          note?.({ watched: names });
+        },
+        goesOn: plan.known !== undefined,
+        broken: (value) => this.#onAssertionFailed(value),
+        mistake,
+        signal: this.#stopped,
+      });
+    assert(system !== undefined, 'the cluster of an external system gives access to it');
     return new BackgroundWork({
       ...this.#request,
       system,
-      recorder,
+      recorder: this.#recorder,
       time: this.#time,
       record: (event) =>
         this.#sink.record({ ...event, process: 'nemesis', type: 'info', time: this.#time.now() }),
-      findCutOff: (node) => instances?.findCutOff(node, this.#nemesis.records),
+      findCutOff: (node) => this.#instances?.findCutOff(node, this.#nemesis.records),
       stopEarly: (violation) => this.#stopEarly(violation),
-      mistake: (targetError) => this.#abortForTargetError(targetError),
-      progress: (line) => this.#request.observer.phase(line, 'routine'),
+      mistake,
+      progress: (line) => observer.phase(line, 'routine'),
     });
   }
 
@@ -376,21 +278,23 @@ class Drive {
 
   /** Clients at their rate and the nemesis by its schedule, until the time limit. */
   async #runMainPhase(): Promise<void> {
-    const { schedule, observer } = this.#request;
+    const { schedule, observer, operations } = this.#request;
     const recovery = this.#recovery;
     const faults = scheduleGenerator(schedule, this.#triggers, recovery, this.#nemesis);
-    const everything = clientsAndNemesis(this.#createClientGenerator(), faults);
+    const work =
+      operations === undefined ? createWork(this.#request, this.#kind) : scriptGenerator(operations);
+    const everything = clientsAndNemesis(work, faults);
     observer.live(() => this.#liveCounts());
     const finished = new Bell();
     const watched = this.#triggers.watch(finished);
-    if (this.#request.simulated !== true)
+    if (!this.#isSimulated)
       void watchNodes(this.#ledger, finished, (node) =>
         this.#announce(`${node} has exited on its own; see nodes/${node}/node.log in the run's directory`),
       );
     try {
       await this.#interpret(withDeadline(everything, ({ time, free }) => recovery.until(time, free)));
     } finally {
-      this.#impatience?.end();
+      this.#clients.impatience?.end();
       finished.ring();
       await watched;
       await recovery.starting;
@@ -401,18 +305,6 @@ class Drive {
   #announce(line: string, kind?: 'routine'): void {
     this.#request.observer.phase(line, kind);
     this.#request.observer.live(() => this.#liveCounts());
-  }
-
-  /** The given operations, or the workload's at its rate. */
-  #createClientGenerator(): Generator {
-    const { plan, workload, operations } = this.#request;
-    if (operations !== undefined) return scriptGenerator(operations);
-    const { concurrency, timeLimitMs, habits } = plan;
-    const options = { concurrency, timeLimitMs, contention: habits?.contention, keyLife: habits?.keyLife };
-    const varies = this.#cluster.system !== undefined;
-    const work = createGenerator(workload, 'generator', { ...options, varies });
-    const paced = plan.rate === undefined ? work : rate(plan.rate, work);
-    return habits === undefined ? paced : withHabits(habits, paced);
   }
 
   /** Heals all active faults, and requires that the cluster is healthy afterwards. */
@@ -467,8 +359,8 @@ class Drive {
     this.#sink.record({ ...base, time: this.#time.now(), ...outcome });
   }
 
-  #recordMarker(f: string, value: JsonObject): Operation {
-    return this.#sink.record({ process: 'nemesis', type: 'info', f, time: this.#time.now(), value });
+  #recordMarker(f: string, value: Json, time = this.#time.now()): Operation {
+    return this.#sink.record({ process: 'nemesis', type: 'info', f, time, value });
   }
 
   async #runFinalPhase(): Promise<void> {
@@ -476,11 +368,13 @@ class Drive {
     if (final === undefined) return;
     this.#request.observer.phase('running final operations on the healed cluster', 'routine');
     await this.#interpret(final, this.#finalPhase.timeoutMs);
-    if (this.#cluster.system === undefined) return;
-    const gaps = await this.#finalPhase.readEveryReplica(this.#cluster.system, (node, reads) => {
-      for (const client of this.#clients) client.pin(node);
-      return this.#interpret(reads, this.#finalPhase.timeoutMs);
-    });
+    const gaps = await this.#finalPhase.readEveryReplica(
+      this.#cluster.system?.entries ?? [],
+      (node, reads) => {
+        for (const worker of this.#clients.workers) worker.pin(node);
+        return this.#interpret(reads, this.#finalPhase.timeoutMs);
+      },
+    );
     if (!this.#clientsStopped.aborted) for (const gap of gaps) this.#request.observer.phase(gap);
   }
 
@@ -490,10 +384,9 @@ class Drive {
       workers: this.#workers,
       time: this.#time,
       sink: this.#sink,
-      clients: this.#clients,
+      clients: this.#clients.workers,
       timeoutMs,
-      batches:
-        this.#cluster.system === undefined || this.#request.simulated === true ? undefined : this.#recorder,
+      batches: this.#kind.batchesHistory && !this.#isSimulated ? this.#recorder : undefined,
       nemesis: {
         perform: (f, value) =>
           this.#nemesis.perform(f, isJsonObject(value) && typeof value['id'] === 'number' ? value['id'] : -1),

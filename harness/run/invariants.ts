@@ -13,7 +13,7 @@ import { describeValue, describeThrown } from '../base/mistake.ts';
 import type { Cluster, Inspection } from '../cluster/cluster.ts';
 import type { Broken } from '../history/assertions.ts';
 import type { NodeId } from '../node/program.ts';
-import type { Invariant, Target } from './target.ts';
+import type { Invariant, ProgramTarget } from './target.ts';
 
 /** Milliseconds between two looks. A status can be costly, and a look at real nodes disturbs them. */
 const EVERY_MS = { simulated: 10, real: 250 };
@@ -23,7 +23,7 @@ const LAST_TRIES = 5;
 
 export interface InvariantWatch {
   readonly cluster: Cluster;
-  readonly target: Pick<Target, 'name' | 'invariants' | 'system'>;
+  readonly target: Pick<ProgramTarget, 'name' | 'invariants'>;
   /** Called once, when the first statuses are tested. */
   readonly watched: (names: readonly string[]) => void;
   /** Whether to keep watching the other invariants after one has broken. */
@@ -35,18 +35,22 @@ export interface InvariantWatch {
   readonly signal: AbortSignal;
 }
 
-/**
- * Watches in the background, until the signal aborts or an invariant breaks. Returns a function that takes the last
- * look at real nodes.
- */
-export function watchInvariants(watch: InvariantWatch): () => Promise<void> | undefined {
-  if (watch.target.system !== undefined) return () => undefined;
-  const watcher = new Watcher(watch);
-  watcher.start();
-  return () => (watch.cluster.inspect === undefined ? watcher.lookLast() : undefined);
+/** What goes on beside the clients. drive.ts calls these functions around its phases, in this order. */
+export interface Watcher {
+  start?(): Promise<void>;
+  drain?(signal: AbortSignal): Promise<void>;
+  finish(signal: AbortSignal): Promise<void> | undefined;
+  stop?(): Promise<void>;
 }
 
-class Watcher {
+/** Watches until the signal aborts or an invariant breaks. `finish` takes the last look at real nodes. */
+export function watchInvariants(watch: InvariantWatch): Watcher {
+  const statuses = new StatusWatcher(watch);
+  statuses.start();
+  return { finish: () => (watch.cluster.inspect === undefined ? statuses.lookLast() : undefined) };
+}
+
+class StatusWatcher {
   readonly #watch: InvariantWatch;
   readonly #invariants: readonly (readonly [string, Invariant])[];
   readonly #told = new Set<string>();

@@ -22,7 +22,7 @@ import { FUNCTION, SYSTEM, only } from '../outside/shape.ts';
 import type { System } from '../outside/system.ts';
 import { optionRangesShape } from './search-options.ts';
 import { checkTargetFields } from './target-fields.ts';
-import type { Target, Variant, Workload } from './target.ts';
+import type { DefinedTarget, ProgramTarget, Target, Variant, Workload } from './target.ts';
 
 /** Whether a reference to a target or model is the path of a module rather than a registered name. */
 export function isPath(name: string): boolean {
@@ -99,7 +99,7 @@ function targetIn(module: Readonly<Record<string, unknown>>, url: string): Targe
   const target = module['default'];
   // This comes first, because a misspelt name explains why a field is missing.
   if (typeof target === 'object' && target !== null && 'name' in target)
-    checkTargetFields(target as Partial<Target>, pathOf(url));
+    checkTargetFields(target as Partial<DefinedTarget>, pathOf(url));
   requireTarget(target, url);
   requireAllowedErrors(target, url);
   return target;
@@ -198,7 +198,10 @@ const outsideShape = only({
   mayMiss: FUNCTION.optional(),
   nodesMin: z.int().optional(),
   checkers: z.array(z.unknown()).optional(),
-  nodeModule: z.literal('', 'expected either a nodeModule or a system, inside defineTarget({ … })'),
+  // Released programs may have spelt out the empty one.
+  nodeModule: z
+    .literal('', 'expected either a nodeModule or a system, inside defineTarget({ … })')
+    .optional(),
   system: SYSTEM,
   variants: z.record(z.string(), VARIANT).optional(),
   searchOptions: z.undefined('only a target with a nodeModule can have this field; remove it').optional(),
@@ -216,26 +219,28 @@ function hasDatabase(system: System): boolean {
   return placeRoles(system).some(({ spec }) => spec.protocol !== undefined);
 }
 
-function requireTarget(value: unknown, url: string): asserts value is Target {
+export function requireTarget(value: unknown, url: string): asserts value is Target {
   const isOutside = (value as Partial<Target> | null | undefined)?.system !== undefined;
   const issue = (isOutside ? outsideShape : shape).safeParse(value).error?.issues[0];
   if (issue === undefined) return;
   if (isOutside)
-    throw new UsageError(
-      [fileURLToPath(url), issue.path.join('.'), issue.message].filter(Boolean).join(': '),
-    );
+    throw new UsageError([pathOf(url), issue.path.join('.'), issue.message].filter(Boolean).join(': '));
   const what =
     issue.path.length === 0
       ? 'the default export is not a target'
       : `${issue.path.join('.')}: ${issue.message}`;
   throw new UsageError(
-    `${fileURLToPath(url)}: ${what}. A target's module exports ` +
+    `${pathOf(url)}: ${what}. A target's module exports ` +
       'defineTarget({ name, summary, nodeModule, nodes, workloads, claims }) as its default',
   );
 }
 
-/** Throws a UsageError for an outside system. `what` is the command or function that cannot work with one. */
-export function requireNodeProgram({ name, system }: Target, what: string): void {
+/** Throws a UsageError for an external system. `what` is the command or function that cannot work with one. */
+export function requireNodeProgram(
+  target: Target | DefinedTarget,
+  what: string,
+): asserts target is ProgramTarget {
+  const { name, system } = target;
   if (system === undefined) return;
   throw new UsageError(
     `${what} needs a program that is written for splitbrain (\`nodeModule\`), and ${name} is an external system, ` +
@@ -276,7 +281,9 @@ export function requireClaims(target: Target, standardCheckers: readonly Checker
   const { workloads, checkers = [], claims } = target;
   const all = [...workloads.flatMap((workload) => workload.checkers), ...checkers, ...standardCheckers];
   const names = [...new Set(all.map(({ name }) => name))];
-  for (const [variant, { caughtBy }] of Object.entries<Partial<Variant>>(target.variants ?? {}))
+  for (const [variant, { caughtBy }] of Object.entries<Partial<Pick<Variant, 'caughtBy'>>>(
+    target.variants ?? {},
+  ))
     if (target.system !== undefined && caughtBy !== undefined && !names.includes(caughtBy))
       throw new UsageError(
         `${target.name}: variants.${variant}.caughtBy: none of its workloads has the checker "${caughtBy}"` +

@@ -39,12 +39,14 @@ import { addStatements } from './checks/statements.ts';
 import { addTimeoutAdvice } from '../history/time-up.ts';
 import { assertHealthy } from './cluster-health.ts';
 import { clusterNodes } from './cluster-nodes.ts';
-import { drive, type DriveOutcome, type RunSetup } from './drive.ts';
+import { drive } from './drive.ts';
+import type { DriveOutcome, RunSetup } from './drive-request.ts';
 import { type Follower, followInThread, followHere } from './checks/follow.ts';
 import { type NemesisPart, collectAbilities } from './faults/nemesis-spec.ts';
 import { selectDecidingCheckers, isPrefixClosed } from './checks/online-checks.ts';
 import type { Reporter, RunRecord } from '../store/reporter.ts';
 import type { CheckResult, Gap } from '../store/results.ts';
+import { findKind } from './kind.ts';
 import { RunLog } from './run-log.ts';
 import { startCluster } from './start.ts';
 import { formatSchedule } from './faults/schedule-file.ts';
@@ -229,8 +231,7 @@ async function withCluster(
     seed: plan.seed,
     ...defined({ settings: plan.settings }),
     directory,
-    // The runtime of an external system also reports warnings here, and why a node is not ready.
-    progress: (line) => log.phase(line, request.target.system === undefined ? 'routine' : undefined),
+    progress: (line) => log.phase(line, findKind(request.target).warnsAtStart ? undefined : 'routine'),
   };
   const cluster = runtime.create(clusterPlan);
   let isDown = false;
@@ -257,9 +258,7 @@ async function withCluster(
     log.phase(`the nodes listen at ${plan.nodes.map((node) => cluster.endpoint(node)).join(' ')}`, 'routine');
     await assertHealthy(cluster);
     trace?.begin(cluster.time.now());
-    const { abilities, simulates = false } = runtime;
-    const hooks = { observer: log, note: log.note.bind(log), follower };
-    return await drive({ ...request, ...hooks, abilities, simulated: simulates }, cluster, recorder);
+    return await drive({ ...request, observer: log, note: log.note.bind(log), follower }, cluster, recorder);
   } finally {
     await takeDown();
   }

@@ -5,10 +5,10 @@ import type { Signature } from '../client/signature.ts';
 import type { Membership } from '../cluster/membership.ts';
 import type { Checker } from '../history/checker.ts';
 import { getSignatures } from './define-workload.ts';
-import type { Claim, Need, Target, Variant, Workload } from './target.ts';
+import type { Claim, DefinedTarget, Need, Target, Variant, Workload } from './target.ts';
 
 // prettier-ignore
-const TARGET = listFields<Target>()(
+const TARGET = listFields<DefinedTarget>()(
   'name', 'summary', 'nodeModule', 'system', 'nodes', 'nodesMin', 'mayMiss', 'needsTimelyMessages', 'hasNoElections',
   'nemesis', 'options', 'upOptions', 'searchOptions', 'invariants', 'unrecorded', 'client', 'workloads', 'claims',
   'checkers', 'variants', 'membership', 'allowedErrors',
@@ -36,7 +36,7 @@ const VARIANT = listFields<Variant>()('nodeModule', 'system', 'client', 'mistake
 const MEMBERSHIP = listFields<Membership>()('permanent', 'view', 'request');
 
 /** Throws a UsageError for a near miss of a known field, and warns of other unknown fields. */
-export function checkTargetFields(target: Partial<Target>, file: string): void {
+export function checkTargetFields(target: Partial<Target | DefinedTarget>, file: string): void {
   // Workloads often share their checkers.
   const seen = new Set<unknown>();
   const checkEach = (parts: unknown, known: readonly string[], path: string): void => {

@@ -156,14 +156,14 @@ export interface Variant {
 }
 
 /** A system under test, with its client, workloads and claims. It is the default export of the target's module. */
-export interface Target {
+export interface DefinedTarget {
   /** The target's name in reports and in the results directory. */
   readonly name: string;
   /** One sentence for `splitbrain list`. */
   readonly summary: string;
   /** URL of the module that exports `node` (a NodeProgram); `import.meta.url` when it is this file. */
   readonly nodeModule: string;
-  /** An external system, which was not written for splitbrain. `nodeModule` is then empty. */
+  /** An external system, which was not written for splitbrain. The target then has no `nodeModule`. */
   readonly system?: System;
   /** Default number of nodes. */
   readonly nodes: number;
@@ -232,6 +232,31 @@ export interface Target {
   readonly membership?: Membership;
 }
 
+type OfBothKinds = 'name' | 'nodesMin' | 'mayMiss' | 'nemesis' | 'workloads' | 'checkers' | 'allowedErrors';
+
+export interface ProgramTarget extends DefinedTarget {
+  readonly system?: never;
+}
+
+/** A server or an application, as `defineTarget` makes it. */
+interface ExternalFields extends Pick<
+  DefinedTarget,
+  OfBothKinds | 'summary' | 'nodes' | 'claims' | 'client'
+> {
+  readonly system: System;
+  readonly invariants?: Readonly<Record<string, DataInvariant>>;
+  readonly variants?: Readonly<Record<string, Omit<Variant, 'nodeModule'> & { readonly nodeModule?: never }>>;
+}
+
+export type ExternalTarget = ExternalFields &
+  Partial<Record<Exclude<keyof DefinedTarget, keyof ExternalFields>, never>>;
+
+/**
+ * A loaded target. The package exports `DefinedTarget` under this name, because users' programs extend that interface,
+ * which a union would not allow.
+ */
+export type Target = ProgramTarget | ExternalTarget;
+
 interface OutsideParts<Connection, Port extends string> extends Driver<Connection, Port> {
   /** How to start or reach the nodes, for example the result of `service` or `compose`. */
   readonly system: System<Port>;
@@ -241,9 +266,7 @@ interface OutsideParts<Connection, Port extends string> extends Driver<Connectio
 
 /** A target whose system was not written for splitbrain: see docs/guides/external-systems.md. */
 export interface OutsideTarget<Connection = unknown, Port extends string = string>
-  extends
-    OutsideParts<Connection, Port>,
-    Pick<Target, 'name' | 'nodesMin' | 'mayMiss' | 'nemesis' | 'workloads' | 'checkers' | 'allowedErrors'> {
+  extends OutsideParts<Connection, Port>, Pick<DefinedTarget, OfBothKinds> {
   /** A one-sentence description of the target. */
   readonly summary?: string;
   /** The number of nodes. Default: 3. Roles, a compose file and a running cluster name their nodes themselves. */
@@ -312,7 +335,7 @@ type Parts<Declared, Client, Own, Connection, Port extends string, Module, Check
   | (Omit<Unnamed<OutsideTarget<Connection, Port>>, 'client' | 'invariants'> & {
       readonly client?: ClientFor<Declared, Client, Complete<Declared, Client>, Connection, Port>;
     })
-  | (Omit<Unnamed<Target>, 'invariants'> & { readonly nodeModule: Module; readonly claims: unknown })
+  | (Omit<Unnamed<DefinedTarget>, 'invariants'> & { readonly nodeModule: Module; readonly claims: unknown })
 ) & {
   // In the union above, a function would get the parameters of neither kind.
   readonly invariants?: Readonly<Record<string, [Module] extends [never] ? DataInvariant : Invariant>>;
@@ -367,25 +390,33 @@ export function defineTarget<
       CheckerOf<CheckerName, Workloads, Checkers, Module>
     > &
     NoInfer<Fits<DeclaredBy<Workloads>, Client, VariantClients>>,
-): Target {
-  if (target.system === undefined) return target as unknown as Target;
-  const outside = target as unknown as OutsideTarget;
-  const variants = Object.entries(outside.variants ?? {}).map(([name, variant]): [string, Variant] => [
-    name,
-    withClient(variant, outside),
-  ]);
-  const { count = 3 } = outside.system as { count?: number };
+): DefinedTarget {
+  const given: object = target;
+  return (target.system === undefined ? given : completeExternal(given as OutsideTarget)) as DefinedTarget;
+}
+
+function completeExternal(target: OutsideTarget): ExternalTarget {
+  const variants = Object.entries(target.variants ?? {}).map(
+    ([name, variant]) => [name, withClient(variant, target)] as const,
+  );
+  const { count = 3 } = target.system as { count?: number };
   const defaults = { summary: 'an external system', nodes: count, claims: [] };
-  return {
-    ...defaults,
-    ...withClient(outside, outside),
-    variants: Object.fromEntries(variants),
-  } as unknown as Target;
+  return { ...defaults, ...withClient(target, target), variants: Object.fromEntries(variants) };
+}
+
+/** The URL of the module that the nodes run. Undefined for an external system. */
+export function findProgram(target: Target, variant = ''): string | undefined {
+  return target.variants?.[variant]?.nodeModule ?? target.nodeModule;
+}
+
+/** The external system that runs. Undefined for a node program. */
+export function findSystem(target: Target, variant = ''): System | undefined {
+  return target.variants?.[variant]?.system ?? target.system;
 }
 
 /** The invariants of an external system. They share their field with those of a node program. */
-export function listDataInvariants({ system, invariants }: Target): [string, DataInvariant][] {
-  return system === undefined ? [] : Object.entries({ ...(invariants as OutsideTarget['invariants']) });
+export function listDataInvariants(target: Target): [string, DataInvariant][] {
+  return target.system === undefined ? [] : Object.entries({ ...target.invariants });
 }
 
 /** The client of an application whose instances perform the operations themselves. The target is not validated yet. */
@@ -403,9 +434,9 @@ function findInstanceClient({ system, workloads }: Partial<OutsideTarget>): Oper
 function withClient<Own extends Partial<OutsideParts<unknown, string>>>(
   parts: Own,
   target: OutsideTarget,
-): Omit<Own, 'client'> & Pick<Target, 'nodeModule' | 'client'> {
+): Omit<Own, 'client'> & Pick<Target, 'client'> {
   const { client = findInstanceClient({ ...target, ...parts }) ?? target.client, ...rest } = parts;
-  if (typeof client !== 'object') return { nodeModule: '', ...rest, ...(client && { client }) };
+  if (typeof client !== 'object') return { ...rest, ...(client && { client }) };
   const inherited = typeof target.client === 'object' ? target.client : {};
-  return { nodeModule: '', ...rest, client: clientOf({ ...inherited, ...client }, { ...target, ...parts }) };
+  return { ...rest, client: clientOf({ ...inherited, ...client }, { ...target, ...parts }) };
 }

@@ -5,7 +5,7 @@ import { processRuntime } from '../runtimes/process/runtime.ts';
 import { simRuntime } from '../runtimes/sim/runtime.ts';
 import { UsageError, didYouMean } from '../base/errors.ts';
 import { runtimeNames, runtimeOfSystem } from '../outside/runtimes.ts';
-import type { Target } from '../run/target.ts';
+import { type Target, findSystem } from '../run/target.ts';
 
 export { faults } from '../../nemesis/index.ts';
 export { reporters } from './reports.ts';
@@ -24,19 +24,27 @@ export function findRuntime(name: string): Runtime {
   );
 }
 
-/** Whether the target is of a kind that the simulator takes: a node program or a Node application. */
-export function canSimulate({ system }: Target): boolean {
-  return system === undefined || runtimeNames(system).includes(simRuntime.name);
+export function listRuntimeNames({ system }: Target): string[] {
+  return system === undefined ? runtimes.map(({ name }) => name) : runtimeNames(system);
 }
 
-/** The runtime for this target. For an outside system, it has only the abilities that the system supports too. */
+/** Whether the target is of a kind that the simulator takes: a node program or a Node application. */
+export function canSimulate(target: Target): boolean {
+  return listRuntimeNames(target).includes(simRuntime.name);
+}
+
+/**
+ * The runtime for this target. For an external system, it has only the abilities that the system supports too.
+ * `usual` is the default for a node program. An external system has its own.
+ */
 export async function resolveRuntime(
   target: Target,
   targetModule: string,
   { runtime, variant = '' }: { readonly runtime?: string | undefined; readonly variant?: string | undefined },
+  usual = dockerRuntime.name,
 ): Promise<Runtime> {
-  const system = target.variants?.[variant]?.system ?? target.system;
+  const system = findSystem(target, variant);
   return system === undefined
-    ? findRuntime(runtime ?? 'docker')
+    ? findRuntime(runtime ?? usual)
     : runtimeOfSystem(system, targetModule, runtime, variant);
 }

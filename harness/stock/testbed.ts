@@ -6,7 +6,7 @@ import { UsageError } from '../base/errors.ts';
 import { withParam } from '../base/loading/parameters.ts';
 import { moduleBeside } from '../base/module-url.ts';
 import { type StoredRun, assertTargetMatches } from '../explore/replay.ts';
-import type { Testbed } from '../explore/testbed.ts';
+import type { Testbed } from '../run/testbed.ts';
 import { loadTarget, requireClaims, targetModuleOf } from '../run/load-target.ts';
 import type { Target } from '../run/target.ts';
 

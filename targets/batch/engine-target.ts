@@ -1,7 +1,7 @@
 /** The part of the target that MapReduce and dataflow share: cluster, workloads and claims. */
 import { progress } from '../../checkers/replication/progress.ts';
 import { canonical, equal, isJsonObject } from '../../harness/base/json.ts';
-import type { Need, Target, Workload } from '../../harness/run/target.ts';
+import type { DefinedTarget, Need, Workload } from '../../harness/run/target.ts';
 import { SEARCHED } from '../dfs/settings.ts';
 import { logged, noNodeFails, progressOf, safe, succeeded } from '../lib/claims.ts';
 import { batch, JOBS_KEPT } from '../workloads/batch.ts';
@@ -43,7 +43,7 @@ const jobFailed: Need = {
 };
 
 /** @param own the engine's workloads with spills and cancellations */
-export function engineTarget(...own: Workload[]): Omit<Target, 'name' | 'summary' | 'nodeModule'> {
+export function engineTarget(...own: Workload[]): Omit<DefinedTarget, 'name' | 'summary' | 'nodeModule'> {
   return {
     nodes: 5,
     nodesMin: 2,

@@ -4,7 +4,7 @@
  */
 import { simRuntime } from '../../harness/runtimes/sim/runtime.ts';
 import { parseSettings } from '../../harness/runtimes/sim/options.ts';
-import { loadTestbed, type Testbed } from '../../harness/explore/testbed.ts';
+import { loadTestbed, type Testbed } from '../../harness/run/testbed.ts';
 import type { Scenario } from '../../harness/run/repro/scenario.ts';
 import { nodeNames } from '../../harness/run/cluster-nodes.ts';
 import { simulate as run, type SimulatedRun } from '../../harness/explore/evaluate/simulate.ts';

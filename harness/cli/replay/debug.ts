@@ -22,7 +22,7 @@ import {
   assertTargetMatches,
   type StoredRun,
 } from '../../explore/replay.ts';
-import type { Testbed } from '../../explore/testbed.ts';
+import type { Testbed } from '../../run/testbed.ts';
 import { formatLine } from '../../history/formats/jsonl.ts';
 import { withoutEventLimit } from '../../runtimes/sim/guard/run-away.ts';
 import { RUN_FILES } from '../../store/directory.ts';
@@ -136,7 +136,7 @@ function listChoices({ path, file, repro }: StoredRun, rehearsal: Rehearsal, jud
 async function findStop(choices: readonly Choice[], rehearsal: Rehearsal, testbed: Testbed): Promise<Stop> {
   for (const choice of choices) {
     const stop = await withoutEventLimit(() =>
-      rehearsal.isApplication
+      rehearsal.style.isBehindPackages
         ? findOwnLine(choice, rehearsal, testbed)
         : findFirstLine(choice.turns, rehearsal, testbed),
     );
@@ -148,9 +148,7 @@ async function findStop(choices: readonly Choice[], rehearsal: Rehearsal, testbe
       say('Chrome ignores node_modules: turn that rule off under Settings, "Ignore list", and debug again');
     return stop;
   }
-  const what = rehearsal.isApplication
-    ? 'the application runs none of its own code'
-    : 'the node program runs no code';
+  const what = rehearsal.style.words.noCode;
   throw unreachedPointError(`${what} after that point; choose an earlier time or operation`);
 }
 

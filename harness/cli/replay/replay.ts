@@ -15,6 +15,7 @@ import { slowDown } from '../../explore/slow-down.ts';
 import { toFlag } from '../../plan/options.ts';
 import { wholeNumber } from '../../plan/values.ts';
 import { countRepeats, summarizeRecipe } from '../../run/repro/recipe.ts';
+import { findKind } from '../../run/kind.ts';
 import type { Share } from '../../run/repro/repro.ts';
 import type { Target } from '../../run/target.ts';
 import { canSimulate, resolveRuntime } from '../../stock/registry.ts';
@@ -53,7 +54,7 @@ export async function replay(path: string, options: ReplayOptions, realTimes: nu
     variant: stored.scenario.variant,
   });
   if (!runtime.simulates) refuseSimulatorFlags(options, testbed.target);
-  else if (testbed.target.system !== undefined) assertRuntimeSupports(stored, testbed, runtime);
+  else if (!findKind(testbed.target).prefersSimulator) assertRuntimeSupports(stored, testbed, runtime);
   for (const note of stored.notes) printNote(note);
   if (options.debug === true) return debug(stored, testbed, options);
   const times =
@@ -72,7 +73,9 @@ function findFailureRate(stored: StoredRun, runtime: string): Share | undefined 
 function refuseSimulatorFlags(options: ReplayOptions, target: Target): void {
   const name = SIMULATOR_ONLY.find((one) => options[one] !== undefined);
   if (name === undefined) return;
-  const other = target.system === undefined ? `leave out --runtime ${options.runtime}` : 'use --runtime sim';
+  const other = findKind(target).prefersSimulator
+    ? `leave out --runtime ${options.runtime}`
+    : 'use --runtime sim';
   const change = options.runtime === undefined ? 'add --runtime sim' : other;
   const remedy = canSimulate(target)
     ? change
@@ -112,7 +115,7 @@ async function runOnClusters(request: Replay, { json }: ReplayOptions): Promise<
   const ignored = messages.listIgnoredSettings(stored.scenario.settings).join(', ');
   const slowed = slowDown(stored, request.runtime);
   if (slowed) printNote('real timing varies, so this replay lengthens faults and may delay statements');
-  else if (ignored !== '' && testbed.target.system === undefined)
+  else if (ignored !== '' && findKind(testbed.target).prefersSimulator)
     printNote(
       `${runtime} has a real network and real disks, so it ignores these settings of the simulator: ${ignored}`,
     );

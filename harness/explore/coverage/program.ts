@@ -1,6 +1,8 @@
 /**
  * Finds the assertions and the points of a node program without running it. The program is the code that the `node`
  * export of its module can reach. The harness and installed packages are no part of it.
+ *
+ * In built-in targets, a function that only a client called also counts as reached.
  */
 import { createHash } from 'node:crypto';
 import { dirname, join, sep } from 'node:path';
@@ -10,8 +12,8 @@ import type { Plugin } from 'esbuild';
 import { UsageError, didYouMean, messageOf } from '../../base/errors.ts';
 import { keepLocations } from '../../base/loading/compile.ts';
 import { fromHere } from '../../base/shell.ts';
-import type { Target } from '../../run/target.ts';
-import type { Testbed } from '../testbed.ts';
+import { type Target, findProgram, findSystem } from '../../run/target.ts';
+import type { Testbed } from '../../run/testbed.ts';
 import { AS_NODE_LOADS, leavingOutside } from './bundling.ts';
 import type { Bundle, ProbedPoint } from './syntax.ts';
 import { type Assertion, type FilePoints, byPlace, keyOf } from './tally.ts';
@@ -49,13 +51,9 @@ const NOTHING: ScannedProgram = {
 
 const scans = new Map<string, Promise<ScannedProgram>>();
 
-/** The URL of the module that the nodes run. Empty for an outside system. */
-export function programOf(target: Target, variant: string | undefined): string {
-  return target.variants?.[variant ?? '']?.nodeModule ?? target.nodeModule;
-}
-
 /** Rejects with a UsageError if the program cannot be read. */
-export function scanProgram(nodeModule: string, withPoints = false): Promise<ScannedProgram> {
+export function scanProgram(nodeModule: string | undefined, withPoints = false): Promise<ScannedProgram> {
+  if (nodeModule === undefined) return Promise.resolve(NOTHING);
   const key = `${String(withPoints)} ${nodeModule}`;
   const scanned =
     scans.get(key) ??
@@ -74,8 +72,8 @@ export async function scanTarget(
   variant: string | undefined,
   withPoints: boolean,
 ): Promise<ScannedProgram> {
-  const system = target.variants?.[variant ?? '']?.system ?? target.system;
-  if (system?.kind !== 'roles' || !withPoints) return scanProgram(programOf(target, variant), withPoints);
+  const system = findSystem(target, variant);
+  if (system?.kind !== 'roles' || !withPoints) return scanProgram(findProgram(target, variant), withPoints);
   const { findEntries } = await import('./application.ts');
   return scanPoints({
     nodeModule: modules.targetModule,
@@ -91,8 +89,8 @@ export async function scanPoints({ nodeModule, entries }: Omit<Counted, 'digest'
 }
 
 /** For lists that only inform. If the program cannot be loaded, its runs say why. */
-export async function writtenAssertions(nodeModule: string): Promise<Assertion[]> {
-  return (await scanProgram(nodeModule).catch(() => NOTHING)).assertions;
+export async function writtenAssertions(target: Target, variant: string | undefined): Promise<Assertion[]> {
+  return (await scanProgram(findProgram(target, variant)).catch(() => NOTHING)).assertions;
 }
 
 /** The names of the `sometimes` that are required: the given ones, or all. Throws a UsageError. */
@@ -120,7 +118,6 @@ export function requiredOf(
 }
 
 async function scan(nodeModule: string, withPoints: boolean): Promise<ScannedProgram> {
-  if (nodeModule === '') return NOTHING;
   const file = fileURLToPath(nodeModule);
   const text = await bundled(file);
   if (!withPoints && !/\b(sometimes|always)(\d*\(| as )/.test(text)) return NOTHING;

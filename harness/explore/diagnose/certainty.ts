@@ -18,19 +18,17 @@ const ESCAPES_MAX = 1;
 /** Undefined if no event makes the difference, or if the time is over. Rejects like the evaluator. */
 export async function findCertain(
   scenario: Scenario,
-  { small: { checker, problem }, turns, wrongRead, isApplication }: Witnessed,
+  { small: { checker, problem }, turns, wrongRead, hasOnlyStalls }: Witnessed,
   evaluator: Evaluator,
   isOver: () => boolean,
 ): Promise<Certain | undefined> {
   // A problem in the nodes' logs shows without a client that looks, so the trouble need not end for one.
-  const isEndless =
-    !isApplication &&
-    (problem.place !== undefined || (problem.culprit ?? problem.operations?.at(0)) === undefined);
+  const isInLogs =
+    problem.place !== undefined || (problem.culprit ?? problem.operations?.at(0)) === undefined;
+  const isEndless = isInLogs && !hasOnlyStalls;
   // One checker judges all the invariants of an application.
   const isSame = (kind: string): boolean =>
-    checker === INVARIANTS && isApplication
-      ? kind === `${checker}: ${problemKind(problem)}`
-      : kind.startsWith(`${checker}: `);
+    checker === INVARIANTS ? kind === `${checker}: ${problemKind(problem)}` : kind.startsWith(`${checker}: `);
   const createTrials = (isSlow: boolean): Trials =>
     new Trials(evaluator.width, async (kept, number) => {
       const future = { kept, number, isEndless, isSlow, wrongRead };
@@ -58,9 +56,9 @@ export async function findCertain(
   ]);
   if (FUTURES - after > ESCAPES_MAX) return undefined;
   // Any statement uses up the stall of its connection, and so may tip a single future.
-  if (isApplication && after - before < 2) return undefined;
+  if (hasOnlyStalls && after - before < 2) return undefined;
   // From some innocent event on, the remaining stalls are too short to outlast a fault. Longer ones still escape.
-  if (isApplication && !(await createTrials(true).isCertain(turn.number))) return undefined;
+  if (hasOnlyStalls && !(await createTrials(true).isCertain(turn.number))) return undefined;
   return sighting && { ...sighting, futures: { drawn: FUTURES, before, after } };
 }
 

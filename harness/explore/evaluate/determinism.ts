@@ -7,7 +7,8 @@ import { defined } from '../../base/json.ts';
 import { formatLine } from '../../history/formats/jsonl.ts';
 import type { History } from '../../history/operation.ts';
 import { Journal } from './journal.ts';
-import type { Testbed } from '../testbed.ts';
+import { findDiagnostics } from './diagnostics.ts';
+import type { Testbed } from '../../run/testbed.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { simulate, type SimulateOptions } from './simulate.ts';
 
@@ -26,22 +27,6 @@ const SHOWN_BEFORE = 19;
 /** Events of each run shown from the first difference on. */
 const SHOWN_AFTER = 3;
 
-const CAUSES = [
-  'Nodes get time and randomness from the simulator, so look for state that outlives a run: a module-level variable',
-  'in the client or the workload, a global variable, or state inside a package that the first run changed.',
-  'Create such state inside start(), client() or generator(). Other possible causes are the order of a shared Map',
-  'or Set, a value read from the environment (memory, CPU, process), and a promise that is resolved by',
-  'real I/O or a real timer.',
-];
-
-const APPLICATION_CAUSES = [
-  '"harness>harness" is the hop between a database and its proxy, or a query of the harness itself.',
-  'Each start of an instance gets its own modules, globals, time and randomness, and each run gets fresh databases.',
-  "So look for state outside them: data kept on one of Node's own objects, a real file that changes between the runs,",
-  'or a module-level variable that a workload, an invariant, `setup` or `env` uses. A query can also read the real',
-  "machine, as PostgreSQL's file functions do.",
-];
-
 interface Side {
   readonly journal: Journal;
   readonly history: History;
@@ -58,7 +43,7 @@ export async function verifyDeterminism(
   const first = await sideOf(scenario, testbed, defined({ signal, started }));
   const second = await sideOf(scenario, testbed, defined({ signal, started }));
   const report = differenceOf(first, second);
-  const causes = testbed.target.system === undefined ? CAUSES : APPLICATION_CAUSES;
+  const { causes } = await findDiagnostics(testbed, scenario);
   if (report !== undefined) return { repeatable: false, report: [...report, '', ...causes].join('\n') };
   return {
     repeatable: true,

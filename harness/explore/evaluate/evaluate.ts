@@ -28,17 +28,17 @@ import type { Counted } from '../coverage/program.ts';
 import { type AssertionsReached, assertedIn } from '../coverage/tally.ts';
 import { TypesSent } from '../../runtimes/sim/late.ts';
 import type { Sighting } from '../../store/diagnosis.ts';
-import { EventLog } from './events.ts';
-import { createApplicationFuture, createFuture, type FuturePlan } from './future.ts';
+import { findDiagnostics } from './diagnostics.ts';
+import type { FuturePlan } from './future.ts';
 import type { Witnessed } from './witness.ts';
 import { Behaviours } from './behaviours.ts';
 import { requireDeterminism } from './determinism.ts';
-import type { Testbed, TestbedModules } from '../testbed.ts';
+import type { Testbed, TestbedModules } from '../../run/testbed.ts';
 import { operationsOf } from '../../run/operations.ts';
 import { asRecorded, type Scenario } from '../../run/repro/scenario.ts';
 import { judge, simulate, type Judgement, type SimulateOptions, type SimulatedRun } from './simulate.ts';
 import { measure, type TrialResult } from '../trial.ts';
-import type { WriteRunOptions } from './write-run.ts';
+import type { WriteRunOptions } from '../../run/write-run.ts';
 import { isKnownFailure } from '../../history/failure-name.ts';
 
 export type { Failure };
@@ -219,10 +219,7 @@ export function evaluatorHere(
       if (extras.verifyDeterminism === true) await requireDeterminism(scenario, testbed, undefined, started);
       if (extras.witness !== undefined) return witness(scenario, testbed, extras.witness, started);
       const future =
-        extras.future &&
-        (testbed.target.system === undefined
-          ? createFuture(extras.future, scenario)
-          : createApplicationFuture(extras.future));
+        extras.future && (await findDiagnostics(testbed, scenario)).createFuture(extras.future, scenario);
       const observer = extras.features === true ? new Behaviours() : undefined;
       const sent = extras.messageTypes === true ? new TypesSent() : undefined;
       const run = await simulate(scenario, testbed, defined({ observer: observer ?? sent, future, started }));
@@ -242,10 +239,7 @@ async function witness(
   started: SimulateOptions['started'],
 ): Promise<Outcome> {
   const { witnessEvent, witnessRun } = await import('./witness.ts');
-  const log = new EventLog({
-    isApplication: testbed.target.system !== undefined,
-    readsStacks: turn !== true,
-  });
+  const log = (await findDiagnostics(testbed, scenario)).createLog(turn !== true);
   const run = await simulate(scenario, testbed, { observer: log, journal: log, started });
   const judgement = await judge(run, testbed, CHECK_MS);
   const outcome = outcomeOf(run, judgement, {});

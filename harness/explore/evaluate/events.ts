@@ -1,9 +1,7 @@
 /**
  * Follows a simulated run, and keeps what its nodes handled: each message, request, timer and start, with its sender
  * and the node's status afterwards. A handler that waits for the disk takes several turns, which count as one event.
- *
- * In an application, databases handle statements too. Its requests have nothing to do with each other, so only what has
- * sent a message counts as its cause.
+ * Each kind of system has its own log, because what causes an event differs.
  */
 import { isAbsolute } from 'node:path';
 import { isJsonObject, type Json } from '../../base/json.ts';
@@ -31,6 +29,9 @@ interface Sending extends Pick<Handled, 'node' | 'time' | 'cause'> {
 }
 
 type Fields = Record<string, string>;
+type Entry<What extends SimEntry['what']> = Extract<SimEntry, { what: What }>;
+type Message = Pick<Handled, 'name' | 'content' | 'cause' | 'sent'>;
+type Beginning = Omit<Handled, 'turns' | 'cause'> & Partial<Handled>;
 
 const TEXT_MAX = 300;
 const FIELDS_MAX = 30;
@@ -43,32 +44,26 @@ export function isProbe({ content }: Pick<SimEvent, 'content'>): boolean {
   return 'probe' in content || (typeof content['path'] === 'string' && content['path'].startsWith('_/'));
 }
 
-export class EventLog implements SimObserver, SimJournal {
+export abstract class EventLog implements SimObserver, SimJournal {
   /** In the order of the turns. */
   readonly byTurn = new Map<number, Handled>();
   readonly statements: SavedStatement[] = [];
-  readonly #messages = new Map<number, Pick<Handled, 'name' | 'content' | 'cause' | 'sent'>>();
-  readonly #lastInput = new Map<string, Handled>();
-  readonly #statuses: { readonly turn: number; readonly node: string; readonly status?: Fields }[] = [];
+  protected readonly messages = new Map<number, Message>();
+  protected turn = 0;
   readonly #said: { readonly time: number; readonly node: string; readonly words: string }[] = [];
-  readonly #stops: Extract<SimEntry, { what: 'life' }>[] = [];
-  #turn = 0;
+  readonly #stops: Entry<'life'>[] = [];
   #parent = 0;
-  readonly isApplication: boolean;
-  readonly #readsStacks: boolean;
 
-  constructor({ isApplication = false, readsStacks = false }) {
-    this.isApplication = isApplication;
-    this.#readsStacks = readsStacks;
-  }
+  /** The nodes' states after this turn of the event. */
+  abstract statesAfter(event: Handled, last: number, nodes: readonly string[]): Sighting['states'];
+  /** Whether the event is left out among those that led to another. */
+  abstract isRoutine(event: Pick<Handled, 'what' | 'name'>): boolean;
+  protected abstract describeMessage(entry: Entry<'send'>, cause: Handled | undefined): Partial<Message>;
 
   event({ time, kind, subject, parent, content }: SimEvent): void {
-    this.#turn++;
+    this.turn++;
     this.#parent = parent;
-    const node = subject.name;
-    if (kind === EVENT.boot && content === TURN) this.#begin({ time, node, what: 'start' });
-    const before = this.isApplication && kind === EVENT.disk ? this.byTurn.get(parent) : undefined;
-    if (before?.node === node) this.#goOn(before);
+    if (kind === EVENT.boot && content === TURN) this.begin({ time, node: subject.name, what: 'start' });
   }
 
   note(entry: SimEntry): void {
@@ -78,56 +73,91 @@ export class EventLog implements SimObserver, SimJournal {
         this.#noteSend(entry);
         break;
       case 'deliver':
-        this.#begin({
+        this.begin({
           time,
           node: entry.to,
           what: 'message',
           from: entry.from,
-          ...this.#messages.get(entry.id),
+          ...this.messages.get(entry.id),
         });
         break;
       case 'request':
-        if (!isProbe({ content: entry }))
-          this.#begin({
-            time,
-            node: entry.node,
-            what: 'request',
-            name: entry.path,
-            content: textOf(entry.body),
-          });
+        if (isProbe({ content: entry })) break;
+        this.begin({
+          time,
+          node: entry.node,
+          what: 'request',
+          name: entry.path,
+          content: textOf(entry.body),
+        });
         break;
       case 'reply':
         if (entry.kind !== 'answer' || isProbe({ content: entry })) break;
         this.#said.push({ time, node: entry.node, words: `response to ${entry.path}` });
         break;
       case 'timer':
-        this.#begin({ time, node: entry.node, what: 'timer' });
+        this.begin({ time, node: entry.node, what: 'timer' });
         break;
       case 'disk':
-        if (entry.action !== 'damage') this.#goOn(this.byTurn.get(this.#parent));
+        if (entry.action !== 'damage') this.goOn(this.byTurn.get(this.#parent));
         break;
       case 'life':
         if (entry.change === 'down' || entry.change === 'pause') this.#stops.push(entry);
-        if (entry.change === 'down') this.#statuses.push({ turn: this.#turn, node: entry.node });
         break;
       case 'state':
-        this.#statuses.push({ turn: this.#turn, node: entry.node, status: fieldsOf(entry.status) });
-        break;
       case 'drop':
-        if (this.isApplication && entry.why === 'lost')
-          this.#begin({
-            time,
-            node: entry.to,
-            what: 'loss',
-            from: entry.from,
-            ...this.#messages.get(entry.id),
-          });
     }
   }
 
-  /** The nodes' states after this turn of the event. A node that the event has ended shows its last status. */
+  findStop(node: string, from: number): Entry<'life'> | undefined {
+    return this.#stops.find((one) => one.node === node && one.time >= from);
+  }
+
+  /** What the node sent last before its first death or pause from this time on, and first after that. */
+  aroundStop(node: string, from: number): [string, string] | undefined {
+    const stop = this.findStop(node, from)?.time ?? Infinity;
+    const own = this.#said.filter((one) => one.node === node);
+    const next = own.findIndex(({ time }) => time > stop);
+    return next < 1 ? undefined : [own[next - 1].words, own[next].words];
+  }
+
+  #noteSend(entry: Entry<'send'>): void {
+    const { time, id, from: node, to, message } = entry;
+    const name = typeOf(message);
+    const cause = this.byTurn.get(this.turn);
+    if (!this.isRoutine({ what: 'message', name }))
+      this.#said.push({ time, node, words: `${name} to ${to}` });
+    this.messages.set(id, { name, cause, ...this.describeMessage(entry, cause) });
+  }
+
+  protected begin(about: Beginning): Handled {
+    const event = { ...about, turns: [], cause: about.cause };
+    this.goOn(event);
+    return event;
+  }
+
+  protected goOn(event: Handled | undefined): void {
+    if (event === undefined || this.byTurn.has(this.turn)) return;
+    event.turns.push(this.turn);
+    this.byTurn.set(this.turn, event);
+  }
+}
+
+/** A node keeps its state from event to event, so its last input is the cause of an event that has no other. */
+export class ProgramEventLog extends EventLog {
+  readonly #lastInput = new Map<string, Handled>();
+  readonly #statuses: { readonly turn: number; readonly node: string; readonly status?: Fields }[] = [];
+
+  override note(entry: SimEntry): void {
+    super.note(entry);
+    const { turn } = this;
+    if (entry.what === 'state')
+      this.#statuses.push({ turn, node: entry.node, status: fieldsOf(entry.status) });
+    if (entry.what === 'life' && entry.change === 'down') this.#statuses.push({ turn, node: entry.node });
+  }
+
+  /** A node that the event has ended shows its last status. */
   statesAfter(event: Handled, last: number, nodes: readonly string[]): Sighting['states'] {
-    if (this.isApplication) return [];
     return nodes.map((node) => {
       const own = this.#statuses.filter((one) => one.node === node);
       const at = (turn: number): Fields | undefined => own.findLast((one) => one.turn <= turn)?.status;
@@ -142,52 +172,59 @@ export class EventLog implements SimObserver, SimJournal {
     });
   }
 
-  findStop(node: string, from: number): Extract<SimEntry, { what: 'life' }> | undefined {
-    return this.#stops.find((one) => one.node === node && one.time >= from);
+  readonly isRoutine = (): boolean => false;
+
+  protected describeMessage({ message }: Entry<'send'>): Partial<Message> {
+    return { content: textOf(message) };
   }
 
-  /** What the node sent last before its first death or pause from this time on, and first after that. */
-  aroundStop(node: string, from: number): [string, string] | undefined {
-    const { time: stop = Infinity, change } = this.findStop(node, from) ?? {};
-    // The first words of a restarted instance are only its driver's greeting.
-    if (this.isApplication && change === 'down') return undefined;
-    const own = this.#said.filter((one) => one.node === node);
-    const next = own.findIndex(({ time }) => time > stop);
-    return next < 1 ? undefined : [own[next - 1].words, own[next].words];
+  protected override begin(about: Beginning): Handled {
+    const event = super.begin({ ...about, cause: about.cause ?? this.#lastInput.get(about.node) });
+    if (event.what !== 'timer') this.#lastInput.set(event.node, event);
+    return event;
+  }
+}
+
+/** Databases handle statements too. Requests have nothing to do with each other, so only a sender is a cause. */
+export class ApplicationEventLog extends EventLog {
+  readonly #readsStacks: boolean;
+
+  constructor(readsStacks: boolean) {
+    super();
+    this.#readsStacks = readsStacks;
   }
 
-  /** Whether the event is left out among those that led to another. */
+  override event(event: SimEvent): void {
+    super.event(event);
+    const before = event.kind === EVENT.disk ? this.byTurn.get(event.parent) : undefined;
+    if (before?.node === event.subject.name) this.goOn(before);
+  }
+
+  override note(entry: SimEntry): void {
+    super.note(entry);
+    if (entry.what !== 'drop' || entry.why !== 'lost') return;
+    const { time, to, from, id } = entry;
+    this.begin({ time, node: to, what: 'loss', from, ...this.messages.get(id) });
+  }
+
+  readonly statesAfter = (): Sighting['states'] => [];
+
+  /** The first words of a restarted instance are only its driver's greeting. */
+  override aroundStop(node: string, from: number): [string, string] | undefined {
+    return this.findStop(node, from)?.change === 'down' ? undefined : super.aroundStop(node, from);
+  }
+
   isRoutine({ what, name = '' }: Pick<Handled, 'what' | 'name'>): boolean {
-    return this.isApplication && what === 'message' && ROUTINE.test(name);
+    return what === 'message' && ROUTINE.test(name);
   }
 
-  #noteSend({ time, id, from: node, to, message, replyTo }: Extract<SimEntry, { what: 'send' }>): void {
-    const name = typeOf(message);
-    const cause = this.byTurn.get(this.#turn);
-    const text = this.isApplication && isJsonObject(message) ? message['text'] : undefined;
-    if (!this.isRoutine({ what: 'message', name }))
-      this.#said.push({ time, node, words: `${name} to ${to}` });
-    if (typeof text !== 'string') {
-      this.#messages.set(id, { name, cause, ...(!this.isApplication && { content: textOf(message) }) });
-      return;
-    }
-    const sent =
-      replyTo === undefined
-        ? { node, time, cause, frame: this.#readsStacks ? stackHere().find(isOfUser) : undefined }
-        : this.#messages.get(replyTo)?.sent;
-    this.#messages.set(id, { name, content: text, cause, sent });
-  }
-
-  #begin(about: Omit<Handled, 'turns' | 'cause'> & Partial<Handled>): void {
-    const event = { ...about, turns: [], cause: about.cause ?? this.#lastInput.get(about.node) };
-    if (event.what !== 'timer' && !this.isApplication) this.#lastInput.set(event.node, event);
-    this.#goOn(event);
-  }
-
-  #goOn(event: Handled | undefined): void {
-    if (event === undefined || this.byTurn.has(this.#turn)) return;
-    event.turns.push(this.#turn);
-    this.byTurn.set(this.#turn, event);
+  protected describeMessage(entry: Entry<'send'>, cause: Handled | undefined): Partial<Message> {
+    const { time, from: node, message, replyTo } = entry;
+    const content = isJsonObject(message) ? message['text'] : undefined;
+    if (typeof content !== 'string') return {};
+    if (replyTo !== undefined) return { content, sent: this.messages.get(replyTo)?.sent };
+    const frame = this.#readsStacks ? stackHere().find(isOfUser) : undefined;
+    return { content, sent: { node, time, cause, frame } };
   }
 }
 

@@ -13,7 +13,7 @@ import { isClient } from '../../history/operation.ts';
 import { RECOVERY } from '../../history/recovery.ts';
 import { operationsOf } from '../../outside/client.ts';
 import { OutputLog } from '../../outside/output-log.ts';
-import type { Target } from '../../run/target.ts';
+import { type Target, findSystem } from '../../run/target.ts';
 import type { RunRecord } from '../../store/reporter.ts';
 
 /** Faults with these abilities may leave damage that healing does not undo. */
@@ -40,8 +40,9 @@ interface Kept {
 }
 
 /** Whether splitbrain starts the system's nodes, and hands the keys to its client. */
-export function mayKeep({ system, client, variants, invariants }: Target, variant = ''): boolean {
-  const own = variants?.[variant]?.system ?? system;
+export function mayKeep(target: Target, variant = ''): boolean {
+  const { client, variants, invariants } = target;
+  const own = findSystem(target, variant);
   const { kind } = own ?? {};
   // Invariants read all data, and an application's drivers remember the faults of earlier runs.
   if (invariants !== undefined || (own?.kind === 'compose' && own.protocols !== undefined)) return false;

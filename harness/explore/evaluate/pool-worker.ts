@@ -9,7 +9,7 @@ import { exitNow, onUserExit } from '../../base/threads/exit-guard.ts';
 import { NANOS_PER_MS, type Time } from '../../base/time.ts';
 import type { Counters } from '../coverage/counters.ts';
 import type { Evaluator, Extras, Outcome } from './evaluate.ts';
-import type { Testbed, TestbedModules } from '../testbed.ts';
+import type { Testbed, TestbedModules } from '../../run/testbed.ts';
 import type { WorkerResponse, WorkerRequest } from './pool.ts';
 
 // Ctrl-C reaches all processes of a terminal. The parent decides when this one ends.
@@ -19,7 +19,8 @@ onUserExit((why) => send({ kind: 'exited', why }));
 shortenOwnImports();
 // Static imports would be resolved before the shortcut is there. Messages wait until they have a listener.
 const { evaluatorHere } = await import('./evaluate.ts');
-const { loadTestbed } = await import('../testbed.ts');
+const { findKind } = await import('../../run/kind.ts');
+const { loadTestbed } = await import('../../run/testbed.ts');
 
 const ADVANCE = { leastNs: 100 * NANOS_PER_MS, everyMs: 250 };
 
@@ -65,7 +66,7 @@ async function handleRequest(request: WorkerRequest): Promise<WorkerResponse> {
 async function createEvaluator(loaded: Testbed, { written }: Extras): Promise<Evaluator> {
   if (written === undefined) {
     const started = (time: Time): void => {
-      watched = loaded.target.system === undefined ? undefined : { time, toldNs: 0 };
+      watched = findKind(loaded.target).isCostly ? { time, toldNs: 0 } : undefined;
     };
     return evaluatorHere(loaded, () => send({ kind: 'checking' }), started);
   }

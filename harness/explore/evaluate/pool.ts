@@ -18,7 +18,7 @@ import { Pool, PoolWorker } from '../../base/threads/pool.ts';
 import type { Channel } from '../../base/threads/thread.ts';
 import { timerMs, formatDuration } from '../../base/time.ts';
 import type { Evaluator, Failure, Outcome, Extras } from './evaluate.ts';
-import type { TestbedModules } from '../testbed.ts';
+import type { TestbedModules } from '../../run/testbed.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 
 /** Kinds of failures for a process that died, and for one that was ended because it did not answer. */

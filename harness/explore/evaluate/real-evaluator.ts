@@ -5,9 +5,9 @@
 import { NANOS_PER_MS } from '../../base/time.ts';
 import type { RunRecord } from '../../store/reporter.ts';
 import { summarizeRun, type Evaluator, type Outcome } from './evaluate.ts';
-import type { Testbed } from '../testbed.ts';
+import type { Testbed } from '../../run/testbed.ts';
 import { measure } from '../trial.ts';
-import { writeRun, type WriteRunOptions } from './write-run.ts';
+import { writeRun, type WriteRunOptions } from '../../run/write-run.ts';
 
 export function evaluatorOn(testbed: Testbed, options: WriteRunOptions): Evaluator {
   return {

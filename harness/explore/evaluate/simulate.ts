@@ -3,15 +3,15 @@
  * then checks the run in this thread.
  */
 import type { Time } from '../../base/time.ts';
-import type { SimulatedCluster } from '../../runtimes/sim/cluster.ts';
+import { assertSimulated } from '../../runtimes/sim/cluster.ts';
 import type { SimObserver } from '../../runtimes/sim/observer.ts';
 import type { SimFuture, SimJournal } from '../../runtimes/sim/world.ts';
 import type { LogEntry, Problem, Validity } from '../../history/checker.ts';
 import type { History } from '../../history/operation.ts';
 import { memoryRecorder } from '../../history/recorder.ts';
-import { drive, type DriveOutcome } from '../../run/drive.ts';
-import { filterApplicable, runChecker, downgradeExpectedErrors } from '../../run/checks/check-run.ts';
-import { pickTargetContext } from '../../run/checks/checkers.ts';
+import { drive } from '../../run/drive.ts';
+import type { DriveOutcome } from '../../run/drive-request.ts';
+import { downgradeExpectedErrors } from '../../run/checks/check-run.ts';
 import { followHere } from '../../run/checks/follow.ts';
 import { clusterNodes } from '../../run/cluster-nodes.ts';
 import { collectAbilities } from '../../run/faults/nemesis-spec.ts';
@@ -29,9 +29,8 @@ import type {
 } from '../../store/results.ts';
 import { listScheduledFamilies } from '../../run/faults/schedule.ts';
 import { judgeRun } from '../../run/checks/verdicts.ts';
-import { findSimRuntime, listCheckers, type Testbed } from '../testbed.ts';
+import { checkHere, findSimRuntime, type Testbed } from '../../run/testbed.ts';
 import { toTestPlan, type Scenario } from '../../run/repro/scenario.ts';
-import { checkPastKnown } from '../../run/checks/known-failures.ts';
 
 export interface SimulatedRun {
   readonly scenario: Scenario;
@@ -49,7 +48,7 @@ export interface SimulatedRun {
   readonly watched?: readonly string[] | undefined;
   readonly faults: readonly FaultRecord[];
   /** Present if the run was stopped at a violation. */
-  readonly stopped?: EarlyStop;
+  readonly stopped?: EarlyStop | undefined;
   /** Failures of the harness. */
   readonly problems: readonly Problem[];
   readonly notes: readonly string[];
@@ -93,7 +92,8 @@ export async function simulate(
     directory: '',
     progress: () => undefined,
   };
-  const cluster = runtime.create(clusterPlan) as SimulatedCluster;
+  const cluster = runtime.create(clusterPlan);
+  assertSimulated(cluster);
   const { observer, journal, future } = options;
   Object.assign(cluster.world, { observer, journal, future });
   options.started?.(cluster.time);
@@ -111,12 +111,11 @@ export async function simulate(
     nemesis: parts,
     schedule: scenario.faults,
     families: testbed.families,
-    abilities: runtime.abilities,
-    simulated: true,
-    ...(scenario.operations === undefined ? {} : { operations: scenario.operations }),
+    runtime,
+    operations: scenario.operations,
     final: scenario.final,
     worked: () => options.future?.calmDown(),
-    ...(follower === undefined ? {} : { follower }),
+    follower,
     signal: options.signal ?? new AbortController().signal,
     observer: { phase: () => undefined, live: () => undefined },
   };
@@ -147,7 +146,7 @@ export async function simulate(
     startedNs,
     watched: outcome.watched,
     faults: outcome.faults,
-    ...(outcome.stopped === undefined ? {} : { stopped: outcome.stopped }),
+    stopped: outcome.stopped,
     problems: outcome.problems,
     notes: outcome.notes,
     logs: Object.fromEntries(
@@ -166,23 +165,6 @@ export interface Judgement {
   readonly doubts: readonly string[];
   readonly notes: readonly string[];
   readonly shown: Shown;
-}
-
-/** Runs all checkers in this thread. The time limit is for each, and the logs' expected errors must be downgraded. */
-export async function checkHere(
-  run: Pick<SimulatedRun, 'plan' | 'history' | 'logs' | 'faults' | 'startedMs' | 'watched'>,
-  testbed: Testbed,
-  timeoutMs: number,
-): Promise<CheckResult[]> {
-  const { plan, history, logs, faults, startedMs, watched } = run;
-  const checkers = listCheckers(testbed, findWorkload(testbed.target, plan.workload));
-  const context = { logs, startedMs, watched, timeoutMs, ...pickTargetContext(testbed.target) };
-  const checks: CheckResult[] = [];
-  for (const checker of filterApplicable(checkers, history, logs, watched)) {
-    const check = (entries: History): Promise<CheckResult> => runChecker(checker, entries, context);
-    checks.push(await checkPastKnown(checker, { history, faults, known: plan.known }, timeoutMs, check));
-  }
-  return checks;
 }
 
 /** Checks a run as `splitbrain test` does. The time limit is for each checker. */

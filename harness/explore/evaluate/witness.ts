@@ -9,23 +9,20 @@ import { withStatements } from '../../run/checks/statements.ts';
 import type { Need, NodeEvent, Sighting } from '../../store/diagnosis.ts';
 import { findDecidingCheck, type Diagnosis, type FaultRecord } from '../../store/results.ts';
 import { simulate, type Judgement, type SimulateOptions, type SimulatedRun } from './simulate.ts';
-import type { Testbed } from '../testbed.ts';
+import type { Testbed } from '../../run/testbed.ts';
+import { findDiagnostics } from './diagnostics.ts';
 import type { EventLog, Handled } from './events.ts';
 import type { WrongRead } from './future.ts';
 import { CallCounter } from './handlers.ts';
-
-export interface Turn extends Pick<NodeEvent, 'what'> {
-  readonly number: number;
-}
 
 export interface Witnessed {
   readonly small: Omit<Diagnosis, 'needs' | 'certain'>;
   /** Each of the run's faults, as a report would tell it if it were needed. */
   readonly faults: readonly Need[];
   /** The events of the simulated world in which a node program ran, after the start of the test. */
-  readonly turns: readonly Turn[];
+  readonly turns: readonly (Pick<NodeEvent, 'what'> & { readonly number: number })[];
   readonly wrongRead: WrongRead | undefined;
-  readonly isApplication: boolean;
+  readonly hasOnlyStalls: boolean;
 }
 
 /** A longer run keeps only the operations that its problem names. */
@@ -40,8 +37,9 @@ export async function witnessRun(
   run: SimulatedRun,
   judgement: Judgement,
   log: EventLog,
-  { target, modules }: Testbed,
+  testbed: Testbed,
 ): Promise<Witnessed | undefined> {
+  const { target, modules } = testbed;
   const { scenario, history, faults, startedMs, startedNs } = run;
   const check = judgement.checks.find(({ checker }) => checker === findDecidingCheck(judgement, false)?.kind);
   if (check === undefined || check.problems.length === 0) return undefined;
@@ -63,7 +61,7 @@ export async function witnessRun(
       checker: check.checker,
       problem: await withStatements(problem, orderStatements(log, run), run),
       history: entries.sort((a, b) => a.index - b.index),
-      faults: log.isApplication ? faults.map((fault) => withTrueStart(fault, run, log)) : faults,
+      faults: faults.map((fault) => withTrueStart(fault, run, log)),
       startedMs,
     },
     faults: faults.map((fault, place) => ({
@@ -74,7 +72,7 @@ export async function witnessRun(
       .filter(([, { time }]) => time > startedNs)
       .map(([number, { what }]) => ({ number, what })),
     wrongRead: read && { f: read.f, time: startedNs + read.time },
-    isApplication: log.isApplication,
+    hasOnlyStalls: (await findDiagnostics(testbed, scenario)).hasOnlyStalls,
   };
 }
 

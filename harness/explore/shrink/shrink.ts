@@ -9,7 +9,8 @@ import { PROGRESS } from '../../history/progress.ts';
 import { STARTUP } from '../../history/external/startup.ts';
 import type { Evaluator, Extras, Failure, Outcome } from '../evaluate/evaluate.ts';
 import { byName } from '../../runtimes/sim/late.ts';
-import type { Testbed } from '../testbed.ts';
+import type { Testbed } from '../../run/testbed.ts';
+import { findKind } from '../../run/kind.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { ScenarioArbitrary, type TestbedRules } from './arbitrary.ts';
 import type { Repro, Share } from '../../run/repro/repro.ts';
@@ -27,8 +28,7 @@ const OTHER_SEEDS = ['1', '2', '3'];
 /** If unfinished shrinking has left more faults, most of them matter only by shifting the run. */
 const UNFINISHED_FAULTS_MAX = 3;
 
-/** Even the smallest run of an application starts its databases and instances, which limits the number of tries. */
-const APPLICATION_SEEDS = 1;
+const COSTLY_SEEDS = 1;
 
 export interface ShrinkProgress {
   /** The smallest failing scenario so far. */
@@ -69,9 +69,11 @@ export interface ShrinkOptions {
 }
 
 export function rulesOf({ families, target }: ShrinkOptions['testbed']): TestbedRules {
-  // An application keeps its nodes, and its faults keep their aims, because the nodes are not alike.
-  if (target.system !== undefined) return { families: [], nodesMin: Infinity, seedsMax: APPLICATION_SEEDS };
-  return { families, nodesMin: target.nodesMin ?? 1, ranges: rangesByWorkload(target) };
+  const { hasAlikeNodes, isCostly } = findKind(target);
+  const nodes = hasAlikeNodes
+    ? { families, nodesMin: target.nodesMin ?? 1 }
+    : { families: [], nodesMin: Infinity };
+  return { ...nodes, ...(isCostly ? { seedsMax: COSTLY_SEEDS } : { ranges: rangesByWorkload(target) }) };
 }
 
 /** Identifies a scenario. The full texts of long scenarios would fill the memory. */

@@ -11,9 +11,9 @@ import { asItRan, type Scenario } from '../../run/repro/scenario.ts';
 import { RUN_FILES } from '../../store/directory.ts';
 import { KeptCluster, leftClean, mayKeep } from '../evaluate/kept-cluster.ts';
 import { outcomeOfRun } from '../evaluate/real-evaluator.ts';
-import { writeRun, type WrittenRun } from '../evaluate/write-run.ts';
+import { writeRun, type WrittenRun } from '../../run/write-run.ts';
 import { UNMADE } from '../explore.ts';
-import type { Testbed } from '../testbed.ts';
+import type { Testbed } from '../../run/testbed.ts';
 import { pickProblem, realLeadsOf } from './clues.ts';
 import type { Trier, Try } from './real.ts';
 

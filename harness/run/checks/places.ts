@@ -31,7 +31,7 @@ const LINE_MAX = 200;
 
 /** The code of a run. */
 export interface TargetCode {
-  readonly target: Pick<Target, 'nodeModule' | 'variants' | 'invariants' | 'system'>;
+  readonly target: Target;
   /** URL of the module whose default export is the target. */
   readonly targetModule: string;
 }
@@ -121,7 +121,9 @@ export async function ownFrames(stack: string, code: TargetCode): Promise<StackF
 
 /** The target's modules and the files that they import, except installed packages and splitbrain. */
 async function scriptsOf({ target, targetModule }: TargetCode): Promise<ReadonlySet<string>> {
-  const programs = [target, ...Object.values(target.variants ?? {})].map(({ nodeModule }) => nodeModule);
+  const programs = [target, ...Object.values(target.variants ?? {})].flatMap(
+    ({ nodeModule }) => nodeModule ?? [],
+  );
   const modules = [targetModule, ...programs]
     .filter((url) => URL.parse(url)?.protocol === 'file:')
     .map(pathOf);

@@ -11,7 +11,6 @@
  */
 import { isJsonObject } from '../../base/json.ts';
 import { capitalized } from '../../base/words.ts';
-import { isApplication } from '../../cluster/application.ts';
 import type { Runtime } from '../../cluster/cluster.ts';
 import { type FaultPlan, plannedAim } from '../../cluster/fault.ts';
 import { SERVICES, type ServiceUse, backgroundEntries } from '../../history/external/background.ts';
@@ -25,6 +24,7 @@ import {
   decides,
 } from '../../store/results.ts';
 import { familiesIn } from '../faults/nemesis-spec.ts';
+import { findKind } from '../kind.ts';
 import { type Target, type Workload, listDataInvariants } from '../target.ts';
 
 /** A subject of `WORDS`, and maybe a name: `fault`, `fault kill:leader`, `operation add`, `check durability`. */
@@ -115,7 +115,7 @@ export function requiredParts(
   workloads: readonly Workload[],
   runtime: Runtime,
 ): Requirement[] {
-  const operations = isApplication(runtime)
+  const operations = findKind(target, runtime).needsEachOperation
     ? workloads.flatMap((one) => Object.keys({ ...one.operations }))
     : [];
   return [

@@ -45,6 +45,7 @@ import {
   type TestPlan,
 } from '../../store/results.ts';
 import { type ServiceRequest, judgeService } from './service.ts';
+import { findKind } from '../kind.ts';
 import type { Target } from '../target.ts';
 
 /**
@@ -163,7 +164,7 @@ export function buildResults(
   const { valid, checks, claims, problems, doubts, service, shown, ...judged } = judgeRun(evidence);
   const { startedMs, watched, stopped, gaps = [], keyPrefix = '' } = more;
   const notes = [...new Set([...(more.notes ?? []), ...judged.notes])];
-  const canSimulate = valid === false && plan.runtime !== 'sim' && evidence.target.system === undefined;
+  const canSimulate = valid === false && plan.runtime !== 'sim' && findKind(evidence.target).prefersSimulator;
   const results = {
     valid,
     claims,

@@ -95,17 +95,19 @@ function obstacleOf(
   { membership, system }: Pick<Target, 'membership' | 'system'>,
   kind?: string,
 ): string | undefined {
-  if (asks === 'membership' && system === undefined && membership === undefined)
-    return 'does not define how to add and remove nodes (`membership` in its defineTarget)';
-  if (asks === 'membership' && system !== undefined && !listSettings(system).some(({ members }) => members))
+  if (system === undefined)
+    return asks === 'membership' && membership === undefined
+      ? 'does not define how to add and remove nodes (`membership` in its defineTarget)'
+      : undefined;
+  if (asks === 'membership' && !listSettings(system).some(({ members }) => members))
     return 'does not define how to add and remove nodes (`members` in its service)';
-  if (asks === 'maintenance' && system !== undefined) {
+  if (asks === 'maintenance') {
     const actions = listMaintenance(system);
     if (actions.length === 0) return 'has no maintenance actions (`maintenance` in its system)';
     if (kind !== undefined && !Object.hasOwn(kinds, kind) && !actions.includes(kind))
       return `has no maintenance action "${kind}"${didYouMean(kind, actions)}; it has ${actions.join(', ')}`;
   }
-  if (asks === 'calls' && system !== undefined && system.kind !== 'maelstrom')
+  if (asks === 'calls' && system.kind !== 'maelstrom')
     return 'has clients that open their own connections, which splitbrain cannot cut';
   return undefined;
 }
@@ -126,7 +128,7 @@ export function requireAble(
   if (lacking.length === 0) return;
   const can = supportedKinds(family, runtime.abilities).map((able) => `${family.name}:${able}`);
   const hints = new Set(lacking.flatMap((ability) => runtime.lacks?.[ability] ?? []));
-  const place = target?.system === undefined ? 'here' : `to ${target.name}`;
+  const place = target === undefined ? 'here' : `to ${target.name}`;
   const others = ableFamilies(families, runtime, target).map((other) => other.name);
   throw new UsageError(
     `${where}: the ${runtime.name} runtime cannot inject this fault ${place} (it lacks: ` +

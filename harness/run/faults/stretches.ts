@@ -46,7 +46,7 @@ export function generateStretches(
   assertFaultCountWithinLimit(parts, times);
   const { limitMs, intervalMs } = times;
   const cards = parts.flatMap((part) => part.kinds.map((kind): Card => [part, kind]));
-  const { long = [], ofNodes = [], ofConnections = [] } = Object.groupBy(cards, findStretch);
+  const { long = [], ofNodes = [], ofConnections = [] } = Object.groupBy(cards, classifyFault);
   const planLong = createPlanner(long, nodes, random.fork('long'));
   const planOfNodes = createPlanner(ofNodes, nodes, random.fork('nodes'));
   const families = [...Map.groupBy(ofConnections, ([{ family }]) => family.name)].map(([name, own]) => ({
@@ -83,7 +83,7 @@ export function findLongestFaultMs(faults: readonly Timed[]): number {
   return faults.reduce((most, { start, end }) => Math.max(most, end - start), 0);
 }
 
-export function findStretch([{ family }, kind]: Card): 'long' | 'ofNodes' | 'ofConnections' {
+export function classifyFault([{ family }, kind]: Card): 'long' | 'ofNodes' | 'ofConnections' {
   if (family.lastsMs !== undefined) return 'long';
   const needs = requiredAbilities(family, kind);
   const isOfConnections = needs.length > 0 && needs.every((one) => one === 'statements' || one === 'steps');

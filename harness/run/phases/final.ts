@@ -2,20 +2,18 @@
 import { type Json, canonical } from '../../base/json.ts';
 import { NANOS_PER_MS } from '../../base/time.ts';
 import { plural } from '../../base/words.ts';
-import type { SystemAccess } from '../../cluster/access.ts';
 import type { Generator } from '../../generator/generator.ts';
 import { clients } from '../../generator/index.ts';
 import { withDeadline } from '../../generator/time.ts';
 import type { Operation } from '../../history/operation.ts';
 import type { TestPlan } from '../../store/results.ts';
+import type { Kind } from '../kind.ts';
 import { createGenerator } from '../operations.ts';
 import type { Workload } from '../target.ts';
 import { ReplicaReads } from './replica-reads.ts';
 
 /** Default time limit for all final operations together. */
 const LIMIT_MS = 15_000;
-/** Default timeout of a final operation on an external system. It may read all that the test has written. */
-const EXTERNAL_TIMEOUT_MS = 10_000;
 /** The phase has time for this many timeouts, so that a read that has timed out is tried again. */
 const TRIES = 3;
 
@@ -30,13 +28,11 @@ export class FinalPhase {
   #hasBegun = false;
   #lastReadNs = -Infinity;
 
-  constructor(plan: TestPlan, workload: Workload, isExternal: boolean) {
+  constructor(plan: TestPlan, workload: Workload, { hasReplicas, finalTimeoutMs: leastMs }: Kind) {
     this.#plan = plan;
     this.#workload = workload;
-    this.#replicas = isExternal ? new ReplicaReads() : undefined;
-    this.timeoutMs =
-      plan.finalTimeoutMs ??
-      (isExternal ? Math.max(EXTERNAL_TIMEOUT_MS, plan.operationTimeoutMs) : undefined);
+    this.#replicas = hasReplicas ? new ReplicaReads() : undefined;
+    this.timeoutMs = plan.finalTimeoutMs ?? (leastMs && Math.max(leastMs, plan.operationTimeoutMs));
   }
 
   /** Takes each entry of a client, from the start of the run. */
@@ -64,14 +60,14 @@ export class FinalPhase {
 
   /**
    * Follows the final operations with their reads at every other node. Returns a sentence for each node that has not
-   * served them all. The instances of an application are not replicas: they share their data.
+   * served them all.
    */
   async readEveryReplica(
-    { entries, application }: Pick<SystemAccess, 'entries' | 'application'>,
+    entries: readonly string[],
     readAt: (node: string, reads: Generator) => Promise<void>,
   ): Promise<string[]> {
     const replicas = this.#replicas;
-    if (replicas === undefined || application !== undefined || entries.length < 2) return [];
+    if (replicas === undefined || entries.length < 2) return [];
     const gaps: string[] = [];
     for (const node of entries) {
       if (replicas.listMissing(node).length === 0) continue;

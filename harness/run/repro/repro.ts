@@ -13,6 +13,7 @@ import { version } from '../../base/version.ts';
 import { printable } from '../../base/words.ts';
 import { isPath } from '../load-target.ts';
 import { targetFrom } from '../checkout.ts';
+import { findKind } from '../kind.ts';
 import type { Target } from '../target.ts';
 import type { RunRepro } from '../../store/reporter.ts';
 import type { Failure } from '../../store/results.ts';
@@ -99,8 +100,8 @@ const shape = z.looseObject({
 });
 
 /** The `runtime` in the repro of a simulated run. */
-export function nameSimulator({ system }: Target): Repro['runtime'] {
-  return system === undefined ? undefined : 'sim';
+export function nameSimulator(target: Target): Repro['runtime'] {
+  return findKind(target).prefersSimulator ? undefined : 'sim';
 }
 
 export function reproFor(directory: string, { scenario, ...found }: Omit<Repro, 'versions'>): Repro {

@@ -10,7 +10,7 @@ import { HarnessError } from '../../base/errors.ts';
 import type { NodeConfig } from '../../node/config.ts';
 import type { NodeId } from '../../node/program.ts';
 import { bundleNode } from '../../engine/bundle.ts';
-import type { Cluster, ClusterPlan, Parts } from '../../cluster/cluster.ts';
+import { type Cluster, type ClusterPlan, type Parts, requireProgram } from '../../cluster/cluster.ts';
 import { probeHealth } from '../../cluster/probe.ts';
 import { RealCluster } from '../../cluster/real-cluster.ts';
 import { allOrAbort, settleAll, settledWithin } from '../../base/settle.ts';
@@ -123,11 +123,11 @@ export class DockerCluster extends RealCluster<DockerNode> implements Cluster {
   }
 
   async #start(): Promise<void> {
-    const { progress, nodeModule } = this.plan;
+    const { progress } = this.plan;
     const { signal } = this.#stopping;
     // Ask first whether the engine answers, before an image is built in vain.
     await this.#run.engine.version();
-    this.#programs.set(undefined, await bundleNode(nodeModule));
+    this.#programs.set(undefined, await bundleNode(requireProgram(this.plan)));
     const infra = await this.#run.prepare(signal);
     const { image, network } = infra;
     const all = [...this.nodes, ...this.spares];

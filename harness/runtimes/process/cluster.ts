@@ -18,6 +18,7 @@ import {
   type ClusterPlan,
   type Parts,
   type Way,
+  requireProgram,
 } from '../../cluster/cluster.ts';
 import { RealCluster } from '../../cluster/real-cluster.ts';
 import { settleAll } from '../../base/settle.ts';
@@ -140,9 +141,9 @@ export class ProcessCluster extends RealCluster<ProcessNode> implements Cluster 
 
   /** Bundles every version now, so that an upgrade takes no longer than a restart. */
   async #bundle(): Promise<void> {
-    const { nodeModule, directory, versions = {} } = this.plan;
+    const { directory, versions = {} } = this.plan;
     mkdirSync(directory, { recursive: true });
-    writeRunFile(directory, SCRIPT, await bundleNode(nodeModule));
+    writeRunFile(directory, SCRIPT, await bundleNode(requireProgram(this.plan)));
     for (const [version, script] of this.#scripts)
       writeRunFile(directory, basename(script), await bundleNode(versions[version]));
   }

@@ -2,6 +2,7 @@
  * A simulated cluster. It runs the same node programs as containers do, in this thread and under virtual time. The seed
  * determines the network, the disks, crashes and the order of events, so the same seed gives the same run.
  */
+import assert from 'node:assert';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { HarnessError } from '../../base/errors.ts';
@@ -23,6 +24,7 @@ import {
   type Inspection,
   type NodeState,
   type Reply,
+  requireProgram,
 } from '../../cluster/cluster.ts';
 import type { SimDisk } from './disk.ts';
 import { loadProgram, type Instantiate } from './instances.ts';
@@ -80,6 +82,10 @@ export interface SimulatedCluster extends Cluster {
   readonly world: World;
   /** The entries of the node's log so far. */
   entries(node: NodeId): LogEntry[];
+}
+
+export function assertSimulated(cluster: Cluster): asserts cluster is SimulatedCluster {
+  assert('world' in cluster, `the runtime ${cluster.runtime} does not simulate`);
 }
 
 export class SimCluster implements SimulatedCluster {
@@ -209,9 +215,9 @@ export class SimCluster implements SimulatedCluster {
   }
 
   async start(): Promise<void> {
-    const { nodeModule, versions = {}, nodes, progress } = this.#plan;
+    const { versions = {}, nodes, progress } = this.#plan;
     progress(`simulating ${plural(nodes.length, 'node')}`);
-    const program = await loadProgram(nodeModule);
+    const program = await loadProgram(requireProgram(this.#plan));
     // All versions load now, because virtual time would pass during a later load. A version that fails to load reports
     // its error when it is used.
     for (const version of Object.values(versions)) await loadProgram(version).catch(() => undefined);

@@ -5,6 +5,7 @@
 import { randomUUID } from 'node:crypto';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
+import type { JsonObject } from '../../base/json.ts';
 import type { Cluster, ClusterPlan, Runtime } from '../../cluster/cluster.ts';
 import { MEMORY_MIB_MIN } from '../../runtimes/docker/settings.ts';
 import { ownMark } from '../../engine/owner.ts';
@@ -23,6 +24,8 @@ interface Host extends Pick<ClusterPlan, 'settings'> {
 export interface OwnCluster extends Host {
   readonly target: Target;
   readonly variant?: string;
+  /** Default: the target's `options`. */
+  readonly nodeOptions?: JsonObject;
   readonly nodes: number;
   /** The number of nodes that run, but are no members at first. */
   readonly spares?: number;
@@ -68,6 +71,7 @@ export async function withOwnCluster<T>(
   const seed = randomUUID().slice(0, 8);
   const cluster = runtime.create({
     ...clusterNodes({ ...rest, nodes, spares }, target, new Set()),
+    ...(rest.nodeOptions && { options: rest.nodeOptions }),
     runId: `${target.name}-${seed}`,
     seed,
     settings,

@@ -1,8 +1,8 @@
 /** The two ways in which a command makes runs: one at a time into the store, or many in an evaluator. */
 import type { Evaluator } from '../../explore/evaluate/evaluate.ts';
 import { requireDeterminism } from '../../explore/evaluate/determinism.ts';
-import { type WriteRunOptions, type WrittenRun, writeRun } from '../../explore/evaluate/write-run.ts';
-import type { Testbed } from '../../explore/testbed.ts';
+import { type WriteRunOptions, type WrittenRun, writeRun } from '../../run/write-run.ts';
+import type { Testbed } from '../../run/testbed.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { createRun } from '../../run/run.ts';
 import { reporters } from '../../stock/reports.ts';

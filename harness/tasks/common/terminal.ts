@@ -6,7 +6,7 @@
 import { fromHere, knownWidth } from '../../base/shell.ts';
 import { liveLine, type TerminalOptions } from '../../../reports/terminal.ts';
 import { printable, printableLines } from '../../base/words.ts';
-import type { LiveCounts, RunObserver } from '../../run/drive.ts';
+import type { LiveCounts, RunObserver } from '../../run/drive-request.ts';
 
 const TERMINAL_INTERVAL_MS = 250;
 const PLAIN_INTERVAL_MS = 5000;

@@ -2,7 +2,7 @@
 import inspector from 'node:inspector';
 import { UsageError } from '../../base/errors.ts';
 import { simulate, type SimulatedRun } from '../../explore/evaluate/simulate.ts';
-import type { Testbed } from '../../explore/testbed.ts';
+import type { Testbed } from '../../run/testbed.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { withoutEventLimit } from '../../runtimes/sim/guard/run-away.ts';
 import { supervised, type Supervisor } from '../../runtimes/sim/guard/supervisor.ts';

@@ -11,7 +11,7 @@ import { moduleBeside } from '../../base/module-url.ts';
 import { sourceOf, type StackFrame } from '../../base/stack.ts';
 import { startThread } from '../../base/threads/thread.ts';
 import { simulate } from '../../explore/evaluate/simulate.ts';
-import type { Testbed } from '../../explore/testbed.ts';
+import type { Testbed } from '../../run/testbed.ts';
 import { supervised, type Supervisor } from '../../runtimes/sim/guard/supervisor.ts';
 import { replayTimeouts, type Rehearsal, type Turn } from './rehearsal.ts';
 import { TARGETS } from './sources.ts';
@@ -54,7 +54,8 @@ export async function findFirstLine(
       return begin();
     },
   };
-  const plan = { inTurn, found, targets: TARGETS, isBuiltIn: testbed.target.nodeModule.startsWith(TARGETS) };
+  const isBuiltIn = testbed.target.nodeModule?.startsWith(TARGETS) === true;
+  const plan = { inTurn, found, targets: TARGETS, isBuiltIn };
   const frame = await withStepper(plan, () =>
     supervised(stepping, () => simulate(run.scenario, testbed, { signal: over.signal })),
   );

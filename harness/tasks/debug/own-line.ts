@@ -8,7 +8,7 @@ import { findSourceMap } from 'node:module';
 import { isSplitbrainFile } from '../../base/loading/entry-points.ts';
 import { isOfPackage, pathOf, sourceOf } from '../../base/stack.ts';
 import { simulate } from '../../explore/evaluate/simulate.ts';
-import type { Testbed } from '../../explore/testbed.ts';
+import type { Testbed } from '../../run/testbed.ts';
 import { runForNobody } from '../../runtimes/sim/guard/blame.ts';
 import { supervised, type Supervisor } from '../../runtimes/sim/guard/supervisor.ts';
 import type { Stop } from './first-line.ts';

@@ -55,7 +55,7 @@ export function chooseTurns(point: Point, rehearsal: Rehearsal): Choice {
   const last = turns.at(-1);
   if (last === undefined) {
     const nodes = new Set(rehearsal.turns.map((turn) => turn.node));
-    const what = rehearsal.isApplication ? 'instance' : 'node';
+    const what = rehearsal.style.words.node;
     throw unreachedPointError(`it starts no ${what} "${node ?? ''}", only ${[...nodes].sort().join(', ')}`);
   }
   if ('index' in point) return chooseAtOperation(point.index, node, { ...rehearsal, turns });
@@ -95,11 +95,10 @@ export function chooseDefaultTurns(
   const tied = from
     .filter(({ time, what }) => time === certain?.time && what !== 'disk' && what !== 'io')
     .at(certain?.tied ?? 0);
-  const where = rehearsal.isApplication ? 'in the code behind' : 'at';
   const choices = [
     {
       turns: from.filter(({ number }) => number >= (tied?.number ?? 0)),
-      why: `${where} the event after which at least 7 of 8 reruns fail`,
+      why: `${rehearsal.style.words.at} the event after which at least 7 of 8 reruns fail`,
       line: certain?.line,
     },
     ...(problem === undefined ? [] : chooseAtProblem(problem, rehearsal)),
@@ -114,7 +113,7 @@ function chooseAtProblem(problem: Problem, rehearsal: Rehearsal): Choice[] {
   const run = { plan, history, results: { startedMs } };
   const { period, nodes, figures, ...scene } = buildScene(problem, run);
   // An application's data is checked only now and then, so the time of a problem says less than its suspects.
-  const culprit = scene.culprit ?? (rehearsal.isApplication ? scene.calls.at(-1) : undefined);
+  const culprit = scene.culprit ?? (rehearsal.style.isBehindPackages ? scene.calls.at(-1) : undefined);
   const marks = figures
     .slice(0, 1)
     .flatMap((figure) => (figure.shape === 'lanes' ? figure.lanes : []))

@@ -3,15 +3,15 @@
  * which turns every later run will have, and which calls of functions exceed their deadlines.
  */
 import { defined, isJsonObject } from '../../base/json.ts';
-import { plainClient, type ClientContext, type ClientFactory } from '../../client/client.ts';
+import type { ClientContext, ClientFactory } from '../../client/client.ts';
 import type { Reply } from '../../cluster/cluster.ts';
 import { simulate, type SimulatedRun } from '../../explore/evaluate/simulate.ts';
-import type { Testbed } from '../../explore/testbed.ts';
+import { type Testbed, pickForSimulation } from '../../run/testbed.ts';
 import { typeOf } from '../../node/message-type.ts';
 import type { FunctionOutcome, NodeId } from '../../node/program.ts';
-import { findWorkload } from '../../run/load-target.ts';
+import { findClient } from '../../run/clients.ts';
+import { findWorkload, requireNodeProgram } from '../../run/load-target.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
-import type { SimEvent } from '../../runtimes/sim/event-queue.ts';
 import { supervised, type Supervisor, type TurnCause } from '../../runtimes/sim/guard/supervisor.ts';
 import { EVENT, type SimJournal } from '../../runtimes/sim/world.ts';
 
@@ -40,9 +40,40 @@ export interface Turn {
   readonly request: Request | undefined;
 }
 
+/** Finds the request behind each turn. */
+interface Tracer {
+  readonly testbed: Testbed;
+  readonly journal?: SimJournal;
+  follow(cause: TurnCause): Request | undefined;
+}
+
+interface DebugStyle {
+  readonly trace: (scenario: Scenario, testbed: Testbed) => Tracer;
+  /** Whether the user's code runs only in callbacks of packages, some turns after the event that leads to it. */
+  readonly isBehindPackages: boolean;
+  readonly words: Readonly<Record<'node' | 'at' | 'noCode', string>>;
+}
+
+const STYLES: Readonly<Record<'program' | 'application', DebugStyle>> = {
+  program: {
+    trace: traceMarks,
+    isBehindPackages: false,
+    words: { node: 'node', at: 'at', noCode: 'the node program runs no code' },
+  },
+  application: {
+    trace: traceLineage,
+    isBehindPackages: true,
+    words: {
+      node: 'instance',
+      at: 'in the code behind',
+      noCode: 'the application runs none of its own code',
+    },
+  },
+};
+
 export interface Rehearsal {
   readonly run: SimulatedRun;
-  readonly isApplication: boolean;
+  readonly style: DebugStyle;
   /** The turns of nodes. */
   readonly turns: readonly Turn[];
   /** The turns of clients, each under the node whose answer it handles. */
@@ -52,15 +83,15 @@ export interface Rehearsal {
 }
 
 export async function rehearse(scenario: Scenario, testbed: Testbed): Promise<Rehearsal> {
-  const requests: Request[] = [];
   const turns: Turn[] = [];
   const answers: Turn[] = [];
   const timeouts: (FunctionOutcome | undefined)[] = [];
-  const lineage = testbed.target.system === undefined ? undefined : new Lineage();
+  const style = await pickForSimulation(testbed, scenario.variant, STYLES);
+  const tracer = style.trace(scenario, testbed);
   const recording: Supervisor = {
     isInteractive: false,
     turn({ id, world }, cause, run) {
-      const request = lineage === undefined ? unmark(cause, requests) : lineage.follow(cause);
+      const request = tracer.follow(cause);
       (cause.what === 'answer' ? answers : turns).push({
         number: turns.length + answers.length,
         node: id,
@@ -77,28 +108,27 @@ export async function rehearse(scenario: Scenario, testbed: Testbed): Promise<Re
       return outcome;
     },
   };
-  const marked = lineage
-    ? testbed
-    : withClients(scenario, testbed, (factory) => markRequests(factory, requests));
-  const run = await supervised(recording, () => simulate(scenario, marked, defined({ journal: lineage })));
+  const run = await supervised(recording, () =>
+    simulate(scenario, tracer.testbed, defined({ journal: tracer.journal })),
+  );
   for (const turn of [...turns, ...answers]) turn.time -= run.startedNs;
-  return { run, isApplication: lineage !== undefined, turns, answers, timeouts };
+  return { run, style, turns, answers, timeouts };
 }
 
 /** The request from which each event of an application follows. Its handler may run only in a later one. */
-class Lineage implements SimJournal {
+function traceLineage(_scenario: Scenario, testbed: Testbed): Tracer {
   /** By the number of the event, from 1. */
-  readonly #requests: (Request | undefined)[] = [undefined];
-
-  event({ parent, kind }: SimEvent): void {
-    this.#requests.push(kind === EVENT.reply ? undefined : this.#requests[parent]);
-  }
-
-  /** Returns the request of the running event. */
-  follow(cause: TurnCause): Request | undefined {
-    if (cause.what === 'request') this.#requests.splice(-1, 1, cause.body as unknown as Request);
-    return this.#requests.at(-1);
-  }
+  const requests: (Request | undefined)[] = [undefined];
+  return {
+    testbed,
+    journal: {
+      event: ({ parent, kind }) => void requests.push(kind === EVENT.reply ? undefined : requests[parent]),
+    },
+    follow(cause) {
+      if (cause.what === 'request') requests.splice(-1, 1, cause.body as unknown as Request);
+      return requests.at(-1);
+    },
+  };
 }
 
 /** Calls the functions of a later run without deadlines. A call that timed out in the rehearsal does so at once. */
@@ -126,18 +156,17 @@ function describeCause(cause: TurnCause): string {
   }
 }
 
-function withClients(
-  { variant: name = '', workload }: Scenario,
-  testbed: Testbed,
-  change: (factory: ClientFactory) => ClientFactory,
-): Testbed {
+function traceMarks({ variant: name = '', workload }: Scenario, testbed: Testbed): Tracer {
   const { target } = testbed;
+  requireNodeProgram(target, '--debug');
+  const requests: Request[] = [];
   const variant = target.variants?.[name];
-  const client = change(
-    variant?.client ?? target.client ?? findWorkload(target, workload).client ?? plainClient,
-  );
+  const client = markRequests(findClient(target, findWorkload(target, workload), name), requests);
   const variants = { ...target.variants, ...(variant && { [name]: { ...variant, client } }) };
-  return { ...testbed, target: { ...target, client, variants } };
+  return {
+    testbed: { ...testbed, target: { ...target, client, variants } },
+    follow: (cause) => unmark(cause, requests),
+  };
 }
 
 /** Clients that mark their requests. They pass on the same promises, because another `await` would change the run. */

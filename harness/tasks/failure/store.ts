@@ -6,8 +6,9 @@ import { messageOf } from '../../base/errors.ts';
 import type { Runtime } from '../../cluster/cluster.ts';
 import type { Evaluator } from '../../explore/evaluate/evaluate.ts';
 import { isFatal } from '../../explore/evaluate/pool.ts';
-import { type WriteRunOptions, type WrittenRun, writeRun } from '../../explore/evaluate/write-run.ts';
-import type { Testbed } from '../../explore/testbed.ts';
+import { type WriteRunOptions, type WrittenRun, writeRun } from '../../run/write-run.ts';
+import { findKind } from '../../run/kind.ts';
+import type { Testbed } from '../../run/testbed.ts';
 import { asListOrRecipe } from '../../run/repro/recipe.ts';
 import { type Repro, nameSimulator, writeRepro } from '../../run/repro/repro.ts';
 import { loadRunRepro } from '../../run/repro/run-repro.ts';
@@ -68,7 +69,7 @@ export async function storeFailure(
     return { scenario, failure, directory, record, file: keepRepro(directory, repro) };
   }
   const killsProcess = isFatal(failure.kind);
-  const wasChecked = !killsProcess && context.testbed.target.system !== undefined;
+  const wasChecked = !killsProcess && findKind(context.testbed.target).isCostly;
   const written = await storeSimulated(scenario, { ...destination, wasChecked }, context, killsProcess);
   const runtime = nameSimulator(context.testbed.target);
   const file = keepRepro(written.directory, { scenario, failure, runtime });

@@ -5,7 +5,6 @@ import { UsageError } from '../../base/errors.ts';
 import { withParam } from '../../base/loading/parameters.ts';
 import { loadTarget, targetModuleOf } from '../../run/load-target.ts';
 import { ableFamilies } from '../../run/faults/nemesis-spec.ts';
-import { runtimeNames } from '../../outside/runtimes.ts';
 import * as registry from '../../stock/registry.ts';
 
 interface Choices {
@@ -22,11 +21,9 @@ export async function findChoices(reference: string | undefined, param?: string)
   if (reference === undefined) return registry;
   const module = withParam(targetModuleOf(reference, registry.targets), param);
   const target = await loadTarget(module);
-  const names =
-    target.system === undefined ? registry.runtimes.map(({ name }) => name) : runtimeNames(target.system);
   const runtimes: Runtime[] = [];
   const obstacles: string[] = [];
-  for (const name of names) {
+  for (const name of registry.listRuntimeNames(target)) {
     try {
       const runtime = await registry.resolveRuntime(target, module, { runtime: name });
       runtimes.push(runtime);

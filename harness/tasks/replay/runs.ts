@@ -8,14 +8,15 @@ import type { Runtime } from '../../cluster/cluster.ts';
 import { CHECK_MS, recordedOf } from '../../explore/evaluate/evaluate.ts';
 import { type Diagnosis, type RunResults, findDecidingCheck } from '../../store/results.ts';
 import { judge, simulate } from '../../explore/evaluate/simulate.ts';
-import type { WrittenRun } from '../../explore/evaluate/write-run.ts';
+import type { WrittenRun } from '../../run/write-run.ts';
+import { findKind } from '../../run/kind.ts';
 import {
   type Comparison,
   type StoredRun,
   compareHistories,
   defaultReplayRuntime,
 } from '../../explore/replay.ts';
-import type { Testbed } from '../../explore/testbed.ts';
+import type { Testbed } from '../../run/testbed.ts';
 import { formatLine } from '../../history/formats/jsonl.ts';
 import { loadRun } from '../../store/load.ts';
 import type { Watch } from '../common/cluster-steps.ts';
@@ -98,7 +99,7 @@ export async function replayOnClusters(
   const { path, requested } = stored;
   let { scenario } = stored;
   // In a recipe for real clusters, the workload generates the operations again from the seed.
-  const isRecipe = testbed.target.system !== undefined || (stored.runtime ?? 'sim') !== 'sim';
+  const isRecipe = !findKind(testbed.target).prefersSimulator || (stored.runtime ?? 'sim') !== 'sim';
   if (scenario.operations === undefined && !isRecipe) {
     observer.phase('simulating the run once to determine each operation and its time', 'routine');
     scenario = recordedOf(await simulate(scenario, testbed, { signal }));

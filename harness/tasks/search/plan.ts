@@ -3,11 +3,11 @@ import { randomInt } from 'node:crypto';
 import { join } from 'node:path';
 import { UsageError } from '../../base/errors.ts';
 import { type ScannedProgram, requiredOf, scanTarget } from '../../explore/coverage/program.ts';
-import { countTurns } from '../../explore/swarm.ts';
 import type { RunOptions } from '../../plan/options.ts';
 import { type Subject, loadSubject } from '../../plan/plan.ts';
 import { type PlannedSearch, planSearch } from '../../plan/search.ts';
 import { duration, prepareOutDirectory, parseJobs } from '../../plan/values.ts';
+import { assertFlagApplies, findKind } from '../../run/kind.ts';
 import { canSimulate } from '../../stock/registry.ts';
 import { type Shard, parseShard } from '../../suite/shards.ts';
 import { LCOV, prepareLcovFile } from '../common/coverage-files.ts';
@@ -66,14 +66,10 @@ export async function prepareExploration(
   const subject = await loadSubject(target, flags, 'sim');
   const isReal = subject.runtime.simulates !== true;
   if (isReal) refuseSimulatorFlags(subject, flags);
-  if (flags.requireSometimes !== undefined && subject.testbed.target.system !== undefined)
-    throw new UsageError('--require-sometimes: an external system has no sometimes(…) assertions; omit it');
+  assertFlagApplies(subject.testbed.target, '--require-sometimes', flags.requireSometimes);
   const shard = parseShard(flags.shard);
   const search = withKnownFailures(planSearch(subject, flags), flags);
-  const { first: firstSeed, count: runs } = splitSeeds(
-    parseSeeds(flags.seeds, countTurns(search.space)),
-    shard,
-  );
+  const { first: firstSeed, count: runs } = splitSeeds(parseSeeds(flags.seeds, search.strategy.turns), shard);
   const budgetMs = duration('--budget', flags.budget ?? (isReal ? REAL_SEARCH.budget : BUDGET));
   // Fails early: a search of a whole night must not discover at its end that it cannot write the failure.
   prepareOutDirectory(flags.out);
@@ -107,7 +103,7 @@ function withKnownFailures(search: PlannedSearch, { knownFailure, shard }: Explo
 }
 
 function refuseSimulatorFlags({ testbed: { target }, runtime }: Subject, flags: ExploreOptions): void {
-  const change = target.system === undefined ? `omit --runtime ${runtime.name}` : 'use --runtime sim';
+  const change = findKind(target).prefersSimulator ? `omit --runtime ${runtime.name}` : 'use --runtime sim';
   const remedy = canSimulate(target) ? `omit it, or ${change}` : 'omit it';
   const refused = SIMULATOR_ONLY.find((name) => flags[name] !== undefined);
   if (refused !== undefined) throw new UsageError(`--${refused} works only in the simulator; ${remedy}`);

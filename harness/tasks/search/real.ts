@@ -8,6 +8,7 @@ import { fromHere } from '../../base/shell.ts';
 import { type Evaluator, type Outcome, markKnown } from '../../explore/evaluate/evaluate.ts';
 import { outcomeOfRun } from '../../explore/evaluate/real-evaluator.ts';
 import { isEvidence } from '../../explore/pairs.ts';
+import { listParts } from '../../explore/strategy.ts';
 import { explainLeftOut } from '../../plan/search.ts';
 import type { Missing } from '../../run/checks/requirements.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
@@ -58,8 +59,7 @@ export class RealRuns implements Evaluator {
   }
 
   get reach(): Omit<NonNullable<ExplorationReport['real']>, 'missing'> {
-    const { parts, rareParts = [] } = this.#prepared.space;
-    const families = [...parts, ...rareParts].map(({ family }) => family.name);
+    const families = listParts(this.#prepared.space).map(({ family }) => family.name);
     return {
       runtime: this.#prepared.runtime.name,
       confirmed: families.filter((name) => this.#confirmed.has(name)),

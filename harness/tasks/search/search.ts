@@ -2,14 +2,14 @@
 import { type ExplorationReport, explorationLine } from '../../../reports/index.ts';
 import { messageOf } from '../../base/errors.ts';
 import { defined } from '../../base/json.ts';
-import { programOf, writtenAssertions } from '../../explore/coverage/program.ts';
+import { writtenAssertions } from '../../explore/coverage/program.ts';
 import { Tally, unmet } from '../../explore/coverage/tally.ts';
 import { poolEvaluator } from '../../explore/evaluate/pool.ts';
 import { type Exploration, type ExploreRequest, Explorer } from '../../explore/explore.ts';
 import { Pairs } from '../../explore/pairs.ts';
-import { awaitedChecker } from '../../explore/testbed.ts';
 import { areEnoughJudged } from '../../explore/unjudged.ts';
 import type { Validity } from '../../history/checker.ts';
+import { awaitedChecker } from '../../plan/search.ts';
 import { NoteTally } from '../../run/checks/notes.ts';
 import { Checklist, describeMissing } from '../../run/checks/requirements.ts';
 import type { Watch } from '../common/cluster-steps.ts';
@@ -51,10 +51,10 @@ export function didHarnessFail({ runs, unjudged, interrupted }: Exploration): bo
 async function searchAndJudge(context: SearchContext): Promise<SearchResult> {
   const { flags, testbed, coverage, required = [], shard, realRuns } = context;
   // The program is read while the search runs.
-  const written = coverage?.program.assertions ?? writtenAssertions(programOf(testbed.target, flags.variant));
+  const written = coverage?.program.assertions ?? writtenAssertions(testbed.target, flags.variant);
   const journal = flags.shard === undefined ? undefined : openSearchJournal(context, await written);
   const tally = new Tally();
-  const pairs = new Pairs(context.space);
+  const pairs = new Pairs(context.space, context.strategy);
   const checklist = new Checklist(context.requirements);
   const notes = new NoteTally();
   const exploration = await search(context, (scenario, outcome, ms) => {
@@ -93,16 +93,16 @@ async function search(
   context: SearchContext,
   ended: NonNullable<ExploreRequest['ended']>,
 ): Promise<Exploration> {
-  const { runs, budgetMs, firstSeed, space, jobs, evaluator } = context;
+  const { runs, budgetMs, firstSeed, realRuns, jobs, evaluator } = context;
   const { observer, signal } = context.watch;
   const explorer = new Explorer({
     draw: context.createScenario,
     evaluator,
     firstSeed,
-    ...defined({ runs, budgetMs, hopeless: space.real && REAL_HOPELESS }),
+    ...defined({ runs, budgetMs, hopeless: realRuns && REAL_HOPELESS }),
     keepGoing: context.flags.keepGoing === true,
-    takesRealTime: space.real !== undefined,
-    caughtBy: awaitedChecker(context.testbed, space),
+    takesRealTime: realRuns !== undefined,
+    caughtBy: awaitedChecker(context),
     signal,
     counted: context.coverage?.program.counted,
     ended,

@@ -9,6 +9,7 @@ import { EXIT, HarnessError, messageOf } from '../../base/errors.ts';
 import { RUN_AWAY } from '../../explore/evaluate/pool.ts';
 import { fatalName } from '../../history/failure-name.ts';
 import { readRepro, reproFor, reproText } from '../../run/repro/repro.ts';
+import { findKind } from '../../run/kind.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { isPath } from '../../run/load-target.ts';
 import { symptomsOf } from '../../store/results.ts';
@@ -96,8 +97,7 @@ async function tryGroup(
 
 function findDoubt({ testbed }: PlannedEntry, base: BaseSettings): string | undefined {
   if (isUnchanged(base)) return 'the base commit is identical to the code under test';
-  if (testbed.target.system === undefined || base.setup !== undefined) return undefined;
-  return 'the external system may have run the current build on the base commit too; set baseSetup to rebuild it';
+  return base.setup === undefined ? findKind(testbed.target).baseDoubt : undefined;
 }
 
 /** The kinds of failures that the run shows on the base. Rejects if it cannot be run there. */

@@ -6,10 +6,10 @@ import { createHash } from 'node:crypto';
 import { relative, resolve } from 'node:path';
 import { UsageError } from '../../base/errors.ts';
 import { defined } from '../../base/json.ts';
-import { programOf, requiredOf, scanTarget, writtenAssertions } from '../../explore/coverage/program.ts';
+import { requiredOf, scanTarget, writtenAssertions } from '../../explore/coverage/program.ts';
 import type { Extras } from '../../explore/evaluate/evaluate.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
-import type { Testbed } from '../../explore/testbed.ts';
+import type { Testbed } from '../../run/testbed.ts';
 import { targetFrom } from '../../run/checkout.ts';
 import { isPath } from '../../run/load-target.ts';
 import { ANY_FAULT, type Requirement, isFault, metByPlan } from '../../run/checks/requirements.ts';
@@ -109,11 +109,10 @@ async function planCoverage(
   { variant, expect, coverage = false, requireSometimes = false }: Entry,
   testbed: Testbed,
 ): Promise<Pick<JournalEntry, 'assertions' | 'required' | 'points'> & Pick<Extras, 'counted'>> {
-  const nodeModule = programOf(testbed.target, variant);
   const program =
     coverage || requireSometimes !== false ? await scanTarget(testbed, variant, coverage) : undefined;
   const assertions =
-    expect === 'caught' ? [] : (program?.assertions ?? (await writtenAssertions(nodeModule)));
+    expect === 'caught' ? [] : (program?.assertions ?? (await writtenAssertions(testbed.target, variant)));
   return {
     ...(assertions.length > 0 && { assertions }),
     ...(program && requireSometimes !== false && { required: requiredOf(program, requireSometimes) }),

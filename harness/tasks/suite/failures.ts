@@ -3,7 +3,7 @@ import { resolve } from 'node:path';
 import { messageOf } from '../../base/errors.ts';
 import type { Evaluator } from '../../explore/evaluate/evaluate.ts';
 import type { Found } from '../../explore/explore.ts';
-import type { Testbed } from '../../explore/testbed.ts';
+import type { Testbed } from '../../run/testbed.ts';
 import type { NewRun } from '../../run/run.ts';
 import { simRuntime } from '../../runtimes/sim/runtime.ts';
 import { commandFor } from '../../suite/findings.ts';

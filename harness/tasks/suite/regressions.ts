@@ -50,10 +50,8 @@ export async function planRegression(file: string, name: string): Promise<Planne
   // The suite's present list of known failures replaces the one with which the failure was found.
   const { known: _known, ...scenario } = stored.scenario;
   const testbed = await loadStoredTestbed(stored);
-  const { name: runtime } = await resolveRuntime(testbed.target, testbed.modules.targetModule, {
-    runtime: stored.runtime ?? (testbed.target.system === undefined ? 'sim' : undefined),
-    variant: scenario.variant,
-  });
+  const choice = { runtime: stored.runtime, variant: scenario.variant };
+  const { name: runtime } = await resolveRuntime(testbed.target, testbed.modules.targetModule, choice, 'sim');
   const isSimulated = runtime === 'sim';
   const words = ['replay', relative('', file), ...(isSimulated ? [] : ['--runtime', runtime])];
   const { replays, neighbours } = isSimulated

@@ -7,7 +7,7 @@ import { resolve } from 'node:path';
 import { UsageError, messageOf } from '../../base/errors.ts';
 import type { Evaluator } from '../../explore/evaluate/evaluate.ts';
 import { poolEvaluator } from '../../explore/evaluate/pool.ts';
-import type { TestbedModules } from '../../explore/testbed.ts';
+import type { TestbedModules } from '../../run/testbed.ts';
 import { plural, printable } from '../../base/words.ts';
 import { nameSimulator } from '../../run/repro/repro.ts';
 import { createRun } from '../../run/run.ts';

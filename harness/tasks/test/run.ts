@@ -2,10 +2,11 @@
 import { availableParallelism } from 'node:os';
 import { HarnessError, messageOf } from '../../base/errors.ts';
 import { fromHere } from '../../base/shell.ts';
-import { programOf, writtenAssertions } from '../../explore/coverage/program.ts';
+import { writtenAssertions } from '../../explore/coverage/program.ts';
 import { type Assertion, Tally, assertedIn } from '../../explore/coverage/tally.ts';
 import { poolEvaluator } from '../../explore/evaluate/pool.ts';
-import type { WrittenRun } from '../../explore/evaluate/write-run.ts';
+import type { WrittenRun } from '../../run/write-run.ts';
+import { findKind } from '../../run/kind.ts';
 import type { Validity } from '../../history/checker.ts';
 import type { PlannedTest } from '../../plan/test.ts';
 import { findDecidingCheck } from '../../store/results.ts';
@@ -38,7 +39,7 @@ export interface Series {
 /** The shrinking that nobody has asked for. Each process has to warm up, so more of them gain little in this time. */
 const QUICK = { budgetMs: 4000, limitMs: 4300, jobs: 4 };
 /** The first run of an application would use up half of that. */
-const QUICK_APPLICATION = { budgetMs: 15_000, limitMs: 20_000 };
+const QUICK_COSTLY = { budgetMs: 15_000, limitMs: 20_000 };
 
 export async function runSeries(test: PlannedTest, settings: SeriesSettings, watch: Watch): Promise<Series> {
   const { seeds, store } = settings;
@@ -90,7 +91,7 @@ export async function runOnce(
   const failure = findDecidingCheck(run.record.results, false);
   if (failure === undefined || watch.signal.aborted) return run;
   const stored = { ...run, scenario, failure };
-  const quick = testbed.target.system === undefined ? QUICK : QUICK_APPLICATION;
+  const quick = findKind(testbed.target).isCostly ? QUICK_COSTLY : QUICK;
   const budget = shrinkMs === undefined && runtime.simulates ? quick : { budgetMs: shrinkMs || undefined };
   const context = { testbed, runtime, watch, ...budget };
   if (!runtime.simulates || shrinkMs === false) return followUp(stored, context);
@@ -104,6 +105,6 @@ export async function findUnreached(
   { testbed, values }: PlannedTest,
   { reached }: Series,
 ): Promise<Assertion[]> {
-  const written = await writtenAssertions(programOf(testbed.target, values.variant));
+  const written = await writtenAssertions(testbed.target, values.variant);
   return reached.assertions(written).filter(({ runs }) => runs === 0);
 }

@@ -5,6 +5,7 @@ import { type ClusterOptions, prepareOutDirectory } from '../../plan/values.ts';
 import { parseOptions } from '../../plan/options.ts';
 import { planNodes, requireVariant } from '../../plan/plan.ts';
 import { parseNodeOptions } from './node-options.ts';
+import { assertFlagApplies } from '../../run/kind.ts';
 import { loadTarget, targetModuleOf } from '../../run/load-target.ts';
 import { parseHost, type OwnCluster } from '../common/own-cluster.ts';
 import { resolveRuntime, targets } from '../../stock/registry.ts';
@@ -25,16 +26,13 @@ export async function planCluster(reference: string, options: UpOptions): Promis
     throw new UsageError(
       `up starts nodes that have addresses, which ${system.kind}(…) does not; use splitbrain test`,
     );
-  if (system !== undefined && options.memory !== undefined)
-    throw new UsageError(
-      '--memory: an external system sets its own limit, with memoryMiB or in its compose file',
-    );
+  assertFlagApplies(target, '--memory', options.memory);
   const host = parseHost(options, await resolveRuntime(target, targetModule, options));
   const { nodes: count, spares = 0 } = parseOptions(options, 'test');
   const nodes = planNodes(count, target, host.runtime).length;
   if (spares > 0 && target.membership === undefined)
     throw new UsageError(`--spares: the members of ${target.name} cannot change; use --nodes`);
-  const configured = { ...target, options: parseNodeOptions(target, options.option) };
+  const nodeOptions = parseNodeOptions(target, options.option);
   const directory = createRunDirectory(prepareOutDirectory(options.out), target.name, new Date(), 'up');
-  return { ...options, ...host, target: configured, nodes, spares, directory };
+  return { ...options, ...host, target, nodeOptions, nodes, spares, directory };
 }

@@ -6,7 +6,7 @@ import { pathToFileURL } from 'node:url';
 import { sleep } from '../../../harness/base/time.ts';
 import { chooseTurns, parsePoint, chooseDefaultTurns } from '../../../harness/tasks/debug/points.ts';
 import { rehearse, type Rehearsal } from '../../../harness/tasks/debug/rehearsal.ts';
-import { writeRun } from '../../../harness/explore/evaluate/write-run.ts';
+import { writeRun } from '../../../harness/run/write-run.ts';
 import { pairCalls } from '../../../harness/history/operation.ts';
 import { writeRepro } from '../../../harness/run/repro/repro.ts';
 import { ROOT, temporaryDirectory } from '../../support/e2e/cli.ts';

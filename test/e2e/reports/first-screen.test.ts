@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { Page } from 'playwright-core';
-import { writeRun, type WrittenRun } from '../../../harness/explore/evaluate/write-run.ts';
+import { writeRun, type WrittenRun } from '../../../harness/run/write-run.ts';
 import { html } from '../../../harness/stock/html-report.ts';
 import { groupProblems } from '../../../reports/story.ts';
 import { terminalSummary } from '../../../reports/terminal.ts';

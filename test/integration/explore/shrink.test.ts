@@ -5,7 +5,7 @@ import { simulate } from '../../../harness/explore/evaluate/simulate.ts';
 import { withLate } from '../../../harness/explore/shrink/simplify/cluster.ts';
 import { RECOVERY } from '../../../harness/history/recovery.ts';
 import { byName } from '../../../harness/runtimes/sim/late.ts';
-import type { Testbed } from '../../../harness/explore/testbed.ts';
+import type { Testbed } from '../../../harness/run/testbed.ts';
 import type { Scenario } from '../../../harness/run/repro/scenario.ts';
 import { shrink, type Shrunk } from '../../../harness/explore/shrink/shrink.ts';
 import { testbedOf, scenarioOf } from '../../support/simulate.ts';

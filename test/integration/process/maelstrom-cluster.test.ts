@@ -19,7 +19,6 @@ function clusterOf(
   const plan = {
     runId: basename(directory),
     nodes,
-    nodeModule: '',
     options: {},
     seed: '1',
     directory,

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { mock } from 'node:test';
 import { isJsonObject, type Json } from '../../../harness/base/json.ts';
 import { simulate, type SimulatedRun } from '../../../harness/explore/evaluate/simulate.ts';
-import type { Testbed } from '../../../harness/explore/testbed.ts';
+import type { Testbed } from '../../../harness/run/testbed.ts';
 import { isClient, type Operation } from '../../../harness/history/operation.ts';
 import { filterApplicable, runChecker } from '../../../harness/run/checks/check-run.ts';
 import { clusterNodes, nodeNames } from '../../../harness/run/cluster-nodes.ts';

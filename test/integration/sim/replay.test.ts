@@ -4,15 +4,11 @@ import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { recordedOf } from '../../../harness/explore/evaluate/evaluate.ts';
-import type { Testbed } from '../../../harness/explore/testbed.ts';
+import type { Testbed } from '../../../harness/run/testbed.ts';
 import { compareHistories, readStoredRun } from '../../../harness/explore/replay.ts';
 import type { Scenario } from '../../../harness/run/repro/scenario.ts';
 import { judge, simulate } from '../../../harness/explore/evaluate/simulate.ts';
-import {
-  writeRun,
-  type WriteRunOptions,
-  type WrittenRun,
-} from '../../../harness/explore/evaluate/write-run.ts';
+import { writeRun, type WriteRunOptions, type WrittenRun } from '../../../harness/run/write-run.ts';
 import { formatLine } from '../../../harness/history/formats/jsonl.ts';
 import { pairCalls, type History } from '../../../harness/history/operation.ts';
 import { equal, isJsonObject } from '../../../harness/base/json.ts';

@@ -6,8 +6,9 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { evaluatorHere } from '../../../harness/explore/evaluate/evaluate.ts';
-import { drawScenario, type SearchSpace } from '../../../harness/explore/swarm.ts';
-import type { Testbed } from '../../../harness/explore/testbed.ts';
+import type { SearchSpace } from '../../../harness/explore/strategy.ts';
+import { drawScenario } from '../../../harness/explore/swarm.ts';
+import type { Testbed } from '../../../harness/run/testbed.ts';
 import { testbedOf } from '../../support/simulate.ts';
 import type { Benchmark, Measurement } from './benchmark.ts';
 

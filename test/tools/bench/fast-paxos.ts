@@ -8,7 +8,7 @@
  * can still take long, because a fast quorum is larger and waits for a slower message.
  */
 import { parseSettings } from '../../../harness/runtimes/sim/options.ts';
-import type { Testbed } from '../../../harness/explore/testbed.ts';
+import type { Testbed } from '../../../harness/run/testbed.ts';
 import { simulate, type SimulatedRun } from '../../../harness/explore/evaluate/simulate.ts';
 import { pairCalls } from '../../../harness/history/operation.ts';
 import type { JsonObject } from '../../../harness/base/json.ts';

@@ -1,6 +1,6 @@
 /** Tests the causes of a diagnosis by replays. It takes faults away by rules of its own, and not by the product's. */
 import { judge, simulate } from '../../../harness/explore/evaluate/simulate.ts';
-import type { Testbed } from '../../../harness/explore/testbed.ts';
+import type { Testbed } from '../../../harness/run/testbed.ts';
 import { faultSpans } from '../../../harness/history/recovery.ts';
 import type { Scenario } from '../../../harness/run/repro/scenario.ts';
 import type { NodeEvent } from '../../../harness/store/diagnosis.ts';

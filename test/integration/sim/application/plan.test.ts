@@ -5,7 +5,6 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { poolEvaluator } from '../../../../harness/explore/evaluate/pool.ts';
 import { slowDown } from '../../../../harness/explore/slow-down.ts';
-import { countTurns } from '../../../../harness/explore/swarm.ts';
 import { loadSubject } from '../../../../harness/plan/plan.ts';
 import { planSearch } from '../../../../harness/plan/search.ts';
 import { planTest } from '../../../../harness/plan/test.ts';
@@ -26,8 +25,8 @@ describe('the plan of a simulated application', () => {
   let simulated;
   let real;
   function drawRound(options) {
-    const { space, createScenario } = planSearch(simulated, options);
-    return Array.from({ length: countTurns(space) }, (_, at) => createScenario(String(at + 1)));
+    const { strategy, createScenario } = planSearch(simulated, options);
+    return Array.from({ length: strategy.turns }, (_, at) => createScenario(String(at + 1)));
   }
   before(async function () {
     requirePrograms(this, 'redis-server', 'cc');

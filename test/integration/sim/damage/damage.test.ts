@@ -13,7 +13,7 @@
  */
 import assert from 'node:assert/strict';
 import { simulate } from '../../../../harness/explore/evaluate/simulate.ts';
-import { listCheckers, type Testbed } from '../../../../harness/explore/testbed.ts';
+import { listCheckers, type Testbed } from '../../../../harness/run/testbed.ts';
 import { nothing, type Generator } from '../../../../harness/generator/index.ts';
 import { worst, type Checker, type Validity } from '../../../../harness/history/checker.ts';
 import { moduleBeside } from '../../../../harness/base/module-url.ts';

@@ -15,7 +15,7 @@ import { Explorer } from '../../../../harness/explore/explore.ts';
 import { runRegression } from '../../../../harness/explore/regression/regression.ts';
 import { reproOf, shrink } from '../../../../harness/explore/shrink/shrink.ts';
 import { drawScenario } from '../../../../harness/explore/swarm.ts';
-import type { Testbed } from '../../../../harness/explore/testbed.ts';
+import type { Testbed } from '../../../../harness/run/testbed.ts';
 import { targets } from '../../../../targets/index.ts';
 import type { Benchmark, Measurement } from '../benchmark.ts';
 

@@ -9,7 +9,7 @@
 import { createRandom, type Random } from '../../../../harness/base/random.ts';
 import { loadSubject } from '../../../../harness/plan/plan.ts';
 import { planSearch } from '../../../../harness/plan/search.ts';
-import { programOf, scanProgram } from '../../../../harness/explore/coverage/program.ts';
+import { scanProgram } from '../../../../harness/explore/coverage/program.ts';
 import type { Outcome } from '../../../../harness/explore/evaluate/evaluate.ts';
 import { poolEvaluator } from '../../../../harness/explore/evaluate/pool.ts';
 import { Explorer } from '../../../../harness/explore/explore.ts';
@@ -94,7 +94,7 @@ async function failuresOf({ target, patch }: Mistake, runsEach: number): Promise
       firstSeed: 1,
       runs: WAYS.length * runsEach,
       keepGoing: true,
-      counted: (await scanProgram(programOf(testbed.target, undefined), true)).counted,
+      counted: (await scanProgram(testbed.target.nodeModule, true)).counted,
       signal: new AbortController().signal,
     }).run();
     return failures;

@@ -11,7 +11,7 @@ import { runInNewContext } from 'node:vm';
 import { tryReadFile } from '../../../../harness/base/attempt.ts';
 import { listProcesses } from '../../../../harness/engine/process-table.ts';
 import { simulate } from '../../../../harness/explore/evaluate/simulate.ts';
-import { writeRun } from '../../../../harness/explore/evaluate/write-run.ts';
+import { writeRun } from '../../../../harness/run/write-run.ts';
 import { temporaryDirectory } from '../../../support/e2e/cli.ts';
 import { LIBRARIES, LIBRARIES_MISSING } from '../../../support/libraries.ts';
 import { locateTarget, planShortTest, transcribe } from '../../determinism/transcript.ts';

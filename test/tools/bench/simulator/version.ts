@@ -13,7 +13,7 @@ import { processorMsOf } from '../../../../harness/engine/process-table.ts';
 import type { Evaluator, Extras, Outcome } from '../../../../harness/explore/evaluate/evaluate.ts';
 import type { poolEvaluator, WorkerRequest } from '../../../../harness/explore/evaluate/pool.ts';
 import type { drawScenario } from '../../../../harness/explore/swarm.ts';
-import type { TestbedModules } from '../../../../harness/explore/testbed.ts';
+import type { TestbedModules } from '../../../../harness/run/testbed.ts';
 import type { Scenario } from '../../../../harness/run/repro/scenario.ts';
 
 interface Functions {

@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { dirname } from 'node:path';
 import { findCertain } from '../../../../harness/explore/diagnose/certainty.ts';
-import { EventLog, type Handled } from '../../../../harness/explore/evaluate/events.ts';
+import { ProgramEventLog, type Handled } from '../../../../harness/explore/evaluate/events.ts';
 import { poolEvaluator } from '../../../../harness/explore/evaluate/pool.ts';
 import { simulate } from '../../../../harness/explore/evaluate/simulate.ts';
 import { reproOf, shrink } from '../../../../harness/explore/shrink/shrink.ts';
@@ -28,7 +28,7 @@ const SHRINK_RUNS = 200;
 const HOUR_MS = 3_600_000;
 
 /** Also collects the events in which a patched statement ran. */
-class ProbedLog extends EventLog {
+class ProbedLog extends ProgramEventLog {
   readonly faulty = new Set<Handled>();
   #turn = 0;
 

@@ -3,11 +3,12 @@ import assert from 'node:assert/strict';
 import { createRandom } from '../../../../harness/base/random.ts';
 import { NANOS_PER_MS } from '../../../../harness/base/time.ts';
 import { ClientWorker } from '../../../../harness/client/worker.ts';
+import { findKind } from '../../../../harness/run/kind.ts';
 
 const NODES = ['n1', 'n2', 'n3'];
 
 /** A worker that begins at n1, on a clock that only its own pauses move. */
-function createWorker(serves, system = { entries: NODES }) {
+function createWorker(serves, system = { entries: NODES }, runtime = {}) {
   const seen = { nowMs: 0, clients: 0 };
   const time = {
     now: () => seen.nowMs * NANOS_PER_MS,
@@ -22,7 +23,8 @@ function createWorker(serves, system = { entries: NODES }) {
     };
   };
   const cluster = { nodes: NODES, time, system };
-  const worker = new ClientWorker(0, { cluster, factory, timeoutMs: 1000, random: createRandom(1) });
+  const { routing } = findKind({ system }, runtime);
+  const worker = new ClientWorker(0, { routing, cluster, factory, timeoutMs: 1000, random: createRandom(1) });
   async function perform(count) {
     const nodes = [];
     while (nodes.length < count) nodes.push((await worker.perform({ f: 'read', value: null })).node);
@@ -76,7 +78,7 @@ describe('refusals of an external system', () => {
   });
 
   it('should leave the client of an application alone', async () => {
-    const { perform, seen } = createWorker(() => false, { entries: NODES, application: {} });
+    const { perform, seen } = createWorker(() => false, { entries: NODES }, { services: ['db'] });
     await perform(20);
     assert.deepEqual(seen, { nowMs: 0, clients: 1 });
   });

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { createRandom } from '../../../../harness/base/random.ts';
 import { splitKind } from '../../../../harness/cluster/fault.ts';
 import { Pairs } from '../../../../harness/explore/pairs.ts';
-import { planRound, scheduleTurn } from '../../../../harness/explore/rounds.ts';
+import { planRound, scheduleRun } from '../../../../harness/explore/rounds.ts';
 import { WEIGHTS } from '../../../../harness/explore/weights.ts';
 import { faults } from '../../../../nemesis/index.ts';
 
@@ -20,7 +20,7 @@ const USUAL = {
 const plan = (changes = {}) => planRound({ ...USUAL, ...changes });
 const listFamilies = ({ stretches }) => stretches.map(({ part }) => part.family.name);
 const schedule = (turn, limitMs = 25_000) =>
-  Array.from({ length: 20 }, (_, seed) => scheduleTurn(turn, limitMs, createRandom(seed)));
+  Array.from({ length: 20 }, (_, seed) => scheduleRun(turn, limitMs, createRandom(seed)));
 
 describe('the round of a search on real clusters', () => {
   it('should name only families and kinds that exist', () => {
@@ -90,7 +90,7 @@ describe('the round of a search on real clusters', () => {
 
 describe('the pairs of a search', () => {
   it('should count only confirmed faults of runs that were checked completely', () => {
-    const pairs = new Pairs({ workloads: ['a', 'b'], parts: named('kill', 'pause') });
+    const pairs = new Pairs({ workloads: ['a', 'b'], parts: named('kill', 'pause') }, {});
     pairs.add('a', { valid: true, families: ['kill', 'pause'], confirmed: ['kill'] });
     pairs.add('a', { valid: 'unknown', confirmed: ['pause'] });
     pairs.add('a', { valid: false, isKnown: true, shown: { met: [] }, confirmed: ['pause'] });

@@ -5,7 +5,8 @@
 import assert from 'node:assert/strict';
 import { DEFAULT_SETTINGS } from '../../../../harness/runtimes/sim/options.ts';
 import { parseScenario } from '../../../../harness/run/repro/scenario.ts';
-import { drawScenario, type SearchSpace } from '../../../../harness/explore/swarm.ts';
+import type { SearchSpace } from '../../../../harness/explore/strategy.ts';
+import { drawScenario } from '../../../../harness/explore/swarm.ts';
 import { faults } from '../../../../nemesis/index.ts';
 
 const partsOf = (...names: readonly string[]): SearchSpace['parts'] =>

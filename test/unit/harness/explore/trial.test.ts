@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { fileURLToPath } from 'node:url';
 import { evaluatorHere } from '../../../../harness/explore/evaluate/evaluate.ts';
 import { findTestbed } from '../../../../harness/stock/testbed.ts';
-import type { Testbed } from '../../../../harness/explore/testbed.ts';
+import type { Testbed } from '../../../../harness/run/testbed.ts';
 import { createTrial, type TrialOptions, type TrialResult } from '../../../../harness/explore/trial.ts';
 import { servedShare } from '../../../../harness/history/availability.ts';
 import { nodeNames } from '../../../../harness/run/cluster-nodes.ts';

@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { countTurns } from '../../../../harness/explore/swarm.ts';
 import { WEIGHTS, familyWeights } from '../../../../harness/explore/weights.ts';
 import { loadSubject } from '../../../../harness/plan/plan.ts';
 import { explainLeftOut, planSearch } from '../../../../harness/plan/search.ts';
@@ -22,12 +21,12 @@ describe('the plan of a search', () => {
   });
 
   it('should give every pair of workload and family its turn on real clusters', async () => {
-    const { space, createScenario } = await plan({
+    const { space, strategy, createScenario } = await plan({
       runtime: 'process',
       nemesis: 'kill,pause,partition,packets',
     });
     for (const first of [0, 1, 987_654_321]) {
-      const pairs = listPairs(seeds(first, countTurns(space)).map(createScenario));
+      const pairs = listPairs(seeds(first, strategy.turns).map(createScenario));
       assert.equal(new Set(pairs).size, 4 * space.workloads.length);
     }
   });

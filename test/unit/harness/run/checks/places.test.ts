@@ -75,7 +75,7 @@ describe('addCodeLocations', () => {
     for (const file of [...files, around, 'file:///%zz.ts'])
       assert.equal(await placeOf(`${file}:1`), undefined, file);
     assert.ok((await placeOf(`${home}/node.ts:1`)).source);
-    assert.equal(await placeOf(`${home}/node.ts:1`, { target: { nodeModule: '', system: {} } }), undefined);
+    assert.equal(await placeOf(`${home}/node.ts:1`, { target: { system: {} } }), undefined);
   });
 
   it('should show no code of a file that has changed since the run, or that lacks the line', async () => {

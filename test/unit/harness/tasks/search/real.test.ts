@@ -1,10 +1,10 @@
 /** What a search on real clusters draws, refuses, and needs for a pass. No cluster is started. */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
-import { explainLeftOut, searchRequirements } from '../../../../../harness/plan/search.ts';
+import { explainLeftOut } from '../../../../../harness/plan/search.ts';
 import { prepareExploration } from '../../../../../harness/tasks/search/plan.ts';
 import { requiredAbilities } from '../../../../../harness/cluster/fault.ts';
-import { drawScenario } from '../../../../../harness/explore/swarm.ts';
+import { listRequirements } from '../../../../../harness/explore/strategy.ts';
 import { ROOT, temporaryDirectory } from '../../../../support/e2e/cli.ts';
 import { Checklist } from '../../../../../harness/run/checks/requirements.ts';
 import { listMissing } from '../../../../../harness/tasks/search/real.ts';
@@ -19,7 +19,7 @@ describe('a search on real clusters', () => {
 
   async function drawn(target, more = {}) {
     const prepared = await prepare(target, more);
-    const scenarios = Array.from({ length: 60 }, (_, seed) => drawScenario(prepared.space, String(seed + 1)));
+    const scenarios = Array.from({ length: 60 }, (_, seed) => prepared.createScenario(String(seed + 1)));
     const plans = scenarios.flatMap(({ faults }) => faults.map(({ plan }) => plan));
     return { ...prepared, scenarios, plans, families: new Set(plans.map(({ family }) => family)) };
   }
@@ -85,8 +85,8 @@ describe('a search on real clusters', () => {
   });
 
   it('should begin at the start of a round, whatever the seed', async () => {
-    const { firstSeed, space } = await prepare(TALLY, { nodes: '3' });
-    assert.equal(firstSeed % space.real.round.length, 1);
+    const { firstSeed, strategy } = await prepare(TALLY, { nodes: '3' });
+    assert.equal(firstSeed % strategy.turns, 1);
   });
 
   it('should pass known failures on to its runs and its repeat command', async () => {
@@ -109,8 +109,8 @@ describe('a search on real clusters', () => {
 
   it('should need each workload under a confirmed fault, and each family that the user names', async () => {
     const required = async (nemesis) => {
-      const { space } = await prepare(TALLY, { nemesis });
-      return searchRequirements({ ...space, workloads: ['a', 'b'] }, nemesis);
+      const { space, strategy } = await prepare(TALLY, { nemesis });
+      return listRequirements({ ...space, workloads: ['a', 'b'] }, strategy, nemesis);
     };
     const workloads = ['workload a under a confirmed fault', 'workload b under a confirmed fault'];
     assert.deepEqual(await required(undefined), ['fault', ...workloads]);

@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import { appendFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { TraceWriter } from '../../../../../harness/explore/evaluate/trace-writer.ts';
-import type { TraceEntry } from '../../../../../harness/store/results.ts';
-import { openTrace } from '../../../../../harness/store/load.ts';
+import { TraceWriter } from '../../../../harness/run/trace-writer.ts';
+import type { TraceEntry } from '../../../../harness/store/results.ts';
+import { openTrace } from '../../../../harness/store/load.ts';
 
 describe('trace.jsonl', () => {
   let directory = '';

@@ -1,28 +1,27 @@
 /**
- * Runs a scenario with a run directory: the same run as `simulate` makes in memory, with all files that `splitbrain
- * test` leaves. On another runtime it is a run with the same operations and faults.
+ * Runs a scenario with a run directory: for `splitbrain test`, and for the runs that a search or a replay keeps. In the
+ * simulator it is the same run as `simulate` makes in memory.
  */
 import { join } from 'node:path';
-import type { Runtime } from '../../cluster/cluster.ts';
-import type { SimulatedCluster } from '../../runtimes/sim/cluster.ts';
-import { simRuntime } from '../../runtimes/sim/runtime.ts';
-import { readOrigin } from '../../run/checkout.ts';
-import type { RunObserver } from '../../run/drive.ts';
-import { findWorkload } from '../../run/load-target.ts';
-import { ableFamilies, familiesIn } from '../../run/faults/nemesis-spec.ts';
-import type { Reporter, RunRecord } from '../../store/reporter.ts';
-import type { TestPlan } from '../../store/results.ts';
-import { createRun, runTest, type NewRun } from '../../run/run.ts';
-import { listScheduledFamilies } from '../../run/faults/schedule.ts';
-import { fromHere, quoted } from '../../base/shell.ts';
-import { RUN_FILES } from '../../store/directory.ts';
-import { type Testbed, findSimRuntime } from '../testbed.ts';
-import { toTestPlan, type RequestedFaults, type Scenario } from '../../run/repro/scenario.ts';
-import { CHECK_LIMIT_MS, asJson } from '../../run/checks/check-run.ts';
-import { checkHere } from './simulate.ts';
+import type { Runtime } from '../cluster/cluster.ts';
+import { assertSimulated } from '../runtimes/sim/cluster.ts';
+import { simRuntime } from '../runtimes/sim/runtime.ts';
+import { readOrigin } from './checkout.ts';
+import type { RunObserver } from './drive-request.ts';
+import { findWorkload } from './load-target.ts';
+import { ableFamilies, familiesIn } from './faults/nemesis-spec.ts';
+import type { Reporter, RunRecord } from '../store/reporter.ts';
+import type { TestPlan } from '../store/results.ts';
+import { createRun, runTest, type NewRun } from './run.ts';
+import { listScheduledFamilies } from './faults/schedule.ts';
+import { fromHere, quoted } from '../base/shell.ts';
+import { RUN_FILES } from '../store/directory.ts';
+import { type Testbed, checkHere, findSimRuntime } from './testbed.ts';
+import { toTestPlan, type RequestedFaults, type Scenario } from './repro/scenario.ts';
+import { CHECK_LIMIT_MS, asJson } from './checks/check-run.ts';
 import { TraceWriter } from './trace-writer.ts';
-import { defined } from '../../base/json.ts';
-import { version as ownVersion } from '../../base/version.ts';
+import { defined } from '../base/json.ts';
+import { version as ownVersion } from '../base/version.ts';
 
 export interface WriteRunOptions {
   readonly store: string;
@@ -117,7 +116,8 @@ function withTracing(simulator: Runtime, trace: TraceWriter): Runtime {
   return {
     ...simulator,
     create(plan) {
-      const cluster = simulator.create(plan) as SimulatedCluster;
+      const cluster = simulator.create(plan);
+      assertSimulated(cluster);
       if (plan.trial === undefined) cluster.world.observer = trace;
       return cluster;
     },

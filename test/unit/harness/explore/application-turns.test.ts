@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { drawScenario } from '../../../../harness/explore/swarm.ts';
+import { createApplicationTurns } from '../../../../harness/explore/application-turns.ts';
 import { faults } from '../../../../nemesis/index.ts';
 
 /** The length and the families of four runs in a row. */
@@ -8,10 +8,10 @@ function listRuns(...names) {
     const family = faults.find((one) => one.name === name);
     return { family, kinds: name === 'kill' ? ['one-of-app'] : Object.keys(family.kinds) };
   });
-  const place = { application: ['db', 'app-1', 'app-2'], real: { isOutside: true } };
-  const space = { workloads: ['jobs'], nodeCounts: [3], parts, ...place, fixed: { timeLimitMs: 30_000 } };
+  const space = { workloads: ['jobs'], nodeCounts: [3], parts, fixed: { timeLimitMs: 30_000 } };
+  const { draw } = createApplicationTurns(space, ['db', 'app-1', 'app-2'], false);
   return ['1', '2', '3', '4'].map((seed) => {
-    const { timeLimitMs, faults: schedule } = drawScenario(space, seed);
+    const { timeLimitMs, faults: schedule } = draw(seed);
     return [timeLimitMs / 1000, ...new Set(schedule.map(({ plan }) => plan.family))].join(' ');
   });
 }

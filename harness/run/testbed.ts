@@ -1,7 +1,8 @@
 /**
  * A testbed is everything that scenarios run with: a target, the fault families and the standard checkers. This layer
- * gets it from its callers (api/testbed.ts). Each process of a pool loads its own copy from the URLs in `modules`.
+ * gets it from stock/testbed.ts. Each process of a pool loads its own copy from the URLs in `modules`.
  */
+import assert from 'node:assert';
 import { importUserModule } from '../base/loading/loader.ts';
 import { getOrInsert } from '../base/collections.ts';
 import type { Runtime } from '../cluster/cluster.ts';
@@ -9,10 +10,15 @@ import { runtimeOfSystem } from '../outside/runtimes.ts';
 import { simRuntime } from '../runtimes/sim/runtime.ts';
 import type { FaultFamily } from '../cluster/fault.ts';
 import type { Checker } from '../history/checker.ts';
-import { loadTarget, requireClaims } from '../run/load-target.ts';
-import { collectCheckers } from '../run/checks/checkers.ts';
-import type { Target, Workload } from '../run/target.ts';
-import type { SearchSpace } from './swarm.ts';
+import { type Kind, findKind } from './kind.ts';
+import { findWorkload, loadTarget, requireClaims } from './load-target.ts';
+import { collectCheckers, pickTargetContext } from './checks/checkers.ts';
+import { type Target, type Workload, findSystem } from './target.ts';
+import type { History } from '../history/operation.ts';
+import type { RunRecord } from '../store/reporter.ts';
+import type { CheckResult, FaultRecord } from '../store/results.ts';
+import { filterApplicable, runChecker } from './checks/check-run.ts';
+import { checkPastKnown } from './checks/known-failures.ts';
 
 /** URLs of the modules that make up a testbed. */
 export interface TestbedModules {
@@ -48,7 +54,7 @@ const simRuntimes = new WeakMap<Testbed, Map<string, Promise<Runtime>>>();
 /** The simulator for this target. Rejects with a UsageError if it is an external system that cannot be simulated. */
 export function findSimRuntime(testbed: Testbed, variant = ''): Promise<Runtime> {
   const { target, modules } = testbed;
-  const system = target.variants?.[variant]?.system ?? target.system;
+  const system = findSystem(target, variant);
   if (system === undefined) return Promise.resolve(simRuntime);
   const byVariant = simRuntimes.get(testbed) ?? new Map<string, Promise<Runtime>>();
   simRuntimes.set(testbed, byVariant);
@@ -57,23 +63,42 @@ export function findSimRuntime(testbed: Testbed, variant = ''): Promise<Runtime>
   );
 }
 
+/** The entry for the kind of system that this testbed simulates. */
+export async function pickForSimulation<Entry>(
+  testbed: Testbed,
+  variant: string | undefined,
+  table: Partial<Record<Kind['name'], Entry>>,
+): Promise<Entry> {
+  const { name } = findKind(testbed.target, await findSimRuntime(testbed, variant));
+  const entry = table[name];
+  assert(entry !== undefined, `the simulator runs a ${name}, which this table lacks`);
+  return entry;
+}
+
 /** The checkers of the workload and the target and the standard ones, each name once. */
 export function listCheckers(testbed: Testbed, workload: Workload): readonly Checker[] {
   return collectCheckers(testbed.target, workload, testbed.standardCheckers);
 }
 
-/**
- * The checker for whose failure a search of a broken variant waits. Undefined if no searched workload has it, and on
- * real clusters, where each run ends at its first violation and shrinking needs the rest of the budget.
- */
-export function awaitedChecker(
+interface RunToCheck extends Pick<RunRecord, 'plan' | 'history' | 'logs'> {
+  readonly faults: readonly FaultRecord[];
+  readonly startedMs: number;
+  readonly watched?: readonly string[] | undefined;
+}
+
+/** Runs all checkers in this thread. The time limit is for each, and the logs' expected errors must be downgraded. */
+export async function checkHere(
+  run: RunToCheck,
   testbed: Testbed,
-  { fixed: { variant = '' }, workloads, real }: SearchSpace,
-): string | undefined {
-  if (real !== undefined) return undefined;
-  const { target } = testbed;
-  return target.workloads
-    .filter(({ name }) => workloads.includes(name))
-    .flatMap((workload) => listCheckers(testbed, workload))
-    .find(({ name }) => name === target.variants?.[variant]?.caughtBy)?.name;
+  timeoutMs: number,
+): Promise<CheckResult[]> {
+  const { plan, history, logs, faults, startedMs, watched } = run;
+  const checkers = listCheckers(testbed, findWorkload(testbed.target, plan.workload));
+  const context = { logs, startedMs, watched, timeoutMs, ...pickTargetContext(testbed.target) };
+  const checks: CheckResult[] = [];
+  for (const checker of filterApplicable(checkers, history, logs, watched)) {
+    const check = (entries: History): Promise<CheckResult> => runChecker(checker, entries, context);
+    checks.push(await checkPastKnown(checker, { history, faults, known: plan.known }, timeoutMs, check));
+  }
+  return checks;
 }

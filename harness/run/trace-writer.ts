@@ -4,9 +4,9 @@
  * run that it observes.
  */
 import { closeSync, openSync, writeSync } from 'node:fs';
-import { HarnessError, messageOf } from '../../base/errors.ts';
-import type { SimEntry, SimObserver } from '../../runtimes/sim/observer.ts';
-import type { TraceSink } from '../../run/run.ts';
+import { HarnessError, messageOf } from '../base/errors.ts';
+import type { SimEntry, SimObserver } from '../runtimes/sim/observer.ts';
+import type { TraceSink } from './run.ts';
 
 const CHUNK = 1 << 16;
 

@@ -1,0 +1,102 @@
+/**
+ * A search has a space, which is all that the options leave open, and a strategy, which picks a run from that space for
+ * each seed. The strategies are swarm.ts, rounds.ts and application-turns.ts, and weights.ts has their probabilities.
+ */
+import type { JsonObject } from '../base/json.ts';
+import { type Random, createRandom } from '../base/random.ts';
+import { stallThresholdMs } from '../history/stalls.ts';
+import { type Requirement, requiredFaults, underFault } from '../run/checks/requirements.ts';
+import type { NemesisPart } from '../run/faults/nemesis-spec.ts';
+import type { ScheduledFault } from '../run/faults/schedule.ts';
+import { findLongestFaultMs } from '../run/faults/stretches.ts';
+import type { FixedFields, Scenario } from '../run/repro/scenario.ts';
+import type { RangesByWorkload } from '../run/search-options.ts';
+import { WEIGHTS } from './weights.ts';
+
+export interface SearchSpace {
+  readonly fixed: FixedFields;
+  readonly workloads: readonly string[];
+  /** Numbers of nodes, the usual one first. */
+  readonly nodeCounts: readonly number[];
+  readonly parts: readonly NemesisPart[];
+  /** Families that are drawn rarely, because the target drops some claims under them, which then go untested. */
+  readonly rareParts?: readonly NemesisPart[];
+  /** The number of clients for a number of nodes; default: drawn. */
+  readonly concurrency?: ((nodes: number) => number) | undefined;
+  /** Operations per simulated second; default: drawn. */
+  readonly rate?: number | undefined;
+  /** The rates of the workloads that limit theirs. */
+  readonly rates?: Readonly<Record<string, number | undefined>>;
+  /** Whether some clients may wait longer than the operation timeout. */
+  readonly allowsPatience?: boolean;
+  /** True: messages always arrive in time, except under faults, because the target's claims depend on it. */
+  readonly isTimely?: boolean | undefined;
+  /** True: no run has a sequence of faults alone that waits for elections. */
+  readonly hasNoElections?: boolean | undefined;
+  /** Settings of the simulator that are given rather than drawn. */
+  readonly settings?: JsonObject;
+  /** The target's options that are drawn, for each workload. */
+  readonly options?: RangesByWorkload;
+}
+
+export interface Strategy {
+  /** After this many seeds, the turns begin again. They begin at seed 1, as the seeds of `--runs` do. */
+  readonly turns: number;
+  readonly draw: (seed: string) => Scenario;
+  /** Whether chance could leave out a workload, so that a pass needs evidence of each. */
+  readonly hasFewRuns: boolean;
+  /** The families that are certain to meet this workload, even if they are rare. */
+  readonly listPlanned?: (workload: string) => readonly NemesisPart[];
+}
+
+/** A strategy draws the conditions of a run first, and then the load that suits them. */
+export type Conditions = Pick<Scenario, 'workload' | 'nodes' | 'settings' | 'faults' | 'probesAside'>;
+export type Load = Pick<Scenario, 'concurrency'> & Partial<Scenario>;
+
+export function forkSearch(seed: string): Random {
+  return createRandom(seed).fork('explore');
+}
+
+export function listParts({ parts, rareParts = [] }: SearchSpace): NemesisPart[] {
+  return [...parts, ...rareParts];
+}
+
+/** What the runs of a search must show together. `nemesis` is the user's option. */
+export function listRequirements(
+  space: SearchSpace,
+  strategy: Strategy,
+  nemesis: string | undefined,
+): Requirement[] {
+  const faults = listParts(space).length === 0 ? [] : requiredFaults(nemesis);
+  const each = strategy.hasFewRuns ? space.workloads.map((name) => `workload ${name}`) : [];
+  return [...faults, ...(faults.length === 0 ? each : each.map(underFault))];
+}
+
+/**
+ * The index of the family whose turn it is. Workloads and families both advance with the seed, so their pairs would
+ * repeat after the least common multiple of their numbers. The families move on by one more then, so that any
+ * `workloads * families` consecutive seeds have each pair. Rounds begin at 1, as `--runs` does.
+ */
+export function rotateFamilies(seed: number, workloads: number, families: number): number {
+  const pairs = workloads * families;
+  let period = families;
+  while (period % workloads !== 0) period += families;
+  return (seed + Math.floor(((seed - 1 + pairs) % pairs) / period)) % families;
+}
+
+export function mergeFaults(faults: readonly ScheduledFault[]): ScheduledFault[] {
+  return faults
+    .toSorted((a, b) => a.start - b.start)
+    .map((fault, id) => ({ ...fault, id, keepsLength: true }));
+}
+
+/** The stall threshold exceeds the longest fault, so a lone fault is never cut short. */
+export function planStalls(faults: readonly ScheduledFault[], { fixed }: SearchSpace): Partial<Scenario> {
+  if (fixed.recoveryLimitMs === undefined) return {};
+  const { tolerated, overtimes } = WEIGHTS.stalls;
+  return {
+    stallMs: stallThresholdMs({ ...fixed, intervalMs: findLongestFaultMs(faults) }),
+    toleratedMs: tolerated * fixed.timeLimitMs,
+    overtimes,
+  };
+}

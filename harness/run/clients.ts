@@ -1,0 +1,66 @@
+/** Makes the clients of a run, and the generator of their operations. drive.ts sets them to work. */
+import { createRandom } from '../base/random.ts';
+import type { Time } from '../base/time.ts';
+import { type ClientFactory, plainClient } from '../client/client.ts';
+import { Impatience } from '../client/impatience.ts';
+import { type TargetBugWatch, TargetBugDetector } from '../client/mistakes.ts';
+import { ResultValidator } from '../client/results.ts';
+import { ClientWorker } from '../client/worker.ts';
+import type { FaultLedger } from '../cluster/fault.ts';
+import type { Generator } from '../generator/generator.ts';
+import { withHabits } from '../generator/habits.ts';
+import { rate } from '../generator/index.ts';
+import { withResultValidation } from '../outside/client.ts';
+import { getSignatures } from './define-workload.ts';
+import type { Kind } from './kind.ts';
+import { createGenerator } from './operations.ts';
+import type { ProgressRequest } from './phases/progress.ts';
+import type { Target, Workload } from './target.ts';
+
+export interface Clients {
+  readonly workers: readonly ClientWorker[];
+  readonly impatience: Impatience | undefined;
+  readonly results: ResultValidator;
+}
+
+export function findClient(target: Target, workload: Workload, variant = ''): ClientFactory {
+  return target.variants?.[variant]?.client ?? target.client ?? workload.client ?? plainClient;
+}
+
+export function createClients(
+  { plan, target, workload }: ProgressRequest,
+  { routing }: Kind,
+  ledger: FaultLedger,
+  watch: TargetBugWatch & { readonly time: Time },
+): Clients {
+  const { habits, seed } = plan;
+  const impatience = habits && new Impatience(habits, watch.time, createRandom(seed).fork('impatience'));
+  const signatures = getSignatures(workload);
+  const results = new ResultValidator(signatures ?? {}, watch);
+  const options = {
+    routing,
+    impatience,
+    crowded: habits?.crowd?.node,
+    // A workload without signatures may keep a session across keys.
+    mayReturn: routing.returnsHome ? signatures && watch.isCalm : undefined,
+    cluster: ledger.cluster,
+    factory: withResultValidation(findClient(target, workload, plan.variant), results),
+    timeoutMs: plan.operationTimeoutMs,
+    random: createRandom(seed).fork('clients'),
+    call: ledger.callAsClient.bind(ledger),
+    reaches: plan.localClients === true ? ledger.reaches.bind(ledger) : undefined,
+    nodes: () => ledger.members(),
+    mistakes: new TargetBugDetector(watch),
+  };
+  const workers = Array.from({ length: plan.concurrency }, (_, thread) => new ClientWorker(thread, options));
+  return { workers, impatience, results };
+}
+
+/** The workload's operations at the plan's rate. */
+export function createWork({ plan, workload }: ProgressRequest, { variesData }: Kind): Generator {
+  const { concurrency, timeLimitMs, habits } = plan;
+  const options = { concurrency, timeLimitMs, contention: habits?.contention, keyLife: habits?.keyLife };
+  const work = createGenerator(workload, 'generator', { ...options, varies: variesData });
+  const paced = plan.rate === undefined ? work : rate(plan.rate, work);
+  return habits === undefined ? paced : withHabits(habits, paced);
+}

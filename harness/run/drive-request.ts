@@ -1,0 +1,82 @@
+/** What drive.ts is given, what it tells while it works, and what it returns. */
+import { AsyncLocalStorage } from 'node:async_hooks';
+import type { Cluster, Runtime } from '../cluster/cluster.ts';
+import type { Problem } from '../history/checker.ts';
+import type { EarlyStop, FaultRecord } from '../store/results.ts';
+import type { RunFacts } from '../store/running.ts';
+import type { Follower } from './checks/follow.ts';
+import type { NemesisPart } from './faults/nemesis-spec.ts';
+import type { GivenFault } from './faults/schedule.ts';
+import { findWorkload, requireTarget } from './load-target.ts';
+import type { ScheduledOperation } from './operations.ts';
+import type { ProgressRequest } from './phases/progress.ts';
+
+export interface LiveCounts {
+  readonly elapsedMs: number;
+  readonly limitMs: number;
+  /** Operations that ended `ok`, and those that did not. */
+  readonly succeeded: number;
+  readonly failed: number;
+  /** Descriptions of the active faults. */
+  readonly faults: readonly string[];
+}
+
+export interface RunObserver {
+  /** One line for people about the step that begins now. A routine step stays on screen only with `--verbose`. */
+  phase(line: string, kind?: 'routine'): void;
+  /** Clients are at work from now until the next phase. */
+  live(read: () => LiveCounts): void;
+}
+
+export interface RunSetup extends ProgressRequest {
+  /** The fault families of the schedule. */
+  readonly nemesis: readonly NemesisPart[];
+  /** Exactly these client operations, in place of what the workload would generate. */
+  readonly operations?: readonly ScheduledOperation[] | undefined;
+  /** Ends the test early; what was recorded is kept. */
+  readonly signal: AbortSignal;
+  readonly observer: RunObserver;
+}
+
+export interface DriveRequest extends RunSetup {
+  /** Whether the workload's final operations follow; they do unless this is false. */
+  readonly final?: boolean;
+  readonly runtime: Pick<Runtime, 'abilities' | 'simulates' | 'services'>;
+  /** Sees each entry, and ends the clients' work when it finds a violation. */
+  readonly follower?: Follower | undefined;
+  /** Receives parts of the outcome as soon as they are known, in case the test is killed. */
+  readonly note?: (facts: RunFacts) => void;
+  /** Called when the clients' work has ended, before healing and the final operations. */
+  readonly worked?: () => void;
+}
+
+/** Everything that a test produces besides its history. */
+export interface DriveOutcome {
+  /** Milliseconds since the epoch at the start of the test's clock. */
+  readonly startedMs: number;
+  /** The names of the target's `invariants`. Present only if they were tested. */
+  readonly watched?: readonly string[];
+  readonly faults: readonly FaultRecord[];
+  /** The same faults as a schedule that can be given to another run. */
+  readonly happened: readonly GivenFault[];
+  readonly problems: readonly Problem[];
+  readonly notes: readonly string[];
+  readonly keyPrefix: string;
+  /** Present if a violation ended it early. */
+  readonly stopped?: EarlyStop;
+}
+
+/** The request as the code inside `Cluster.enter` needs it: with the run's own copy of the target. */
+export function moveToHost(request: DriveRequest, { target = request.target }: Cluster): DriveRequest {
+  requireTarget(target, request.plan.target);
+  // Progress lines need real timers.
+  const { observer } = request;
+  const phase = AsyncLocalStorage.bind(observer.phase.bind(observer));
+  const live = AsyncLocalStorage.bind(observer.live.bind(observer));
+  return {
+    ...request,
+    target,
+    workload: findWorkload(target, request.workload.name),
+    observer: { phase, live },
+  };
+}
