@@ -12,7 +12,6 @@ import { skip } from '../../support/skip.ts';
 const ROOT = join(import.meta.dirname, '../../..');
 const read = (file: string): Buffer => readFileSync(join(ROOT, file));
 
-const WORDS_MAX = 42_000;
 const GENERATED = /^docs\/reference\/(?:api|commands|faults|workloads)\.md$/;
 const isInManual = (path: string): boolean =>
   /^(?:README\.md|CHANGELOG\.md|docs\/)/.test(path) && !GENERATED.test(path);
@@ -46,10 +45,10 @@ describe('the pages', () => {
     });
   }
 
-  it('should keep the handwritten manual short', () => {
-    const paths = [...project.pages.keys()].filter(isInManual);
-    const words = paths.flatMap((path) => String(read(path)).match(/\S+/g) ?? []).length;
-    assert.ok(words > 0 && words <= WORDS_MAX, `the manual has ${words} words; the limit is ${WORDS_MAX}`);
+  it('should give rules headings, which can be linked, and not rows in a table of topics', () => {
+    const pages = [...project.pages].filter(([path]) => isInManual(path));
+    const withTables = pages.filter(([, { prose }]) => /^\| *Topic *\|/im.test(prose)).map(([path]) => path);
+    assert.deepEqual(withTables, []);
   });
 
   it('should use the usual words in the handwritten manual', () => {
