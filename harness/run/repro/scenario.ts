@@ -6,7 +6,8 @@ import { z } from 'zod';
 import { UsageError } from '../../base/errors.ts';
 import { LIMITS, atMost } from '../../base/limits.ts';
 import type { History } from '../../history/operation.ts';
-import { faultSpans, waitsIn } from '../../history/recovery.ts';
+import { waitsIn } from '../../history/recovery.ts';
+import { faultSpans } from '../../history/faults.ts';
 import { findFailedStart } from '../../history/external/startup.ts';
 import type { JsonObject } from '../../base/json.ts';
 import { parseSettings, type SimSettings } from '../../runtimes/sim/options.ts';
@@ -116,7 +117,7 @@ export function isScenario(value: unknown): boolean {
 export function toTestPlan(
   scenario: Scenario,
   about: Pick<TestPlan, 'runId' | 'targetName' | 'runtime' | 'started' | 'command' | 'versions'> &
-    Partial<Pick<TestPlan, 'mistake'>>,
+    Partial<Pick<TestPlan, 'mistake' | 'invocation'>>,
 ): TestPlan {
   const { faults, settings, operations: _operations, final: _final, ...same } = scenario;
   const families = [...new Set(faults.map(({ plan }) => plan.family))];
