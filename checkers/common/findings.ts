@@ -65,6 +65,16 @@ export function finding<Item extends { readonly value: Json }>(
   };
 }
 
+/** A finding for each of these kinds, from items that name their kind. */
+export function findingsByKind<Item extends { readonly kind: string; readonly value: Json }>(
+  kinds: readonly string[],
+  items: readonly Item[],
+  explain: (item: Item) => Problem,
+): Finding[] {
+  const byKind = Map.groupBy(items, ({ kind }) => kind);
+  return kinds.map((kind) => finding(kind, byKind.get(kind) ?? [], explain));
+}
+
 /** The verdict, which is false if there is any finding. `checked` begins the summary, for example `12 reads`. */
 export function verdictOn(
   checked: string,

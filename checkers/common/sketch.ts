@@ -2,7 +2,7 @@
  * Problems whose figure is not drawn yet. A broken lock service can violate a rule thousands of times. Its checkers
  * count all violations, and draw only the ones that they report.
  */
-import type { Problem } from '../../harness/history/checker.ts';
+import type { Problem, Verdict } from '../../harness/history/checker.ts';
 import type { Figure, Lane, LanesFigure, Mark } from '../../harness/history/figure.ts';
 import type { Call } from '../../harness/history/operation.ts';
 import { labelledCalls } from './blame.ts';
@@ -15,6 +15,13 @@ export interface Sketch extends Problem {
 /** The first problems, with their figures. */
 export function reported(sketches: readonly Sketch[]): Problem[] {
   return firstProblems(sketches).map(({ draw, ...problem }) => ({ ...problem, figures: [draw()] }));
+}
+
+/** The verdict on these problems. Its summary is `checked`, and then their number or `ifNone`. */
+export function judgeSketches(sketches: readonly Sketch[], checked: string, ifNone: string): Verdict {
+  const valid = sketches.length === 0;
+  const outcome = valid ? ifNone : `${sketches.length} problems`;
+  return { valid, summary: `${checked}: ${outcome}.`, problems: reported(sketches) };
 }
 
 /** A call with a short label for its bar. The full answers of lock services are too long to draw. */

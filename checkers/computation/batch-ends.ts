@@ -10,9 +10,9 @@ import type { Checker, Problem } from '../../harness/history/checker.ts';
 import { requireEvidence } from '../../harness/history/examined.ts';
 import { pairCalls, type Call } from '../../harness/history/operation.ts';
 import { labelledCalls } from '../common/blame.ts';
-import { entriesOf } from '../common/calls.ts';
+import { entriesOf, byKey } from '../common/calls.ts';
 import { answered, type Answered } from '../common/elements.ts';
-import { finding, verdictOn } from '../common/findings.ts';
+import { findingsByKind, verdictOn } from '../common/findings.ts';
 
 /** Each completes "Job 7 …". */
 const TITLES = {
@@ -32,18 +32,12 @@ interface Found {
 export const batchEnds: Checker = {
   name: 'batch-ends',
   check(history) {
-    const all = [...Map.groupBy(pairCalls(history), ({ invoke }) => canonical(invoke.key ?? null)).values()];
+    const all = byKey(pairCalls(history));
     const found = all.flatMap((calls) => judge(calls) ?? []);
     const compared = all.filter(
       (calls) => new Set(endsIn(calls).map(({ call }) => call.invoke.f)).size > 1,
     ).length;
-    const findings = Object.keys(TITLES).map((kind) =>
-      finding(
-        kind,
-        found.filter((each) => each.kind === kind),
-        problemOf,
-      ),
-    );
+    const findings = findingsByKind(Object.keys(TITLES), found, problemOf);
     return requireEvidence(
       verdictOn(
         `${compared} ${compared === 1 ? 'job' : 'jobs'}`,

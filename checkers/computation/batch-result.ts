@@ -24,10 +24,10 @@ import {
   type Submission,
 } from './batch-flaws.ts';
 import { pictureOf } from './batch-picture.ts';
-import { entriesOf } from '../common/calls.ts';
+import { entriesOf, byKey } from '../common/calls.ts';
 import { labelledCalls } from '../common/blame.ts';
 import { answered, callsOf, type Answered } from '../common/elements.ts';
-import { finding, verdictOn } from '../common/findings.ts';
+import { findingsByKind, verdictOn } from '../common/findings.ts';
 import { lastTimeOf } from '../common/sketch.ts';
 
 /** The most calls that a problem shows. */
@@ -69,9 +69,7 @@ export function batchResult(jobs: Readonly<Record<string, SequentialJob>>, jobsK
   return {
     name: 'batch-result',
     check(history, { logs = {} }: Partial<CheckContext> = {}) {
-      const all = [
-        ...Map.groupBy(pairCalls(history), ({ invoke }) => canonical(invoke.key ?? null)).values(),
-      ];
+      const all = byKey(pairCalls(history));
       const mayForget = forgetting(all, jobsKept);
       const found = all.flatMap((calls) => judge(calls, jobs, mayForget) ?? []);
       const ended = all.filter((calls) => endsIn(calls).length > 0).length;
@@ -81,13 +79,8 @@ export function batchResult(jobs: Readonly<Record<string, SequentialJob>>, jobsK
       );
       const open = all.filter(isOpen).length;
       const logged = new Map((found.length === 0 ? [] : jobsIn(logs)).map((job) => [job.id as Json, job]));
-      const findings = Object.keys(TITLES).map((kind) =>
-        finding(
-          kind,
-          found.filter((each) => each.kind === kind),
-          (each) => problemOf(each, logged.get(each.value)),
-        ),
-      );
+      const explain = (each: Found): Problem => problemOf(each, logged.get(each.value));
+      const findings = findingsByKind(Object.keys(TITLES), found, explain);
       return requireEvidence({
         ...verdictOn(`${ended} ${ended === 1 ? 'job' : 'jobs'}`, findings, { ended, open }),
         examined: {

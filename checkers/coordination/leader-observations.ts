@@ -19,7 +19,7 @@ import { show } from '../../harness/history/words.ts';
 import { answerOf, byKey, entriesOf, nameOf, trackGreatest } from '../common/calls.ts';
 import { endOfLease, holdsOf, LOCK_FUNCTIONS, type Hold } from '../locks/holds.ts';
 import { holderLane } from '../locks/lock-figures.ts';
-import { lastTimeOf, reported, sketchCalls, type Labelled, type Sketch } from '../common/sketch.ts';
+import { lastTimeOf, sketchCalls, type Labelled, type Sketch, judgeSketches } from '../common/sketch.ts';
 import { earlierWords } from '../common/blame.ts';
 import { examinedBy, type Vocabulary } from '../common/vocabulary.ts';
 
@@ -169,11 +169,10 @@ function check(history: History): Verdict {
   const observations = elections.flatMap(observationsOf).filter(({ observed }) => observed);
   const withLeader = observations.filter(({ token }) => token !== null);
   const problems = elections.flatMap(problemsOf);
-  const outcome = problems.length === 0 ? 'none saw an outdated leader' : `${problems.length} problems`;
+  const checked = `${observations.length} observations of the leader`;
+  const verdict = judgeSketches(problems, checked, 'none saw an outdated leader');
   return examinedBy(WORDS, history, withLeader.length, {
-    valid: problems.length === 0,
-    summary: `${observations.length} observations of the leader: ${outcome}.`,
-    problems: reported(problems),
+    ...verdict,
     details: { observations: observations.length, problems: problems.length },
   });
 }

@@ -16,7 +16,7 @@ import type { Checker, Verdict } from '../../harness/history/checker.ts';
 import { pairCalls, type Call, type History, type Operation } from '../../harness/history/operation.ts';
 import { subjectOf } from '../../harness/history/words.ts';
 import { answerOf, byKey, entriesOf, nameOf, trackGreatest } from '../common/calls.ts';
-import { reported, sketchCalls, type Sketch } from '../common/sketch.ts';
+import { sketchCalls, type Sketch, judgeSketches } from '../common/sketch.ts';
 import { earlierWords } from '../common/blame.ts';
 import { examinedBy, type Vocabulary } from '../common/vocabulary.ts';
 
@@ -164,11 +164,9 @@ function check(history: History): Verdict {
     ...lateness(creations),
     ...missing(calls, creations),
   ]);
-  const outcome = problems.length === 0 ? 'numbered in order and listed' : `${problems.length} problems`;
+  const verdict = judgeSketches(problems, `${count} sequential nodes`, 'numbered in order and listed');
   return examinedBy(WORDS, history, count, {
-    valid: problems.length === 0,
-    summary: `${count} sequential nodes: ${outcome}.`,
-    problems: reported(problems),
+    ...verdict,
     details: { nodes: count, problems: problems.length },
   });
 }

@@ -35,7 +35,7 @@ import {
   type Session,
   type SessionFacts,
 } from './session-facts.ts';
-import { lastTimeOf, reported, sketchCalls, type Labelled, type Sketch } from '../common/sketch.ts';
+import { lastTimeOf, sketchCalls, type Labelled, type Sketch, judgeSketches } from '../common/sketch.ts';
 import { earlierWords } from '../common/blame.ts';
 import { examinedBy, type Vocabulary } from '../common/vocabulary.ts';
 
@@ -315,14 +315,9 @@ function check(history: History, goneWithinMs: number): Verdict {
     ]),
   ];
   const details = { sessions: all.length, over, registered, lists, problems: problems.length };
-  const outcome =
-    problems.length === 0 ? 'ephemeral nodes lived as long as their sessions' : `${problems.length} problems`;
-  return examinedBy(WORDS, history, judged, {
-    valid: problems.length === 0,
-    summary: `${all.length} sessions (${over} known to have ended), ${registered} nodes, ${lists} lists: ${outcome}.`,
-    problems: reported(problems),
-    details,
-  });
+  const checked = `${all.length} sessions (${over} known to have ended), ${registered} nodes, ${lists} lists`;
+  const verdict = judgeSketches(problems, checked, 'ephemeral nodes lived as long as their sessions');
+  return examinedBy(WORDS, history, judged, { ...verdict, details });
 }
 
 /**

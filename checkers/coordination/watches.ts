@@ -26,7 +26,14 @@ import { pairCalls, type Call, type History } from '../../harness/history/operat
 import { spanWords } from '../../harness/base/words.ts';
 import { subjectOf } from '../../harness/history/words.ts';
 import { answerOf, byKey, entriesOf, nameOf, trackGreatest } from '../common/calls.ts';
-import { firstAndLast, reported, sketchCalls, type Labelled, type Sketch } from '../common/sketch.ts';
+import {
+  firstAndLast,
+  reported,
+  sketchCalls,
+  type Labelled,
+  type Sketch,
+  judgeSketches,
+} from '../common/sketch.ts';
 import { earlierWords } from '../common/blame.ts';
 import { examinedBy, type Vocabulary } from '../common/vocabulary.ts';
 
@@ -289,14 +296,9 @@ function check(history: History, bounds: WatchBounds): Verdict {
     ...lostWatches(node, from, bounds.toldWithinMs * NANOS_PER_MS),
   ]);
   const details = { told, gaveUp: gave, problems: problems.length };
-  const outcome =
-    problems.length === 0 ? 'each reported the first change after its read' : `${problems.length} problems`;
-  return examinedBy(WORDS, history, told, {
-    valid: problems.length === 0,
-    summary: `${told} watches were notified of a change: ${outcome}.`,
-    problems: reported(problems),
-    details,
-  });
+  const checked = `${told} watches were notified of a change`;
+  const verdict = judgeSketches(problems, checked, 'each reported the first change after its read');
+  return examinedBy(WORDS, history, told, { ...verdict, details });
 }
 
 /**

@@ -22,7 +22,7 @@ import { resourcesOf, type Effect, type ReadOfResource, type ResourceHistory } f
 import { entriesOf, nameOf } from '../common/calls.ts';
 import { LOCK_FUNCTIONS, UPDATES } from './holds.ts';
 import { writesDrawer, type DrawWrites } from './lock-figures.ts';
-import { reported, sketchCalls, type Sketch } from '../common/sketch.ts';
+import { sketchCalls, type Sketch, judgeSketches } from '../common/sketch.ts';
 import { plural } from '../../harness/base/words.ts';
 import { earlierWords } from '../common/blame.ts';
 import { examinedBy, type Vocabulary } from '../common/vocabulary.ts';
@@ -180,13 +180,8 @@ function check(history: History): Verdict {
     ...repeated(resource),
     ...unexplained(resource),
   ]);
-  const outcome = problems.length === 0 ? 'no update was lost' : `${problems.length} problems`;
-  return examinedBy(WORDS, history, effects, {
-    valid: problems.length === 0,
-    summary: `${effects} updates took effect: ${outcome}.`,
-    problems: reported(problems),
-    details: { effects, lost: problems.length },
-  });
+  const verdict = judgeSketches(problems, `${effects} updates took effect`, 'no update was lost');
+  return examinedBy(WORDS, history, effects, { ...verdict, details: { effects, lost: problems.length } });
 }
 
 /** Fails if an accepted update was overwritten by a client that had not seen it. `unknown` if there was no update. */

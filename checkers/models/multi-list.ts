@@ -5,20 +5,13 @@
  *
  * Elements never change, so a read shows the order of all earlier appends to its list.
  */
-import { UsageError } from '../../harness/base/errors.ts';
-import {
-  canonical,
-  equal,
-  isJsonObject,
-  ownField,
-  type Json,
-  type JsonObject,
-} from '../../harness/base/json.ts';
+import { equal, ownField, type Json, type JsonObject } from '../../harness/base/json.ts';
 import { multiListMonitor } from '../linearizable/monitors/multi-list/monitor.ts';
 import { foreseeGrowth } from './growing.ts';
 import { show } from '../../harness/history/words.ts';
 import { defineModel, type Foresight } from './model.ts';
 import type { ModelOperation } from './operation.ts';
+import { initialObject, transactionReader } from './transactions.ts';
 
 interface MicroOperation {
   readonly kind: 'r' | 'append';
@@ -26,21 +19,10 @@ interface MicroOperation {
   readonly value: Json;
 }
 
-function microOperation(item: Json): MicroOperation {
-  if (Array.isArray(item) && item.length === 3) {
-    const [kind, key, value] = item as unknown as readonly [Json, Json, Json];
-    const list = typeof key === 'string' ? key : canonical(key);
-    if (kind === 'r' || kind === 'append') return { kind, list, value };
-  }
-  throw new UsageError(`txn takes a list of ["r", key, nil] and ["append", key, element], not ${show(item)}`);
-}
-
-/** The transaction with the results of its reads. A crashed transaction has only its arguments. */
-function transaction({ argument, result }: ModelOperation): readonly MicroOperation[] {
-  const steps = result ?? argument;
-  if (!Array.isArray(steps)) throw new UsageError(`txn takes a list, not ${show(steps)}`);
-  return steps.map((item) => microOperation(item as Json));
-}
+const transaction = transactionReader<MicroOperation>(
+  '["r", key, nil] and ["append", key, element]',
+  (kind, list, value) => (kind === 'r' || kind === 'append' ? { kind, list, value } : undefined),
+);
 
 /** Whether the first transaction appends to no list that the second one uses. */
 function leavesAlone(first: readonly MicroOperation[], second: readonly MicroOperation[]): boolean {
@@ -81,13 +63,7 @@ export const multiList = defineModel<JsonObject>({
   name: 'multi-list',
   summary: 'several lists, appended to and read whole in transactions',
   operations: { txn: 'takes [["r", key, nil], ["append", key, element], …], returns it with the lists read' },
-  init(value = null) {
-    if (value === null) return {};
-    if (isJsonObject(value)) return value;
-    throw new UsageError(
-      `the initial value of multi-list must be an object such as {"x": [1]}, not ${show(value)}`,
-    );
-  },
+  init: (value) => initialObject('multi-list', '{"x": [1]}', value),
   step(lists, operation) {
     let next = lists;
     for (const { kind, list, value } of transaction(operation)) {

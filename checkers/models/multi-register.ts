@@ -4,36 +4,19 @@
  *
  * The steps are Jepsen's: `["read", key, value]` and `["write", key, value]`, or `r` and `w` for short.
  */
-import { UsageError } from '../../harness/base/errors.ts';
-import {
-  canonical,
-  equal,
-  isJsonObject,
-  ownField,
-  type Json,
-  type JsonObject,
-} from '../../harness/base/json.ts';
+import { equal, ownField, type JsonObject } from '../../harness/base/json.ts';
 import { unwrittenMonitor, type RegisterStep } from '../linearizable/monitors/unwritten.ts';
 import { show } from '../../harness/history/words.ts';
 import { defineModel } from './model.ts';
-import type { ModelOperation } from './operation.ts';
+import { initialObject, transactionReader } from './transactions.ts';
 
-function microOperation(item: Json): RegisterStep {
-  if (Array.isArray(item) && item.length === 3) {
-    const [kind, key, value] = item as unknown as readonly [Json, Json, Json];
-    const register = typeof key === 'string' ? key : canonical(key);
-    if (kind === 'read' || kind === 'r') return { kind: 'read', register, value };
-    if (kind === 'write' || kind === 'w') return { kind: 'write', register, value };
-  }
-  throw new UsageError(`txn takes a list of ["read", key, nil] and ["write", key, value], not ${show(item)}`);
-}
-
-/** The transaction with the results of its reads. A crashed transaction has only its arguments. */
-function transaction({ argument, result }: ModelOperation): readonly RegisterStep[] {
-  const list = result ?? argument;
-  if (!Array.isArray(list)) throw new UsageError(`txn takes a list, not ${show(list)}`);
-  return list.map((item) => microOperation(item as Json));
-}
+const transaction = transactionReader<RegisterStep>(
+  '["read", key, nil] and ["write", key, value]',
+  (f, register, value) => {
+    if (f === 'read' || f === 'r') return { kind: 'read', register, value };
+    return f === 'write' || f === 'w' ? { kind: 'write', register, value } : undefined;
+  },
+);
 
 /** Whether the first transaction writes to no register that the second one uses. */
 function leavesAlone(first: readonly RegisterStep[], second: readonly RegisterStep[]): boolean {
@@ -48,13 +31,7 @@ export const multiRegister = defineModel<JsonObject>({
   operations: {
     txn: 'takes [["read", key, nil], ["write", key, value], …], returns it with the values read',
   },
-  init(value = null) {
-    if (value === null) return {};
-    if (isJsonObject(value)) return value;
-    throw new UsageError(
-      `the initial value of multi-register must be an object such as {"x": 0, "y": 0}, not ${show(value)}`,
-    );
-  },
+  init: (value) => initialObject('multi-register', '{"x": 0, "y": 0}', value),
   step(registers, operation) {
     let next = registers;
     for (const { kind, register, value } of transaction(operation)) {

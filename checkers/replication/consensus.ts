@@ -21,7 +21,7 @@ import { pairCalls, type Call, type History, type Operation } from '../../harnes
 import { callMark, type Figure, type Lane, type Mark } from '../../harness/history/figure.ts';
 import { callWords, show, subjectOf } from '../../harness/history/words.ts';
 import type { Named } from '../../harness/history/tag.ts';
-import { firstAndLast, reported, sketchCalls, type Sketch } from '../common/sketch.ts';
+import { firstAndLast, sketchCalls, type Sketch, judgeSketches } from '../common/sketch.ts';
 import { earlierWords } from '../common/blame.ts';
 import { examinedBy, type Vocabulary } from '../common/vocabulary.ts';
 import { entriesOf } from '../common/calls.ts';
@@ -239,12 +239,8 @@ export const consensus: Checker & Named<'consensus'> = {
     const instances = instancesOf(history, logs);
     const decided = [...instances.values()].filter(({ sightings }) => sightings.size > 0);
     const problems = decided.flatMap((instance) => problemsOf(instance, startedMs));
-    const outcome =
-      problems.length === 0 ? 'each decided one proposed value and kept it' : `${problems.length} problems`;
-    return examinedBy(WORDS, history, decided.length, {
-      valid: problems.length === 0,
-      summary: `${decided.length} of ${instances.size} instances decided: ${outcome}.`,
-      problems: reported(problems),
-    });
+    const checked = `${decided.length} of ${instances.size} instances decided`;
+    const verdict = judgeSketches(problems, checked, 'each decided one proposed value and kept it');
+    return examinedBy(WORDS, history, decided.length, verdict);
   },
 };

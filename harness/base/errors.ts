@@ -14,6 +14,9 @@ export class UsageError extends Error {
   override readonly name = 'UsageError';
 }
 
+/** A value in `--param` does not fit its declaration. */
+export class ParamError extends UsageError {}
+
 /** The harness could not do its work: no container engine, a node that never starts, a full disk. Exit code 255. */
 export class HarnessError extends Error {
   override readonly name = 'HarnessError';

@@ -33,7 +33,7 @@ export class Probes {
     this.#usesFaketime = usesFaketime;
   }
 
-  answer(node: NodeId, probe: string, body: JsonObject, timeoutMs: number): Promise<Json> {
+  answer(node: NodeId, probe: string, body: JsonObject, timeoutMs: number): Json | Promise<Json> {
     if (probe === 'health') return this.#health(node, timeoutMs);
     if (probe === 'status') return this.#status(node, timeoutMs);
     return this.#options.deployment.probe(node, probe, body, timeoutMs);

@@ -11,15 +11,9 @@ import { fileURLToPath, pathToFileURL } from 'node:url';
 import { z } from 'zod';
 import { importUserModule, requireUserModule, whyNotLoaded } from '../base/loading/loader.ts';
 import { isSplitbrainFile } from '../base/loading/entry-points.ts';
-import {
-  loadWithParameters,
-  readParam,
-  realPath,
-  withParam,
-  ParamError,
-} from '../base/loading/parameters.ts';
+import { loadWithParameters, readParam, realPath, withParam } from '../base/loading/parameters.ts';
 import { LIMITS, atMost } from '../base/limits.ts';
-import { UsageError, didYouMean } from '../base/errors.ts';
+import { UsageError, didYouMean, ParamError } from '../base/errors.ts';
 import { isOfPackage, pathOf } from '../base/stack.ts';
 import type { Checker } from '../history/checker.ts';
 import { operationsOf } from '../outside/client.ts';

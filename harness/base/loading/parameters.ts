@@ -7,7 +7,7 @@
  */
 import { realpathSync } from 'node:fs';
 import { attempt } from '../attempt.ts';
-import { UsageError, didYouMean } from '../errors.ts';
+import { UsageError, didYouMean, ParamError } from '../errors.ts';
 import { findCallingScript, pathOf } from '../stack.ts';
 
 type Value = string | number | boolean;
@@ -60,9 +60,6 @@ export function parameters<Defaults extends Readonly<Record<string, Value>>>(
   });
   return Object.fromEntries(values) as never;
 }
-
-/** A value in `--param` does not fit its declaration. */
-export class ParamError extends UsageError {}
 
 function checkDeclaration(name: string, value: unknown): void {
   if (ASSIGNMENT.exec(`${name}=`)?.[1] !== name)
