@@ -46,6 +46,7 @@ export type NemesisFamily = Pick<FaultFamily, 'name' | 'aim'> &
 export type PlannedFault = Pick<ScheduledFault, 'id' | 'plan'> &
   Partial<Pick<ScheduledFault, 'start' | 'end' | 'trigger'>>;
 
+type KnownFamily = NemesisFamily & Pick<FaultFamily, 'needs'>;
 type MutableRecord = { -readonly [Field in keyof FaultRecord]: FaultRecord[Field] };
 
 interface ActiveFault {
@@ -79,7 +80,7 @@ export interface NemesisOptions {
 }
 
 export class Nemesis {
-  readonly #families: ReadonlyMap<string, NemesisFamily>;
+  readonly #families: ReadonlyMap<string, KnownFamily>;
   readonly #schedule: ReadonlyMap<number, PlannedFault>;
   readonly #options: NemesisOptions;
   readonly #active = new Map<number, ActiveFault>();
@@ -93,7 +94,7 @@ export class Nemesis {
   #steps = 0;
 
   constructor(options: NemesisOptions) {
-    this.#families = new Map(options.families.map((family) => [family.name, family]));
+    this.#families = new Map(options.families.map((family) => [family.name, { needs: [], ...family }]));
     this.#schedule = new Map(options.schedule.map((fault) => [fault.id, fault]));
     this.#options = options;
   }
@@ -177,8 +178,7 @@ export class Nemesis {
     const family = this.#families.get(scheduled?.plan.family ?? '');
     if (scheduled === undefined || family === undefined) return skip(`no fault ${id} in the schedule`);
     const { ledger, time, probesAside } = this.#options;
-    const isLone = this.#options.isLone?.() === true;
-    if (isLone && needsPeers({ needs: [], ...family }, scheduled.plan.kind))
+    if (this.#options.isLone?.() === true && needsPeers(family, scheduled.plan.kind))
       return skip('this fault needs at least two nodes');
     const fault = await family.aim(scheduled.plan, ledger);
     if (typeof fault === 'string') return skip(fault);
@@ -216,10 +216,8 @@ export class Nemesis {
   }
 
   #restarts({ family, kind }: Pick<FaultPlan, 'family' | 'kind'>): boolean {
-    const { needs = [], explicit } = this.#families.get(family) ?? {};
-    return requiredAbilities({ needs, ...defined({ explicit }) }, kind).some((ability) =>
-      FATAL.includes(ability),
-    );
+    const needed = requiredAbilities(this.#families.get(family) ?? { needs: [] }, kind);
+    return needed.some((ability) => FATAL.includes(ability));
   }
 
   async #confirmInBackground(
@@ -268,10 +266,9 @@ export class Nemesis {
     this.#options.changed?.(this.#records.lastIndexOf(record), record);
   }
 
-  #createRecord({ plan, trigger }: PlannedFault, family: NemesisFamily, fault: Fault): MutableRecord {
+  #createRecord({ plan, trigger }: PlannedFault, family: KnownFamily, fault: Fault): MutableRecord {
     const { description, nodes, effect, errors, sides } = fault;
-    const { needs = [], explicit } = family;
-    const way = findInjectionMethod({ needs, ...defined({ explicit }) }, plan.kind, this.#options.abilities);
+    const way = findInjectionMethod(family, plan.kind, this.#options.abilities);
     return {
       family: family.name,
       kind: plan.kind,
