@@ -187,11 +187,6 @@ export function describeBrokenClaim({ plan, results }: RunRecord): string {
   return `${plan.targetName} ${describeViolations(results)}.`;
 }
 
-function failedChecks(results: RunResults): string[] {
-  const failed = results.checks.filter((check) => check.valid === false && isDecisive(check, results));
-  return failed.map(({ checker }) => checker);
-}
-
 /** What supports the verdict, and what is missing. */
 export function reasonsToBelieve({ results }: RunRecord, story: Story | undefined): Reason[] {
   if (results.valid !== false)
@@ -242,7 +237,8 @@ function describeSecondOpinion({ problem, group }: Story, results: RunResults): 
       words: `A second algorithm (${algorithm}) ${says[`${valid}`]}.`,
     };
   }
-  const others = failedChecks(results).filter((name) => name !== group.foundBy);
+  const failed = results.checks.filter((check) => check.valid === false && isDecisive(check, results));
+  const others = failed.map(({ checker }) => checker).filter((name) => name !== group.foundBy);
   if (others.length === 0)
     return { holds: 'unknown', words: 'No second algorithm has checked this violation.' };
   return {

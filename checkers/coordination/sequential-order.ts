@@ -13,12 +13,13 @@
  */
 import { isJsonObject } from '../../harness/base/json.ts';
 import type { Checker, Verdict } from '../../harness/history/checker.ts';
-import { pairCalls, type Call, type History, type Operation } from '../../harness/history/operation.ts';
+import { pairCalls, type Call, type History } from '../../harness/history/operation.ts';
 import { subjectOf } from '../../harness/history/words.ts';
 import { answerOf, byKey, entriesOf, nameOf, trackGreatest } from '../common/calls.ts';
 import { sketchCalls, type Sketch, judgeSketches } from '../common/sketch.ts';
 import { earlierWords } from '../common/blame.ts';
 import { examinedBy, type Vocabulary } from '../common/vocabulary.ts';
+import { askedName } from './session-facts.ts';
 
 const WORDS: Vocabulary = {
   what: 'sequential nodes',
@@ -34,11 +35,6 @@ interface Creation {
   readonly zxid: number;
   readonly invoked: number;
   readonly returned: number;
-}
-
-function askedName({ value }: Operation): string | undefined {
-  const name = isJsonObject(value) ? value['name'] : undefined;
-  return typeof name === 'string' ? name : undefined;
 }
 
 function creationsOf(calls: readonly Call[]): Creation[] {

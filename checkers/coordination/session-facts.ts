@@ -78,8 +78,8 @@ export interface SessionFacts {
   readonly directories: readonly Directory[];
 }
 
-function askedName({ invoke: { f, value } }: Call): string | undefined {
-  const name = f === 'register' && isJsonObject(value) ? value['name'] : undefined;
+export function askedName({ value }: Operation): string | undefined {
+  const name = isJsonObject(value) ? value['name'] : undefined;
   return typeof name === 'string' ? name : undefined;
 }
 
@@ -199,7 +199,7 @@ function directoryOf(calls: readonly Call[], sessions: ReadonlyMap<string, Sessi
   const lists: Listing[] = [];
   for (const call of calls) {
     const { invoke, completion } = call;
-    const name = askedName(call);
+    const name = call.invoke.f === 'register' ? askedName(call.invoke) : undefined;
     if (name !== undefined && completion?.type !== 'fail') {
       addTo(asked, name, call);
       const session = sessions.get(toldSession(call) ?? '');

@@ -1,6 +1,17 @@
 /**
- * The time at which a search ends, shared by all threads of this process.
+ * The limits of a search, and the time at which it ends, which all threads of this process share.
  */
+import { TIMED_OUT } from '../../harness/history/time-up.ts';
+
+export const DEFAULT_TIMEOUT_MS = 60_000;
+export const DEFAULT_MEMORY_BYTES = 2 ** 30;
+/** Why a search has ended without a verdict. */
+export const GAVE_UP = {
+  deadline: `${TIMED_OUT} before all operation orders were tried`,
+  steps: `${TIMED_OUT} before all operation orders were tried`,
+  memory: 'the memory limit was reached before all operation orders were tried',
+  undecided: 'the search pass that could decide this history is disabled',
+} as const;
 
 const { timeOrigin } = performance;
 

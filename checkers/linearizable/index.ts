@@ -30,6 +30,7 @@ import { recordBatches, recordCalls } from './record.ts';
 import { keyResult, problemOf, problemsOf, summaryOf, type LinearizableResult } from './result.ts';
 import type { Algorithm, Reduction } from './search.ts';
 import { requireKnown, sizeOf, splitCalls, withoutSilent, type Part } from './split.ts';
+import { DEFAULT_MEMORY_BYTES, DEFAULT_TIMEOUT_MS } from './deadline.ts';
 
 export type {
   FailingPrefix,
@@ -89,10 +90,8 @@ export interface CheckOptions extends LinearizableOptions {
 export type HistorySource = Iterable<Operation> | AsyncIterable<readonly Operation[]>;
 
 const DEFAULT_ALGORITHM = 'auto';
-const DEFAULT_TIMEOUT_MS = 60_000;
 /** Default of `explainMs`. All commands use it, so that they print the same explanation for a history. */
 export const UNHURRIED_MS = 100;
-const DEFAULT_MEMORY_BYTES = 2 ** 30;
 
 /**
  * Decides whether a history is linearizable. A history of writes alone is linearizable whatever the system did:

@@ -5,7 +5,6 @@
 import { getOrInsert } from '../../harness/base/collections.ts';
 import type { Json } from '../../harness/base/json.ts';
 import type { Validity } from '../../harness/history/checker.ts';
-import { TIMED_OUT } from '../../harness/history/time-up.ts';
 import { ModelError } from '../models/guard.ts';
 import type { Model } from '../models/model.ts';
 import { countObserving, Sample } from '../models/observing.ts';
@@ -14,6 +13,7 @@ import { Decider, type Limit, type MonitorFound, type SearchFound } from './deci
 import { Explainer, NOTHING_EXPLAINED, type Explanation } from './explain/explain.ts';
 import type { Algorithm, Reduction, SearchLimits } from './search.ts';
 import { modelOfPart, type Part, type StartedModel } from './split.ts';
+import { GAVE_UP } from './deadline.ts';
 import { isFailure, priceOf } from './explain/trials.ts';
 
 export interface PartSettings {
@@ -57,13 +57,6 @@ const EXPLAINED_FACTOR = 5;
 
 /** All parts of one check have the same settings. Trials for each small part would cost more than its check. */
 const samples = new WeakMap<PartSettings, Sample>();
-
-const GAVE_UP = {
-  deadline: `${TIMED_OUT} before all operation orders were tried`,
-  steps: `${TIMED_OUT} before all operation orders were tried`,
-  memory: 'the memory limit was reached before all operation orders were tried',
-  undecided: 'the search pass that could decide this history is disabled',
-} as const;
 
 /**
  * Decides one part, within one time slice if one is given. If the model makes a mistake, the outcome is `unknown` and

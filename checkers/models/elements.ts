@@ -7,12 +7,15 @@ import { equal, type Json } from '../../harness/base/json.ts';
 import { show } from '../../harness/history/words.ts';
 import type { ModelOperation } from './operation.ts';
 
-/** The initial elements: those of the list `init`, or none. */
-export function elementsOf(model: string, init: Json = null): readonly Json[] {
+/** The list `init`, or an empty one. */
+export function initialList(model: string, init: Json = null): readonly Json[] {
   if (init === null) return [];
-  if (!Array.isArray(init))
-    throw new UsageError(`the initial value of ${model} must be a list such as [1, 2], not ${show(init)}`);
-  return (init as readonly Json[]).map((element) => elementIn(model, element));
+  if (Array.isArray(init)) return init as readonly Json[];
+  throw new UsageError(`the initial value of ${model} must be a list such as [1, 2], not ${show(init)}`);
+}
+
+export function elementsOf(model: string, init?: Json): readonly Json[] {
+  return initialList(model, init).map((element) => elementIn(model, element));
 }
 
 export function addedBy({ f, argument }: ModelOperation): Json {

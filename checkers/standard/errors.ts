@@ -37,6 +37,7 @@ import {
   isTimeout,
 } from '../../harness/history/errors.ts';
 import { formatCount } from '../../harness/base/words.ts';
+import { getOrInsert } from '../../harness/base/collections.ts';
 import { messageTemplate } from '../../harness/history/failure-name.ts';
 import { faultSpans } from '../../harness/history/faults.ts';
 
@@ -100,10 +101,9 @@ function groupErrors(history: History): ErrorGroup[] {
   for (const operation of history) {
     const { type, error } = operation;
     if (!isClient(operation) || error === undefined || (type !== 'fail' && type !== 'info')) continue;
-    const name = `${type} ${kindOf(error)}`;
-    const group = groups.get(name);
-    if (group === undefined) groups.set(name, { error: kindOf(error), type, operations: [operation] });
-    else group.operations.push(operation);
+    const kind = kindOf(error);
+    const group = getOrInsert(groups, `${type} ${kind}`, () => ({ error: kind, type, operations: [] }));
+    group.operations.push(operation);
   }
   return [...groups.values()].sort((a, b) => b.operations.length - a.operations.length);
 }

@@ -14,9 +14,9 @@ import type { Json } from '../../harness/base/json.ts';
 import type { History } from '../../harness/history/operation.ts';
 import { firstSliceMs, Turns } from '../common/turns.ts';
 import type { OperationEvidence } from '../linearizable/index.ts';
+import { GAVE_UP, DEFAULT_MEMORY_BYTES, DEFAULT_TIMEOUT_MS } from '../linearizable/deadline.ts';
 import { guarded, ModelError, withPlace } from '../models/guard.ts';
 import { show } from '../../harness/history/words.ts';
-import { TIMED_OUT } from '../../harness/history/time-up.ts';
 import type { Model } from '../models/model.ts';
 import { countObserving, examinedAnswers } from '../models/observing.ts';
 import { plural } from '../../harness/base/words.ts';
@@ -78,9 +78,6 @@ type Found = Pick<
   'valid' | 'why' | 'cycle' | 'garbage' | 'order' | 'stuck' | 'configurations'
 >;
 
-const DEFAULT_TIMEOUT_MS = 60_000;
-const DEFAULT_MEMORY_BYTES = 2 ** 30;
-
 const NOTHING_FOUND: Found = {
   valid: 'unknown',
   why: null,
@@ -90,11 +87,6 @@ const NOTHING_FOUND: Found = {
   stuck: [],
   configurations: 0,
 };
-
-const GAVE_UP = {
-  deadline: `${TIMED_OUT} before all operation orders were tried`,
-  memory: 'the memory limit was reached before all operation orders were tried',
-} as const;
 
 /** The next completed call of each session after this order. */
 function nextCalls(problem: SequentialProblem, order: readonly number[]): ClientCall[] {

@@ -11,7 +11,7 @@ import { buildStory } from '../story.ts';
 import { cut, seconds } from '../words.ts';
 import { codeFrame } from './code-frame.ts';
 import { drawFigure } from './figures.ts';
-import { markup, scrolling, type Child, type Markup } from './markup.ts';
+import { markup, scrollingTable, type Child, type Markup } from './markup.ts';
 
 const STEPS_MAX = 50;
 const WORDS_MAX = 200;
@@ -106,11 +106,9 @@ function steps({ history, faults, operations, concurrency }: Diagnosis): Child {
 
 function table(title: string, columns: readonly string[], rows: readonly (readonly Child[])[]): Child {
   if (rows.length === 0) return undefined;
-  const head = columns.map((name) => markup`<th>${name}</th>`);
   const body = rows.map(
     ([name, ...cells]) =>
       markup`<tr><th scope="row">${name}</th>${cells.map((cell) => markup`<td>${cell}</td>`)}</tr>`,
   );
-  return markup`<h3>${title}</h3>
-    ${scrolling(title, markup`<table><thead><tr>${head}</tr></thead><tbody>${body}</tbody></table>`)}`;
+  return markup`<h3>${title}</h3>${scrollingTable(title, columns, body)}`;
 }

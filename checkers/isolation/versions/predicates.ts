@@ -9,6 +9,7 @@
 import { UsageError } from '../../../harness/base/errors.ts';
 import type { Operation } from '../../../harness/history/operation.ts';
 import { canonical, isJsonObject, asList, type Json } from '../../../harness/base/json.ts';
+import { getOrInsert } from '../../../harness/base/collections.ts';
 import { show } from '../../../harness/history/words.ts';
 import { readPredicate, type Predicate } from './predicate.ts';
 import { findPredicateVersions, type Search } from './predicate-versions.ts';
@@ -99,9 +100,7 @@ export class Predicates implements Contents {
 
   #keyOf(key: Json): Json {
     const property = propertyOf(key);
-    const known = this.#keys.get(property);
-    if (known === undefined) this.#keys.set(property, key);
-    return known ?? key;
+    return getOrInsert(this.#keys, property, () => key);
   }
 
   #nameOf(index: number, given: Json): string {

@@ -4,6 +4,7 @@
  */
 import { UsageError } from '../../../harness/base/errors.ts';
 import { isJsonObject, type Json, type JsonObject } from '../../../harness/base/json.ts';
+import { getOrInsert } from '../../../harness/base/collections.ts';
 import { show } from '../../../harness/history/words.ts';
 import type { ModelOperation } from '../operation.ts';
 
@@ -147,9 +148,7 @@ function leaseOf(holder: JsonObject): string {
 
 function once<T>(known: WeakMap<JsonObject, T>, value: Json, read: (whole: JsonObject) => T): T {
   const whole = map(value, 'Input and Output');
-  let made = known.get(whole);
-  if (made === undefined) known.set(whole, (made = read(whole)));
-  return made;
+  return getOrInsert(known, whole, () => read(whole));
 }
 
 function map(value: Json | undefined, name: string): JsonObject {

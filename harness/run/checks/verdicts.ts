@@ -289,14 +289,11 @@ export function summarize(
 
 /** The summary of a pass. For a broken variant it suggests other seeds, because the bug is still there. */
 function summarizePass(name: string, isBroken: boolean, results: Omit<RunResults, 'summary'>): string {
-  const properties = inBrackets(claimedProperties(results, true));
+  const kept = claimedProperties(results, true);
+  const properties = kept.length === 0 ? '' : ` (${kept.join(', ')})`;
   const sentence = `${name} satisfied its claims${properties} ${describeFaultCount(results)}.`;
   if (!isBroken) return sentence;
   return `This run did not trigger the bug; different seeds may (--test-count 10 --fail-fast). ${sentence}`;
-}
-
-function inBrackets(properties: readonly string[]): string {
-  return properties.length === 0 ? '' : ` (${properties.join(', ')})`;
 }
 
 function describeFaultCount({ faults }: Pick<RunResults, 'faults'>): string {

@@ -220,7 +220,11 @@ describe('story of a run', () => {
   it('should check out the commit first, if it is one', () => {
     const at = (commit, dirty) =>
       buildRepeatCommand(run({ plan: { command: 'go', runtime: 'sim', checkout: { commit, dirty } } }));
-    assert.deepEqual(at('ab'.repeat(20), false), { command: 'git checkout abababababab && go', caveats: [] });
+    assert.deepEqual(at('ab'.repeat(20), false), {
+      command: 'git checkout abababababab && go',
+      needsRepro: false,
+      caveats: [],
+    });
     assert.equal(at('$(date)', false).command, 'go');
     assert.match(at('ab'.repeat(20), true).caveats[0], /not committed/);
   });

@@ -8,6 +8,7 @@
 import { ABSENT } from '../../calls.ts';
 import { type Core, nameOf, namesOf } from './conflict.ts';
 import { type Contents, isEmptySighting, type Windows } from './contents.ts';
+import type { Timed } from './moments.ts';
 
 /** Answers which elements cover a moment. */
 export class Stays {
@@ -78,4 +79,24 @@ export function wrongEmptiness(contents: Contents, windows: Windows): Core | und
     return { elements, sightings: [sighting], takers: [], reason };
   }
   return undefined;
+}
+
+/** The moments at which an element arrives, is peeked at and leaves. */
+export interface Stay {
+  readonly element: number;
+  readonly comes: number;
+  readonly goes: number;
+  readonly seen: readonly (readonly [sighting: number, moment: number])[];
+}
+
+/** Adds the insert, and right after it the peeks of the same moment. */
+export function addComing(
+  timed: Timed,
+  { elements, sightings }: Contents,
+  { element, comes, seen }: Stay,
+): void {
+  timed.add(elements.insert[element], comes);
+  for (const [sighting, moment] of seen) {
+    if (moment <= comes) timed.add(sightings.call[sighting], comes);
+  }
 }

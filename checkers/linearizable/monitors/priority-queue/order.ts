@@ -18,15 +18,8 @@ import {
 } from '../container/contents.ts';
 import { FreeMoments } from '../container/free-moments.ts';
 import { Timed } from '../container/moments.ts';
+import { addComing, type Stay } from '../container/stays.ts';
 import { orderBy } from '../order.ts';
-
-/** The moments at which an element arrives, is peeked at and leaves. */
-interface Stay {
-  readonly element: number;
-  readonly comes: number;
-  readonly goes: number;
-  readonly seen: readonly (readonly [sighting: number, moment: number])[];
-}
 
 /** The calls in an order that a priority queue allows. */
 export function priorityQueueOrder(contents: Contents): number[] {
@@ -72,14 +65,6 @@ function stayOf(
       free.nextFrom(Math.max(sightings.first[sighting], insertFirst)),
     ]),
   };
-}
-
-/** Adds the insert, and right after it the peeks of the same moment. */
-function addComing(timed: Timed, { elements, sightings }: Contents, { element, comes, seen }: Stay): void {
-  timed.add(elements.insert[element], comes);
-  for (const [sighting, moment] of seen) {
-    if (moment <= comes) timed.add(sightings.call[sighting], comes);
-  }
 }
 
 /** Adds the later peeks and the remove. */

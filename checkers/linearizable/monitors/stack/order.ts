@@ -20,7 +20,7 @@ import {
 } from '../container/contents.ts';
 import { FreeMoments } from '../container/free-moments.ts';
 import { orderByMoment, Timed } from '../container/moments.ts';
-import { Stays } from '../container/stays.ts';
+import { Stays, addComing, type Stay } from '../container/stays.ts';
 import { Peeling } from './peeling.ts';
 
 /** The calls in an order that a stack allows. */
@@ -30,22 +30,16 @@ export function stackOrder(contents: Contents): number[] {
   assert(peeling.stuck().length === 0, 'all elements of a linearizable stack can be peeled');
   const timed = new Timed(contents.end);
   const stays = staysOf(contents, windows, peeling);
-  for (const stay of stays) addGoing(timed, contents, peeling, stay);
+  for (const stay of stays) addGoing(timed, contents, stay);
   addBetween(timed, contents, windows, peeling, stays);
-  for (const stay of stays.reverse()) addComing(timed, contents, peeling, stay);
+  for (const stay of stays.reverse()) addComing(timed, contents, stay);
   addMomentary(timed, contents, windows);
   return timed.order();
 }
 
-/** The moments at which an element arrives and leaves. */
-interface Stay {
-  readonly element: number;
-  readonly comes: number;
-  readonly goes: number;
-}
-
 /** The stays of the peeled elements, the last peeled first. */
-function staysOf({ end }: Contents, windows: Windows, { peeled, emptySince }: Peeling): Stay[] {
+function staysOf({ end }: Contents, windows: Windows, peeling: Peeling): Stay[] {
+  const { peeled, emptySince } = peeling;
   const stays: Stay[] = [];
   const free = new FreeMoments(end);
   const byEmptySince = orderByMoment(emptySince, peeled.length);
@@ -57,7 +51,8 @@ function staysOf({ end }: Contents, windows: Windows, { peeled, emptySince }: Pe
       free.take(moment, moment + 1);
     }
     const comes = free.lastUpTo(windows.insertLast[element]);
-    stays.push({ element, comes, goes: free.nextFrom(windows.removeFirst[element]) });
+    const goes = free.nextFrom(windows.removeFirst[element]);
+    stays.push({ element, comes, goes, seen: [...peeksOf(peeling, element)] });
   }
   return stays;
 }
@@ -73,28 +68,11 @@ function* peeksOf(
   }
 }
 
-function addGoing(
-  timed: Timed,
-  { elements, sightings }: Contents,
-  peeling: Peeling,
-  { element, goes }: Stay,
-): void {
-  for (const [sighting, moment] of peeksOf(peeling, element)) {
+function addGoing(timed: Timed, { elements, sightings }: Contents, { element, goes, seen }: Stay): void {
+  for (const [sighting, moment] of seen) {
     if (moment >= goes) timed.add(sightings.call[sighting], goes);
   }
   timed.add(elements.remove[element], goes);
-}
-
-function addComing(
-  timed: Timed,
-  { elements, sightings }: Contents,
-  peeling: Peeling,
-  { element, comes }: Stay,
-): void {
-  timed.add(elements.insert[element], comes);
-  for (const [sighting, moment] of peeksOf(peeling, element)) {
-    if (moment <= comes) timed.add(sightings.call[sighting], comes);
-  }
 }
 
 /** Adds peeks at elements that stay throughout the moment, and calls that found the stack empty. */

@@ -43,6 +43,13 @@ describe('loading a run', () => {
     assert.equal(loaded.complete, true);
   });
 
+  it("should take an older plan's invocation from its command line", async () => {
+    const command = 'npx splitbrain test raft --fail-fast --seed 1';
+    write('test.json', JSON.stringify({ ...record.plan, command, invocation: undefined }));
+    const { plan } = await loadRun(directory);
+    assert.deepEqual(plan.invocation, { name: 'test', failFast: true, schedule: false });
+  });
+
   it('should have the trace of a run that was traced, and none of another', async () => {
     assert.ok(!('trace' in (await loadRun(directory))));
     const entry = { time: 5, what: 'timer', node: 'n1' };
