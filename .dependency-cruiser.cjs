@@ -26,7 +26,7 @@ const LAYERS = {
   'harness/history/formats': 'entries',
   'harness/outside': 'statements strace pods app invariants',
   'harness/runtimes/sim/builtins': 'modules',
-  'harness/run': 'faults checks application',
+  'harness/run': 'faults checks application phases',
   'harness/runtimes/sim': 'guard builtins',
   'harness/tasks': 'common pages failure suite',
   targets: 'lib workloads raft abd-register two-phase-commit dfs batch',

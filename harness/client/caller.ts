@@ -3,7 +3,6 @@
  * say so, nor whether they are only a probe of the harness.
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
-import type { Time } from '../base/time.ts';
 import type { Invocation } from './client.ts';
 
 export interface ClientOperation {
@@ -19,6 +18,3 @@ export interface Caller {
 }
 
 export const callers = new AsyncLocalStorage<Caller>();
-
-/** The clocks of the runs in which somebody asks. Following the context costs time. */
-export const followedRuns = new WeakSet<Time>();

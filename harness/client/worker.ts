@@ -11,7 +11,7 @@ import { describeValue, isProgrammingError, describeThrown } from '../base/mista
 import type { NodeId } from '../node/program.ts';
 import type { Random } from '../base/random.ts';
 import { Bell, NANOS_PER_MS } from '../base/time.ts';
-import { type Caller, callers, followedRuns } from './caller.ts';
+import { type Caller, callers } from './caller.ts';
 import type { Client, ClientFactory, Completion, Invocation } from './client.ts';
 import type { Disturbance, Impatience } from './impatience.ts';
 import type { TargetBugDetector } from './mistakes.ts';
@@ -266,8 +266,8 @@ export class ClientWorker {
   }
 
   #invoke(client: Client, invocation: Invocation, timeoutMs: number): Promise<Completion> {
-    const { time } = this.#options.cluster;
-    if (!followedRuns.has(time)) return client.invoke(invocation, timeoutMs);
+    const { time, followsCallers } = this.#options.cluster;
+    if (followsCallers !== true) return client.invoke(invocation, timeoutMs);
     this.#caller.operation = { process: this.#process, invocation, invokedNs: time.now() };
     return callers.run(this.#caller, () => client.invoke(invocation, timeoutMs));
   }

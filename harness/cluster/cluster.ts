@@ -256,6 +256,8 @@ export interface Cluster extends Partial<Parts> {
   readonly enter?: (<T>(work: () => Promise<T>) => Promise<T>) | undefined;
   /** Present if `start` has loaded a copy of the target, which this run must use. */
   readonly target?: unknown;
+  /** Whether something asks which operation the running code belongs to. Following that costs time. */
+  readonly followsCallers?: boolean;
   /** Starts all nodes. Resolves when each responds on its client port. */
   start(): Promise<void>;
   /**

@@ -38,7 +38,7 @@ import { SystemOperator } from './operator.ts';
 import { OutputLog } from './output-log.ts';
 import { Probes, notUnderFaketime } from './probes.ts';
 import { POLL_MS, Readiness } from './readiness.ts';
-import { type PlacedRole, findRole, splitApplication } from './roles.ts';
+import { type SystemSpec, findRole, splitApplication } from './roles.ts';
 import { ClientWatch, WatchedSockets } from './sockets.ts';
 import { Startup } from './startup.ts';
 import type { Protocol } from './system.ts';
@@ -60,8 +60,7 @@ export class OutsideCluster implements Cluster {
   readonly enter: Cluster['enter'];
   readonly system: SystemAccess;
   readonly #plan: ClusterPlan;
-  readonly #protocol: Protocol;
-  readonly #roles: readonly PlacedRole[];
+  readonly #spec: SystemSpec;
   readonly #deployment: Deployment;
   readonly #readiness: Readiness;
   readonly #probes: Probes;
@@ -94,25 +93,18 @@ export class OutsideCluster implements Cluster {
     this.#unawaitedNote = `Unhandled promise rejection; the target may be missing an await: ${describeThrown(error)}`;
   };
 
-  /** @param roles a role's own functions take the place of those in `protocol` */
-  constructor(
-    plan: ClusterPlan,
-    protocol: Protocol,
-    deploy: (site: Site) => Deployment,
-    roles: readonly PlacedRole[] = [],
-  ) {
+  constructor(plan: ClusterPlan, spec: SystemSpec, deploy: (site: Site) => Deployment) {
     this.#plan = plan;
-    this.#protocol = protocol;
-    this.#roles = roles;
+    this.#spec = spec;
     this.#startup = new Startup(
-      roles,
+      spec,
       async (role) => {
         await this.#requireReady(role.nodes);
         await this.#setUp(role.spec.setup, role.nodes[0]);
       },
       plan.trial?.alone,
     );
-    const supervised = roles.flatMap(({ nodes, spec }) => (spec.supervised === true ? nodes : []));
+    const supervised = spec.roles.flatMap((role) => (role.spec.supervised === true ? role.nodes : []));
     this.#supervisor = new Supervisor(supervised, (node) =>
       this.#log(node).event('warn', RESTARTED, {
         message: this.#log(node).tellingLine ?? 'it printed nothing',
@@ -134,7 +126,7 @@ export class OutsideCluster implements Cluster {
     this.time = deployment.simulation?.time ?? realTime();
     this.enter = deployment.simulation?.enter.bind(deployment.simulation);
     this.#readiness = this.#createReadiness();
-    const system = { protocol, roles, deployment, readiness: this.#readiness, ask: this.#ask.bind(this) };
+    const system = { spec, deployment, readiness: this.#readiness, ask: this.#ask.bind(this) };
     this.#probes = new Probes(this, system, this.#usesFaketime);
     this.#operator = new SystemOperator(system);
     this.#application = this.#createApplication();
@@ -189,12 +181,12 @@ export class OutsideCluster implements Cluster {
     if (this.#plan.trial?.alone !== undefined) return;
     await this.#probes.tryOut();
     for (const { spec, nodes } of this.#startup.unprepared) await this.#setUp(spec.setup, nodes[0]);
-    await this.#setUp(this.#protocol.setup, this.system.entries[0]);
+    await this.#setUp(this.#spec.protocol.setup, this.system.entries[0]);
     await this.#deployment.settle?.();
     for (const id of this.#everyone) await this.#proxies?.open(id, this.#deployment.addresses(id));
     await this.#requireUp();
     this.#hasStarted = true;
-    if (this.#roles.length < 2 && !this.nodes.some((node) => this.#supervisor.covers(node))) return;
+    if (this.#spec.roles.length < 2 && !this.nodes.some((node) => this.#supervisor.covers(node))) return;
     const { signal } = this.#stopping;
     const watching = this.#supervisor.watch(this.#deployment, (node) => this.#killed.has(node), signal);
     const saving = this.#application?.keepSaving(signal);
@@ -301,10 +293,10 @@ export class OutsideCluster implements Cluster {
     const how = this.#usesFaketime ? ' under libfaketime' : '';
     return new Readiness({
       deployment: this.#deployment,
-      timeoutMs: this.#protocol.readyTimeoutMs ?? READY_MS,
+      timeoutMs: this.#spec.protocol.readyTimeoutMs ?? READY_MS,
       findCheck: (node) =>
-        findRole(this.#roles, node)?.spec.ready ??
-        (this.system.entries.includes(node) ? this.#protocol.ready : undefined),
+        findRole(this.#spec.roles, node)?.spec.ready ??
+        (this.system.entries.includes(node) ? this.#spec.protocol.ready : undefined),
       ask: (check, node, timeoutMs) => this.#ask(check, node, timeoutMs),
       log: (node) => this.#log(node),
       hasStarted: () => this.#hasStarted,
@@ -322,24 +314,24 @@ export class OutsideCluster implements Cluster {
   }
 
   #createApplication(): ApplicationControl | undefined {
-    const nodes = splitApplication(this.#roles);
+    const nodes = splitApplication(this.#spec.roles);
     const proxy = this.#deployment.statements?.bind(this.#deployment);
     if (nodes === undefined || proxy === undefined) return undefined;
     return new ApplicationControl({
       ...nodes,
       proxy,
       locate: (node) => ({
-        wire: this.#roles.find((role) => role.nodes.includes(node))?.spec.protocol ?? 'bytes',
+        wire: this.#spec.roles.find((role) => role.nodes.includes(node))?.spec.protocol ?? 'bytes',
         address: this.endpoint(node),
       }),
       access: (node, timeoutMs) => this.#access(node, timeoutMs),
-      stepping: this.#roles.flatMap((role) => (role.spec.start === undefined ? [] : role.nodes)),
+      stepping: this.#spec.roles.flatMap((role) => (role.spec.start === undefined ? [] : role.nodes)),
       directory: this.#plan.directory,
     });
   }
 
   #listDatabases(): DatabaseAddress[] {
-    return this.#roles.flatMap(({ name, nodes: [first], spec: { protocol: wire } }) =>
+    return this.#spec.roles.flatMap(({ name, nodes: [first], spec: { protocol: wire } }) =>
       wire === undefined ? [] : { name: name || 'db', wire, address: this.endpoint(first) },
     );
   }
@@ -358,20 +350,22 @@ export class OutsideCluster implements Cluster {
   }
 
   async #setUp(setup: Protocol['setup'], node: NodeId): Promise<void> {
-    await this.#ask(setup, node, this.#protocol.readyTimeoutMs ?? READY_MS).catch(async (error: unknown) => {
-      if (error instanceof UsageError) throw error;
-      if ((await this.state(node)) === 'down') await this.#requireReady([node]);
-      const output =
-        this.#deployment.isBorrowed === true ? '' : `\n  ${node}: ${this.#log(node).lastWords()}`;
-      const message = `system.setup failed: ${describeThrown(error)}${output}`;
-      throw this.#explain({ node, isLate: false, message }, false);
-    });
+    await this.#ask(setup, node, this.#spec.protocol.readyTimeoutMs ?? READY_MS).catch(
+      async (error: unknown) => {
+        if (error instanceof UsageError) throw error;
+        if ((await this.state(node)) === 'down') await this.#requireReady([node]);
+        const output =
+          this.#deployment.isBorrowed === true ? '' : `\n  ${node}: ${this.#log(node).lastWords()}`;
+        const message = `system.setup failed: ${describeThrown(error)}${output}`;
+        throw this.#explain({ node, isLate: false, message }, false);
+      },
+    );
   }
 
   /** @param isUnderTest false if what failed is not the system under test */
   #explain(
     { node, isLate, message }: Unready,
-    isUnderTest = splitApplication(this.#roles)?.databases.includes(node) !== true,
+    isUnderTest = splitApplication(this.#spec.roles)?.databases.includes(node) !== true,
   ): Error {
     const { isBorrowed = false, isExclusive = false, simulation } = this.#deployment;
     const { signal } = this.#stopping;
@@ -404,7 +398,7 @@ export class OutsideCluster implements Cluster {
     if (question === undefined) return undefined;
     const access = this.#access(node, timeoutMs);
     // A role's own functions see only its nodes, so that a service works unchanged as a role.
-    const role = this.#roles.find(
+    const role = this.#spec.roles.find(
       ({ nodes, spec }) => nodes.includes(node) && Object.values(spec).includes(question),
     );
     const nodes = access.nodes.filter(({ id }) => role?.nodes.includes(id) ?? true);
@@ -426,7 +420,7 @@ export class OutsideCluster implements Cluster {
     const accessOf = (id: NodeId): NodeAccess => {
       const addresses = this.#deployment.addresses(id);
       const reach = strictly((isClient ? this.#proxies?.reach(id) : undefined) ?? addresses.reach);
-      this.#http ??= new HttpClient(this.#protocol.http);
+      this.#http ??= new HttpClient(this.#spec.protocol.http);
       const http = this.#http.to((port) => {
         // A proxy would accept the request, and leave its outcome unknown.
         if (isClient && this.#killed.has(id)) throw new NeverSent(`${id} is down`);
@@ -442,7 +436,7 @@ export class OutsideCluster implements Cluster {
   #log(node: NodeId): OutputLog {
     const countsErrors = (): boolean => this.#hasStarted && !this.#supervisor.covers(node);
     const report = (event: BackgroundEvent): void => this.#report({ ...event, node });
-    const isInstance = splitApplication(this.#roles)?.instances.includes(node) === true;
+    const isInstance = splitApplication(this.#spec.roles)?.instances.includes(node) === true;
     return getOrInsert(
       this.#logs,
       node,

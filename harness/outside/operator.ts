@@ -10,7 +10,7 @@ import type { NodeId } from '../node/program.ts';
 import type { Deployment } from './deployment.ts';
 import { FIRST_STAGE, type Stage } from './launch.ts';
 import { ANSWER_MS, type Readiness } from './readiness.ts';
-import { type PlacedRole, findRole } from './roles.ts';
+import { type SystemSpec, findRole } from './roles.ts';
 import type { Protocol, Service, System } from './system.ts';
 
 const MAINTENANCE_MS = 30_000;
@@ -42,8 +42,7 @@ export function withOperator(runtime: Runtime, system: System): Runtime {
 }
 
 export interface SystemParts {
-  readonly protocol: Protocol;
-  readonly roles: readonly PlacedRole[];
+  readonly spec: SystemSpec;
   readonly deployment: Deployment;
   readonly readiness: Readiness;
   /** Calls a function of the user's. Undefined if there is none. */
@@ -71,8 +70,8 @@ export class SystemOperator implements Operator {
   }
 
   findGroup(node: NodeId): MemberGroup | undefined {
-    const { roles, deployment, readiness } = this.#options;
-    const { nodes = [], spec: { members } = {} } = findRole(roles, node) ?? {};
+    const { spec, deployment, readiness } = this.#options;
+    const { nodes = [], spec: { members } = {} } = findRole(spec.roles, node) ?? {};
     if (members === undefined) return undefined;
     return {
       nodes,
@@ -90,7 +89,7 @@ export class SystemOperator implements Operator {
 
   /** The node must be down. It keeps the new version, because few systems can go back. */
   async upgrade(node: NodeId): Promise<void> {
-    const hasUpgrade = findRole(this.#options.roles, node)?.spec.upgrade !== undefined;
+    const hasUpgrade = findRole(this.#options.spec.roles, node)?.spec.upgrade !== undefined;
     if (hasUpgrade && this.#stages.get(node)?.isUpgraded !== true)
       await this.#advance(node, { isUpgraded: true });
   }
@@ -102,19 +101,19 @@ export class SystemOperator implements Operator {
   }
 
   #findActions(node: NodeId): NonNullable<Protocol['maintenance']> {
-    const { roles, protocol } = this.#options;
+    const { roles, protocol } = this.#options.spec;
     return findRole(roles, node)?.spec.maintenance ?? protocol.maintenance ?? {};
   }
 
   /** A role's functions see only its nodes. Those of a whole system see all. */
   #ask(question: (node: Access) => unknown, node: NodeId, timeoutMs: number): Promise<unknown> {
-    const { roles, protocol, ask } = this.#options;
+    const { roles, protocol } = this.#options.spec;
     const own = protocol.maintenance === undefined ? findRole(roles, node)?.nodes : undefined;
     const narrow = (access: Access): Access => ({
       ...access,
       nodes: access.nodes.filter(({ id }) => own?.includes(id) ?? true),
     });
-    return ask((access) => question(narrow(access)), node, timeoutMs);
+    return this.#options.ask((access) => question(narrow(access)), node, timeoutMs);
   }
 }
 

@@ -83,8 +83,8 @@ export class Probes {
   }
 
   #findFunction<Name extends 'leads' | 'clock'>(name: Name, node: NodeId): Protocol[Name] {
-    const own: Protocol = findRole(this.#options.roles, node)?.spec ?? {};
-    return own[name] ?? this.#options.protocol[name];
+    const own: Protocol = findRole(this.#options.spec.roles, node)?.spec ?? {};
+    return own[name] ?? this.#options.spec.protocol[name];
   }
 }
 

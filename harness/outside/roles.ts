@@ -21,6 +21,13 @@ export interface PlacedRole<Spec extends Behaviour = Behaviour> {
   readonly spec: Spec;
 }
 
+/** The user's settings and functions. A simulation gets its own as it starts, so read them at each use. */
+export interface SystemSpec {
+  readonly protocol: Protocol;
+  /** A role's own functions take the place of those in `protocol`. */
+  readonly roles: readonly PlacedRole[];
+}
+
 /** @param nodes the names of the nodes of a plain service */
 export function placeRoles(system: Service | Roles, nodes: readonly NodeId[] = ['n1']): PlacedRole<Role>[] {
   if (!('roles' in system)) return [{ name: '', nodes, spec: { ...system, clients: true } }];

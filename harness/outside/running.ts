@@ -46,7 +46,8 @@ export function runningRuntime(system: Running): Runtime {
     nodes: Object.keys(system.nodes),
     nemesis: given.join(',') || 'none',
     probe: () => Promise.resolve({ available: true, detail: 'no local requirements' }),
-    create: (plan) => new OutsideCluster(plan, system, (site) => new RunningNodes(system, site)),
+    create: (plan) =>
+      new OutsideCluster(plan, { protocol: system, roles: [] }, (site) => new RunningNodes(system, site)),
     reap: () => Promise.resolve([]),
   };
 }

@@ -5,10 +5,10 @@
  */
 import { getOrInsert } from '../base/collections.ts';
 import type { NodeId } from '../node/program.ts';
-import { type PlacedRole, findRole, splitApplication } from './roles.ts';
+import { type PlacedRole, type SystemSpec, findRole, splitApplication } from './roles.ts';
 
 export class Startup {
-  readonly #roles: readonly PlacedRole[];
+  readonly #system: Pick<SystemSpec, 'roles'>;
   readonly #prepare: (role: PlacedRole) => Promise<void>;
   readonly #leftOut: readonly NodeId[];
   readonly #launches = new Map<NodeId, PromiseWithResolvers<void>>();
@@ -18,10 +18,14 @@ export class Startup {
    * @param prepare waits until the role's nodes, which have been started, are ready, and runs its `setup`
    * @param alone the only node of its role that starts
    */
-  constructor(roles: readonly PlacedRole[], prepare: (role: PlacedRole) => Promise<void>, alone?: NodeId) {
-    this.#roles = roles;
+  constructor(
+    system: Pick<SystemSpec, 'roles'>,
+    prepare: (role: PlacedRole) => Promise<void>,
+    alone?: NodeId,
+  ) {
+    this.#system = system;
     this.#prepare = prepare;
-    const replicas = alone === undefined ? [] : (findRole(roles, alone)?.nodes ?? []);
+    const replicas = alone === undefined ? [] : (findRole(system.roles, alone)?.nodes ?? []);
     this.#leftOut = replicas.filter((node) => node !== alone);
   }
 
@@ -31,13 +35,13 @@ export class Startup {
 
   /** Whether the node is an instance with replicas. Unlike the members of a cluster, it needs no peer to get ready. */
   mayStartAlone(node: NodeId): boolean {
-    const isInstance = splitApplication(this.#roles)?.instances.includes(node) === true;
-    return isInstance && findRole(this.#roles, node)?.nodes.length !== 1;
+    const isInstance = splitApplication(this.#system.roles)?.instances.includes(node) === true;
+    return isInstance && findRole(this.#system.roles, node)?.nodes.length !== 1;
   }
 
   launch(node: NodeId, start: () => Promise<void>): Promise<void> {
-    const { after = [] } = findRole(this.#roles, node)?.spec ?? {};
-    const earlier = this.#roles.filter(({ name }) => after.includes(name));
+    const { after = [] } = findRole(this.#system.roles, node)?.spec ?? {};
+    const earlier = this.#system.roles.filter(({ name }) => after.includes(name));
     const { promise, resolve } = this.#launchOf(node);
     resolve(
       this.starts(node)
@@ -49,7 +53,7 @@ export class Startup {
 
   /** The roles that no other role has waited for. */
   get unprepared(): PlacedRole[] {
-    return this.#roles.filter((role) => !this.#prepared.has(role));
+    return this.#system.roles.filter((role) => !this.#prepared.has(role));
   }
 
   #awaitPrepared(role: PlacedRole): Promise<void> {

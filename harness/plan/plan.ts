@@ -151,7 +151,7 @@ function planRecovery({ system }: Target, operationTimeoutMs: number): number {
 }
 
 /** The time in which a healthy majority must make progress. 0 means that the run does not test progress. */
-function planProgress(plan: Omit<Plan, 'fixed' | 'settings'>): number {
+function planProgress(plan: Omit<Plan, 'fixed' | 'settings' | 'invocation'>): number {
   const { values, workloads, runtime } = plan;
   const { target } = plan.testbed;
   if (values.progressLimit === 0) return 0;

@@ -9,7 +9,7 @@ import { printableLines } from '../base/words.ts';
 import type { Problem } from '../history/checker.ts';
 import { RUN_FILES } from '../store/directory.ts';
 import { noteFacts, type RunFacts } from '../store/running.ts';
-import type { RunObserver } from './drive-request.ts';
+import type { RunObserver } from './drive/request.ts';
 import type { FaultRecord } from '../store/results.ts';
 import { hidePasswords } from '../base/passwords.ts';
 

@@ -3,7 +3,7 @@
  *
  * - the plan and the fault schedule are written down (faults/schedule.ts has generated the faults);
  * - the cluster starts (start.ts), and must be healthy (cluster-health.ts);
- * - clients work on it while the nemesis injects faults; then everything is healed (drive.ts);
+ * - clients work on it while the nemesis injects faults; then everything is healed (drive/);
  * - logs and disks are collected, and the cluster goes down whatever happened;
  * - checkers read the history, and their verdicts and the claims give the verdict of the run (checks/);
  * - reports are written (reports/).
@@ -39,8 +39,8 @@ import { addStatements } from './checks/statements.ts';
 import { addTimeoutAdvice } from '../history/time-up.ts';
 import { assertHealthy } from './cluster-health.ts';
 import { clusterNodes } from './cluster-nodes.ts';
-import { drive } from './drive.ts';
-import type { DriveOutcome, RunSetup } from './drive-request.ts';
+import { drive } from './drive/drive.ts';
+import type { DriveOutcome, RunSetup } from './drive/request.ts';
 import { type Follower, followInThread, followHere } from './checks/follow.ts';
 import { type NemesisPart, collectAbilities } from './faults/nemesis-spec.ts';
 import { selectDecidingCheckers, isPrefixClosed } from './checks/online-checks.ts';

@@ -11,7 +11,7 @@ import type { Cluster, ClusterPlan, Runtime } from '../cluster/cluster.ts';
 import { NotStarted } from '../cluster/not-started.ts';
 import type { Recorder } from '../history/recorder.ts';
 import { STARTUP, type StartFailure } from '../history/external/startup.ts';
-import type { DriveOutcome } from './drive-request.ts';
+import type { DriveOutcome } from './drive/request.ts';
 
 /** The most trials. A simulated one is cheap, and a real one that never gets ready takes a minute. */
 const TRIALS = { simulated: 8, real: 3, realAndLate: 1 };

@@ -7,7 +7,7 @@ import type { Runtime } from '../cluster/cluster.ts';
 import { assertSimulated } from '../runtimes/sim/cluster.ts';
 import { simRuntime } from '../runtimes/sim/runtime.ts';
 import { readOrigin } from './checkout.ts';
-import type { RunObserver } from './drive-request.ts';
+import type { RunObserver } from './drive/request.ts';
 import { findWorkload } from './load-target.ts';
 import { ableFamilies, familiesIn } from './faults/nemesis-spec.ts';
 import type { Reporter, RunRecord } from '../store/reporter.ts';

@@ -83,7 +83,11 @@ export async function kubernetesRuntime(system: Kubernetes): Promise<Runtime> {
     probe: () => Promise.resolve({ available: true, detail: `kubectl can connect to ${system.context}` }),
     create(plan) {
       const selection = selectionFor(system, lines, able, plan);
-      return new OutsideCluster(plan, system, (site) => new PodDeployment(selection, plan, site));
+      return new OutsideCluster(
+        plan,
+        { protocol: system, roles: [] },
+        (site) => new PodDeployment(selection, plan, site),
+      );
     },
     reap: () => Promise.resolve(reapMarked()),
   };

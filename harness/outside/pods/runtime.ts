@@ -40,7 +40,7 @@ export function podsRuntime(spec: PodsSpec, protocol: Protocol, options: EngineO
       corrupt: 'the kernel drops a corrupt packet before the program sees it; use packets:loss',
     },
     create: (plan) =>
-      new OutsideCluster(plan, protocol, (site) => new Pods(spec, plan, site, settings), roles),
+      new OutsideCluster(plan, { protocol, roles }, (site) => new Pods(spec, plan, site, settings)),
     // The containers go first, because they use the disks.
     reap: async () => [...(await dockerRuntime.reap()), ...reapMarked()],
   };

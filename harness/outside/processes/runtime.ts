@@ -67,12 +67,8 @@ export function serviceAsProcesses(given: Service | Roles, base: string): Runtim
         program: programs[at],
         upgraded: plan.abilities?.has('upgrade') === true ? findUpgrade(role.spec) : undefined,
       }));
-      return new OutsideCluster(
-        plan,
-        mergeProtocols(local),
-        (site) => new ProcessDeployment(local, plan, site),
-        local,
-      );
+      const spec = { protocol: mergeProtocols(local), roles: local };
+      return new OutsideCluster(plan, spec, (site) => new ProcessDeployment(local, plan, site));
     },
   });
   return withRoles(withStrace(runtime, findStraceObstacle()), roles);

@@ -19,26 +19,19 @@ import { supervisor } from '../../runtimes/sim/guard/supervisor.ts';
 import { loadDriver } from '../app/queries.ts';
 import type { Deployment, Site } from '../deployment.ts';
 import { portNames } from '../launch.ts';
-import { type PlacedRole, listClientNodes, listPeers } from '../roles.ts';
+import { listClientNodes, listPeers } from '../roles.ts';
 import { StatementProxy } from '../statements/proxy.ts';
 import type { Role, ServerProgram } from '../system.ts';
 import { Narrator } from './narration/narrator.ts';
 import { type ProgramHooks, SimulatedNode } from './node.ts';
-import { type TargetSource, createInstanceProgram } from './program.ts';
+import { createInstanceProgram } from './program.ts';
 import { SimulatedServer } from './servers/server.ts';
+import type { TargetCopy } from './target-copy.ts';
 
-export interface SimulatedRole extends PlacedRole<Role> {
-  /** Present for a database. */
-  readonly server: ServerProgram | undefined;
-}
-
-export interface SimulatedOptions {
+interface SimulatedOptions {
   readonly simulation: Simulation;
-  readonly roles: readonly SimulatedRole[];
-  readonly target: TargetSource;
+  readonly copy: TargetCopy;
   readonly plan: ClusterPlan;
-  /** Gives the roles the user's functions for this run. */
-  readonly loadTarget: () => Promise<void>;
 }
 
 export class SimulatedDeployment extends NodeGroup<SimulatedNode> implements Deployment {
@@ -61,7 +54,8 @@ export class SimulatedDeployment extends NodeGroup<SimulatedNode> implements Dep
 
   constructor(options: SimulatedOptions, site: Site) {
     super();
-    const { simulation, roles } = options;
+    const { simulation } = options;
+    const { roles } = options.copy;
     this.#options = options;
     this.#site = site;
     this.simulation = simulation;
@@ -78,15 +72,15 @@ export class SimulatedDeployment extends NodeGroup<SimulatedNode> implements Dep
 
   async start(): Promise<void> {
     this.#narrateIfFollowed();
-    await this.#options.loadTarget();
-    for (const { nodes, spec, server } of this.#options.roles)
+    await this.#options.copy.load(this.simulation.harness);
+    for (const { nodes, spec, server } of this.#options.copy.roles)
       for (const id of nodes) {
         const create = (hooks: ProgramHooks): SimInstance | SimulatedServer =>
           server === undefined ? this.#createInstance(hooks, spec) : this.#createServer(hooks, server);
         this.members.set(id, new SimulatedNode(id, this.simulation, this.#site.log(id), create));
       }
     await this.simulation.harness.awaitReal(async () => {
-      for (const { spec } of this.#options.roles) await loadDriver(spec.protocol);
+      for (const { spec } of this.#options.copy.roles) await loadDriver(spec.protocol);
       for (const { program } of this.members.values())
         if (program instanceof SimulatedServer) await program.prepare();
     });
@@ -168,7 +162,9 @@ export class SimulatedDeployment extends NodeGroup<SimulatedNode> implements Dep
   #narrateIfFollowed(): void {
     const { world, tcp } = this.simulation;
     if ((world.observer ?? world.journal ?? world.future ?? supervisor) === undefined) return;
-    const roles = this.#options.roles.flatMap(({ nodes, spec }) => nodes.map((id) => [id, spec] as const));
+    const roles = this.#options.copy.roles.flatMap(({ nodes, spec }) =>
+      nodes.map((id) => [id, spec] as const),
+    );
     const narrator = new Narrator(world, new Map(roles));
     tcp.tap = narrator;
     for (const [to, proxy] of this.#proxies)
@@ -197,11 +193,11 @@ export class SimulatedDeployment extends NodeGroup<SimulatedNode> implements Dep
   }
 
   #createInstance(hooks: ProgramHooks, role: Role): SimInstance {
-    const { roles, target, simulation } = this.#options;
-    const peers = listPeers(roles, hooks.id, (peer) => this.#reach(hooks.id, peer));
+    const { copy, simulation } = this.#options;
+    const peers = listPeers(copy.roles, hooks.id, (peer) => this.#reach(hooks.id, peer));
     // `app` passes neither directory on to the user.
     const placement = { ...peers, listen: peers.reach, data: '', config: '' };
-    const program = createInstanceProgram(role, placement, target, () => simulation.world.isSparing);
+    const program = createInstanceProgram(role, placement, copy.source, () => simulation.world.isSparing);
     return new SimInstance({ ...hooks, simulation, program });
   }
 

@@ -3,16 +3,16 @@ import { UsageError } from '../../base/errors.ts';
 import { type Ability, type ClusterPlan, type Runtime, native } from '../../cluster/cluster.ts';
 import { processRuntime } from '../../runtimes/process/runtime.ts';
 import { Simulation, testSimulator } from '../../runtimes/sim/application/simulation.ts';
-import { ModuleRegistry } from '../../runtimes/sim/builtins/modules/registry.ts';
 import { SIM_ABILITIES, type SimulatedCluster } from '../../runtimes/sim/cluster.ts';
 import { simRuntime } from '../../runtimes/sim/runtime.ts';
-import type { LoadedTarget } from '../app/instance.ts';
+import type { World } from '../../runtimes/sim/world.ts';
 import { OutsideCluster } from '../cluster.ts';
-import { type PlacedRole, mergeProtocols, placeRoles, withRoles } from '../roles.ts';
+import { type PlacedRole, placeRoles, withRoles } from '../roles.ts';
 import type { Role, Roles, Service } from '../system.ts';
-import { SimulatedDeployment, type SimulatedRole } from './deployment.ts';
+import { SimulatedDeployment } from './deployment.ts';
 import type { TargetSource } from './program.ts';
 import { findTurnsObstacle } from './servers/library.ts';
+import { type SimulatedRole, TargetCopy } from './target-copy.ts';
 
 const ABILITIES: readonly Ability[] = [
   'kill',
@@ -40,36 +40,32 @@ export async function simulateApplication(system: Service | Roles, target: Targe
         `it is not simulated for applications; ${USE_PROCESSES} or docker`,
       ]),
     ),
-    create: (plan) => createCluster(plan, roles, target),
+    create: (plan) => new SimulatedApplication(plan, new TargetCopy(target, roles)),
     reap: () => processRuntime.reap(),
   };
   return withRoles(runtime, roles);
 }
 
-/**
- * The client of a `command` runs in the harness, and its packages must keep nothing from earlier runs. So each run
- * loads the target anew. All its functions then come from that copy, since `setup` may leave a login for the client.
- */
-function createCluster(
-  plan: ClusterPlan,
-  planned: readonly SimulatedRole[],
-  target: TargetSource,
-): SimulatedCluster {
-  const simulation = new Simulation(plan);
-  const roles = planned.map((role) => ({ ...role }));
-  const protocol = mergeProtocols(roles);
-  const loadTarget = async (): Promise<void> => {
-    if (roles.some(({ spec }) => spec.start !== undefined)) return;
-    const module = await new ModuleRegistry(simulation.harness).import(target.targetModule);
-    const fresh = module['default'] as LoadedTarget;
-    const system = (fresh.variants?.[target.variant]?.system ?? fresh.system) as Roles;
-    for (const [at, { spec }] of placeRoles(system).entries()) roles[at].spec = spec;
-    Object.assign(protocol, mergeProtocols(roles));
-    Object.assign(cluster, { target: fresh });
-  };
-  const options = { simulation, roles, target, plan, loadTarget };
-  const cluster = new OutsideCluster(plan, protocol, (site) => new SimulatedDeployment(options, site), roles);
-  return Object.assign(cluster, { world: simulation.world });
+class SimulatedApplication extends OutsideCluster implements SimulatedCluster {
+  readonly world: World;
+  readonly #simulation: Simulation;
+  readonly #copy: TargetCopy;
+
+  constructor(plan: ClusterPlan, copy: TargetCopy) {
+    const simulation = new Simulation(plan);
+    super(plan, copy, (site) => new SimulatedDeployment({ simulation, copy, plan }, site));
+    this.world = simulation.world;
+    this.#simulation = simulation;
+    this.#copy = copy;
+  }
+
+  get target(): unknown {
+    return this.#copy.target;
+  }
+
+  get followsCallers(): boolean {
+    return this.#simulation.tcp.tap !== undefined;
+  }
 }
 
 function findServer({ name, spec }: PlacedRole<Role>): SimulatedRole['server'] {

@@ -7,7 +7,7 @@ import { fromHere, knownWidth } from '../../base/shell.ts';
 import type { TerminalOptions } from '../../../reports/terminal/layout.ts';
 import { liveLine } from '../../../reports/terminal/live-line.ts';
 import { printable, printableLines } from '../../base/words.ts';
-import type { LiveCounts, RunObserver } from '../../run/drive-request.ts';
+import type { LiveCounts, RunObserver } from '../../run/drive/request.ts';
 
 const TERMINAL_INTERVAL_MS = 250;
 const PLAIN_INTERVAL_MS = 5000;

@@ -9,7 +9,7 @@ import { simulate, type SimulatedRun } from '../../explore/evaluate/simulate.ts'
 import { type Testbed, pickForSimulation } from '../../run/testbed.ts';
 import { typeOf } from '../../node/message-type.ts';
 import type { FunctionOutcome, NodeId } from '../../node/program.ts';
-import { findClient } from '../../run/clients.ts';
+import { findClient } from '../../run/drive/clients.ts';
 import { findWorkload, requireNodeProgram } from '../../run/load-target.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { supervised, type Supervisor, type TurnCause } from '../../runtimes/sim/guard/supervisor.ts';

@@ -5,7 +5,7 @@
  * The harness's proxies count as part of the network: a statement arrives when the server gets it. A proxy dials in
  * the event in which it accepts, and that tells which two connections belong together.
  */
-import { callers, followedRuns } from '../../../client/caller.ts';
+import { callers } from '../../../client/caller.ts';
 import type { Link } from '../../../cluster/cluster.ts';
 import type { NodeId } from '../../../node/program.ts';
 import type { EndTap, Tap } from '../../../runtimes/sim/application/tap.ts';
@@ -57,7 +57,6 @@ export class Narrator implements Tap, Stage {
   constructor(world: World, roles: ReadonlyMap<NodeId, Role>) {
     this.world = world;
     this.#roles = roles;
-    followedRuns.add(world.time);
   }
 
   idOf(thing: object): number {

@@ -24,7 +24,7 @@ describe('roles', () => {
     const roles = placeRoles({ roles: { db: role(), web: role({ count: 2, after: ['db'] }) } });
     const events = [];
     const note = async (event) => void events.push(event);
-    const startup = new Startup(roles, ({ name }) => note(`${name} prepared`));
+    const startup = new Startup({ roles }, ({ name }) => note(`${name} prepared`));
     await Promise.all(['web-1', 'web-2', 'db'].map((node) => startup.launch(node, () => note(node))));
     assert.deepEqual(events, ['db', 'db prepared', 'web-1', 'web-2']);
   });

@@ -10,7 +10,7 @@ import { moduleBeside } from '../../../../harness/base/module-url.ts';
 import { scheduleFor } from '../../../../harness/run/faults/schedule.ts';
 import { readSchedule } from '../../../../harness/run/faults/schedule-file.ts';
 import { parseNemesis } from '../../../../harness/run/faults/nemesis-spec.ts';
-import type { RunObserver } from '../../../../harness/run/drive-request.ts';
+import type { RunObserver } from '../../../../harness/run/drive/request.ts';
 import type { Reporter, RunRecord } from '../../../../harness/store/reporter.ts';
 import type { TestPlan } from '../../../../harness/store/results.ts';
 import { op, sequence, sleep } from '../../../../harness/generator/index.ts';

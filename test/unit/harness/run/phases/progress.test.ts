@@ -8,8 +8,8 @@ import { isClient, type History } from '../../../../../harness/history/operation
 import { findProgress, type ProgressStart } from '../../../../../harness/history/progress.ts';
 import { unhealthyIn } from '../../../../../harness/history/recovery.ts';
 import { memoryRecorder } from '../../../../../harness/history/recorder.ts';
-import { drive } from '../../../../../harness/run/drive.ts';
-import type { DriveOutcome } from '../../../../../harness/run/drive-request.ts';
+import { drive } from '../../../../../harness/run/drive/drive.ts';
+import type { DriveOutcome } from '../../../../../harness/run/drive/request.ts';
 import { planProgress } from '../../../../../harness/run/phases/progress.ts';
 import type { TestPlan } from '../../../../../harness/store/results.ts';
 import { type Claim, defineTarget, type Target, type Workload } from '../../../../../harness/run/target.ts';

@@ -1,21 +1,21 @@
 /** Makes the clients of a run, and the generator of their operations. drive.ts sets them to work. */
-import { createRandom } from '../base/random.ts';
-import type { Time } from '../base/time.ts';
-import { type ClientFactory, plainClient } from '../client/client.ts';
-import { Impatience } from '../client/impatience.ts';
-import { type TargetBugWatch, TargetBugDetector } from '../client/mistakes.ts';
-import { ResultValidator } from '../client/results.ts';
-import { ClientWorker } from '../client/worker.ts';
-import type { FaultLedger } from '../cluster/fault.ts';
-import type { Generator } from '../generator/generator.ts';
-import { withHabits } from '../generator/habits.ts';
-import { rate } from '../generator/index.ts';
-import { withResultValidation } from '../outside/client.ts';
-import { getSignatures } from './define-workload.ts';
-import type { Kind } from './kind.ts';
-import { createGenerator } from './operations.ts';
-import type { ProgressRequest } from './phases/progress.ts';
-import type { Target, Workload } from './target.ts';
+import { createRandom } from '../../base/random.ts';
+import type { Time } from '../../base/time.ts';
+import { type ClientFactory, plainClient } from '../../client/client.ts';
+import { Impatience } from '../../client/impatience.ts';
+import { type TargetBugWatch, TargetBugDetector } from '../../client/mistakes.ts';
+import { ResultValidator } from '../../client/results.ts';
+import { ClientWorker } from '../../client/worker.ts';
+import type { FaultLedger } from '../../cluster/fault.ts';
+import type { Generator } from '../../generator/generator.ts';
+import { withHabits } from '../../generator/habits.ts';
+import { rate } from '../../generator/index.ts';
+import { withResultValidation } from '../../outside/client.ts';
+import { getSignatures } from '../define-workload.ts';
+import type { Kind } from '../kind.ts';
+import { createGenerator } from '../operations.ts';
+import type { ProgressRequest } from '../phases/progress.ts';
+import type { Target, Workload } from '../target.ts';
 
 export interface Clients {
   readonly workers: readonly ClientWorker[];

@@ -1,15 +1,15 @@
 /** What drive.ts is given, what it tells while it works, and what it returns. */
 import { AsyncLocalStorage } from 'node:async_hooks';
-import type { Cluster, Runtime } from '../cluster/cluster.ts';
-import type { Problem } from '../history/checker.ts';
-import type { EarlyStop, FaultRecord } from '../store/results.ts';
-import type { RunFacts } from '../store/running.ts';
-import type { Follower } from './checks/follow.ts';
-import type { NemesisPart } from './faults/nemesis-spec.ts';
-import type { GivenFault } from './faults/schedule.ts';
-import { findWorkload, requireTarget } from './load-target.ts';
-import type { ScheduledOperation } from './operations.ts';
-import type { ProgressRequest } from './phases/progress.ts';
+import type { Cluster, Runtime } from '../../cluster/cluster.ts';
+import type { Problem } from '../../history/checker.ts';
+import type { EarlyStop, FaultRecord } from '../../store/results.ts';
+import type { RunFacts } from '../../store/running.ts';
+import type { Follower } from '../checks/follow.ts';
+import type { NemesisPart } from '../faults/nemesis-spec.ts';
+import type { GivenFault } from '../faults/schedule.ts';
+import { findWorkload, requireTarget } from '../load-target.ts';
+import type { ScheduledOperation } from '../operations.ts';
+import type { ProgressRequest } from '../phases/progress.ts';
 
 export interface LiveCounts {
   readonly elapsedMs: number;
@@ -67,8 +67,9 @@ export interface DriveOutcome {
 }
 
 /** The request as the code inside `Cluster.enter` needs it: with the run's own copy of the target. */
-export function moveToHost(request: DriveRequest, { target = request.target }: Cluster): DriveRequest {
-  requireTarget(target, request.plan.target);
+export function moveToHost(request: DriveRequest, { target: copy }: Cluster): DriveRequest {
+  if (copy !== undefined) requireTarget(copy, request.plan.target);
+  const target = copy ?? request.target;
   // Progress lines need real timers.
   const { observer } = request;
   const phase = AsyncLocalStorage.bind(observer.phase.bind(observer));

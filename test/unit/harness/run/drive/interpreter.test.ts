@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { setImmediate } from 'node:timers/promises';
 import fc from 'fast-check';
-import type { Completion } from '../../../../harness/client/client.ts';
-import { ClientWorker } from '../../../../harness/client/worker.ts';
-import { Workers } from '../../../../harness/generator/context.ts';
-import type { Generator } from '../../../../harness/generator/generator.ts';
+import type { Completion } from '../../../../../harness/client/client.ts';
+import { ClientWorker } from '../../../../../harness/client/worker.ts';
+import { Workers } from '../../../../../harness/generator/context.ts';
+import type { Generator } from '../../../../../harness/generator/generator.ts';
 import {
   clients,
   clientsAndNemesis,
@@ -13,13 +13,13 @@ import {
   op,
   repeat,
   untilOk,
-} from '../../../../harness/generator/index.ts';
-import type { Operation } from '../../../../harness/history/operation.ts';
-import { memoryRecorder, recordTo, type Recorder } from '../../../../harness/history/recorder.ts';
-import { createRandom } from '../../../../harness/base/random.ts';
-import { interpret, type NemesisWorker } from '../../../../harness/run/interpreter.ts';
-import { fromNow, realTime } from '../../../../harness/base/time.ts';
-import { FakeCluster } from '../../../support/fake-cluster.ts';
+} from '../../../../../harness/generator/index.ts';
+import type { Operation } from '../../../../../harness/history/operation.ts';
+import { memoryRecorder, recordTo, type Recorder } from '../../../../../harness/history/recorder.ts';
+import { createRandom } from '../../../../../harness/base/random.ts';
+import { interpret, type NemesisWorker } from '../../../../../harness/run/drive/interpreter.ts';
+import { fromNow, realTime } from '../../../../../harness/base/time.ts';
+import { FakeCluster } from '../../../../support/fake-cluster.ts';
 
 const OK: Completion = { type: 'ok', value: 1 };
 const IDLE: NemesisWorker = { perform: () => Promise.resolve({ value: 'done' }) };

@@ -3,16 +3,16 @@
  * invocations and completions in the order in which they happen. It waits on the cluster's clock, so the same code runs
  * in real and in virtual time. The design is Jepsen's (jepsen.generator.interpreter).
  */
-import { attempt } from '../base/attempt.ts';
-import { HarnessError } from '../base/errors.ts';
-import type { ClientWorker } from '../client/worker.ts';
-import type { Workers } from '../generator/context.ts';
-import type { Generator, OperationStep, PlannedOperation } from '../generator/generator.ts';
-import { type Settled, isOperation, settle, timeOf } from '../generator/step.ts';
-import type { Draft, Operation } from '../history/operation.ts';
-import type { Recorder } from '../history/recorder.ts';
-import type { Json } from '../base/json.ts';
-import { Bell, NANOS_PER_MS, type Time } from '../base/time.ts';
+import { attempt } from '../../base/attempt.ts';
+import { HarnessError } from '../../base/errors.ts';
+import type { ClientWorker } from '../../client/worker.ts';
+import type { Workers } from '../../generator/context.ts';
+import type { Generator, OperationStep, PlannedOperation } from '../../generator/generator.ts';
+import { type Settled, isOperation, settle, timeOf } from '../../generator/step.ts';
+import type { Draft, Operation } from '../../history/operation.ts';
+import type { Recorder } from '../../history/recorder.ts';
+import type { Json } from '../../base/json.ts';
+import { Bell, NANOS_PER_MS, type Time } from '../../base/time.ts';
 
 export interface OperationSink {
   /** Writes the entry and returns it with its index. An invocation is in the file on return, or after `flush`. */

@@ -1,6 +1,6 @@
 /** Invariants over real nodes, whose answers come from different moments. */
 import assert from 'node:assert/strict';
-import { watchInvariants } from '../../../../harness/run/invariants.ts';
+import { watchInvariants } from '../../../../../harness/run/drive/invariants.ts';
 
 const ONE_LEADER = { 'one leader': (all) => Object.values(all).filter(({ leads }) => leads).length <= 1 };
 

@@ -7,13 +7,13 @@
  * that the invariant read: all nodes then had these values between the two rounds (the double collect of Afek and
  * others, JACM 1993). Busy nodes may never stand still for that, so a last look follows when the clients have ended.
  */
-import { UsageError } from '../base/errors.ts';
-import { equal, isJsonObject, received, type Json, type JsonObject } from '../base/json.ts';
-import { describeValue, describeThrown } from '../base/mistake.ts';
-import type { Cluster, Inspection } from '../cluster/cluster.ts';
-import type { Broken } from '../history/assertions.ts';
-import type { NodeId } from '../node/program.ts';
-import type { Invariant, ProgramTarget } from './target.ts';
+import { UsageError } from '../../base/errors.ts';
+import { equal, isJsonObject, received, type Json, type JsonObject } from '../../base/json.ts';
+import { describeValue, describeThrown } from '../../base/mistake.ts';
+import type { Cluster, Inspection } from '../../cluster/cluster.ts';
+import type { Broken } from '../../history/assertions.ts';
+import type { NodeId } from '../../node/program.ts';
+import type { Invariant, ProgramTarget } from '../target.ts';
 
 /** Milliseconds between two looks. A status can be costly, and a look at real nodes disturbs them. */
 const EVERY_MS = { simulated: 10, real: 250 };

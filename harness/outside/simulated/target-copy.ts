@@ -1,0 +1,44 @@
+/**
+ * The client of a `command` runs in the harness, and its packages must keep nothing from earlier runs. So each run
+ * loads the target anew. All its functions then come from that copy, since `setup` may leave a login for the client.
+ */
+import assert from 'node:assert';
+import type { SimHost } from '../../runtimes/sim/application/host.ts';
+import { ModuleRegistry } from '../../runtimes/sim/builtins/modules/registry.ts';
+import type { LoadedTarget } from '../app/instance.ts';
+import { type PlacedRole, type SystemSpec, mergeProtocols, placeRoles } from '../roles.ts';
+import type { Protocol, Role, ServerProgram } from '../system.ts';
+import type { TargetSource } from './program.ts';
+
+export interface SimulatedRole extends PlacedRole<Role> {
+  /** Present for a database. */
+  readonly server: ServerProgram | undefined;
+}
+
+/** Until `load` has resolved, it has the planned roles. */
+export class TargetCopy implements SystemSpec {
+  readonly source: TargetSource;
+  roles: readonly SimulatedRole[];
+  /** Undefined if the instances load the target themselves, for their `start` function. */
+  target: LoadedTarget | undefined;
+
+  constructor(source: TargetSource, planned: readonly SimulatedRole[]) {
+    this.source = source;
+    this.roles = planned;
+  }
+
+  get protocol(): Protocol {
+    return mergeProtocols(this.roles);
+  }
+
+  async load(harness: SimHost): Promise<void> {
+    if (this.roles.some(({ spec }) => spec.start !== undefined)) return;
+    const module = await new ModuleRegistry(harness).import(this.source.targetModule);
+    const target = module['default'] as LoadedTarget;
+    const system = target.variants?.[this.source.variant]?.system ?? target.system;
+    assert(system?.kind === 'roles', 'the copy of an application has roles');
+    const loaded = placeRoles(system);
+    this.roles = this.roles.map((role, at) => ({ ...role, spec: loaded[at].spec }));
+    this.target = target;
+  }
+}
