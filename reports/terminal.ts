@@ -77,7 +77,7 @@ const SCREEN_LINES = 24;
 /** With the progress lines, a log has at most 18 lines for a pass and 25 for a failure. */
 const BRIEF_LINES = { pass: 16, other: 23 };
 const SIGNS = { true: '✓', false: '✗', unknown: '?' } as const;
-const BUG_NOT_FOUND = "This run did not trigger the variant's bug. Try more seeds with --test-count 10.";
+const BUG_NOT_FOUND = "This run did not trigger the variant's bug. Try more seeds with --runs 10.";
 const CLAIMS_MAX = 4;
 const NOTE_LINES_MAX = 3;
 const COMMAND_LINES_MAX = 7;

@@ -23,7 +23,7 @@ Examples:
   splitbrain cap raft                                 one target, with a line for each fault type
   splitbrain cap raft redlock --nemesis partition     two targets under partitions only
   splitbrain cap raft --nemesis partition:leader      the same partition in each run: the leader alone
-  splitbrain cap ./my-target.ts --seed 7 --runs 10    your own system, repeatable, with less noise in the numbers
+  splitbrain cap ./my-target.ts --seed 7 --runs 10    your node program, repeatable, with less noise in the numbers
 
 Each run has five seconds without faults, five seconds with one, and five seconds after it. A fault affects the largest
 minority of the nodes if its type can select nodes. A partition also cuts off the clients of these nodes.

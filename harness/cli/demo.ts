@@ -22,8 +22,8 @@ import { verboseOption } from './common/verbose.ts';
 
 type DemoOptions = RunOptions & { readonly out: string; readonly verbose?: boolean };
 
-const TARGET = 'raft';
-const VARIANT = 'no-dedup';
+export const TARGET = 'raft';
+export const VARIANT = 'no-dedup';
 /**
  * Time limit for the broken Raft. With faults at the leader it is caught within 8 s in all measured runs, so bad luck
  * does not spoil a first look.
@@ -35,7 +35,7 @@ const HOW_IT_SHOWS = [
   'The history is checked while it grows, and the test stops at the first violation.',
 ];
 
-const BASE: RunOptions = {
+export const BASE: RunOptions = {
   // In a list, a bug is easy to see: a number is duplicated, missing or misplaced.
   workload: 'append',
   // Faults hit the leader, because clients talk to it. In so short a run they seldom notice other faults.
@@ -106,7 +106,7 @@ async function runBoth(asked: DemoOptions, watch: Watch, mayFallBack: boolean): 
       '',
       `The correct Raft ${passed ? 'passed' : 'did NOT pass'}; ` +
         `the broken one was ${caught ? 'caught' : 'NOT caught this time'}.`,
-      'README.md explains how to test your own system. To see what happened and why, open these pages in a browser:',
+      'README.md explains how to test your application or server. To see what happened, open these pages in a browser:',
       `  correct: ${page(correct)}`,
       `  broken:  ${page(broken)}`,
     ].join('\n'),

@@ -13,20 +13,21 @@ import { runSearch } from '../tasks/search/search.ts';
 import { toExitCode } from './common/exit-code.ts';
 import { addRunOptions } from './common/options.ts';
 import { print } from './common/print.ts';
+import { type RunsOptions, parseRuns } from './common/runs.ts';
 import { verboseOption } from './common/verbose.ts';
 
 const EXAMPLES = `
 Examples:
   splitbrain explore raft                             search for a minute on all cores
-  splitbrain explore raft --seeds 2000                the seeds 1 to 2000, however long they take
+  splitbrain explore raft --runs 2000                 the seeds 1 to 2000, however long they take
   splitbrain explore raft --seeds 100..199            these hundred seeds
   splitbrain explore raft --budget 8h --keep-going    overnight; counts failures by kind, and shrinks the first of each
-  splitbrain explore raft --seeds 2000 --shard 3/20   the seeds 201 to 300
+  splitbrain explore raft --runs 2000 --shard 3/20    the seeds 201 to 300
   splitbrain explore raft --variant stale-vote        a broken Raft, to see how it is caught and shrunk
-  splitbrain explore ./my-target.ts --nemesis kill    your own system, with kills only
+  splitbrain explore ./my-target.ts --nemesis kill    your own target, with kills only
   splitbrain explore ./my-target.ts --coverage        also names the code that no run has reached
   splitbrain explore ./shop.ts --runtime sim          a Node application, in the simulator
-  splitbrain explore ./etcd.ts --budget 10m           an external system, on real clusters
+  splitbrain explore ./etcd.ts --budget 10m           a server, on real clusters
 
 Each run picks at random everything that you do not set: the faults, their density and length, the workload, the
 number of nodes (the target's, or 3) and of clients, the rate, the network and the disks. A fault type is rare if
@@ -40,9 +41,9 @@ for each failure, and for all of them as long as --budget (60s without it, and 1
 A run whose verdict is unknown is listed with its seed, and the search continues. To get its report, run its seed
 alone (--seeds 583..583). If the whole search is unknown, it prints the command that continues it.
 
-An external system, or a node program with --runtime, is searched on real clusters, one run at a time. Workloads and
-fault types take turns. Every run keeps its directory, and shrinking gets the rest of --budget (30s at least). A pass
-there needs a valid run with a confirmed fault for each workload.
+A server is searched on real clusters, one run at a time. So is an application without --runtime sim, and a node program
+with --runtime docker or process. Workloads and fault types take turns. Every run keeps its directory, and shrinking
+gets the rest of --budget (30s at least). A pass there needs a valid run with a confirmed fault for each workload.
 
 Exit codes: 0 no failure, 1 a failure, 2 unknown: more than half of the runs were unknown, or all
             runs of a workload or a fault type, or a fault that --nemesis names never occurred, or acknowledged
@@ -56,10 +57,14 @@ export function exploreCommand(): Command {
       '<target>',
       'the system to test: a built-in target (see splitbrain list) or the path of a target file',
     )
-    .option('--seeds <range>', 'number of runs, with seeds from 1, or the first and last seed: 100..199')
+    .option('--runs <number>', 'number of runs, with seeds from 1 (default: as many as fit into --budget)')
+    .option(
+      '--seeds <range>',
+      'first and last seed to run, such as 100..199; a single number is the same as --runs',
+    )
     .option(
       '--budget <duration>',
-      'time limit for the search (default: 60s, 5m on real clusters, no limit with --seeds)',
+      'time limit for the search (default: 60s, 5m on real clusters, no limit with --runs or --seeds)',
     )
     .option('--keep-going', 'continue searching after a failure, and count failures by kind')
     .option(
@@ -92,9 +97,14 @@ export function exploreCommand(): Command {
     .action(explore);
 }
 
-async function explore(target: string, options: ExploreOptions & { verbose?: boolean }): Promise<void> {
+async function explore(
+  target: string,
+  options: ExploreOptions & RunsOptions & { verbose?: boolean },
+): Promise<void> {
   const { json, shard } = options;
-  const prepared = await prepareExploration(target, options);
+  // To the planner, a number of runs is the range of seeds from 1 to that number.
+  const range = options.runs === undefined ? {} : { seeds: String(parseRuns(options)) };
+  const prepared = await prepareExploration(target, { ...options, ...range });
   await withWatch(
     { json, brief: !options.verbose, runtime: prepared.runtime, interruption: 'stopping' },
     async (watch) => {

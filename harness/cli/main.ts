@@ -5,13 +5,13 @@ import { hidePasswords } from '../base/passwords.ts';
 import { exitNow, guardCommand, setFinalExitCode } from '../base/threads/exit-guard.ts';
 import { printableLines } from '../base/words.ts';
 import { version } from '../base/version.ts';
-import { groupOptions } from './common/help.ts';
+import { groupOptions, listCommandsFirst } from './common/help.ts';
 
 const EXAMPLES = `
 Examples:
   splitbrain demo                                       see how it works: a correct Raft passes, a broken one is caught
   splitbrain test raft --nemesis partition,kill,pause   test five Raft nodes in containers under these faults
-  splitbrain test ./my-target.ts --runtime process      test your own system, without Docker
+  splitbrain test ./my-target.ts --runtime process      test your own target, without Docker
   splitbrain suite                                      run all tests in splitbrain.config.ts
   splitbrain cap raft                                   measure availability and consistency under each fault type
   splitbrain replay store/latest --trace                repeat a simulated run, with every message in its report
@@ -30,6 +30,12 @@ const ABANDONED_MS = 1000;
 
 /** The commands by group, in the order of the help. Loading all of them takes longer than many a command does. */
 const GROUPS: Readonly<Record<string, Record<string, () => Promise<Command>>>> = {
+  'Get started:': {
+    demo: async () => (await import('./demo.ts')).demoCommand(),
+    init: async () => (await import('./init.ts')).initCommand(),
+    list: async () => (await import('./list.ts')).listCommand(),
+    faults: async () => (await import('./faults.ts')).faultsCommand(),
+  },
   'Run tests:': {
     test: async () => (await import('./test.ts')).testCommand(),
     explore: async () => (await import('./explore.ts')).exploreCommand(),
@@ -37,12 +43,6 @@ const GROUPS: Readonly<Record<string, Record<string, () => Promise<Command>>>> =
     cap: async () => (await import('./cap.ts')).capCommand(),
     maelstrom: async () =>
       (await import('./maelstrom/command.ts')).maelstromCommand((await import('./serve.ts')).serveCommand()),
-  },
-  'Get started:': {
-    demo: async () => (await import('./demo.ts')).demoCommand(),
-    init: async () => (await import('./init.ts')).initCommand(),
-    list: async () => (await import('./list.ts')).listCommand(),
-    faults: async () => (await import('./faults.ts')).faultsCommand(),
   },
   'Investigate a failure:': {
     replay: async () => (await import('./replay/command.ts')).replayCommand(),
@@ -86,6 +86,7 @@ export async function program(first = ''): Promise<Command> {
   for (const { name, group, load } of selectCommands(first))
     root.addCommand((await load()).helpGroup(group), { hidden: name === 'pod' });
   root.commandsGroup('Get started:').helpCommand(true);
+  listCommandsFirst(root);
   configure(root, root.name());
   return root;
 }

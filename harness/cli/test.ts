@@ -11,7 +11,7 @@ import type { Validity } from '../history/checker.ts';
 import type { RunOptions } from '../plan/options.ts';
 import { loadSubject, requireSimulator } from '../plan/plan.ts';
 import { type PlannedTest, planTest } from '../plan/test.ts';
-import { duration, prepareOutDirectory, listSeeds, wholeNumber } from '../plan/values.ts';
+import { duration, prepareOutDirectory, listSeeds } from '../plan/values.ts';
 import { annotate, createAnnotations } from '../tasks/common/annotations.ts';
 import { withWatch } from '../tasks/common/cluster-steps.ts';
 import { adaptToSuite } from '../tasks/common/suite-run.ts';
@@ -20,11 +20,11 @@ import { findUnreached, runSeries } from '../tasks/test/run.ts';
 import { toExitCode } from './common/exit-code.ts';
 import { addRunOptions } from './common/options.ts';
 import { print } from './common/print.ts';
+import { type RunsOptions, parseRuns, runsAlias } from './common/runs.ts';
 import { verboseOption } from './common/verbose.ts';
 import { withoutSecrets } from '../store/secrets.ts';
 
-export interface TestOptions extends RunOptions {
-  readonly testCount: string;
+export interface TestOptions extends RunOptions, RunsOptions {
   readonly shrink?: string | false;
   readonly out: string;
   readonly json?: boolean;
@@ -38,8 +38,8 @@ Examples:
   splitbrain test raft --nemesis partition:n1-n2/n3-n4-n5       exactly this partition
   splitbrain test raft --nemesis packets:loss@leader+corrupt    lossy links at the leader; corrupt messages anywhere
   splitbrain test raft --schedule faults.json                   exactly these faults; every run leaves such a file
-  splitbrain test raft --variant no-dedup --test-count 5        a broken Raft, five seeds, to see it caught
-  splitbrain test ./my-target.ts --runtime process --seed 7     your own system, as processes, repeatable
+  splitbrain test raft --variant no-dedup --runs 5              a broken Raft, five seeds, to see it caught
+  splitbrain test ./my-target.ts --runtime process --seed 7     your own target, as processes, repeatable
   splitbrain test raft --runtime sim --verify-determinism       simulated, after a check that its runs are repeatable
   splitbrain test raft --runtime sim --shrink 20s               more time to shrink a failure and find its cause
   splitbrain test raft --nemesis none --rate 100 --json         no faults, 100 operations a second, results as JSON
@@ -56,7 +56,8 @@ export function testCommand(): Command {
       '<target>',
       'the system to test: a built-in target (see splitbrain list) or the path of a target file',
     )
-    .option('--test-count <number>', 'number of runs, with consecutive seeds', '1')
+    .option('--runs <number>', 'number of runs, with consecutive seeds; also --test-count (default: 1)')
+    .addOption(runsAlias('--test-count'))
     .addOption(
       new Option(
         '--shrink [budget]',
@@ -78,7 +79,7 @@ export function testCommand(): Command {
 /** Runs the test once for each seed, and sets the exit code. */
 export async function runAndPrint(test: PlannedTest, options: TestOptions): Promise<void> {
   const { json = false, verbose, shrink } = options;
-  const count = wholeNumber('--test-count', options.testCount, 1);
+  const count = parseRuns(options) ?? 1;
   if (options.verifyDeterminism === true) requireSimulator('--verify-determinism', test);
   const settings = {
     seeds: listSeeds(test.values.seed, count),

@@ -23,6 +23,8 @@ export interface RunOption {
   readonly commands?: readonly RunCommand[];
   readonly default?: string;
   readonly defaultIn?: Readonly<Partial<Record<Mode, string>>>;
+  /** How the help of these commands states the default, where it depends on the target. */
+  readonly defaultHelpIn?: Readonly<Partial<Record<RunCommand, string>>>;
   /** The options that this one replaces. */
   readonly conflicts?: readonly string[];
   /** A search picks its own faults, so an entry of a suite with this option runs like `test`. */
@@ -32,6 +34,9 @@ export interface RunOption {
 }
 
 export const DEFAULT_NEMESIS = 'partition,kill,pause';
+
+/** A search gives an application as much time as a test does (search.ts). */
+const TIME_LIMITS = { test: '30s', simulated: '20s', real: '25s' } as const;
 
 /** In the order of the help and of the repeat command. */
 export const RUN_OPTIONS = {
@@ -46,10 +51,12 @@ export const RUN_OPTIONS = {
   runtime: {
     type: types.text('<name>'),
     commands: ['test', 'explore', 'cap'],
-    help: 'where the nodes run: docker, process or sim, the simulator (default: docker, if the target supports it)',
+    help:
+      'where the nodes run: docker, process or sim, the simulator ' +
+      '(default: docker if the target supports it; an application prefers process)',
     helpIn: {
       explore:
-        'where the nodes run: sim, docker or process (default: sim; an external system uses its own runtime)',
+        'where the nodes run: sim, docker or process (default: sim for a node program, otherwise as in test)',
       cap: 'where the nodes run: sim, or for a single target also process or docker (default: sim)',
     },
   },
@@ -118,12 +125,13 @@ export const RUN_OPTIONS = {
   timeLimit: {
     type: types.DURATION,
     help: 'how long clients send operations in each run',
-    helpIn: {
+    default: TIME_LIMITS.test,
+    defaultIn: { explore: TIME_LIMITS.simulated, real: TIME_LIMITS.real, property: '5s' },
+    defaultHelpIn: {
       explore:
-        'how long clients send operations in each run; on real clusters it is an upper limit, by default 25s',
+        `${TIME_LIMITS.simulated} for a simulated node program; up to ${TIME_LIMITS.test} for an application; ` +
+        `otherwise up to ${TIME_LIMITS.real}`,
     },
-    default: '30s',
-    defaultIn: { explore: '20s', real: '25s', property: '5s' },
   },
   operationTimeout: {
     group: 'Client',

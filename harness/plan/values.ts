@@ -8,7 +8,7 @@ import { LIMITS, type Limit, withinLimit } from '../base/limits.ts';
 import { parseDuration } from '../base/time.ts';
 import { makeDirectory } from '../store/directory.ts';
 
-/** A flag has the same limit in every command. Run options have theirs in options.ts. */
+/** A flag has the same limit in every command, but `--runs` here is that of `cap`. Run options are in options.ts. */
 const FLAG_LIMITS: Readonly<Record<string, Limit | undefined>> = {
   '--jobs': LIMITS.jobs,
   '--key-count': LIMITS.keys,
@@ -16,8 +16,6 @@ const FLAG_LIMITS: Readonly<Record<string, Limit | undefined>> = {
   '--max-txn-length': LIMITS.steps,
   '--node-count': LIMITS.nodes,
   '--runs': LIMITS.trials,
-  '--test-count': LIMITS.runs,
-  '--times': LIMITS.runs,
   '--workers': LIMITS.nodes,
 };
 

@@ -239,7 +239,7 @@ export function requireNodeProgram({ name, system }: Target, what: string): void
   if (system === undefined) return;
   throw new UsageError(
     `${what} needs a program that is written for splitbrain (\`nodeModule\`), and ${name} is an external system, ` +
-      'which cannot be simulated that way; use `splitbrain explore`, or `splitbrain test` with --test-count',
+      'which cannot be simulated that way; use `splitbrain explore`, or `splitbrain test` with --runs',
   );
 }
 

@@ -196,7 +196,9 @@ function exampleOf(
 export function commandFor({ command, kind, kept }: JournalEntry, seed: string): string | undefined {
   if (kept !== undefined && seed !== kept.seed) return undefined;
   if (command === undefined || kind === 'regression') return command;
-  if (!command.endsWith('--seeds')) return `${command} ${quoted(seed)}`;
+  // The stored command ends with the flag that takes the seed. Released journals tell a search in no other way.
+  const seedFlag = command.split(' ').at(-1);
+  if (seedFlag !== '--seeds') return `${command} ${quoted(seed)}`;
   // `explore` takes only numbers for seeds.
   return /^\d+$/.test(seed) ? `${command} ${seed}..${seed}` : undefined;
 }

@@ -28,3 +28,14 @@ export function groupOptions(command: Command): void {
       new Map([...new Help().groupItems(all, visible, getGroup)].sort(([a], [b]) => rank(a) - rank(b))),
   });
 }
+
+/** Commander lists options before commands. A newcomer looks for a command, not for `--version`. */
+export function listCommandsFirst(command: Command): void {
+  command.configureHelp({
+    formatHelp(shown, helper) {
+      const sections = Help.prototype.formatHelp.call(helper, shown, helper).trimEnd().split('\n\n');
+      const [usage, description, options, ...groups] = sections;
+      return `${[usage, description, ...groups, options].join('\n\n')}\n`;
+    },
+  });
+}

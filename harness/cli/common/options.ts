@@ -9,7 +9,8 @@ export function addRunOptions(command: Command): Command {
   for (const [field, row] of OPTION_ROWS) {
     if (!hasFlag(row, name)) continue;
     const { placeholder = '', choices, collect } = row.type;
-    const note = defaults[field] === undefined ? '' : ` (default: ${defaults[field]})`;
+    const shown = row.defaultHelpIn?.[name] ?? defaults[field];
+    const note = shown === undefined ? '' : ` (default: ${shown})`;
     const option = new Option(
       `${toFlag(field)} ${placeholder}`.trim(),
       (row.helpIn?.[name] ?? row.help) + note,
@@ -23,9 +24,9 @@ export function addRunOptions(command: Command): Command {
 }
 
 /** Adds the options of every command that starts a cluster outside a test. */
-export function addClusterOptions(command: Command): Command {
+export function addClusterOptions(command: Command, defaultRuntime = 'docker'): Command {
   return command
-    .option('--runtime <name>', 'where the nodes run: docker or process (default: docker)')
+    .option('--runtime <name>', `where the nodes run: docker or process (default: ${defaultRuntime})`)
     .option('--memory <size>', 'memory limit of each container, such as 256MB (default: 512MB)')
     .option('--out <directory>', 'directory to write logs and reports to', 'store');
 }

@@ -5,6 +5,7 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { UsageError } from '../../base/errors.ts';
 import { quoted } from '../../base/shell.ts';
+import { type RunsOptions, runsAlias } from '../common/runs.ts';
 
 /** Maelstrom's names of the workloads, and their names in `splitbrain/maelstrom`. */
 export const WORKLOADS = {
@@ -20,7 +21,7 @@ export const WORKLOADS = {
   'unique-ids': 'uniqueIds',
 } as const;
 
-export interface Flags {
+export interface Flags extends RunsOptions {
   readonly workload: keyof typeof WORKLOADS;
   readonly bin: string;
   readonly nodeCount?: string;
@@ -43,7 +44,6 @@ export interface Flags {
   readonly logStderr?: boolean;
   readonly logNetSend?: boolean;
   readonly logNetRecv?: boolean;
-  readonly testCount: string;
   readonly seed?: string;
   readonly out: string;
   readonly json?: boolean;
@@ -61,7 +61,7 @@ const REFUSED = {
 };
 
 /** Flags that do not shape a single run, and so are no part of the command that repeats it. */
-const NOT_REPEATED = ['testCount', 'seed', 'out', 'json', 'verbose'];
+const NOT_REPEATED = ['runs', 'testCount', 'seed', 'out', 'json', 'verbose'];
 
 function repeated(value: string, earlier: readonly string[] = []): readonly string[] {
   return [...earlier, value];
@@ -90,7 +90,11 @@ export function addFlags(command: Command, topologies: readonly string[]): Comma
     .option('--time-limit <seconds>', 'how long clients send operations in each run', '60')
     .option('--rate <number>', 'total operations per second across all clients', '5')
     .option('--nemesis <faults>', 'faults to inject, comma-separated, such as partition,pause,packets')
-    .option('--test-count <number>', 'number of runs; stops at the first run that does not pass', '1')
+    .option(
+      '--runs <number>',
+      'number of runs, up to the first that does not pass; also --test-count (default: 1)',
+    )
+    .addOption(runsAlias('--test-count'))
     .option(
       '--seed <seed>',
       'random seed; the same seed generates the same operations and faults (default: random)',

@@ -61,7 +61,7 @@ export function translate(flags: Flags, args: readonly string[]): Translation {
   };
   // The name is that of a directory in the store, where `latest` is taken.
   const name = basename(flags.bin).replaceAll(/^\W|^(?=latest$)|[^\w.-]/g, '_');
-  const { concurrency, testCount, seed, out, json = false } = flags;
+  const { concurrency, runs, testCount, seed, out, json = false } = flags;
   return {
     name,
     module: generateModule(name, nodes.length, flags, system),
@@ -72,6 +72,7 @@ export function translate(flags: Flags, args: readonly string[]): Translation {
       interval: `${intervalMs}ms`,
       timeLimit: flags.timeLimit,
       operationTimeout: `${timeoutMs}ms`,
+      runs,
       testCount,
       out,
       json,

@@ -5,6 +5,7 @@
 import { Command, Option } from 'commander';
 import { mapTargetsToSources } from '../../tasks/debug/sources.ts';
 import type { ReplayOptions } from './replay.ts';
+import { runsAlias } from '../common/runs.ts';
 import { verboseOption } from '../common/verbose.ts';
 
 const EXAMPLES = `
@@ -14,7 +15,7 @@ Examples:
   splitbrain replay store/latest --debug            wait for Chrome or VS Code, and stop at the report's event
   splitbrain replay store/latest --break-at 17      stop where a node handles the operation with the index 17
   splitbrain replay repro.json --break-at n3@1.25s  stop at the first thing that n3 does from this time on
-  splitbrain replay repro.json --times 100          count how often it fails: in the simulator always, or never
+  splitbrain replay repro.json --runs 100           count how often it fails: in the simulator always, or never
   splitbrain replay repro.json --runtime docker     the same operations and faults in containers, five times
 
 Runs of the simulator ("test --runtime sim", "explore" or a repro.json) repeat byte for byte. Of a run in containers or
@@ -25,7 +26,7 @@ fault at the leader looks up the leader again. A repro.json that was shrunk on r
 Exit codes: 0 all runs passed, so the violation was not reproduced, 1 a run failed, 2 no run failed but one is
             unknown, 254 bad usage or configuration, 255 the harness failed.`;
 
-/** Default for `--times` on real runtimes, where each repetition is different. */
+/** Default for `--runs` on real runtimes, where each repetition is different. */
 const TIMES_REAL = 5;
 
 export function replayCommand(): Command {
@@ -37,9 +38,11 @@ export function replayCommand(): Command {
       'sim, docker or process (default: sim; an external system uses its original runtime)',
     )
     .option(
-      '--times <number>',
-      `number of runs (default: 1 in the simulator, ${TIMES_REAL} elsewhere, more if the repro fails rarely)`,
+      '--runs <number>',
+      'number of runs; also --times ' +
+        `(default: 1 in the simulator, ${TIMES_REAL} elsewhere, more if the repro fails rarely)`,
     )
+    .addOption(runsAlias('--times'))
     .option(
       '--trace',
       'record every message, timer, disk write and state change, and draw the messages in the report',
@@ -78,5 +81,5 @@ export function replayCommand(): Command {
 function debugOption(flags: string, description: string): Option {
   return new Option(flags, description)
     .implies({ debug: true })
-    .conflicts(['times', 'trace', 'verifyDeterminism', 'json']);
+    .conflicts(['runs', 'times', 'trace', 'verifyDeterminism', 'json']);
 }

@@ -13,7 +13,6 @@ import {
 } from '../../explore/replay.ts';
 import { slowDown } from '../../explore/slow-down.ts';
 import { toFlag } from '../../plan/options.ts';
-import { wholeNumber } from '../../plan/values.ts';
 import { countRepeats, summarizeRecipe } from '../../run/repro/recipe.ts';
 import type { Share } from '../../run/repro/repro.ts';
 import type { Target } from '../../run/target.ts';
@@ -28,11 +27,11 @@ import { type Replay, replayOnClusters, replaySimulated } from '../../tasks/repl
 import { withoutSecrets } from '../../store/secrets.ts';
 import { toExitCode } from '../common/exit-code.ts';
 import { print, printLabelled, printNote } from '../common/print.ts';
+import { type RunsOptions, parseRuns } from '../common/runs.ts';
 import { type DebugOptions, debug } from './debug.ts';
 
-export interface ReplayOptions extends DebugOptions {
+export interface ReplayOptions extends DebugOptions, RunsOptions {
   readonly runtime?: string;
-  readonly times?: string;
   readonly trace?: boolean;
   readonly verifyDeterminism?: boolean;
   readonly debug?: boolean;
@@ -45,7 +44,7 @@ const SIMULATOR_ONLY = ['trace', 'verifyDeterminism', 'breakAt', 'debug'] as con
 
 /** Returns the exit code. `realTimes` is the least default number of runs on real clusters. */
 export async function replay(path: string, options: ReplayOptions, realTimes: number): Promise<number> {
-  const given = options.times === undefined ? undefined : wholeNumber('--times', options.times, 1);
+  const given = parseRuns(options);
   const stored = await readStoredRun(path);
   const testbed = await loadStoredTestbed(stored);
   const runtime = await resolveRuntime(testbed.target, testbed.modules.targetModule, {

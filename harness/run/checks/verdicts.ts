@@ -291,7 +291,7 @@ function summarizePass(name: string, isBroken: boolean, results: Omit<RunResults
   const properties = inBrackets(claimedProperties(results, true));
   const sentence = `${name} satisfied its claims${properties} ${describeFaultCount(results)}.`;
   if (!isBroken) return sentence;
-  return `This run did not trigger the bug; different seeds may (--test-count 10 --fail-fast). ${sentence}`;
+  return `This run did not trigger the bug; different seeds may (--runs 10 --fail-fast). ${sentence}`;
 }
 
 function inBrackets(properties: readonly string[]): string {

@@ -103,7 +103,7 @@ export async function replayOnClusters(
     observer.phase('simulating the run once to determine each operation and its time', 'routine');
     scenario = recordedOf(await simulate(scenario, testbed, { signal }));
   }
-  const command = `npx splitbrain replay ${quoted(fromHere(path))} --runtime ${runtime.name} --times ${times}`;
+  const command = `npx splitbrain replay ${quoted(fromHere(path))} --runtime ${runtime.name} --runs ${times}`;
   const runs: (Judged & { readonly directory: string })[] = [];
   let error: HarnessError | undefined;
   try {

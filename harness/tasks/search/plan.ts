@@ -148,7 +148,9 @@ function splitSeeds(seeds: Seeds, { index, count: shards }: Shard): Seeds {
   const { first, count } = seeds;
   if (count === undefined) return seeds;
   if (count < shards)
-    throw new UsageError(`--shard: ${shards} shards need ${shards} seeds at least; raise --seeds`);
+    throw new UsageError(
+      `--shard: ${shards} shards need at least ${shards} runs, but the search has ${count}`,
+    );
   const [from, to] = [index - 1, index].map((border) => Math.floor((count * border) / shards));
   return { first: first + from, count: to - from };
 }

@@ -75,7 +75,7 @@ async function searchAndJudge(context: SearchContext): Promise<SearchResult> {
     ...buildReport(exploration, verdict === true && lacksEvidence ? 'unknown' : verdict, context),
     ...defined({ real }),
     ...(missing.length > 0 && {
-      missing: describeMissing(missing, 'raise --budget or --seeds, or change --nemesis'),
+      missing: describeMissing(missing, 'raise --budget or --runs, or change --nemesis'),
     }),
     pairs: pairs.coverage,
     ...(notes.notes.length > 0 && { notes: notes.notes }),

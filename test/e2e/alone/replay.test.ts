@@ -132,7 +132,7 @@ describe('splitbrain replay', function () {
       const there = partitions(real.results);
       assert.ok(there.length > 0);
       assert.deepEqual(there, partitions(results).slice(0, there.length));
-      assert.match(real.plan.command, /replay .* --runtime docker --times 1$/);
+      assert.match(real.plan.command, /replay .* --runtime docker --runs 1$/);
       assert.deepEqual(await containersOf(real.plan.runId), []);
     });
   });

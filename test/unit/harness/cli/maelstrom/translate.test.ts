@@ -4,6 +4,7 @@ import { symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { Command } from 'commander';
+import { parseRuns } from '../../../../../harness/cli/common/runs.ts';
 import {
   type Flags,
   WORKLOADS,
@@ -136,6 +137,14 @@ describe("Maelstrom's flags", () => {
       repeat,
       /^npx splitbrain maelstrom test --bin \S+ --node-count 2 --nemesis partition --seed 7 -- first 'a b'$/,
     );
+  });
+
+  it('should pass on the number of runs in both spellings, and repeat only one run', () => {
+    for (const flag of ['--runs', '--test-count']) {
+      const { options, repeat } = parse(`${flag} 3`);
+      assert.equal(parseRuns(options), 3);
+      assert.match(repeat, /--bin \S+ --seed 7$/);
+    }
   });
 
   it('should refuse a wrong or impossible flag by its name', () => {
