@@ -2,6 +2,7 @@
 import ts from 'typescript';
 import { type Export, listExports } from './exports.ts';
 import { formatTable, listFields } from './fields.ts';
+import { listNamedTypes } from './named-types.ts';
 import { wrap } from './wrap.ts';
 
 const HEAD = `# API
@@ -11,27 +12,72 @@ const HEAD = `# API
 Every exported name, with the first sentence of its comment, and the fields of every exported object type.
 [Workloads](workloads.md) lists the operations and options of each workload.`;
 
+const OTHERS_HEAD = `## Other types
+
+The entries above name these types, which cannot be imported by name. To refer to one, index the type that uses it:
+\`NodeContext['disk']\`.`;
+
 const KINDS = ['Functions', 'Classes', 'Values', 'Types'] as const;
 
 /** A longer signature is shortened to the names of its parameters. */
 const SHORT = 44;
+/** A longer definition of a type is left out. */
+const DEFINITION_MAX = 100;
 
 /** `entries` has the source file for each name that can be imported. */
 export function apiPage(program: ts.Program, entries: ReadonlyMap<string, string>): string {
   const contents = [...entries.keys()].map((name) => `[${name}](#${name.replace('/', '')})`);
+  const checker = program.getTypeChecker();
   const described = new Set<ts.Node>();
+  const exported: Export[] = [];
   const sections = [...entries].flatMap(([name, path]) => {
-    const exports = listExports(program, path).sort((a, b) => a.name.localeCompare(b.name, 'en'));
-    const listed: Export[] = [];
-    const tables = exports.flatMap((each) => {
-      const table = described.has(each.declaration) ? [] : describeType(program.getTypeChecker(), each);
+    const exports = listExports(program, path);
+    exported.push(...exports);
+    return [`## ${name}`, ...describeAll(checker, exports, described)];
+  });
+  const others = describeAll(checker, findUnexported(checker, exported), described);
+  const links = wrap([...contents, '[other types](#other-types)'].join(', '));
+  const page = `${[HEAD, links, ...sections, OTHERS_HEAD, ...others].join('\n\n')}\n`;
+  return exported.reduce(useExportedName, page);
+}
+
+/** Signatures name a type as its source does, and the package may export it by another name. */
+function useExportedName(page: string, { name, declaration }: Export): string {
+  if (!ts.isInterfaceDeclaration(declaration) && !ts.isTypeAliasDeclaration(declaration)) return page;
+  const own = declaration.name.text;
+  return own === name ? page : page.replaceAll(new RegExp(`\\b${own}\\b`, 'g'), name);
+}
+
+/** Lists and tables in alphabetical order. A type gets its table only once, and `described` has those that did. */
+function describeAll(checker: ts.TypeChecker, names: readonly Export[], described: Set<ts.Node>): string[] {
+  const listed: Export[] = [];
+  const tables = names
+    .toSorted((a, b) => a.name.localeCompare(b.name, 'en'))
+    .flatMap((each) => {
+      const table = described.has(each.declaration) ? [] : describeType(checker, each);
       described.add(each.declaration);
       if (table.length === 0) listed.push(each);
       return table;
     });
-    return [`## ${name}`, ...groups(listed), ...tables];
-  });
-  return `${[HEAD, wrap(contents.join(', ')), ...sections].join('\n\n')}\n`;
+  return [...groups(listed), ...tables];
+}
+
+/**
+ * The types that the entries of exports name, but that are not exported. From those, only aliases without fields are
+ * followed further: following all types would put most of the harness on the page.
+ */
+function findUnexported(checker: ts.TypeChecker, exported: readonly Export[]): Export[] {
+  const known = new Map(exported.map((each) => [each.declaration, each]));
+  const direct = new Set(known.keys());
+  // A Map's iterator also visits the entries that are added on the way.
+  for (const each of known.values()) {
+    const shown = describeType(checker, each).at(-1) ?? signature(each);
+    for (const named of listNamedTypes(checker, each.declaration, shown)) {
+      const isWanted = direct.has(each.declaration) || describeType(checker, named).length === 0;
+      if (isWanted && !known.has(named.declaration)) known.set(named.declaration, named);
+    }
+  }
+  return [...known.values()].filter(({ declaration }) => !direct.has(declaration));
 }
 
 /** A section for a type that has fields; otherwise nothing. */
@@ -73,6 +119,7 @@ function functionOf(declaration: ts.Node): ts.SignatureDeclaration | undefined {
 }
 
 function signature({ name, declaration }: Export): string {
+  if (ts.isTypeAliasDeclaration(declaration)) return defineAlias(name, declaration);
   const called = functionOf(declaration);
   if (called === undefined) return name;
   const typed = (node: { readonly type?: ts.Node }): string => (node.type ? `: ${node.type.getText()}` : '');
@@ -80,6 +127,17 @@ function signature({ name, declaration }: Export): string {
   const full = `${name}(${parameters.join(', ')})${typed(called)}`;
   const isShort = full.length <= SHORT && !full.includes('\n') && called.typeParameters === undefined;
   return isShort ? full : `${name}(${called.parameters.map(parameterName).join(', ')})`;
+}
+
+function defineAlias(name: string, { type, typeParameters }: ts.TypeAliasDeclaration): string {
+  const text = type
+    .getText()
+    .replace(/\/\*.*?\*\/|readonly |^\| /gs, '')
+    .replace(/\s+/g, ' ');
+  // Definitions that compute a type tell a reader less than their comment does.
+  const isPlain = text.length <= DEFINITION_MAX && !/`|\b(?:extends|keyof|typeof|infer)\b/.test(text);
+  const parameters = typeParameters ? `<${typeParameters.map((each) => each.name.text).join(', ')}>` : '';
+  return isPlain ? `${name}${parameters} = ${text}` : name;
 }
 
 function parameterName({

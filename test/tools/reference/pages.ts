@@ -24,7 +24,7 @@ export function entryPoints(): Map<string, string> {
 }
 
 const commandLine = await program();
-const compiled = compile([...entryPoints().values()]);
+export const compiled = compile([...entryPoints().values()]);
 
 /** What makes the text of each page, by its path. */
 export const PAGES: Readonly<Record<string, () => string>> = {
