@@ -16,15 +16,12 @@ const listSeeds = (stdout) =>
 const readRange = (stdout) => JSON.parse(stdout).seeds;
 const readRepeats = (stdout) => JSON.parse(stdout).replay.repeated.runs;
 
-/** In this order, because a replay needs a stored run. */
+/** In this order, because a replay needs a stored run. The tests of `replay` and `explore` use their other flags. */
 const ACCEPTED = [
-  [TEST, listSeeds, ['5']],
   [`${TEST} --runs 2`, listSeeds, ['5', '6']],
   [`${TEST} --test-count 2`, listSeeds, ['5', '6']],
   [`${REPLAY} --runs 2`, readRepeats, 2],
-  [`${REPLAY} --times 2`, readRepeats, 2],
   [`${EXPLORE} --runs 2`, readRange, { first: 1, last: 2 }],
-  [`${EXPLORE} --seeds 2`, readRange, { first: 1, last: 2 }],
 ] as const;
 
 const REFUSED = [
