@@ -52,10 +52,11 @@ describe('the manual', () => {
     });
   });
 
-  it('should show a real failure in its worked example, and the same one in the README', async () => {
+  it('should show a real failure in its worked example', async () => {
     const cwd = emptyFolder();
     const steps = sectionsOf('docs/reading-a-report.md').flat();
     await follow(steps, cwd, (line) => splitbrain(argumentsOf(line), { cwd }));
-    assert.deepEqual(sectionsOf('README.md')[0], [steps.find(({ kind }) => kind === 'output')]);
+    // The README has a picture instead. No command would check output that it showed.
+    assert.deepEqual(sectionsOf('README.md')[0], []);
   });
 });

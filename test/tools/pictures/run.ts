@@ -1,11 +1,15 @@
 /**
- * `npm run pictures`: makes the pictures in docs/pictures again. Each is a part of the report of a simulated run. The
- * command of that run comes from the page that explains the picture, so a reader who types it gets the same report.
+ * `npm run pictures [-- page…]`: makes the pictures in docs/pictures again. Each is a part of the report of a
+ * simulated run. The command of that run comes from the page that explains the picture, so a reader who types it gets
+ * the same report. The README's run has the options of `npm start`, so it shows the same bug.
  */
+import assert from 'node:assert/strict';
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { Page } from 'playwright-core';
+import * as demo from '../../../harness/cli/demo.ts';
+import { toArguments } from '../../../harness/plan/options.ts';
 import { ROOT, splitbrain, temporaryDirectory } from '../../support/e2e/cli.ts';
 import { frame, launchBrowser, whyNoBrowser } from '../../support/browser.ts';
 import { argumentsOf, follow, sectionsOf } from '../../support/e2e/page-steps.ts';
@@ -27,6 +31,7 @@ const button = (name: string) => (report: Page) =>
   report.locator('.first-screen').getByRole('button', { name }).first().click();
 
 const PICTURES: Readonly<Record<string, readonly Picture[]>> = {
+  'README.md': [{ name: 'demo', from: '#verdict', to: '#cause' }],
   'docs/tutorial.md': [{ name: 'likes', from: '#verdict', to: '.first-screen .actions' }],
   'docs/reading-a-report.md': [
     { name: 'failure', from: '#verdict', to: '#cause' },
@@ -49,13 +54,28 @@ const PICTURES: Readonly<Record<string, readonly Picture[]>> = {
   ],
 };
 
-/** Follows the page up to its first command that finds a failure. Returns the address of that run's report. */
-async function firstFailureOf(page: string, folder: string): Promise<string> {
+/** The broken Raft of `npm start`, in the simulator, and shrunk. */
+async function runDemo(folder: string): Promise<void> {
+  const options = {
+    variant: demo.VARIANT,
+    runtime: 'sim',
+    rate: 20,
+    seed: 2,
+    shrink: '5m',
+    out: join(folder, 'store'),
+  };
+  const args = ['test', demo.TARGET, ...toArguments({ ...demo.BASE, ...options })];
+  // The report names the sources by their path from the working directory.
+  const { code, stdout, stderr } = await splitbrain(args, { cwd: ROOT });
+  assert.equal(code, 1, `the demo's bug was not caught; pick another seed\n${stdout}${stderr}`);
+}
+
+/** Follows the page up to its first command that finds a failure. */
+async function runFirstFailure(page: string, folder: string): Promise<void> {
   const steps = sectionsOf(page).flat();
   const failure = steps.findIndex((step) => step.kind === 'command' && step.code === 1);
   const files = steps.slice(0, failure).filter(({ kind }) => kind !== 'command');
   await follow([...files, steps[failure]], folder, (line) => splitbrain(argumentsOf(line), { cwd: folder }));
-  return pathToFileURL(join(folder, 'store/latest/report.html')).href;
 }
 
 async function take(report: Page, { name, from, to, prepare }: Picture): Promise<void> {
@@ -76,15 +96,18 @@ async function take(report: Page, { name, from, to, prepare }: Picture): Promise
   process.stdout.write(`${file}: ${Math.ceil(statSync(join(ROOT, file)).size / 1000)} kB\n`);
 }
 
+const pages = process.argv.length > 2 ? process.argv.slice(2) : Object.keys(PICTURES);
+for (const page of pages) assert.ok(page in PICTURES, `${page} has no pictures`);
 const lacking = whyNoBrowser();
 if (lacking !== undefined) throw new Error(lacking);
 const browser = await launchBrowser();
 const scratch = temporaryDirectory();
 try {
   const report = await browser.newPage({ viewport: VIEWPORT, colorScheme: 'light', reducedMotion: 'reduce' });
-  for (const [page, pictures] of Object.entries(PICTURES)) {
-    await report.goto(await firstFailureOf(page, scratch.path));
-    for (const picture of pictures) await take(report, picture);
+  for (const page of pages) {
+    await (page === 'README.md' ? runDemo(scratch.path) : runFirstFailure(page, scratch.path));
+    await report.goto(pathToFileURL(join(scratch.path, 'store/latest/report.html')).href);
+    for (const picture of PICTURES[page]) await take(report, picture);
   }
 } finally {
   await browser.close();
