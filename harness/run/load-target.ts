@@ -224,11 +224,13 @@ function hasDatabase(system: System): boolean {
 }
 
 export function requireTarget(value: unknown, url: string): asserts value is Target {
-  const isOutside = (value as Partial<Target> | null | undefined)?.system !== undefined;
-  const issue = (isOutside ? outsideShape : shape).safeParse(value).error?.issues[0];
-  if (issue === undefined) return;
-  if (isOutside)
+  if ((value as Partial<Target> | null | undefined)?.system !== undefined) {
+    const issue = outsideShape.safeParse(value).error?.issues[0];
+    if (issue === undefined) return;
     throw new UsageError([pathOf(url), issue.path.join('.'), issue.message].filter(Boolean).join(': '));
+  }
+  const issue = shape.safeParse(value).error?.issues[0];
+  if (issue === undefined) return;
   const what =
     issue.path.length === 0
       ? 'the default export is not a target'
@@ -248,7 +250,7 @@ export function requireNodeProgram(
   if (system === undefined) return;
   throw new UsageError(
     `${what} needs a program that is written for splitbrain (\`nodeModule\`), and ${name} is an external system, ` +
-      'which cannot be simulated that way; use `splitbrain explore`, or `splitbrain test` with --test-count',
+      'which cannot be simulated that way; use `splitbrain explore`, or `splitbrain test` with --runs',
   );
 }
 

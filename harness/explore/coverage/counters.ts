@@ -56,16 +56,12 @@ export class Counters {
   }
 
   async #prepare(counted: Counted): Promise<Prepared> {
-    const { nodeModule, entries, digest } = counted;
-    if (entries === undefined) await loadProgram(nodeModule);
+    const { what, isOfClients } = await loadCode(counted);
     this.#loads.push(...(await this.#take()));
     const program = await scanPoints(counted);
-    if (program.counted.digest !== digest)
-      throw new UsageError(
-        `The ${entries ? 'application of' : 'node program'} ${nodeModule} has changed during the search; ` +
-          'restart the search',
-      );
-    const probes = locateProbes(counted, program.probed);
+    if (program.counted.digest !== counted.digest)
+      throw new UsageError(`The ${what} ${counted.nodeModule} has changed during the search; restart the search`);
+    const probes = locateProbes(program.probed, isOfClients);
     const prepared = {
       probes,
       loaded: reachedIn(
@@ -84,8 +80,20 @@ export class Counters {
   }
 }
 
+type IsOfClients = (url: string) => boolean;
+
+/** What clients run does not count. But the file with an application's `start` also has the points of its clients. */
+async function loadCode({ nodeModule, entries }: Counted): Promise<{ what: string; isOfClients: IsOfClients }> {
+  if (entries !== undefined) {
+    const target = realPath(nodeModule);
+    return { what: 'application of', isOfClients: (url) => hasSimulatedTwin(url) && pathOf(url) !== target };
+  }
+  await loadProgram(nodeModule);
+  return { what: 'node program', isOfClients: startsSimulations(nodeModule) ? () => false : hasSimulatedTwin };
+}
+
 /** A script is located when it first runs, since a program may load it late. */
-function locateProbes({ nodeModule, entries }: Counted, points: readonly ProbedPoint[]): Probes {
+function locateProbes(points: readonly ProbedPoint[], isOfClients: IsOfClients): Probes {
   const byFile = Map.groupBy(points.entries(), ([, { probe }]) => probe.file);
   const byUrl = new Map<string, ReturnType<Probes>>();
   const locate: Probes = (url) => {
@@ -98,10 +106,6 @@ function locateProbes({ nodeModule, entries }: Counted, points: readonly ProbedP
     });
     return probes.sort((left, right) => left.offset - right.offset);
   };
-  // What clients run does not count. But the file with an application's `start` also has the points of its clients.
-  const target = entries && realPath(nodeModule);
-  const isShared = entries === undefined && startsSimulations(nodeModule);
-  const isOfClients = (url: string): boolean => !isShared && hasSimulatedTwin(url) && pathOf(url) !== target;
   return (url) => (isOfClients(url) ? [] : getOrInsert(byUrl, url, () => locate(url)));
 }
 

@@ -51,7 +51,7 @@ const URL_IMPORT = "import { pathToFileURL } from 'node:url';\n";
 
 const createTarget = (path: string, isCommonJs: boolean): Template => ({
   path,
-  text: `// A counter on two nodes. The first one counts, and the other keeps a copy. Replace it with your own system.
+  text: `// A counter on two nodes. The first one counts, and the other keeps a copy. Replace it with your node program.
 ${isCommonJs ? URL_IMPORT : ''}import type { ClientFactory, NodeProgram, Workload } from 'splitbrain';
 import { completionOf, defineTarget, fromFunction } from 'splitbrain';
 import { linearizable, models } from 'splitbrain/checkers';
