@@ -125,8 +125,8 @@ function describeRound(plan: Plan, { workloads, parts, rareParts = [] }: SearchS
   };
 }
 
-function hasLeader({ system }: Target): boolean {
-  return system === undefined || listSettings(system).some(({ leads }) => leads);
+function hasLeader(target: Target): boolean {
+  return findKind(target).reportsRoles || listSettings(target.system).some(({ leads }) => leads);
 }
 
 /** Whether a default search of a server leaves out power loss or damaged disks: a clause for each, with the reason. */

@@ -24,6 +24,8 @@ interface TargetTraits {
   readonly isCostly: boolean;
   /** Whether any node can stand for any other, so that shrinking may remove nodes and aim faults elsewhere. */
   readonly hasAlikeNodes: boolean;
+  /** Whether the nodes say who leads without a `leads` function. */
+  readonly reportsRoles: boolean;
   /** Whether a search may damage disks and cut the power although no claim asks for that. */
   readonly mayLoseData: boolean;
   /** Whether the workload varies its data within one run, because there are few runs. */
@@ -73,6 +75,7 @@ const PROGRAM: Kind = {
   prefersSimulator: true,
   isCostly: false,
   hasAlikeNodes: true,
+  reportsRoles: true,
   mayLoseData: true,
   variesData: false,
   batchesHistory: false,
@@ -85,6 +88,7 @@ const EXTERNAL: TargetTraits = {
   prefersSimulator: false,
   isCostly: true,
   hasAlikeNodes: false,
+  reportsRoles: false,
   mayLoseData: false,
   variesData: true,
   batchesHistory: true,

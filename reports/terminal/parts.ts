@@ -47,7 +47,7 @@ interface Subject {
   readonly colour: boolean;
 }
 
-const BUG_NOT_FOUND = "This run did not trigger the variant's bug. Try more seeds with --test-count 10.";
+const BUG_NOT_FOUND = "This run did not trigger the variant's bug. Try more seeds with --runs 10.";
 const CLAIMS_MAX = 4;
 const SIGNS = { true: '✓', false: '✗', unknown: '?' } as const;
 /** Columns for a claim's verdict. */

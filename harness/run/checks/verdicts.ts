@@ -293,7 +293,7 @@ function summarizePass(name: string, isBroken: boolean, results: Omit<RunResults
   const properties = kept.length === 0 ? '' : ` (${kept.join(', ')})`;
   const sentence = `${name} satisfied its claims${properties} ${describeFaultCount(results)}.`;
   if (!isBroken) return sentence;
-  return `This run did not trigger the bug; different seeds may (--test-count 10 --fail-fast). ${sentence}`;
+  return `This run did not trigger the bug; different seeds may (--runs 10 --fail-fast). ${sentence}`;
 }
 
 function describeFaultCount({ faults }: Pick<RunResults, 'faults'>): string {

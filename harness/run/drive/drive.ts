@@ -6,40 +6,40 @@
  * the run, and the history is kept in any case.
  */
 import assert from 'node:assert';
-import { messageOf, UsageError } from '../base/errors.ts';
-import { isJsonObject, defined, type Json, type JsonObject } from '../base/json.ts';
-import { Bell, NANOS_PER_MS, type Time, fromNow } from '../base/time.ts';
-import type { Cluster } from '../cluster/cluster.ts';
-import type { FaultLedger } from '../cluster/fault.ts';
-import { createLedger } from '../cluster/ledger.ts';
-import { Workers } from '../generator/context.ts';
-import type { Generator } from '../generator/generator.ts';
-import { clients, clientsAndNemesis, timeLimit } from '../generator/index.ts';
-import { withDeadline } from '../generator/time.ts';
-import { ASSERTIONS, type Broken } from '../history/assertions.ts';
-import type { Problem } from '../history/checker.ts';
-import { ANSWER } from '../history/errors.ts';
-import { type Operation, isClient } from '../history/operation.ts';
-import { PROGRESS_START, PROGRESS_STOP } from '../history/progress.ts';
-import type { Recorder } from '../history/recorder.ts';
-import { RECOVERY, UNHEALTHY } from '../history/recovery.ts';
-import type { EarlyStop } from '../store/results.ts';
-import { BackgroundWork } from './application/background.ts';
-import { Instances } from './application/instances.ts';
-import { describeViolation, stopsAtFailure } from './checks/online-checks.ts';
+import { messageOf, UsageError } from '../../base/errors.ts';
+import { isJsonObject, defined, type Json, type JsonObject } from '../../base/json.ts';
+import { Bell, NANOS_PER_MS, type Time, fromNow } from '../../base/time.ts';
+import type { Cluster } from '../../cluster/cluster.ts';
+import type { FaultLedger } from '../../cluster/fault.ts';
+import { createLedger } from '../../cluster/ledger.ts';
+import { Workers } from '../../generator/context.ts';
+import type { Generator } from '../../generator/generator.ts';
+import { clients, clientsAndNemesis, timeLimit } from '../../generator/index.ts';
+import { withDeadline } from '../../generator/time.ts';
+import { ASSERTIONS, type Broken } from '../../history/assertions.ts';
+import type { Problem } from '../../history/checker.ts';
+import { ANSWER } from '../../history/errors.ts';
+import { type Operation, isClient } from '../../history/operation.ts';
+import { PROGRESS_START, PROGRESS_STOP } from '../../history/progress.ts';
+import type { Recorder } from '../../history/recorder.ts';
+import { RECOVERY, UNHEALTHY } from '../../history/recovery.ts';
+import type { EarlyStop } from '../../store/results.ts';
+import { BackgroundWork } from '../application/background.ts';
+import { Instances } from '../application/instances.ts';
+import { describeViolation, stopsAtFailure } from '../checks/online-checks.ts';
 import { type Clients, createClients, createWork } from './clients.ts';
-import { findProblemAfterHealing, watchNodes, watchRuntime } from './cluster-health.ts';
-import { type DriveOutcome, type DriveRequest, type LiveCounts, moveToHost } from './drive-request.ts';
-import { Nemesis } from './faults/nemesis.ts';
-import { scheduleGenerator } from './faults/schedule.ts';
-import { Triggers } from './faults/triggers.ts';
+import { findProblemAfterHealing, watchNodes, watchRuntime } from '../cluster-health.ts';
+import { type DriveOutcome, type DriveRequest, type LiveCounts, moveToHost } from './request.ts';
+import { Nemesis } from '../faults/nemesis.ts';
+import { scheduleGenerator } from '../faults/schedule.ts';
+import { Triggers } from '../faults/triggers.ts';
 import { type OperationSink, interpret } from './interpreter.ts';
 import { type Watcher, watchInvariants } from './invariants.ts';
-import { type Kind, findKind } from './kind.ts';
-import { scriptGenerator } from './operations.ts';
-import { FinalPhase } from './phases/final.ts';
-import { planProgress, fetchStatuses, type ProgressPlan } from './phases/progress.ts';
-import { Recovery } from './phases/recovery.ts';
+import { type Kind, findKind } from '../kind.ts';
+import { scriptGenerator } from '../operations.ts';
+import { FinalPhase } from '../phases/final.ts';
+import { planProgress, fetchStatuses, type ProgressPlan } from '../phases/progress.ts';
+import { Recovery } from '../phases/recovery.ts';
 
 /** Time that a change of members gets to finish after all faults are healed. */
 const SETTLE_LIMIT_MS = 10_000;
@@ -148,9 +148,7 @@ class Drive {
       // If a start fails, `#heal` tries again and reports it.
       startMembers: (lags) => {
         const starting = this.#ledger.settleMembers(0).catch(() => undefined);
-        return instances === undefined
-          ? starting
-          : starting.then(() => instances.giveWayTo(lags, this.#time));
+        return starting.then(() => instances?.giveWayTo(lags, this.#time));
       },
       record: (wait) => this.#recordMarker(RECOVERY, wait),
       report: (line) => this.#announce(line, 'routine'),
