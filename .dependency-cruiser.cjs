@@ -117,8 +117,8 @@ module.exports = {
       '^(harness|checkers|targets/workloads)/index\\.ts',
     ]),
     only(
-      'engine-knows-nobody',
-      'The engine knows no target, checker, fault or report by name; only stock/ and the layers above it do.',
+      'core-imports-no-stock',
+      'The core imports no target, checker, fault or report; only stock/ and the layers above it do.',
       '^harness/(?!stock/|plan/|tasks/|api/|cli/)',
       ['^harness/(?!stock/|tasks/|api/|cli/)'],
     ),

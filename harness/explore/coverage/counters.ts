@@ -60,7 +60,9 @@ export class Counters {
     this.#loads.push(...(await this.#take()));
     const program = await scanPoints(counted);
     if (program.counted.digest !== counted.digest)
-      throw new UsageError(`The ${what} ${counted.nodeModule} has changed during the search; restart the search`);
+      throw new UsageError(
+        `The ${what} ${counted.nodeModule} has changed during the search; restart the search`,
+      );
     const probes = locateProbes(program.probed, isOfClients);
     const prepared = {
       probes,
@@ -83,13 +85,19 @@ export class Counters {
 type IsOfClients = (url: string) => boolean;
 
 /** What clients run does not count. But the file with an application's `start` also has the points of its clients. */
-async function loadCode({ nodeModule, entries }: Counted): Promise<{ what: string; isOfClients: IsOfClients }> {
+async function loadCode({
+  nodeModule,
+  entries,
+}: Counted): Promise<{ what: string; isOfClients: IsOfClients }> {
   if (entries !== undefined) {
     const target = realPath(nodeModule);
     return { what: 'application of', isOfClients: (url) => hasSimulatedTwin(url) && pathOf(url) !== target };
   }
   await loadProgram(nodeModule);
-  return { what: 'node program', isOfClients: startsSimulations(nodeModule) ? () => false : hasSimulatedTwin };
+  return {
+    what: 'node program',
+    isOfClients: startsSimulations(nodeModule) ? () => false : hasSimulatedTwin,
+  };
 }
 
 /** A script is located when it first runs, since a program may load it late. */

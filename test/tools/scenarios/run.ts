@@ -45,8 +45,8 @@ const OPTIONS = [
   { sim: 'latency=2' },
 ];
 const SEEDS = Array.from({ length: 200 }, (_, at) => String(at + 1));
-// The shop's compose file only needs a value.
-process.env.NODE_IMAGE = 'node';
+// The compose files only need values.
+Object.assign(process.env, { NODE_IMAGE: 'node', IMAGE: 'app' });
 
 const normalize = (text: string): string => text.replaceAll(root, '').replaceAll(`/${FOLDER}/`, '/*/');
 const print = (line: string): void => void process.stdout.write(`${normalize(line)}\n`);

@@ -1,0 +1,85 @@
+import assert from 'node:assert/strict';
+import { createHash } from 'node:crypto';
+import { app, defineTarget, redis, service } from '../../../../harness/index.ts';
+import { loadSubject } from '../../../../harness/plan/plan.ts';
+import { planSearch } from '../../../../harness/plan/search.ts';
+import { planTest } from '../../../../harness/plan/test.ts';
+import { assertFlagApplies, findKind } from '../../../../harness/run/kind.ts';
+import { requireTarget } from '../../../../harness/run/load-target.ts';
+import { resolveRuntime } from '../../../../harness/stock/registry.ts';
+import { register } from '../../../../targets/workloads/index.ts';
+
+const define = (system) => defineTarget({ name: 'db', system, client: {}, workloads: [register] });
+const SERVER = define(service({ image: 'db', ports: { client: 1 } }));
+
+const TALLY = './test/fixtures/outside/tally/target.ts';
+const COMPOSED = ['./test/fixtures/outside/app/server.ts', { param: 'composed=true' }];
+
+// The compose file only needs a value.
+before(() => (process.env.IMAGE = 'app'));
+after(() => delete process.env.IMAGE);
+
+describe('the kind of a system', () => {
+  async function nameKind(system) {
+    const target = define(system);
+    return findKind(target, await resolveRuntime(target, import.meta.url, { runtime: 'docker' })).name;
+  }
+
+  it('should be the same on every runtime of a node program', async () => {
+    for (const runtime of ['sim', 'process', 'docker']) {
+      const subject = await loadSubject('raft', { runtime });
+      assert.equal(findKind(subject.testbed.target, subject.runtime).name, 'program');
+    }
+  });
+
+  it('should be an application only if instances depend on a database', async () => {
+    assert.equal(await nameKind(SERVER.system), 'server');
+    assert.equal(await nameKind(redis()), 'server');
+    assert.equal(await nameKind(app({ uses: { db: redis() }, image: 'shop' })), 'application');
+    const { testbed, runtime } = await loadSubject(...COMPOSED);
+    assert.equal(findKind(testbed.target, runtime).name, 'application');
+  });
+
+  it('should refuse a flag only if it is given and does not apply', async () => {
+    assert.throws(
+      () => assertFlagApplies(SERVER, '--memory', '1GB'),
+      /^UsageError: --memory: an external system/,
+    );
+    assertFlagApplies(SERVER, '--memory', undefined);
+    assertFlagApplies((await loadSubject('raft', {})).testbed.target, '--memory', '1GB');
+  });
+});
+
+describe('the target of an external system', () => {
+  it('should have no node module, but may spell out the empty one of earlier releases', () => {
+    assert.equal('nodeModule' in SERVER, false);
+    requireTarget(SERVER, import.meta.url);
+    requireTarget({ ...SERVER, nodeModule: '' }, import.meta.url);
+    assert.throws(
+      () => requireTarget({ ...SERVER, nodeModule: import.meta.url }, import.meta.url),
+      /either a nodeModule or a system/,
+    );
+  });
+});
+
+/** Users keep seeds in commands and suites. `npm run scenarios` compares many more, with another checkout. */
+describe('the scenarios of 200 seeds', () => {
+  const RECORDED = [
+    ['a node program in the simulator', 'raft', { runtime: 'sim' }, 'b77b06a35c87'],
+    ['a node program on processes', 'raft', { runtime: 'process' }, '611d717dab21'],
+    ['a server', TALLY, { runtime: 'process' }, '4fd7269da84c'],
+    ['an application', ...COMPOSED, 'a7f7f8bcb3f7'],
+  ];
+
+  for (const [what, target, choice, recorded] of RECORDED)
+    it(`should stay as they are in tests and searches of ${what}`, async () => {
+      // The default faults depend on the machine.
+      const options = { ...choice, nemesis: 'partition,kill,pause' };
+      const subject = await loadSubject(target, options);
+      const digest = createHash('sha256');
+      for (const { createScenario } of [planTest(subject, options), planSearch(subject, options)])
+        for (let seed = 1; seed <= 200; seed++)
+          digest.update(JSON.stringify({ ...createScenario(String(seed)), target: '' }));
+      assert.equal(digest.digest('hex').slice(0, 12), recorded);
+    });
+});
