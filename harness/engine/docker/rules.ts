@@ -9,18 +9,15 @@
  */
 import type { NodeId } from '../../node/program.ts';
 import type { Link } from '../../cluster/cluster.ts';
-import { AGENT_USER } from './layout.ts';
+import { AGENT_USER, PEER_PORT } from './layout.ts';
 
 const CHAIN = 'SPLITBRAIN';
 
 /** Reads a rule set on stdin and leaves other chains alone. Waits up to 5 s for the lock. */
 export const RESTORE = 'iptables-restore -w 5 -n';
 
-export interface Addresses {
-  /** IPv4 address of each node. */
-  readonly ips: ReadonlyMap<NodeId, string>;
-  readonly peerPort: number;
-}
+/** IPv4 address of each node. */
+export type Addresses = ReadonlyMap<NodeId, string>;
 
 /** A connection that the receiver has forgotten, while its sender must not learn of that. */
 export interface HalfOpen {
@@ -53,12 +50,12 @@ export function rulesOf(
   for (const { from, to } of cuts) {
     if (from !== node && to !== node) continue;
     const [source, destination] = [addressOf(from, addresses), addressOf(to, addresses)];
-    lines.push(`-A ${CHAIN} -s ${source} -d ${destination} -p tcp --dport ${addresses.peerPort} -j DROP`);
+    lines.push(`-A ${CHAIN} -s ${source} -d ${destination} -p tcp --dport ${PEER_PORT} -j DROP`);
   }
   for (const { link, port } of halfOpen) {
     if (link.to !== node) continue;
     const [sender, receiver] = [addressOf(link.from, addresses), addressOf(link.to, addresses)];
-    const back = `-s ${receiver} -d ${sender} -p tcp --sport ${addresses.peerPort} --dport ${port}`;
+    const back = `-s ${receiver} -d ${sender} -p tcp --sport ${PEER_PORT} --dport ${port}`;
     lines.push(`-A ${CHAIN} ${back} --tcp-flags RST RST -j DROP`);
   }
   return [...lines, 'COMMIT', ''].join('\n');
@@ -73,14 +70,14 @@ export function redirectsOf(redirects: readonly Redirect[], addresses: Addresses
   if (fresh) lines.push(`-A OUTPUT -j ${CHAIN}`);
   for (const { to, listen } of redirects) {
     const own = `-m owner ! --uid-owner ${AGENT_USER}`;
-    const towards = `-d ${addressOf(to, addresses)} -p tcp --dport ${addresses.peerPort}`;
+    const towards = `-d ${addressOf(to, addresses)} -p tcp --dport ${PEER_PORT}`;
     lines.push(`-A ${CHAIN} ${towards} ${own} -j REDIRECT --to-ports ${listen}`);
   }
   return [...lines, 'COMMIT', ''].join('\n');
 }
 
 function addressOf(node: NodeId, addresses: Addresses): string {
-  const ip = addresses.ips.get(node);
+  const ip = addresses.get(node);
   if (ip === undefined) throw new RangeError(`no node "${node}" in this cluster`);
   return ip;
 }

@@ -59,7 +59,7 @@ async function build(
     const obstacle = recipe.obstacle(architecture);
     try {
       if (obstacle === undefined) {
-        await buildWith(recipe, engine, name, architecture, options);
+        await buildWith(recipe, engine, name, options);
         return;
       }
       tried.push(`${recipe.how}: ${obstacle}`);
@@ -79,14 +79,13 @@ async function buildWith(
   recipe: Recipe,
   engine: DockerEngine,
   name: string,
-  architecture: string,
   options: ImageOptions,
 ): Promise<void> {
   options.progress(`building the base image ${recipe.how} (once, about half a minute)`);
   const hash = name.slice(REPOSITORY.length + 1);
   const candidate = { repository: REPOSITORY, tag: `${hash}-unverified` };
   const took = await withProgress('the base image', options, async () => {
-    await recipe.build({ engine, architecture, hash, signal: options.signal, ...candidate });
+    await recipe.build({ engine, hash, signal: options.signal, ...candidate });
     await promote(engine, `${candidate.repository}:${candidate.tag}`, hash);
   });
   options.progress(`base image ${name} built in ${took}`);
@@ -98,7 +97,7 @@ const TRIAL = ['node --version', `printf %s "$RULES" | ${RESTORE}`, FAKETIME_TRI
 /** Runs these commands in a container of the new image, and only then gives the image its tag. */
 async function promote(engine: DockerEngine, candidate: string, hash: string): Promise<void> {
   try {
-    const rules = rulesOf('probe', [], { ips: new Map(), peerPort: 1 }, true);
+    const rules = rulesOf('probe', [], new Map(), true);
     const { exitCode, output } = await runOnce(engine, {
       image: candidate,
       command: ['sh', '-c', TRIAL],

@@ -24,8 +24,6 @@ const WORK_PREFIX = 'splitbrain-image-';
 
 export interface BuildOrder {
   readonly engine: DockerEngine;
-  /** In Docker's terms: `amd64`. */
-  readonly architecture: string;
   readonly hash: string;
   /** Name of the resulting image. */
   readonly repository: string;

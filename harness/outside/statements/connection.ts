@@ -50,7 +50,6 @@ const now = (): number => performance.timeOrigin + performance.now();
 
 export class DatabaseConnection extends Relay {
   readonly from: NodeId;
-  readonly number: number;
   /** When the database last sent anything. */
   heardMs: number | undefined;
   readonly #options: ConnectionOptions;
@@ -68,7 +67,6 @@ export class DatabaseConnection extends Relay {
     super(inbound, options.route);
     this.#options = options;
     this.from = options.from;
-    this.number = options.number;
     this.#framing = new FRAMINGS[options.wire](options.getEffects);
     void this.closed.then(() => this.flush());
   }

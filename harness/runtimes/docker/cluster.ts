@@ -140,7 +140,7 @@ export class DockerCluster extends RealCluster<DockerNode> implements Cluster {
         ip,
         memoryMiB: this.#memoryMiB,
         files: (incarnation) => this.#createFiles(id, incarnation, ips),
-        addresses: { ips, peerPort: PEER_PORT },
+        addresses: ips,
         seed: `${this.plan.seed}/${id}`,
         networkState: () => this.links.stateOf(id),
         isReady: (timeoutMs) => probeHealth(this, id, timeoutMs),

@@ -129,7 +129,7 @@ const KERNEL_FEATURES = [
 /** Tries the kernel features behind the faults, each in a container whose exit code tells the result. */
 async function diagnoseKernel(engine: DockerEngine, image: string): Promise<Finding[]> {
   // The test needs a rule, because an empty chain loads even if the kernel cannot match packets.
-  const addresses = { ips: new Map([['probe', '127.0.0.1']]), peerPort: 1 };
+  const addresses = new Map([['probe', '127.0.0.1']]);
   const environment = { RULES: rulesOf('probe', [{ from: 'probe', to: 'probe' }], addresses, true) };
   const shot = { image, environment, network: 'none', labels: labelsFor('doctor') };
   const findings: Finding[] = [];

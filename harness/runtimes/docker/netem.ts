@@ -7,6 +7,7 @@
  */
 import { defined } from '../../base/json.ts';
 import { emulated, native, type LinkShape, type Way } from '../../cluster/cluster.ts';
+import { PEER_PORT } from '../../engine/docker/layout.ts';
 
 /** The network interface of a container with one network. */
 const DEVICE = 'eth0';
@@ -48,19 +49,19 @@ export function unqueuedPart({ delayMs: _, jitterMs: __, rate: ___, ...rest }: L
  *
  * @param fresh whether the network namespace has no queues yet, so that they must be created first
  */
-export function queuesOf(links: readonly QueuedLink[], peerPort: number, fresh: boolean): string {
+export function queuesOf(links: readonly QueuedLink[], fresh: boolean): string {
   const commands = fresh
     ? [
         `tc qdisc replace dev ${DEVICE} root handle 1: htb default 0 direct_qlen ${PACKETS_MAX}`,
-        ...links.flatMap((link) => classOf(link, peerPort)),
+        ...links.flatMap(classOf),
       ]
     : [];
   return [...commands, ...links.map(netemOf)].join('\n');
 }
 
-function classOf({ ip, position }: QueuedLink, peerPort: number): string[] {
+function classOf({ ip, position }: QueuedLink): string[] {
   const flow = `1:${(position + 1).toString(16)}`;
-  const match = `match ip dst ${ip}/32 match ip protocol 6 0xff match ip dport ${peerPort} 0xffff`;
+  const match = `match ip dst ${ip}/32 match ip protocol 6 0xff match ip dport ${PEER_PORT} 0xffff`;
   return [
     `tc class add dev ${DEVICE} parent 1: classid ${flow} htb ${UNBOUNDED}`,
     `tc filter add dev ${DEVICE} parent 1: protocol ip prio ${position + 1} u32 ${match} flowid ${flow}`,

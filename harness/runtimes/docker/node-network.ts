@@ -21,7 +21,7 @@ import { Agent } from '../../engine/agents/agent.ts';
 import { connectionsIn, endConnections, listOf, type Side } from '../../engine/docker/connections.ts';
 import { runOnce, type ExecResult } from '../../engine/docker/exec.ts';
 import { stateAfterFailure } from '../../engine/docker/container-state.ts';
-import { AGENT_PATH, AGENT_PORT, AGENT_USER } from '../../engine/docker/layout.ts';
+import { AGENT_PATH, AGENT_PORT, AGENT_USER, PEER_PORT } from '../../engine/docker/layout.ts';
 import { NETEM_TRIAL, queuedPart, queuesOf, unqueuedPart } from './netem.ts';
 import { redirectsOf, RESTORE, rulesOf, type Addresses, type HalfOpen } from '../../engine/docker/rules.ts';
 import { Shell } from '../../engine/docker/shell.ts';
@@ -175,7 +175,7 @@ export class NodeNetwork {
         position: this.#position(to),
         shape,
       }));
-      parts.push(queuesOf(links, addresses.peerPort, !this.#has.queues));
+      parts.push(queuesOf(links, !this.#has.queues));
       this.#has.queues = true;
     }
     const hosts = this.#hosts();
@@ -190,17 +190,16 @@ export class NodeNetwork {
   #hosts(): string {
     const { addresses, networkState } = this.#options;
     const { shapes } = networkState();
-    const known = [...addresses.ips].filter(([node]) => shapes.get(node)?.unresolved !== true);
+    const known = [...addresses].filter(([node]) => shapes.get(node)?.unresolved !== true);
     return ['127.0.0.1 localhost', ...known.map(([node, ip]) => `${ip} ${node}`), ''].join('\n');
   }
 
   #wantedOfAgent(): (AgentLink & { readonly to: NodeId })[] {
-    const { addresses, networkState } = this.#options;
-    const { shapes, netem } = networkState();
+    const { shapes, netem } = this.#options.networkState();
     return [...shapes].flatMap(([to, whole]) => {
       const { unresolved: _, ...shape } = netem ? unqueuedPart(whole) : whole;
       if (Object.keys(shape).length === 0) return [];
-      const receiver = { host: this.#ip(to), port: addresses.peerPort };
+      const receiver = { host: this.#ip(to), port: PEER_PORT };
       return [{ to, listen: AGENT_PORT + this.#position(to), receiver, shape }];
     });
   }
@@ -276,15 +275,15 @@ export class NodeNetwork {
   }
 
   #peers(): NodeId[] {
-    return [...this.#options.addresses.ips.keys()].filter((node) => node !== this.#options.id);
+    return [...this.#options.addresses.keys()].filter((node) => node !== this.#options.id);
   }
 
   #ip(node: NodeId): string {
-    return requireNode(this.#options.addresses.ips, node);
+    return requireNode(this.#options.addresses, node);
   }
 
   #position(node: NodeId): number {
-    return [...this.#options.addresses.ips.keys()].indexOf(node);
+    return [...this.#options.addresses.keys()].indexOf(node);
   }
 }
 

@@ -37,10 +37,6 @@ export interface SimEvent {
 export class EventQueue {
   readonly #heap: SimEvent[] = [];
 
-  get size(): number {
-    return this.#heap.length;
-  }
-
   push(event: SimEvent): void {
     this.#rise(event, this.#heap.length);
   }

@@ -3,15 +3,12 @@ import assert from 'node:assert/strict';
 import fc from 'fast-check';
 import { redirectsOf, rulesOf } from '../../../../../harness/engine/docker/rules.ts';
 
-const ADDRESSES = {
-  ips: new Map([
-    ['n1', '10.213.7.11'],
-    ['n2', '10.213.7.12'],
-    ['n3', '10.213.7.13'],
-  ]),
-  peerPort: 7000,
-};
-const NODES = [...ADDRESSES.ips.keys()];
+const ADDRESSES = new Map([
+  ['n1', '10.213.7.11'],
+  ['n2', '10.213.7.12'],
+  ['n3', '10.213.7.13'],
+]);
+const NODES = [...ADDRESSES.keys()];
 const FIRST_CUT = { from: 'n1', to: 'n2' };
 const DROP = '-A SPLITBRAIN -s 10.213.7.11 -d 10.213.7.12 -p tcp --dport 7000 -j DROP';
 

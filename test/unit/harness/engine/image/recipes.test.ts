@@ -44,7 +44,6 @@ describe('docker recipe of a registry', () => {
     const engine = new DockerEngine(`unix://${socket}`);
     await recipe?.build({
       engine,
-      architecture: 'amd64',
       hash: 'abc',
       repository: 'one',
       tag: 'two',
