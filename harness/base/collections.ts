@@ -1,4 +1,4 @@
-/** Helpers for maps and typed arrays. Browser scripts use them, so they must not depend on Node. */
+/** Helpers for maps and arrays. Browser scripts use them, so they must not depend on Node. */
 
 /** Appends the item to the list of its key, for groups that grow one item at a time. */
 export function addTo<Key, Item>(lists: Map<Key, Item[]>, key: Key, item: Item): void {
@@ -16,6 +16,10 @@ export function getOrInsert<Key, Value>(
   let value = map.get(key);
   if (value === undefined) map.set(key, (value = create()));
   return value;
+}
+
+export function sum(numbers: readonly number[]): number {
+  return numbers.reduce((total, number) => total + number, 0);
 }
 
 /** A copy with at least this length, padded with zeros. */

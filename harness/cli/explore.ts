@@ -13,6 +13,7 @@ import { runSearch } from '../tasks/search/search.ts';
 import { toExitCode } from './common/exit-code.ts';
 import { addRunOptions } from './common/options.ts';
 import { print } from './common/print.ts';
+import { collect } from './common/repeatable.ts';
 import { type RunsOptions, parseRuns } from './common/runs.ts';
 import { verboseOption } from './common/verbose.ts';
 
@@ -70,7 +71,7 @@ export function exploreCommand(): Command {
     .option(
       '--known-failure <name>',
       'search past this failure, named as in the summary, such as "linearizable: stale read"; can be repeated',
-      (name: string, earlier: string[] | undefined) => [...(earlier ?? []), name],
+      collect,
     )
     .option(
       '--coverage [file]',

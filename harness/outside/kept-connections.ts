@@ -42,8 +42,7 @@ export function borrowSlot(
     const slot = create();
     return { slot, giveBack: () => void close(slot, driver) };
   }
-  const byNode = spareSlots.get(system) ?? new Map<NodeId, Slot[]>();
-  spareSlots.set(system, byNode);
+  const byNode = getOrInsert(spareSlots, system, () => new Map<NodeId, Slot[]>());
   const spare = getOrInsert(byNode, node, () => []);
   if (spare.length === 0) {
     const fresh = create();

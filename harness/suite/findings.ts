@@ -3,6 +3,7 @@
  * failure are excused. Otherwise a new bug could hide behind a known or an old one.
  */
 import { join } from 'node:path';
+import { sum } from '../base/collections.ts';
 import { plural } from '../base/words.ts';
 import { fromHere, quoted } from '../base/shell.ts';
 import { RUN_FILES } from '../store/directory.ts';
@@ -105,7 +106,7 @@ function againstBase(
   { entry, runs }: FailedRuns,
   tries: readonly BaseLine[],
 ): Partial<FailedRuns> {
-  const [tried, same] = (['tried', 'same'] as const).map((field) => sumOf(tries.map((line) => line[field])));
+  const [tried, same] = (['tried', 'same'] as const).map((field) => sum(tries.map((line) => line[field])));
   const doubt = tries.find((line) => line.doubt !== undefined)?.doubt;
   if (tried === 0) return doubt === undefined ? {} : { note: `Not rerun on the base commit: ${doubt}.` };
   const share = `${same} of ${plural(tried, 'run')} repeated on the base commit failed in the same way`;
@@ -119,10 +120,6 @@ function againstBase(
   const why = rules.oldFailures === 'block' ? "oldFailures is not 'report'" : doubt;
   const blocking = why === undefined ? '' : ` It still fails the suite, because ${why}.`;
   return { status: 'old', blocks: why !== undefined, note: `Old: ${share}.${blocking}` };
-}
-
-export function sumOf(numbers: readonly number[]): number {
-  return numbers.reduce((sum, number) => sum + number, 0);
 }
 
 const ORDER: readonly Finding['status'][] = ['new', 'failed', 'old', 'known', 'caught'];
@@ -175,10 +172,10 @@ function exampleOf(
 ): Pick<Finding, 'sentence' | 'seed' | 'directory' | 'report' | 'repro' | 'shrunk' | 'command'> {
   const { seed, sentence = '' } = run;
   const place = kept?.directory ?? run.directory;
-  if (place === undefined) return { sentence, seed, command: commandFor(entry, seed) };
+  const command = commandFor(entry, seed);
+  if (place === undefined) return { sentence, seed, command };
   const path = (name: string): string => fromHere(join(store, place, name));
   const isSimulated = entry.runtime === 'sim';
-  const command = commandFor(entry, seed);
   const hasRepro = isSimulated && (entry.kind !== 'regression' || command === undefined);
   const replay = hasRepro ? quoted(path(RUN_FILES.repro)) : `${quoted(path(''))} --runtime ${entry.runtime}`;
   return {

@@ -3,10 +3,11 @@
  * Runs without a verdict count by the rule of `explore`, so one inconclusive run on a slow machine does not make it
  * red. Together, the runs must meet the entry's requirements.
  */
+import { sum } from '../base/collections.ts';
 import { type AssertionCount, unmet } from '../explore/coverage/tally.ts';
 import { UnjudgedRuns, areEnoughJudged } from '../explore/unjudged.ts';
 import { capitalized, plural } from '../base/words.ts';
-import { type FailedRuns, commandFor, sumOf } from './findings.ts';
+import { type FailedRuns, commandFor } from './findings.ts';
 import type { EntryVerdict } from './gate.ts';
 import type { Header, JournalEntry, RunLine } from './journal.ts';
 import { namedWords } from './reach.ts';
@@ -54,7 +55,7 @@ export function judgeEntry(evidence: EntryEvidence): EntryVerdict {
     ...(notes.length > 0 && { notes }),
     succeeded: Object.fromEntries(succeeded),
     ...(entry.assertions && { assertions: evidence.assertions }),
-    ms: sumOf(runs.map(({ ms }) => ms)),
+    ms: sum(runs.map(({ ms }) => ms)),
     seeds: [...new Set(blocking.map(({ seed }) => seed))],
   };
 }
@@ -105,7 +106,7 @@ function ofVariant(evidence: EntryEvidence): Ruling {
 }
 
 function failedWords(groups: readonly FailedRuns[], runs: readonly RunLine[]): string {
-  const failed = sumOf(groups.map((group) => group.runs.length));
+  const failed = sum(groups.map((group) => group.runs.length));
   return `${failed} of ${plural(runs.length, 'run')} failed: ${groups.map(({ failure }) => failure).join('; ')}.`;
 }
 

@@ -2,12 +2,13 @@
  * The verdict of a suite, from the journals of its shards. It is green only if every shard has ended and every entry
  * has evidence. A violation outranks everything else in the exit code.
  */
+import { sum } from '../base/collections.ts';
 import { EXIT } from '../base/errors.ts';
 import { worst } from '../history/checker.ts';
 import { plural } from '../base/words.ts';
 import { formatDuration } from '../base/time.ts';
 import { type Expected, type Joined, commitWords, joinAttempts } from './attempts.ts';
-import { type FailedRuns, findingsOf, groupFailures, sumOf } from './findings.ts';
+import { type FailedRuns, findingsOf, groupFailures } from './findings.ts';
 import { ENTRY_STATES, type EntryState, type EntryVerdict, type Gate } from './gate.ts';
 import type { Header } from './journal.ts';
 import { judgeEntry } from './judge-entry.ts';
@@ -63,7 +64,7 @@ function judgeOwn(
           entry,
           runs: runsOf.get(place) ?? [],
           failures: groups.filter((group) => group.entry === place),
-          noTime: sumOf(whole.map(({ end }) => end?.left.at(place) ?? 0)),
+          noTime: sum(whole.map(({ end }) => end?.left.at(place) ?? 0)),
           isWhole,
           isAll,
           expired: expired.filter((known) => known.entries.includes(place)),
@@ -91,7 +92,7 @@ function goneFailures(
 ): string[] {
   return known.flatMap(({ entries, failures }) => {
     const own = groups.filter(({ entry }) => entries.includes(entry)).flatMap(({ runs }) => runs);
-    const runs = sumOf(entries.map((entry) => runsOf.get(entry)?.length ?? 0));
+    const runs = sum(entries.map((entry) => runsOf.get(entry)?.length ?? 0));
     const gone = failures.filter(
       (kind) => runs > 0 && !own.some((run) => run.failures?.some((name) => matchesFailure(kind, name))),
     );
@@ -149,7 +150,7 @@ function effortOf(entries: readonly EntryVerdict[], { runs, whole, own }: Joined
   const short = entries.filter((entry) => entry.runs.noTime > 0);
   if (short.length === 0) return made;
   const budget = formatDuration(own.at(-1)?.header.budgetMs ?? 0);
-  const left = plural(sumOf(short.map((entry) => entry.runs.noTime)), 'more run');
+  const left = plural(sum(short.map((entry) => entry.runs.noTime)), 'more run');
   const named = short.map(({ name, runs: { noTime } }) => `${noTime} of ${name}`);
   return `${made} In the budget of ${budget} there was no time for ${left}: ${named.join('; ')}.`;
 }

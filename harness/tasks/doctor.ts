@@ -36,8 +36,17 @@ export async function diagnose(): Promise<Finding[]> {
   ];
 }
 
+/** An optional feature: `works` describes it, and `cost` says what an obstacle rules out. */
+function diagnoseFeature(
+  name: string,
+  obstacle: string | undefined,
+  { works, cost }: { works: string; cost: string },
+): Finding {
+  if (obstacle === undefined) return { name, status: 'ok', detail: works };
+  return { name, status: 'limited', detail: obstacle, cost };
+}
+
 export function diagnoseSimulatedServers(): Finding {
-  const name = 'Databases';
   const missing = [postgres(), redis()].flatMap((system) => {
     try {
       (system as Service).findServer?.();
@@ -47,37 +56,24 @@ export function diagnoseSimulatedServers(): Finding {
     }
   });
   const obstacles = [findTurnsObstacle() ?? [], missing].flat();
-  if (obstacles.length === 0) return { name, status: 'ok', detail: 'PostgreSQL and Redis can be simulated' };
-  return {
-    name,
-    status: 'limited',
-    detail: obstacles.join('; '),
+  return diagnoseFeature('Databases', obstacles.length === 0 ? undefined : obstacles.join('; '), {
+    works: 'PostgreSQL and Redis can be simulated',
     cost: 'applications that use such a database cannot run with --runtime sim',
-  };
+  });
 }
 
 function diagnoseStrace(): Finding {
-  const name = 'strace';
-  const obstacle = findStraceObstacle();
-  if (obstacle === undefined) return { name, status: 'ok', detail: 'system calls can be delayed' };
-  return {
-    name,
-    status: 'limited',
-    detail: obstacle,
+  return diagnoseFeature('strace', findStraceObstacle(), {
+    works: 'system calls can be delayed',
     cost: 'external systems that run as processes get no disk or crash-point faults, and power holds back no syncs',
-  };
+  });
 }
 
 function diagnoseLoopDevices(): Finding {
-  const name = 'Loop devices';
-  const obstacle = tryLoopDisk();
-  if (obstacle === undefined) return { name, status: 'ok', detail: 'ext4 can be mounted' };
-  return {
-    name,
-    status: 'limited',
-    detail: obstacle,
+  return diagnoseFeature('Loop devices', tryLoopDisk(), {
+    works: 'ext4 can be mounted',
     cost: 'power failures (--nemesis power) cannot be injected into external systems',
-  };
+  });
 }
 
 export function diagnoseNode(version: string): Finding {

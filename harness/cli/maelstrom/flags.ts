@@ -5,6 +5,7 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { UsageError } from '../../base/errors.ts';
 import { quoted } from '../../base/shell.ts';
+import { collect } from '../common/repeatable.ts';
 import { type RunsOptions, runsAlias } from '../common/runs.ts';
 
 /** Maelstrom's names of the workloads, and their names in `splitbrain/maelstrom`. */
@@ -63,10 +64,6 @@ const REFUSED = {
 /** Flags that do not shape a single run, and so are no part of the command that repeats it. */
 const NOT_REPEATED = ['runs', 'testCount', 'seed', 'out', 'json', 'verbose'];
 
-function repeated(value: string, earlier: readonly string[] = []): readonly string[] {
-  return [...earlier, value];
-}
-
 function path(value: string): string {
   if (value === '') throw new InvalidArgumentError('Expected the path of a program.');
   return value;
@@ -103,7 +100,7 @@ export function addFlags(command: Command, topologies: readonly string[]): Comma
     .option('--json', 'print one line of JSON for each run')
     .optionsGroup('Node options:')
     .option('--nodes <names>', 'names of the nodes, with commas between them')
-    .option('-n, --node <name>', 'add a node with this name; repeatable', repeated)
+    .option('-n, --node <name>', 'add a node with this name; repeatable', collect)
     .option('--nodes-file <file>', 'file with additional node names, one per line')
     .optionsGroup('Network options:')
     .option('--latency <ms>', 'mean delay of messages among nodes and services', '0')
@@ -177,12 +174,10 @@ export function fixDashes(command: Command, args: string[], note: (text: string)
   return args;
 }
 
-/** The options that the user gave. */
 export function listGivenOptions(command: Command): Option[] {
   return command.options.filter((option) => command.getOptionValueSource(option.attributeName()) === 'cli');
 }
 
-/** The command that repeats a run. */
 export function formatRepeatCommand(command: Command, args: readonly string[], seed: string): string {
   const words = listGivenOptions(command)
     .filter((option) => !NOT_REPEATED.includes(option.attributeName()))

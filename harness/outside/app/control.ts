@@ -4,6 +4,7 @@
  */
 import { appendFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { sum } from '../../base/collections.ts';
 import { eventually } from '../../base/polling.ts';
 import { sleep } from '../../base/time.ts';
 import type { Access } from '../../cluster/access.ts';
@@ -149,8 +150,4 @@ export class ApplicationControl implements Application {
   #atEachProxy<T>(work: (proxy: Remote<StatementProxy>) => Promise<T>): Promise<T[]> {
     return Promise.all(this.databases.map((database) => work(this.#options.proxy(database))));
   }
-}
-
-function sum(numbers: readonly number[]): number {
-  return numbers.reduce((a, b) => a + b, 0);
 }

@@ -5,6 +5,7 @@
  */
 import type { Readable } from 'node:stream';
 import type Docker from 'dockerode';
+import { getOrInsert } from '../../base/collections.ts';
 import {
   BUILDKIT,
   BuildError,
@@ -50,13 +51,10 @@ const answers = new WeakMap<AbortSignal, Map<string, Promise<string>>>();
 /** Returns the name of the image in this engine, and builds it if necessary. */
 export function ensureUserImage(engine: DockerEngine, image: Image, watch: BuildWatch): Promise<string> {
   if (typeof image === 'string') return requireImage(engine, image);
-  const known = answers.get(watch.signal) ?? new Map<string, Promise<string>>();
-  const key = JSON.stringify(image);
-  const answer =
-    known.get(key) ??
-    ('debian' in image ? fromPackages(engine, image.debian, watch) : fromDockerfile(engine, image, watch));
-  answers.set(watch.signal, known.set(key, answer));
-  return answer;
+  const known = getOrInsert(answers, watch.signal, () => new Map<string, Promise<string>>());
+  return getOrInsert(known, JSON.stringify(image), () =>
+    'debian' in image ? fromPackages(engine, image.debian, watch) : fromDockerfile(engine, image, watch),
+  );
 }
 
 async function requireImage(engine: DockerEngine, name: string): Promise<string> {

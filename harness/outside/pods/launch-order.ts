@@ -4,6 +4,7 @@
  *
  * While a pod waits, the harness runs the health check itself. The engine's first check often comes only after 30 s.
  */
+import { getOrInsert } from '../../base/collections.ts';
 import { allOrAbort } from '../../base/settle.ts';
 import { UsageError } from '../../base/errors.ts';
 import type { NodeId } from '../../node/program.ts';
@@ -40,9 +41,7 @@ export function launchInOrder(
 ): Promise<void> {
   const begun = new Map<string, Promise<void>>();
   function reach(id: NodeId, stage: Stage, signal: AbortSignal): Promise<void> {
-    const work = begun.get(`${id} ${stage}`) ?? advance(podOf(id), stage, signal);
-    begun.set(`${id} ${stage}`, work);
-    return work;
+    return getOrInsert(begun, `${id} ${stage}`, () => advance(podOf(id), stage, signal));
   }
   async function advance(pod: Pod, stage: Stage, signal: AbortSignal): Promise<void> {
     const { id, after = {} } = pod.plan.spec;

@@ -6,6 +6,7 @@ import { mkdirSync } from 'node:fs';
 import { dirname, basename } from 'node:path';
 import { HarnessError } from '../../base/errors.ts';
 import { writeRunFile } from '../../base/files/run-file.ts';
+import { asPromise } from '../../base/settle.ts';
 import { LOOPBACK } from '../../cluster/ports.ts';
 import type { Address } from '../../node/config.ts';
 import type { NodeId } from '../../node/program.ts';
@@ -89,10 +90,8 @@ export class ProcessLinks {
     writeRunFile(dirname(file), basename(file), found.map((name) => `${LOOPBACK} ${name}\n`).join(''));
   }
 
-  async #onEach(links: readonly Link[], act: (proxy: LinkProxy) => void): Promise<void> {
-    const proxies = links.map((link) => this.#proxy(link));
-    proxies.forEach(act);
-    return Promise.resolve();
+  #onEach(links: readonly Link[], act: (proxy: LinkProxy) => void): Promise<void> {
+    return asPromise(() => links.map((link) => this.#proxy(link)).forEach(act));
   }
 
   #proxy(link: Link): LinkProxy {

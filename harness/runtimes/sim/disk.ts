@@ -11,6 +11,7 @@
  *
  * Damage changes the durable bytes (harness/cluster/damage.ts), as on real disks.
  */
+import { defined } from '../../base/json.ts';
 import {
   type FileOperation,
   type SystemError,
@@ -276,10 +277,9 @@ class SimFile {
 
   #note(action: DiskAction, bytes: number | undefined, error?: Error): void {
     if (this.#world.observer === undefined) return;
-    const size = bytes === undefined ? {} : { bytes };
-    const failure = error === undefined ? {} : { error: error.message };
+    const details = defined({ bytes, error: error?.message });
     const time = this.#world.now;
-    this.#world.note({ time, what: 'disk', node: this.#node, action, file: this.#name, ...size, ...failure });
+    this.#world.note({ time, what: 'disk', node: this.#node, action, file: this.#name, ...details });
   }
 
   #keep(chunks: readonly Uint8Array[]): void {

@@ -1,7 +1,7 @@
 /** One simulated node, across restarts: its disk, log and clock, and its current incarnation if any. */
 import { inspect } from 'node:util';
 import { HarnessError, messageOf, type UsageError } from '../../base/errors.ts';
-import { received, type Json, type JsonObject } from '../../base/json.ts';
+import { defined, received, type Json, type JsonObject } from '../../base/json.ts';
 import { unreachable } from '../../cluster/node-group.ts';
 import type { NodeId, NodeStatus } from '../../node/program.ts';
 import { NodeAssertions } from '../../node/assertions.ts';
@@ -386,8 +386,7 @@ export class SimNode implements Receiver, Culprit {
   };
 
   #noteChange(change: LifecycleChange, reason?: string): void {
-    const cause = reason === undefined ? {} : { reason };
-    this.#plan.world.note({ time: this.now, what: 'life', node: this.id, change, ...cause });
+    this.#plan.world.note({ time: this.now, what: 'life', node: this.id, change, ...defined({ reason }) });
   }
 
   #begin(): Incarnation {

@@ -9,6 +9,7 @@
 import { existsSync, type Dirent } from 'node:fs';
 import { glob, readdir } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
+import { attempt } from '../../base/attempt.ts';
 import { UsageError, messageOf } from '../../base/errors.ts';
 import type { FieldNames } from '../../history/formats/fields/vocabulary.ts';
 import { tryStat } from '../../history/formats/input.ts';
@@ -102,12 +103,8 @@ async function* expandPattern(pattern: string): Candidates {
 }
 
 function mayHoldHistory(path: string, fields: FieldNames | undefined): boolean {
-  try {
-    return holdsHistory(path, { fields });
-  } catch {
-    // An unreadable file may be a history. Keep it as a job, so that the check reports the error.
-    return true;
-  }
+  // An unreadable file may be a history. Keep it as a job, so that the check reports the error.
+  return attempt(() => holdsHistory(path, { fields })) ?? true;
 }
 
 /** The path of the history, if this is the directory of one of our runs. */

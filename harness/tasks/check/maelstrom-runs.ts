@@ -6,6 +6,7 @@ import { realpathSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { requireLevel } from '../../../checkers/isolation/level-names.ts';
 import type { Assumptions, Level } from '../../../checkers/index.ts';
+import { attempt } from '../../base/attempt.ts';
 import { readFirstBytes } from '../../history/formats/input.ts';
 
 /** The workloads that have a `--checker` of their name. */
@@ -30,11 +31,7 @@ const HEAD_BYTES = 1 << 16;
 
 /** Empty if there is no log to read. */
 function readLogHead(directory: string): string {
-  try {
-    return readFirstBytes(join(directory, 'jepsen.log'), HEAD_BYTES).toString();
-  } catch {
-    return '';
-  }
+  return attempt(() => readFirstBytes(join(directory, 'jepsen.log'), HEAD_BYTES).toString()) ?? '';
 }
 
 /** Undefined if the directory is not a run of one of Maelstrom's workloads. */

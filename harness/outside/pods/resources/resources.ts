@@ -4,6 +4,7 @@
  * only for a test that needs it.
  */
 import type Docker from 'dockerode';
+import { getOrInsert } from '../../../base/collections.ts';
 import {
   type Ability,
   type NodeState,
@@ -164,9 +165,7 @@ export class Resources {
 
   #limitsOf(node: NodeId): Limits {
     const { engine, container } = this.#options;
-    const limits = this.#limits.get(node) ?? new Limits(engine, node, container(node));
-    this.#limits.set(node, limits);
-    return limits;
+    return getOrInsert(this.#limits, node, () => new Limits(engine, node, container(node)));
   }
 
   get #needsTools(): boolean {

@@ -2,6 +2,7 @@
  * The kernel's part in the connections of one start of a server: which processes hold each, and which one reads it.
  * PostgreSQL accepts a connection in one process, and serves it in a child.
  */
+import { addTo } from '../../../base/collections.ts';
 import type { Segment, StreamEnd } from '../../../runtimes/sim/builtins/network/stream-end.ts';
 import { INPUT_MAX, type Input } from './keeper.ts';
 
@@ -55,9 +56,7 @@ export class Connections {
 
   /** The bytes of a turn leave as one segment, at `flush`. */
   write(id: number, bytes: Buffer): void {
-    const parts = this.#unsent.get(id);
-    if (parts === undefined) this.#unsent.set(id, [bytes]);
-    else parts.push(bytes);
+    addTo(this.#unsent, id, bytes);
   }
 
   flush(): void {

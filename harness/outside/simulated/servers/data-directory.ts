@@ -13,6 +13,7 @@ import {
   utimesSync,
   writeFileSync,
 } from 'node:fs';
+import { getOrInsert } from '../../../base/collections.ts';
 import type { LocalUser } from '../../../engine/process/user.ts';
 
 /** The files and directories in a directory, by name. */
@@ -35,9 +36,7 @@ export class DataDirectory {
   read(path = this.path, known = new Map<string, Buffer>()): Snapshot {
     const readFile = (file: string): Buffer => {
       const bytes = readFileSync(file);
-      const key = hash('sha1', bytes);
-      if (!known.has(key)) known.set(key, bytes);
-      return known.get(key) ?? bytes;
+      return getOrInsert(known, hash('sha1', bytes), () => bytes);
     };
     return new Map(
       readdirSync(path, { withFileTypes: true }).map((entry) => {

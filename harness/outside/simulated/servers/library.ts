@@ -4,13 +4,14 @@
  */
 import { spawnSync } from 'node:child_process';
 import { hash } from 'node:crypto';
-import { chmodSync, closeSync, openSync, readFileSync, readSync, readdirSync, writeFileSync } from 'node:fs';
+import { chmodSync, readFileSync, readSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { tryReadFile } from '../../../base/attempt.ts';
 import { UsageError } from '../../../base/errors.ts';
 import { readCached, writeCached } from '../../../base/loading/cache.ts';
 import { findOnPath } from '../../../engine/executable.ts';
+import { withFile } from '../../../engine/process/with-file.ts';
 
 const SOURCES = fileURLToPath(new URL('turns/', import.meta.url));
 const FLAGS = ['-std=gnu11', '-O1', '-shared', '-fPIC', '-pthread', '-U_FORTIFY_SOURCE', '-Wl,-z,now'];
@@ -71,9 +72,7 @@ export function writeLibrary(
 /** Throws unless the program will load the library. Without it, the program would start as a real server. */
 export function assertPreloadable(executable: string, library: number): void {
   const head = Buffer.alloc(2);
-  const descriptor = openSync(executable, 'r');
-  readSync(descriptor, head);
-  closeSync(descriptor);
+  withFile(executable, 'r', (descriptor) => readSync(descriptor, head));
   // With this variable, the dynamic linker lists what it has loaded, and runs nothing.
   const { stdout, stderr } = spawnSync(executable, ['--version'], {
     env: { ...ENVIRONMENT, LD_TRACE_LOADED_OBJECTS: '1' },

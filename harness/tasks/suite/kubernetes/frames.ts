@@ -9,7 +9,7 @@ import { createHash } from 'node:crypto';
 import { brotliCompressSync, brotliDecompressSync, constants } from 'node:zlib';
 import { z } from 'zod';
 import type { Header, Line, RunLine } from '../../../suite/journal.ts';
-import { tryParseJson } from '../../../base/attempt.ts';
+import { attempt, tryParseJson } from '../../../base/attempt.ts';
 
 /** Begins each frame. The number changes with the format. */
 export const FRAME_MARK = 'splitbrain-results/1 ';
@@ -61,16 +61,14 @@ export function encodeFrame({ number, head, body }: Frame): string {
 export function decodeFrame(line: string): Frame | undefined {
   const [number, sum = '', packed = ''] = line.slice(FRAME_MARK.length).split(' ');
   if (sum !== checksum(number, packed)) return undefined;
-  try {
+  return attempt(() => {
     const bytes = brotliDecompressSync(Buffer.from(packed, 'base64'), {
       maxOutputLength: 2 * BODY_BYTES_MAX,
     });
     const split = bytes.indexOf('\n');
     const head = HEAD.parse(JSON.parse(bytes.toString('utf8', 0, split)));
     return { number: Number(number), head, body: bytes.subarray(split + 1) };
-  } catch {
-    return undefined;
-  }
+  });
 }
 
 /** The transport passes lines on as they are, and looks only at these fields. */

@@ -6,17 +6,9 @@
  * the room. The journal decides the verdict and always goes first. The files of failures follow their lines at once.
  * The files of other runs go last, if there is room.
  */
-import {
-  closeSync,
-  existsSync,
-  fstatSync,
-  openSync,
-  readFileSync,
-  readSync,
-  readdirSync,
-  statSync,
-} from 'node:fs';
+import { existsSync, fstatSync, readFileSync, readSync, readdirSync, statSync } from 'node:fs';
 import { join, relative } from 'node:path';
+import { withFile } from '../../../engine/process/with-file.ts';
 import {
   BODY_BYTES_MAX,
   type Head,
@@ -142,14 +134,11 @@ function isFailureLine({ line, valid }: JournalLine): boolean {
 
 /** The finished lines of a file that is being written, from this offset on. */
 function readCompleteLines(file: string, offset: number): Buffer {
-  const descriptor = openSync(file, 'r');
-  try {
+  return withFile(file, 'r', (descriptor) => {
     const bytes = Buffer.alloc(fstatSync(descriptor).size - offset);
     const read = bytes.subarray(0, readSync(descriptor, bytes, { position: offset }));
     return read.subarray(0, read.lastIndexOf('\n') + 1);
-  } finally {
-    closeSync(descriptor);
-  }
+  });
 }
 
 interface RunFile {

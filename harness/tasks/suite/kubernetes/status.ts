@@ -1,6 +1,8 @@
 /** Asks the cluster about a job and its pods, and keeps the few fields of its answers that the submitter needs. */
+import { attempt } from '../../../base/attempt.ts';
 import { printable } from '../../../base/words.ts';
 import type { Kubectl } from '../../../engine/kubectl.ts';
+import type { ContainerStatus } from '../../../outside/kubernetes/pod.ts';
 import { CONTAINER, JOB_LABEL } from './manifest.ts';
 
 const PREFIX = 'batch.kubernetes.io/job-';
@@ -31,15 +33,6 @@ interface Explained {
   readonly message?: string;
 }
 
-interface ContainerStatus {
-  readonly name: string;
-  readonly state?: {
-    readonly waiting?: Explained;
-    readonly running?: object;
-    readonly terminated?: Explained & { readonly exitCode: number };
-  };
-}
-
 interface Item extends Explained {
   readonly kind: string;
   readonly metadata: {
@@ -49,8 +42,8 @@ interface Item extends Explained {
   readonly status?: Explained & {
     readonly phase?: string;
     readonly conditions?: readonly (Explained & { readonly type: string; readonly status: string })[];
-    readonly containerStatuses?: readonly ContainerStatus[];
-    readonly initContainerStatuses?: readonly ContainerStatus[];
+    readonly containerStatuses?: readonly Partial<ContainerStatus>[];
+    readonly initContainerStatuses?: readonly Partial<ContainerStatus>[];
   };
 }
 
@@ -76,11 +69,8 @@ export async function fetchLastWarning(kubectl: Kubectl, name: string): Promise<
 async function list(kubectl: Kubectl, kinds: string, selector: string): Promise<readonly Item[] | string> {
   const { ok, stdout, reason } = await kubectl.call(['get', kinds, selector, '--output=json']);
   if (!ok) return reason;
-  try {
-    return [...(JSON.parse(stdout) as { items: Item[] }).items];
-  } catch {
-    return 'the output of kubectl is not the expected JSON list';
-  }
+  const items = attempt(() => [...(JSON.parse(stdout) as { items: Item[] }).items]);
+  return items ?? 'the output of kubectl is not the expected JSON list';
 }
 
 function parsePodState({ metadata: { name, annotations = {} }, status = {} }: Item): PodState {
