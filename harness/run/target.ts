@@ -245,7 +245,7 @@ interface ExternalFields extends Pick<
 > {
   readonly system: System;
   readonly invariants?: Readonly<Record<string, DataInvariant>>;
-  readonly variants?: Readonly<Record<string, Omit<Variant, 'nodeModule'> & { readonly nodeModule?: never }>>;
+  readonly variants?: Readonly<Record<string, Partial<Variant> & Omit<Variant, 'nodeModule'>>>;
 }
 
 export type ExternalTarget = ExternalFields &
