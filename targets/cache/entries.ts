@@ -227,5 +227,3 @@ export class Entries {
     this.#slots.delete(name);
   }
 }
-
-export type EntriesClass = new (now: () => number, session: number, limits: Limits) => Entries;

@@ -7,20 +7,16 @@ import type { NodeContext, NodeProgram, NodeStatus, RunningNode } from '../../ha
 import { Calls } from '../lib/calls.ts';
 import { malformed, optionalNumberOf } from '../lib/requests.ts';
 import { PIECE_BYTES_MAX, withinLimits } from '../lib/sizes.ts';
-import { Entries, type EntriesClass, type Limits } from './entries.ts';
+import { Entries, type Limits } from './entries.ts';
 import type { Joined, ServerRequest } from './messages.ts';
 import { STORE } from './placement.ts';
 import { nameOf, updateOf } from './requests.ts';
-import { CacheServer, type CacheServerClass } from './server.ts';
-import { Store, type StoreClass } from './store.ts';
+import { CacheServer } from './server.ts';
+import { Store } from './store.ts';
 
-export interface Parts {
-  readonly Store: StoreClass;
-  readonly Entries: EntriesClass;
-  readonly Server: CacheServerClass;
-}
+const CORRECT = { Store, Entries, Server: CacheServer };
 
-const CORRECT: Parts = { Store, Entries, Server: CacheServer };
+type Parts = typeof CORRECT;
 
 export function cacheProgram(replaced: Partial<Parts> = {}): NodeProgram {
   const parts = { ...CORRECT, ...replaced };

@@ -135,5 +135,3 @@ export class CacheServer {
     throw new Refusal(`misdirected: key ${name} belongs to ${server}`, { server });
   }
 }
-
-export type CacheServerClass = new (parts: ServerParts) => CacheServer;

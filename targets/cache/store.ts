@@ -197,5 +197,3 @@ export class Store {
     return [this.#version, [...this.#rows], this.#applied.all(), this.#members, this.recent.save()];
   }
 }
-
-export type StoreClass = new (context: NodeContext) => Store;

@@ -17,9 +17,6 @@ import { Registrations } from './registrations.ts';
 import { Session } from './session.ts';
 import { completionOfRead, decisionOf, Znodes } from './znodes.ts';
 
-/** The client's side of the recipes. Broken variants replace it. */
-type LineClass = new (context: ClientContext, session: Session) => Line;
-
 type Operation = (key: Json, value: Json, deadline: number) => Promise<Completion>;
 
 class CoordinationClient implements Client {
@@ -27,7 +24,7 @@ class CoordinationClient implements Client {
   readonly #locks: Client;
   readonly #operations: ReadonlyMap<string, Operation>;
 
-  constructor(context: ClientContext, Lines: LineClass) {
+  constructor(context: ClientContext, Lines: typeof Line) {
     this.#context = context;
     const session = new Session(context);
     const line = new Lines(context, session);
@@ -59,16 +56,13 @@ class CoordinationClient implements Client {
     if (own !== undefined) return own(key, value, this.#context.now() + timeoutMs);
     // Leadership is a lock, so a campaign acquires one.
     if (f === 'campaign')
-      return this.#lock({ f: 'acquire', key, value: { mode: candidate.kind } }, timeoutMs);
-    return this.#lock(f === 'resign' ? { ...invocation, f: 'release' } : invocation, timeoutMs);
-  }
-
-  #lock(invocation: Invocation, timeoutMs: number): Promise<Completion> {
-    return this.#locks.invoke(invocation, timeoutMs);
+      return this.#locks.invoke({ f: 'acquire', key, value: { mode: candidate.kind } }, timeoutMs);
+    return this.#locks.invoke(f === 'resign' ? { ...invocation, f: 'release' } : invocation, timeoutMs);
   }
 }
 
-export function coordinationClient(Lines: LineClass): ClientFactory {
+/** Broken variants replace `Line`, the client's side of the recipes. */
+export function coordinationClient(Lines: typeof Line): ClientFactory {
   return (context) => new CoordinationClient(context, Lines);
 }
 

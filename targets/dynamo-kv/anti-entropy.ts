@@ -133,5 +133,3 @@ export class AntiEntropy {
     return { parts: Array.from({ length: PARTS }, (_, digit) => own.at([digit]).digest) };
   }
 }
-
-export type AntiEntropyClass = new (context: NodeContext, replica: Replica, peers: Peers) => AntiEntropy;

@@ -198,5 +198,3 @@ export class Coordinator {
     return others.reduce(joinOf(this.deps.options), first);
   }
 }
-
-export type CoordinatorClass = new (deps: Dependencies) => Coordinator;

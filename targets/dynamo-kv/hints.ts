@@ -13,7 +13,6 @@ const FILE = 'hints.journal';
 /** Time between two attempts to deliver the hints. */
 const PAUSE_MS = 300;
 
-/** Versions of a key for one of its owners. */
 export type Hint = { readonly owner: NodeId; readonly key: string; readonly versions: Versions };
 
 /** Adds versions to a hint, and removes those with the names in `gone`. */
@@ -143,5 +142,3 @@ export class Hints {
 function placeOf(owner: NodeId, key: string): string {
   return `${owner} ${key}`;
 }
-
-export type HintsClass = new (context: NodeContext, join: Join) => Hints;

@@ -6,29 +6,23 @@ import { equal, type JsonObject } from '../../harness/base/json.ts';
 import { always, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeContext, NodeProgram, RunningNode } from '../../harness/node/program.ts';
 import { withinLimits } from '../lib/sizes.ts';
-import { AntiEntropy, type AntiEntropyClass } from './anti-entropy.ts';
-import { Coordinator, type CoordinatorClass } from './coordinator.ts';
+import { AntiEntropy } from './anti-entropy.ts';
+import { Coordinator } from './coordinator.ts';
 import { eraOf, has, union } from './dots.ts';
-import { Hints, type Hint, type HintsClass } from './hints.ts';
+import { Hints, type Hint } from './hints.ts';
 import type { Compared, Exchange, Exchanged } from './messages.ts';
 import { dynamoOptions } from './options.ts';
 import { Peers } from './peers.ts';
-import { Replica, type ReplicaClass } from './replica.ts';
+import { Replica } from './replica.ts';
 import { membersOf, requestsTo } from './requests.ts';
 import { Rounds } from './rounds.ts';
 import { isSmall, joinOf, pieceOf } from './versions.ts';
 import { isSameRound, isSettled } from './view.ts';
 
-export interface Parts {
-  readonly Coordinator: CoordinatorClass;
-  readonly Replica: ReplicaClass;
-  readonly Hints: HintsClass;
-  readonly AntiEntropy: AntiEntropyClass;
-  /** Options that override the target's. */
-  readonly options: JsonObject;
-}
+/** `options` override those of the target. */
+const CORRECT = { Coordinator, Replica, Hints, AntiEntropy, options: {} as JsonObject };
 
-const CORRECT: Parts = { Coordinator, Replica, Hints, AntiEntropy, options: {} };
+type Parts = typeof CORRECT;
 
 export function dynamoProgram(replaced: Partial<Parts> = {}): NodeProgram {
   const parts = { ...CORRECT, ...replaced };

@@ -280,5 +280,3 @@ export class Replica {
     return [this.#incarnation, this.intended, this.counts, this.#strays.size, trees, copies];
   }
 }
-
-export type ReplicaClass = new (context: NodeContext, options: DynamoOptions) => Replica;

@@ -9,13 +9,7 @@
  */
 import type { Json, JsonObject } from '../../harness/base/json.ts';
 import { rarely } from '../../harness/node/assertions.ts';
-import {
-  Refusal,
-  type NodeContext,
-  type NodeId,
-  type NodeStatus,
-  type RequestHandler,
-} from '../../harness/node/program.ts';
+import { Refusal, type NodeId, type NodeStatus, type RequestHandler } from '../../harness/node/program.ts';
 import { DecisionLog, REQUEST_DELAYS } from '../lib/replicated-log/decisions.ts';
 import { Backlog } from '../lib/backlog.ts';
 import { fingerprintOf } from '../lib/replicated-log/sessions.ts';
@@ -28,7 +22,6 @@ import { Coordinator } from './coordinator.ts';
 import type { Entry } from './entry.ts';
 import type { Decision } from './learner.ts';
 import { FAST_ROUND, isMessage, type Message, type Propose } from './messages.ts';
-import type { Storage } from './storage.ts';
 
 /** A request that arrives without an id gets a random one below this number. */
 const IDS = 2 ** 48;
@@ -264,5 +257,3 @@ export class FastPaxosNode extends Coordinator {
     };
   }
 }
-
-export type FastPaxosNodeClass = new (context: NodeContext, storage: Storage) => FastPaxosNode;

@@ -3,10 +3,10 @@
  * own class.
  */
 import type { NodeProgram } from '../../harness/node/program.ts';
-import { FastPaxosNode, type FastPaxosNodeClass } from './fast-paxos.ts';
+import { FastPaxosNode } from './fast-paxos.ts';
 import { Storage } from './storage.ts';
 
-export function fastPaxosProgram(Node: FastPaxosNodeClass): NodeProgram {
+export function fastPaxosProgram(Node: typeof FastPaxosNode): NodeProgram {
   return {
     async start(context) {
       const node = new Node(context, await Storage.open(context.disk));

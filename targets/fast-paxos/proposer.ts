@@ -7,7 +7,7 @@ import { always } from '../../harness/node/assertions.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import type { Ballot } from '../lib/replicated-log/ballots.ts';
 import { batchOf } from '../lib/replicated-log/flow.ts';
-import { mayFollow } from '../lib/replicated-log/pipeline.ts';
+import { gatherer, mayFollow } from '../lib/replicated-log/pipeline.ts';
 import type { PartialPromises } from '../lib/replicated-log/promises.ts';
 import { bytesOf } from '../lib/sizes.ts';
 import { Acceptor } from './acceptor.ts';
@@ -58,8 +58,8 @@ export abstract class Proposer extends Acceptor {
   /** Slots chosen in the classic round that the other nodes have not been told about. */
   #unannounced: number[] = [];
   #assignmentPlanned = false;
-  /** True while an incomplete batch waits for more entries. */
-  #gathering = false;
+  /** Waits for more entries before it assigns slots to an incomplete batch. */
+  readonly #gather = gatherer(this.context.timers, this.options.gatherMs, () => this.#planAssignment());
   /** When slots were last assigned, on the monotonic clock. */
   #assignedAt = 0;
 
@@ -117,15 +117,6 @@ export abstract class Proposer extends Acceptor {
   /** The number of free slots in the window. */
   #room(): number {
     return this.candidacy === null ? 0 : this.applied + WINDOW_SLOTS + 1 - this.candidacy.next;
-  }
-
-  #gather(): void {
-    if (this.#gathering) return;
-    this.#gathering = true;
-    this.context.timers.after(this.options.gatherMs, () => {
-      this.#gathering = false;
-      this.#planAssignment();
-    });
   }
 
   #assignSome(): void {

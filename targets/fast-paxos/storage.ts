@@ -12,7 +12,7 @@ import { NO_BALLOT, type Ballot } from '../lib/replicated-log/ballots.ts';
 import { readWithSnapshot, SnapshotJournal, type SnapshotContents } from '../lib/storage/snapshot-journal.ts';
 import { natural } from '../lib/replicated-log/messages.ts';
 import { CorruptFileError } from '../lib/storage/record.ts';
-import { snapshotIn, type Snapshot } from '../lib/replicated-log/snapshots.ts';
+import { requireCovered, snapshotIn, type Snapshot } from '../lib/replicated-log/snapshots.ts';
 import { isEntry, type Entry } from './entry.ts';
 import { isVote, sameEntry, type Vote } from './votes.ts';
 
@@ -45,15 +45,9 @@ export class Storage {
     this.#journal = new SnapshotJournal(disk, FILES, () => this.#checkedImage(disk));
     for (const record of records) this.#replay(record);
     this.#snapshot = snapshotIn(SNAPSHOT_FILE, snapshot);
-    const index = this.#snapshot?.index ?? 0;
-    if (this.#base > index) {
-      throw new CorruptFileError(
-        SNAPSHOT_FILE,
-        `no snapshot reaches slot ${this.#base}, after which the log begins`,
-      );
-    }
+    requireCovered(SNAPSHOT_FILE, this.#snapshot, this.#base);
     // After a crash between the writes of snapshot and log, the log may have gaps before the snapshot.
-    this.#compact(index);
+    this.#compact(this.#snapshot?.index ?? 0);
     this.#durablePromise = this.#promised;
   }
 

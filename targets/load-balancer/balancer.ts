@@ -25,8 +25,6 @@ const HEALTH_MS = 200;
 /** Number of backends that a request is sent to, one after another. */
 const ATTEMPTS = 4;
 
-export type LoadsClass = new (ring: HashRing, epsilon: number) => BoundedLoads;
-
 export class Balancer {
   readonly #context: NodeContext;
   readonly #calls: Calls;
@@ -40,7 +38,7 @@ export class Balancer {
   #members: Members = { epoch: 0, backends: [], leaving: [] };
   #requests = 0;
 
-  constructor(context: NodeContext, calls: Calls, Loads: LoadsClass) {
+  constructor(context: NodeContext, calls: Calls, Loads: typeof BoundedLoads) {
     this.#context = context;
     this.#calls = calls;
     this.#incarnation = `${context.id}/${context.clock.wall()}/${context.random.next()}`;

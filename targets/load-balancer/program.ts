@@ -8,19 +8,16 @@ import { Calls } from '../lib/calls.ts';
 import { BoundedLoads } from '../lib/rings/bounded-loads.ts';
 import { withinLimits } from '../lib/sizes.ts';
 import { backend } from './backend.ts';
-import { Balancer, type LoadsClass } from './balancer.ts';
+import { Balancer } from './balancer.ts';
 import { BALANCERS, MemberList, REGISTRAR, type Members } from './members.ts';
-import { Registrar, type Inform, type RegistrarClass, type Report } from './registrar.ts';
+import { Registrar, type Inform, type Report } from './registrar.ts';
 
 /** A balancer has this long to answer the registrar. */
 const REPORT_MS = 500;
 
-export interface Parts {
-  readonly Loads: LoadsClass;
-  readonly Registrar: RegistrarClass;
-}
+const CORRECT = { Loads: BoundedLoads, Registrar };
 
-const CORRECT: Parts = { Loads: BoundedLoads, Registrar };
+type Parts = typeof CORRECT;
 
 export function loadBalancer(replaced: Partial<Parts> = {}): NodeProgram {
   const parts = { ...CORRECT, ...replaced };

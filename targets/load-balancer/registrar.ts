@@ -103,5 +103,3 @@ export class Registrar {
 function isDrained(node: NodeId, epoch: number, reports: readonly (Report | undefined)[]): boolean {
   return reports.every((report) => report?.epoch === epoch && report.unfinished[node] === 0);
 }
-
-export type RegistrarClass = new (context: NodeContext, list: MemberList, inform: Inform) => Registrar;

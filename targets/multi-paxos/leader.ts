@@ -12,7 +12,7 @@ import { reachedByQuorum } from '../lib/replicated-log/configuration.ts';
 import { REQUEST_DELAYS } from '../lib/replicated-log/decisions.ts';
 import { batchesOf, batchOf, INFLIGHT_BYTES_MAX } from '../lib/replicated-log/flow.ts';
 import { bytesOf } from '../lib/sizes.ts';
-import { mayFollow } from '../lib/replicated-log/pipeline.ts';
+import { gatherer, mayFollow } from '../lib/replicated-log/pipeline.ts';
 import type { Waiting } from '../lib/replicated-log/requests.ts';
 import type { Command } from '../lib/replicated-log/state-machine.ts';
 import { Candidate } from './candidate.ts';
@@ -65,8 +65,8 @@ export abstract class Leader extends Candidate {
   private lost = new Set<NodeId>();
   private nextSlot = 1;
   private proposalPlanned = false;
-  /** True while an incomplete batch waits for more commands. */
-  private gathering = false;
+  /** Waits for more commands before it proposes an incomplete batch. */
+  private readonly gather = gatherer(this.context.timers, this.options.gatherMs, () => this.planProposal());
   /** When the last batch was proposed, on the monotonic clock. */
   private proposedAt = 0;
   /** When this node began to lead, on the monotonic clock. */
@@ -137,16 +137,6 @@ export abstract class Leader extends Candidate {
 
   private get inflightBytes(): number {
     return [...this.batches.values()].reduce((sum, { bytes }) => sum + bytes, 0);
-  }
-
-  /** Waits for more commands before it proposes an incomplete batch. */
-  private gather(): void {
-    if (this.gathering) return;
-    this.gathering = true;
-    this.context.timers.after(this.options.gatherMs, () => {
-      this.gathering = false;
-      this.planProposal();
-    });
   }
 
   private proposeWaiting(): void {

@@ -3,7 +3,7 @@
  */
 import type { Json } from '../../harness/base/json.ts';
 import { always, sometimes } from '../../harness/node/assertions.ts';
-import { Refusal, type NodeContext, type NodeId, type NodeStatus } from '../../harness/node/program.ts';
+import { Refusal, type NodeId, type NodeStatus } from '../../harness/node/program.ts';
 import { DecisionLog } from '../lib/replicated-log/decisions.ts';
 import { Backlog } from '../lib/backlog.ts';
 import { requireRoom } from '../lib/replicated-log/pipeline.ts';
@@ -14,7 +14,6 @@ import { withinLimits } from '../lib/sizes.ts';
 import { Leader, type Client } from './leader.ts';
 import { ReadLease } from './lease.ts';
 import { isMessage, type Message } from './messages.ts';
-import type { Storage } from './storage.ts';
 
 /** A Multi-Paxos node. Broken variants extend it. */
 export class PaxosNode extends Leader {
@@ -186,5 +185,3 @@ export class PaxosNode extends Leader {
     return { ...super.status(), leased: this.options.readLeases && this.holdsLease() };
   }
 }
-
-export type PaxosNodeClass = new (context: NodeContext, storage: Storage) => PaxosNode;

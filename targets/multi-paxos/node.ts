@@ -4,11 +4,11 @@
  */
 import type { JsonObject } from '../../harness/base/json.ts';
 import type { NodeProgram } from '../../harness/node/program.ts';
-import { PaxosNode, type PaxosNodeClass } from './multi-paxos.ts';
+import { PaxosNode } from './multi-paxos.ts';
 import { Storage } from './storage.ts';
 
 /** @param settings options that override those of the target */
-export function paxosProgram(Node: PaxosNodeClass, settings: JsonObject = {}): NodeProgram {
+export function paxosProgram(Node: typeof PaxosNode, settings: JsonObject = {}): NodeProgram {
   return {
     async start(context) {
       const options = { ...context.options, ...settings };

@@ -12,7 +12,7 @@ import type { NodeDisk } from '../../harness/node/program.ts';
 import { NO_BALLOT, type Ballot } from '../lib/replicated-log/ballots.ts';
 import { readWithSnapshot, SnapshotJournal, type SnapshotContents } from '../lib/storage/snapshot-journal.ts';
 import { CorruptFileError } from '../lib/storage/record.ts';
-import { snapshotIn, type Snapshot } from '../lib/replicated-log/snapshots.ts';
+import { requireCovered, snapshotIn, type Snapshot } from '../lib/replicated-log/snapshots.ts';
 import { SlotLog, type Accepted } from './log.ts';
 import { areEntries } from './messages.ts';
 
@@ -134,12 +134,7 @@ function recover({ records, snapshot: saved, tornBytes }: SnapshotContents): Rec
   let promised = NO_BALLOT;
   for (const record of records) promised = replay(record, log) ?? promised;
   const snapshot = snapshotIn(SNAPSHOT_FILE, saved);
-  if (log.base > (snapshot?.index ?? 0)) {
-    throw new CorruptFileError(
-      SNAPSHOT_FILE,
-      `no snapshot reaches slot ${log.base}, after which the log begins`,
-    );
-  }
+  requireCovered(SNAPSHOT_FILE, snapshot, log.base);
   sometimes(tornBytes > 0, 'recovery drops a torn write');
   // After a crash between writing the snapshot and the log, the covered slots may hold commands that were not chosen.
   log.compact(snapshot?.index ?? 0);

@@ -4,10 +4,10 @@
  */
 import type { NodeProgram } from '../../harness/node/program.ts';
 import { paxosOptions } from './options.ts';
-import { PaxosNode, type PaxosNodeClass } from './paxos.ts';
+import { PaxosNode } from './paxos.ts';
 import { Storage } from './storage.ts';
 
-export function paxosProgram(Node: PaxosNodeClass): NodeProgram {
+export function paxosProgram(Node: typeof PaxosNode): NodeProgram {
   return {
     async start(context) {
       const node = new Node(

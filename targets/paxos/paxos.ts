@@ -8,14 +8,13 @@
  */
 import { canonical, equal, type Json, type JsonObject } from '../../harness/base/json.ts';
 import { always, rarely, sometimes } from '../../harness/node/assertions.ts';
-import { Refusal, type NodeContext, type NodeId, type NodeStatus } from '../../harness/node/program.ts';
+import { Refusal, type NodeId, type NodeStatus } from '../../harness/node/program.ts';
 import { Backlog } from '../lib/backlog.ts';
 import { fingerprintOf } from '../lib/replicated-log/sessions.ts';
 import { malformed } from '../lib/requests.ts';
 import { isLarge, withinLimits } from '../lib/sizes.ts';
 import { isMessage, type Message, type Proposal } from './messages.ts';
 import { Proposer } from './proposer.ts';
-import type { Storage } from './storage.ts';
 
 /** A Paxos node. Broken variants extend it. */
 export class PaxosNode extends Proposer {
@@ -109,5 +108,3 @@ function valueOf({ value }: Partial<JsonObject>): Json {
     throw malformed('value', 'is required and must not be null, because null means that no value is chosen');
   return value;
 }
-
-export type PaxosNodeClass = new (context: NodeContext, storage: Storage) => PaxosNode;

@@ -6,6 +6,7 @@
 import { always, rarely, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import { batchOf } from '../lib/replicated-log/flow.ts';
+import { gatherer } from '../lib/replicated-log/pipeline.ts';
 import { Follower } from './follower.ts';
 import type { Entry } from './log.ts';
 import type { AppendReject, AppendReply, SnapshotReply } from './messages.ts';
@@ -38,8 +39,10 @@ export abstract class Leader extends Follower {
   /** Index of the last entry on the leader's own disk. */
   private durableIndex = 0;
   private replicationPlanned = false;
-  /** True while a follower's incomplete batch waits for more entries. */
-  private gathering = false;
+  /** Waits for more entries before it sends an incomplete batch (section 10.2.2). */
+  private readonly gather = gatherer(this.context.timers, this.options.gatherMs, () =>
+    this.planReplication(),
+  );
 
   /** Called at each heartbeat interval of this leadership. */
   protected abstract leaderTicked(): void;
@@ -147,16 +150,6 @@ export abstract class Leader extends Follower {
       else this.sendNext(peer, progress);
     }
     if (progress.gathers(this.log.lastIndex)) this.gather();
-  }
-
-  /** Waits for more entries before it sends an incomplete batch (section 10.2.2). */
-  private gather(): void {
-    if (this.gathering) return;
-    this.gathering = true;
-    this.context.timers.after(this.options.gatherMs, () => {
-      this.gathering = false;
-      this.planReplication();
-    });
   }
 
   /**

@@ -27,7 +27,6 @@ export class RaftLog {
   #baseIndex = 0;
   #baseTerm = 0;
   #entries: Entry[] = [];
-  /** The members as of the base. */
   #baseMembers: MembershipEntry;
   /** Entries after the base that change the members, in order. */
   #changes: MembershipEntry[] = [];

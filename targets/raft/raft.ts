@@ -131,14 +131,6 @@ export abstract class RaftNode extends Reads {
     });
   }
 
-  protected override requireLeadership(): void {
-    if (this.role !== 'leader') throw this.notLeader();
-  }
-
-  protected override notLeader(): Refusal {
-    return new Refusal('not-leader', this.leader === null ? {} : { leader: this.leader });
-  }
-
   protected override entryApplied(index: number, outcome: Outcome): void {
     always(
       !this.proposals.has(index) || (this.role === 'leader' && this.applied.term === this.term),

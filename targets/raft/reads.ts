@@ -3,7 +3,7 @@
  * 6.4.1). A lease costs no messages, but relies on clocks that run at about the same rate.
  */
 import { always } from '../../harness/node/assertions.ts';
-import type { Refusal } from '../../harness/node/program.ts';
+import { Refusal } from '../../harness/node/program.ts';
 import { ReadQueue } from '../lib/replicated-log/read-queue.ts';
 import type { Outcome, Query } from '../lib/replicated-log/state-machine.ts';
 import { Leader } from './leader.ts';
@@ -17,11 +17,14 @@ const LEASE_SHARE = 0.9;
 export abstract class Reads extends Leader {
   private readonly reads = new ReadQueue();
 
-  /** Throws `notLeader` unless this server leads. */
-  protected abstract requireLeadership(): void;
+  protected requireLeadership(): void {
+    if (this.role !== 'leader') throw this.notLeader();
+  }
 
   /** The refusal for a client that should ask the leader. */
-  protected abstract notLeader(): Refusal;
+  protected notLeader(): Refusal {
+    return new Refusal('not-leader', this.leader === null ? {} : { leader: this.leader });
+  }
 
   /**
    * Reads a state that holds every command committed before the read arrived. A later round of messages

@@ -240,5 +240,3 @@ export class Execution {
     return Object.fromEntries(done.map(([step, { result = null }]) => [step, result]));
   }
 }
-
-export type ExecutionClass = new (deps: Dependencies, saga: OpenSaga) => Execution;

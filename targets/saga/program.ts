@@ -10,26 +10,20 @@ import { Calls } from '../lib/calls.ts';
 import { malformed } from '../lib/requests.ts';
 import { withinLimits } from '../lib/sizes.ts';
 import { Choreography, requireChoreography } from './choreography.ts';
-import { Execution, type ExecutionClass, type Participants } from './execution.ts';
+import { Execution, type Participants } from './execution.ts';
 import { SagaDaemon } from './daemon.ts';
 import { Ledger } from './ledger.ts';
 import { ledgerParticipants, ledgerRequest } from './ledger-steps.ts';
 import type { Command, SagaEvent } from './messages.ts';
 import { sagaRequest, type Grammar, type SagaRequest } from './request.ts';
 import { ORCHESTRATOR, SERVICES } from './roles.ts';
-import { SagaLog, type SagaLogClass } from './saga-log.ts';
-import { Service, type ServiceClass } from './service.ts';
+import { SagaLog } from './saga-log.ts';
+import { Service } from './service.ts';
 import { isTimeout, TIMEOUT_RULE, type SagaStep } from './steps.ts';
 
-export interface Parts {
-  /** The orchestrator's log and daemon. */
-  readonly Log: SagaLogClass;
-  readonly Daemon: typeof SagaDaemon;
-  readonly Execution: ExecutionClass;
-  readonly Service: ServiceClass;
-}
+const CORRECT = { Log: SagaLog, Daemon: SagaDaemon, Execution, Service };
 
-const CORRECT: Parts = { Log: SagaLog, Daemon: SagaDaemon, Execution, Service };
+type Parts = typeof CORRECT;
 
 export function sagaProgram(replaced: Partial<Parts> = {}): NodeProgram {
   const parts = { ...CORRECT, ...replaced };

@@ -243,8 +243,6 @@ export class SagaLog {
   }
 }
 
-export type SagaLogClass = new (context: NodeContext) => SagaLog;
-
 function recordOf(record: Json): SagaRecord {
   const fields = ['begin-saga', 'transaction', 'end-saga', 'forget'];
   if (isJsonObject(record) && typeof record['f'] === 'string' && fields.includes(record['f'])) {

@@ -130,5 +130,3 @@ export class Service {
     return this.ledger.amount(item) + add < 0 ? `not enough: ${item}` : undefined;
   }
 }
-
-export type ServiceClass = new (context: NodeContext, ledger: Ledger) => Service;

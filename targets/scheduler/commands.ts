@@ -46,7 +46,6 @@ const OUTDATED =
 
 const FULL = 'queue-full: the open jobs fill "queueBytes"; let some end, or cancel them';
 
-/** The execution of one command. */
 export class Execution {
   readonly #jobs: Jobs;
   readonly #schedules: Schedules;

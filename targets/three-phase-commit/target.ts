@@ -6,17 +6,17 @@ import { nonBlocking } from '../../checkers/commit/non-blocking.ts';
 import { progress } from '../../checkers/replication/progress.ts';
 import { moduleBeside } from '../../harness/base/module-url.ts';
 import { defineTarget, type Claim, type Need } from '../../harness/run/target.ts';
-import { checked, noNodeFails, progressOf, variantsBeside } from '../lib/claims.ts';
+import { checked, noNodeFails, progressOf, safe, variantsBeside } from '../lib/claims.ts';
 import { client } from '../lib/transactions/client.ts';
 import { DEFAULTS, SEARCH_OPTIONS } from '../lib/transactions/coordinator.ts';
-import { interactiveEnded, largeAndDeleted, workloads } from '../two-phase-commit/workloads.ts';
+import { safetyClaims, workloads } from '../two-phase-commit/workloads.ts';
 import { roundMs } from './times.ts';
 
 /** Faults under which silence means that a node has crashed. Under all others, a silent node may still be working. */
 const CRASHES = ['kill', 'power', 'memory', 'crash-point', 'restart-storm', 'clients', 'clock'];
 
-function underCrashes(property: string, checker: string, ...needs: readonly Need[]): Claim {
-  return { property, checker, under: CRASHES, needs };
+function underCrashes(claim: Claim): Claim {
+  return { ...claim, under: CRASHES };
 }
 
 /** Met too if participants were blocked, because a wrong protocol never decides without its coordinator. */
@@ -49,20 +49,9 @@ export default defineTarget({
   workloads,
   checkers: [nonBlocking(roundMs), progress],
   claims: [
-    underCrashes('all participants decide alike', 'atomic-commitment'),
-    underCrashes('strict serializability', 'isolation'),
-    underCrashes(
-      'interactive transactions are isolated, and aborted writes stay unseen',
-      'isolation',
-      interactiveEnded,
-    ),
-    underCrashes('strict serializability with any values', 'linearizable'),
-    underCrashes('deletes and large values take effect', 'linearizable', largeAndDeleted),
-    underCrashes('no committed write is lost', 'durability'),
-    underCrashes('money is neither made nor lost', 'bank'),
-    underCrashes('only committed transfers take effect', 'transfers'),
-    underCrashes('participants that stay up decide within seconds', 'non-blocking'),
-    underCrashes('participants decide without their coordinator', 'non-blocking', coordinatorDied),
+    ...safetyClaims.map(underCrashes),
+    underCrashes(safe('participants that stay up decide within seconds', 'non-blocking')),
+    underCrashes(safe('participants decide without their coordinator', 'non-blocking', coordinatorDied)),
     noNodeFails,
     progressOf('cluster'),
   ],

@@ -2,10 +2,10 @@
 import { progress } from '../../checkers/replication/progress.ts';
 import { moduleBeside } from '../../harness/base/module-url.ts';
 import { defineTarget } from '../../harness/run/target.ts';
-import { noNodeFails, progressOf, safe, variantsBeside } from '../lib/claims.ts';
+import { noNodeFails, progressOf, variantsBeside } from '../lib/claims.ts';
 import { client } from '../lib/transactions/client.ts';
 import { DEFAULTS, SEARCH_OPTIONS } from '../lib/transactions/coordinator.ts';
-import { interactiveEnded, largeAndDeleted, workloads } from './workloads.ts';
+import { safetyClaims, workloads } from './workloads.ts';
 
 const variant = variantsBeside(import.meta.url);
 
@@ -24,22 +24,7 @@ export default defineTarget({
   searchOptions: SEARCH_OPTIONS,
   workloads,
   checkers: [progress],
-  claims: [
-    safe('all participants decide alike', 'atomic-commitment'),
-    safe('strict serializability', 'isolation'),
-    safe(
-      'interactive transactions are isolated, and aborted writes stay unseen',
-      'isolation',
-      interactiveEnded,
-    ),
-    safe('strict serializability with any values', 'linearizable'),
-    safe('deletes and large values take effect', 'linearizable', largeAndDeleted),
-    safe('no committed write is lost', 'durability'),
-    safe('money is neither made nor lost', 'bank'),
-    safe('only committed transfers take effect', 'transfers'),
-    noNodeFails,
-    progressOf('cluster'),
-  ],
+  claims: [...safetyClaims, noNodeFails, progressOf('cluster')],
   variants: {
     ...variant('early-vote', 'A participant sends its vote before writing it to disk.', 'atomic-commitment'),
     ...variant('silence-is-yes', 'The coordinator counts a missing vote as yes.', 'atomic-commitment'),

@@ -10,8 +10,8 @@ import type { Random } from '../../harness/base/random.ts';
 import { fromFunction } from '../../harness/generator/index.ts';
 import type { Checker } from '../../harness/history/checker.ts';
 import { isClient, type History } from '../../harness/history/operation.ts';
-import type { Need, Workload } from '../../harness/run/target.ts';
-import { succeeded } from '../lib/claims.ts';
+import type { Claim, Need, Workload } from '../../harness/run/target.ts';
+import { safe, succeeded } from '../lib/claims.ts';
 import { large } from '../lib/large-values.ts';
 import { endedBy, isScript, type Ending } from '../lib/transactions/interactive-client.ts';
 import { OPENING_BALANCE, STEPS_MAX } from '../lib/transactions/steps.ts';
@@ -127,7 +127,7 @@ export const workloads: readonly Workload[] = [audited, listAppend, rwRegister, 
   untilDecided,
 );
 
-export const interactiveEnded: Need = {
+const interactiveEnded: Need = {
   unmet: 'the run did not both commit and abort interactive writes',
   remedy: 'use --workload interactive',
   isMet(run) {
@@ -137,7 +137,7 @@ export const interactiveEnded: Need = {
   },
 };
 
-export const largeAndDeleted: Need = {
+const largeAndDeleted: Need = {
   unmet: 'the run did not commit both a delete and a read of a large value',
   remedy: 'run longer',
   isMet(run) {
@@ -147,3 +147,19 @@ export const largeAndDeleted: Need = {
     return steps.some(([f]) => f === 'delete') && steps.some(readsLarge);
   },
 };
+
+/** What these workloads test of any commit protocol. */
+export const safetyClaims: readonly Claim[] = [
+  safe('all participants decide alike', 'atomic-commitment'),
+  safe('strict serializability', 'isolation'),
+  safe(
+    'interactive transactions are isolated, and aborted writes stay unseen',
+    'isolation',
+    interactiveEnded,
+  ),
+  safe('strict serializability with any values', 'linearizable'),
+  safe('deletes and large values take effect', 'linearizable', largeAndDeleted),
+  safe('no committed write is lost', 'durability'),
+  safe('money is neither made nor lost', 'bank'),
+  safe('only committed transfers take effect', 'transfers'),
+];

@@ -4,9 +4,9 @@
  * their memory. Every proposal has a unique value, so a decision identifies its proposal.
  */
 import { consensus as consensusChecker } from '../../checkers/replication/consensus.ts';
-import { fromFunction, onKey, repeat, op, sequence } from '../../harness/generator/index.ts';
+import { fromFunction } from '../../harness/generator/index.ts';
 import { defineWorkload, is } from '../../harness/run/define-workload.ts';
-import { readEveryKey, retried } from './keys.ts';
+import { numbered, readEveryKey, updateAndRead } from './keys.ts';
 
 /** A new instance begins after this many operations. */
 const OPERATIONS_PER_INSTANCE = 8;
@@ -40,11 +40,7 @@ export const consensus = defineWorkload({
         ? { f: 'read', key, value: null }
         : { f: 'propose', key, value: index };
     }),
-  progressGenerator: () => {
-    const proposals = fromFunction((index) => ({ f: 'propose', value: index }));
-    const attempts = [proposals, repeat(op('read'))].map(retried);
-    return onKey('progress', sequence(...attempts));
-  },
+  progressGenerator: () => updateAndRead(numbered('propose')),
   finalGenerator: ({ keys }) => readEveryKey(keys),
   checkers: [consensusChecker],
 });

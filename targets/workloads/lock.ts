@@ -26,7 +26,6 @@ import {
   sequence,
   stagger,
 } from '../../harness/generator/index.ts';
-import type { Json } from '../../harness/base/json.ts';
 import type { Workload } from '../../harness/run/target.ts';
 import { attempts, byContenders, RELEASED_WITHIN_MS, thought, holdLock } from './contention.ts';
 
@@ -89,7 +88,7 @@ export const optimistic: Workload = {
     read: '{ key } returns the resource: { value, version, effects }',
   },
   generator: (options) => byContenders(options, stagger(GAP_MS, repeat(op('cas-update', thought)))),
-  finalGenerator: ({ keys }: { readonly keys: readonly Json[] }) =>
+  finalGenerator: ({ keys }) =>
     concurrentKeys(1, keys, () => sequence(attempts(op('cas-update', { think: 0 })), attempts(op('read')))),
   checkers: [lostUpdate],
 };

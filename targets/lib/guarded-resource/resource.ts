@@ -218,5 +218,3 @@ function changeOf(record: Json): Change {
   }
   throw new CorruptFileError(FILE, `unknown record ${JSON.stringify(record).slice(0, 80)}`);
 }
-
-export type ResourceClass = new (context: NodeContext) => GuardedResource;

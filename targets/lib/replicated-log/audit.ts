@@ -16,6 +16,7 @@
 import { FNV_BASIS, fnv1a } from '../../../harness/base/fnv.ts';
 import type { Json } from '../../../harness/base/json.ts';
 import type { NodeContext } from '../../../harness/node/program.ts';
+import { shortened } from '../user-values.ts';
 import type { Command, Outcome, Query, StateMachine } from './state-machine.ts';
 
 /** At full speed, one digest per this many entries. */
@@ -98,10 +99,7 @@ export class AuditedMachine implements StateMachine {
     this.#window.commands += recent.length;
     if (this.#window.commands > COMMANDS_MAX) return [];
     const now = this.#context.clock.monotonic();
-    return recent.map(([time, text]) => [
-      Math.round(now - time),
-      text.length > TEXT_MAX ? `${text.slice(0, TEXT_MAX)}…` : text,
-    ]);
+    return recent.map(([time, text]) => [Math.round(now - time), shortened(text, TEXT_MAX)]);
   }
 
   save(): string {

@@ -6,7 +6,7 @@
  * for a command that follows shortly after another. The same limits decide how many commands of clients can wait.
  */
 import { sometimes } from '../../../harness/node/assertions.ts';
-import { Refusal } from '../../../harness/node/program.ts';
+import { Refusal, type NodeTimers } from '../../../harness/node/program.ts';
 import { INFLIGHT_BYTES_MAX } from './flow.ts';
 import type { LogOptions } from './options.ts';
 
@@ -33,6 +33,19 @@ export function mayFollow(
 ): boolean {
   if (waiting === 0 || inflight >= maxInflight || bytes >= INFLIGHT_BYTES_MAX) return false;
   return inflight === 0 || waiting >= maxBatch || now - sentAt >= gatherMs;
+}
+
+/** Returns a function that lets an incomplete batch wait for `gatherMs`. Calls during a wait have no effect. */
+export function gatherer(timers: NodeTimers, gatherMs: number, send: () => void): () => void {
+  let isGathering = false;
+  return () => {
+    if (isGathering) return;
+    isGathering = true;
+    timers.after(gatherMs, () => {
+      isGathering = false;
+      send();
+    });
+  };
 }
 
 /**

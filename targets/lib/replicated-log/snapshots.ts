@@ -33,7 +33,6 @@ export const CHUNK_FIELDS = { index: natural, offset: natural, text: string, las
 /** A log of fewer bytes is compacted only because of the number of its entries. */
 const LOG_BYTES = 4 * PIECE_BYTES_MAX;
 
-/** The applied part of a log. */
 interface AppliedLog {
   readonly applied: number;
   /** The length of the commands since the newest snapshot. */
@@ -70,6 +69,12 @@ export function snapshotIn(file: string, record: Json): Snapshot | null {
     throw new CorruptFileError(file, 'its record is no snapshot');
   }
   return { index, state };
+}
+
+/** Throws a CorruptFileError unless the snapshot covers all slots that the log has compacted. */
+export function requireCovered(file: string, snapshot: Snapshot | null, base: number): void {
+  if (base > (snapshot?.index ?? 0))
+    throw new CorruptFileError(file, `no snapshot reaches slot ${base}, after which the log begins`);
 }
 
 /**

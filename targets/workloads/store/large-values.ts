@@ -124,10 +124,10 @@ export function largeValuesUnder(keyOf: (index: number) => Json, prefix = ''): W
 
 export const largeValues = largeValuesUnder((index) => `large ${index}`);
 
-/** The large values compete in two instances only, because the chosen ones stay for ever. */
 /** The size of a text inside a nested proposal. */
 const PART_BYTES = 5000;
 
+/** The large values compete in two instances only, because the chosen ones stay for ever. */
 export const largeProposals: Workload = {
   ...consensus,
   name: 'large-proposals',
