@@ -26,14 +26,7 @@ import { pairCalls, type Call, type History } from '../../harness/history/operat
 import { spanWords } from '../../harness/base/words.ts';
 import { subjectOf } from '../../harness/history/words.ts';
 import { answerOf, byKey, entriesOf, nameOf, trackGreatest } from '../common/calls.ts';
-import {
-  firstAndLast,
-  reported,
-  sketchCalls,
-  type Labelled,
-  type Sketch,
-  judgeSketches,
-} from '../common/sketch.ts';
+import { firstAndLast, sketchCalls, type Labelled, type Sketch, judgeSketches } from '../common/sketch.ts';
 import { earlierWords } from '../common/blame.ts';
 import { examinedBy, type Vocabulary } from '../common/vocabulary.ts';
 

@@ -4,7 +4,6 @@
  * Splitting is exact if the parts do not influence each other (locality: Herlihy and Wing; P-compositionality: Horn
  * and Kroening). An operation's `key` and a model's `partition` declare such parts.
  */
-import { UsageError } from '../../harness/base/errors.ts';
 import type { Json } from '../../harness/base/json.ts';
 import { guarded, refuseUnknown } from '../models/guard.ts';
 import { defineModel, type Model } from '../models/model.ts';

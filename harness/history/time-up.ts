@@ -5,7 +5,7 @@
 import { capitalized } from '../base/words.ts';
 import type { Verdict } from './checker.ts';
 
-/** Checkers quote each other's results, and journals keep only summaries. So these words are what tells of a timeout. */
+/** Checkers quote each other's results, and journals keep only summaries. So only these words tell of a timeout. */
 export const TIMED_OUT = 'the check timed out';
 export const TIME_UP = 'the time was up';
 

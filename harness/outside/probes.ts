@@ -89,8 +89,8 @@ export class Probes {
 }
 
 /**
- * Throws a UsageError unless the program reports a skewed time, precisely enough to confirm faults. libfaketime replaces
- * functions of the C library, so programs that bypass it, as those in Go do, keep the true time.
+ * Throws a UsageError unless the program reports a skewed time, precisely enough to confirm faults. libfaketime
+ * replaces functions of the C library, so programs that bypass it, as those in Go do, keep the true time.
  */
 async function tryClock(
   { clocks, time }: Cluster,

@@ -4,7 +4,7 @@
  * family of its own, so that such faults can overlap.
  */
 import type { Ability, NodeState } from '../../harness/cluster/cluster.ts';
-import { type Confirmation, type FaultFamily, type FaultEffect } from '../../harness/cluster/fault.ts';
+import type { Confirmation, FaultEffect, FaultFamily } from '../../harness/cluster/fault.ts';
 import type { FullCluster } from '../../harness/cluster/full-cluster.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import { AIMED_KINDS, drawNodes, NODES } from '../common/aim.ts';

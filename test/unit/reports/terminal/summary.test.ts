@@ -1,7 +1,6 @@
-/** The output in the terminal: a status line that never breaks, and a summary that fits on one screen. */
+/** The summary of a test in the terminal, which fits on one screen. */
 import assert from 'node:assert/strict';
 import { stripVTControlCharacters } from 'node:util';
-import fc from 'fast-check';
 import type { Validity } from '../../../../harness/history/checker.ts';
 import type { RunRecord } from '../../../../harness/store/reporter.ts';
 import type { ClaimResult } from '../../../../harness/store/results.ts';
