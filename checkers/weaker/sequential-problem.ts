@@ -3,7 +3,6 @@
  * object (key) and its class in that object's state machine. Each key is an object with a state of its own, but all
  * operations are in one order.
  */
-import { UsageError } from '../../harness/base/errors.ts';
 import { canonical, type Json } from '../../harness/base/json.ts';
 import { StateMachine } from '../linearizable/state-machine.ts';
 import { guarded, refuseUnknown } from '../models/guard.ts';
