@@ -93,7 +93,7 @@ module.exports = {
         '^harness/(history|generator)/',
         '^harness/(client/(client|connection)|cluster/(access|cluster|membership))\\.ts',
         '^harness/(node/(assertions|program)|outside/client|run/(define-workload|search-options|target))\\.ts',
-        '^harness/base/(json|random|fnv|errors|module-url|time|words|searching)\\.ts',
+        '^harness/base/(collections|json|random|fnv|errors|module-url|time|words|searching)\\.ts',
       ],
     ),
     only(

@@ -18,7 +18,6 @@ const isRead = ({ invoke: { f } }: Call): boolean => f === 'read' || f === 'get'
 
 /** A read that began when the last value that entered the cache had expired. */
 interface Late {
-  /** The time to live. */
   readonly value: number;
   readonly read: Call;
   readonly filled: Call;

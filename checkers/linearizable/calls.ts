@@ -66,7 +66,6 @@ export class Calls {
     return this.length - this.crashed().length;
   }
 
-  /** The calls that crashed. */
   crashed(): number[] {
     const { returned } = this.columns;
     const calls: number[] = [];

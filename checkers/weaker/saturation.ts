@@ -71,7 +71,6 @@ const CLOCKS_MAX = 2 ** 26;
 
 const CALLS_BETWEEN_LOOKS = 1024;
 
-/** Models whose reads and writes are those of a register. */
 const REGISTERS: readonly Model[] = [register, casRegister, kv];
 
 interface Access {

@@ -151,7 +151,6 @@ export function textBytesAtMost(value: Json): number {
 
 const BEYOND_ASCII = /[\u0080-\uffff]/;
 
-/** The length of the value as JSON text in UTF-8. */
 export function textBytes(value: Json): number {
   // A caller in JavaScript can pass a value that has no text.
   const text = (JSON.stringify(value) as string | undefined) ?? '';

@@ -20,7 +20,6 @@ export interface StackFrame {
 /** How many frames `stackHere` captures. No call that the simulator's guard checks is this deep. */
 const FRAMES_MAX = 100;
 
-/** The folder of the harness's own files. */
 const HARNESS = fileURLToPath(new URL('..', import.meta.url));
 
 /** The frames that led to the running call of `callee`, innermost first. */

@@ -66,7 +66,6 @@ export interface ClusterTime extends Time {
   until<T>(work: Promise<T>): Promise<T>;
 }
 
-/** Real time, starting now. */
 export function realTime(): ClusterTime {
   const start = performance.now();
   return {

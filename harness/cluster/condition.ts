@@ -36,7 +36,6 @@ type Of<K extends Kind> = Extract<Condition, { readonly of: K }>;
 type Place<K extends Kind> = K extends 'links' ? Link : NodeId;
 
 interface Rules<K extends Kind> {
-  /** The effect without any condition. */
   readonly none: Effects[K];
   readonly add: (a: Effects[K], b: Effects[K]) => Effects[K];
   /** The links or nodes that a condition disturbs, and its effect on each. */

@@ -47,7 +47,6 @@ export const NODE_ABILITIES: Abilities = new Map([
 export interface InjectableCluster extends Pick<Cluster, 'call' | 'state' | 'kill'> {
   /** Writes the text to `NodeConfig.troubleFile`. A slow node also reads the file after each event. */
   writeFaultFile(node: NodeId, text: string): Promise<void>;
-  /** The node's log so far. */
   readLog(node: NodeId): Promise<string>;
 }
 

@@ -5,7 +5,6 @@ import type { NodeId } from '../node/program.ts';
 export const UPGRADE = 'upgrade';
 
 export interface Operator {
-  /** The names of the node's maintenance actions. */
   listActions(node: NodeId): readonly string[];
   /** Resolves to false if the action had nothing to do on this node. */
   maintain(node: NodeId, action: string): Promise<boolean>;

@@ -52,7 +52,6 @@ export interface Exploration {
   readonly operations: number;
   readonly simulatedMs: number;
   readonly elapsedMs: number;
-  /** Number of different behaviours. */
   readonly behaviours: number;
   /** By kind, in the order in which they were found, but one that `isCaught` comes first. */
   readonly found: readonly Found[];

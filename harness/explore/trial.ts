@@ -64,7 +64,6 @@ export interface TrialResult {
   readonly skipped?: string;
 }
 
-/** A finished trial, on any runtime. */
 export interface FinishedTrial {
   readonly scenario: Pick<Scenario, 'nodes' | 'concurrency' | 'faults'>;
   readonly history: History;

@@ -31,7 +31,6 @@ export class Draws {
     this.#seedIn = seedIn;
   }
 
-  /** The stream's seed, in a context with this seed. */
   seedIn(outer: string): string {
     if (outer !== this.#outer) {
       this.#outer = outer;

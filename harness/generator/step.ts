@@ -20,7 +20,6 @@ export function isOperation(step: Step): step is OperationStep {
   return typeof step === 'object' && 'operation' in step;
 }
 
-/** Whether the step only changes the generator. */
 export function isChange(step: Step): step is ChangeStep {
   return typeof step === 'object' && 'change' in step;
 }

@@ -25,7 +25,6 @@ export interface Phases {
   readonly end: number;
 }
 
-/** The availability that one client thread saw. */
 export interface ClientAvailability {
   readonly thread: number;
   /** Shares of its requests that succeeded: before the fault, and during it. */

@@ -151,7 +151,6 @@ export interface OutcomeCounts {
   readonly info: number;
 }
 
-/** Counts client operations by function and outcome. */
 export function countOutcomes(history: History): Record<string, OutcomeCounts> {
   const counts: Record<string, { ok: number; fail: number; info: number }> = {};
   // Not `pairCalls`, which makes an object for each of millions of calls.

@@ -33,7 +33,6 @@ export function withClientProxies(runtime: Runtime): Runtime {
   return { ...runtime, abilities: new Map([...runtime.abilities, ['client-proxy', way]]) };
 }
 
-/** The proxies of one node. */
 interface Front {
   readonly own: AllAddresses;
   reach?: Addresses;
@@ -81,7 +80,6 @@ export class ClientProxies implements ClientTroubles {
     front.reach = await front.proxy.listenAll(own.reach, accept);
   }
 
-  /** The addresses of the node's proxies, once they are open. */
   reach(node: NodeId): Addresses | undefined {
     return this.#fronts.get(node)?.reach;
   }

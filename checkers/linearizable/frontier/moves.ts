@@ -17,7 +17,6 @@ export type Via = number;
 /** The returning call took effect unseen, because another call overwrote it at once. */
 export const PASSED_UNSEEN = -1;
 
-/** The move that uses a crashed call of the class with this index. */
 export function viaCrash(index: number): Via {
   return -2 - index;
 }

@@ -155,7 +155,6 @@ export class OpenCalls {
     setBit(this.optional, slot);
   }
 
-  /** Closes the call in this slot. */
   remove(slot: number): void {
     clearBit(this.optional, slot);
     if (hasBit(this.pure, slot)) {

@@ -7,7 +7,6 @@ import type { NodeId } from '../../node/program.ts';
 import { ownMark } from '../owner.ts';
 
 export const LABEL = {
-  /** The run's id. */
   run: 'splitbrain.run',
   /** Mark of the harness process (owner.ts). */
   owner: 'splitbrain.owner',

@@ -22,7 +22,6 @@ export type Addresses = ReadonlyMap<NodeId, string>;
 /** A connection that the receiver has forgotten, while its sender must not learn of that. */
 export interface HalfOpen {
   readonly link: Link;
-  /** The sender's port. */
   readonly port: number;
 }
 

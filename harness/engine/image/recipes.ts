@@ -143,7 +143,6 @@ function workDirectory(): string {
 /** In the order in which they are tried. */
 export const RECIPES: readonly Recipe[] = [bootstrap, dockerfile];
 
-/** This Node's architecture in Docker's terms. */
 function dockerArchitecture(): string {
   return process.arch === 'x64' ? 'amd64' : process.arch;
 }

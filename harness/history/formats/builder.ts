@@ -196,7 +196,6 @@ export class HistoryBuilder {
   /** Adds a note for the user. A repeated note appears once. */
   readonly note = (sentence: string): void => void this.#notes.add(sentence);
 
-  /** Notes that the last line is incomplete. */
   noteTorn(line: number): void {
     this.note(`line ${line} is incomplete (the program that wrote it may have been killed) and was skipped`);
   }

@@ -62,7 +62,6 @@ export function findFormat(name: string): Format {
   throw new UsageError(`unknown history format "${name}"${hint}: expected one of ${FORMAT_NAMES.join(', ')}`);
 }
 
-/** A history that is being read. */
 export interface HistoryStream {
   readonly format: FormatName;
   /** What the reader has learnt about the file. Complete after the last operation. */

@@ -45,7 +45,6 @@ export class SourceName {
     return Object.assign(new Malformed(`${this.name}:${line}: ${message}`), { field });
   }
 
-  /** An error in a field of the entry at this line. */
   malformedField(line: number, field: string, expected: string, got: unknown): UsageError {
     return this.malformed(line, `field "${field}": expected ${expected}, got ${abridged(got)}`, field);
   }

@@ -26,7 +26,6 @@ export interface IncomingEvents {
   expects(from: Json | undefined, to: Json | undefined): from is NodeId;
   /** The peer has said hello. */
   opened(from: NodeId): void;
-  /** A connection that had opened has ended. */
   ended(from: NodeId): void;
   message(from: NodeId, message: Json, bytes?: Uint8Array): void;
   probe(from: NodeId, nonce: string): void;

@@ -16,7 +16,6 @@ export interface Ends {
   /** Undefined if the node's pod cannot be reached. */
   readonly agentAt: (node: NodeId) => Agent | undefined;
   readonly ipsAt: (node: NodeId) => readonly string[];
-  /** The ports of the system. */
   readonly ports: readonly number[];
 }
 

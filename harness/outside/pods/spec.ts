@@ -81,7 +81,6 @@ export interface PodSpec {
   readonly upgradeImage?: Image | undefined;
   /** TCP ports inside the pod, the first port first. All are published. Several names may share a number. */
   readonly ports: ReadonlyMap<string, number>;
-  /** The host ports of all pods. */
   readonly hostPorts?: readonly HostPort[];
   readonly mounts?: readonly Mount[] | undefined;
   /**

@@ -29,7 +29,6 @@ const AROUND = { before: 3, after: 2 };
 /** Characters of a line of source. A minified file is one line. */
 const LINE_MAX = 200;
 
-/** The code of a run. */
 export interface TargetCode {
   readonly target: Target;
   /** URL of the module whose default export is the target. */

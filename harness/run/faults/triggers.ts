@@ -171,7 +171,6 @@ interface Watch {
   /** Nanoseconds since the start of the test. */
   readonly since: number;
   readonly trigger: Trigger;
-  /** Number of events seen. */
   seen: number;
   /** Whether the wait has begun. */
   open: boolean;

@@ -44,7 +44,6 @@ export interface NodeNetworkOptions {
   readonly networkState: () => NetworkState;
 }
 
-/** The node that owns the network. */
 interface NetworkOwner {
   /** Undefined while there is none. */
   readonly container: Container | undefined;
@@ -186,7 +185,6 @@ export class NodeNetwork {
     return parts.join('\n');
   }
 
-  /** The content of the node's /etc/hosts. */
   #hosts(): string {
     const { addresses, networkState } = this.#options;
     const { shapes } = networkState();

@@ -13,7 +13,6 @@ import { runCommand } from '../../engine/run-command.ts';
 import { findEngine, type DockerEngine } from '../../engine/docker/engine.ts';
 import { osRelease } from '../../engine/image/recipes.ts';
 
-/** Log of a dockerd that splitbrain started. */
 export const ENGINE_LOG = '/var/log/splitbrain-dockerd.log';
 
 const INSTALL_TIMEOUT_MS = 10 * 60_000;

@@ -70,7 +70,6 @@ export type SimEntry = { readonly time: number } &
           | 'descriptors';
         readonly reason?: string;
       }
-    /** The node's status changed. */
     | { readonly what: 'state'; readonly node: NodeId; readonly status: NodeStatus }
   );
 

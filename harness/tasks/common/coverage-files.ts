@@ -7,7 +7,6 @@ import { writeRunFile } from '../../base/files/run-file.ts';
 import { fromHere } from '../../base/shell.ts';
 import type { FileCoverage } from '../../explore/coverage/tally.ts';
 
-/** The lcov file of a store. */
 export const LCOV = 'lcov.info';
 
 /** Makes the file's directory. Throws a UsageError, so that a long search does not fail at its end. */

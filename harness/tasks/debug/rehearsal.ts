@@ -74,7 +74,6 @@ const STYLES: Readonly<Record<'program' | 'application', DebugStyle>> = {
 export interface Rehearsal {
   readonly run: SimulatedRun;
   readonly style: DebugStyle;
-  /** The turns of nodes. */
   readonly turns: readonly Turn[];
   /** The turns of clients, each under the node whose answer it handles. */
   readonly answers: readonly Turn[];

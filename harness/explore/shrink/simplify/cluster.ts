@@ -92,7 +92,6 @@ export const shorterLate: Pass = function* (scenario) {
   }
 };
 
-/** The scenario with these rules for late messages. */
 export function withLate(scenario: Scenario, late: readonly LateRule[]): Scenario {
   const { late: _late, ...settings } = scenario.settings;
   return { ...scenario, settings: late.length === 0 ? settings : { ...settings, late: [...late] } };

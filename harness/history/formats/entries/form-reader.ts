@@ -34,7 +34,6 @@ export abstract class FormReader {
     return this.form();
   }
 
-  /** Reads an entry of a history. */
   entry(): Json {
     return this.form();
   }
@@ -46,7 +45,6 @@ export abstract class FormReader {
     return true;
   }
 
-  /** An error at this position. */
   fail(message: string, position = this.position): Error {
     return this.#malformed(1 + newlinesIn(this.text.slice(0, position)), message);
   }

@@ -118,7 +118,7 @@ describe('runTest', () => {
       if (isOutside) Object.assign(cluster, { system: { entries: NODES, keyPrefix: '' } });
       await run({
         plan: { ...plan, nemesis: 'none', finalTimeoutMs },
-        target: { ...target, client },
+        target: { ...target, client, ...(isOutside && { system: {} }) },
         workload: { ...workload, finalGenerator: () => op('read', 'last') },
       });
       assert.deepEqual([timeouts.get(false), timeouts.get(true)], [100, expected]);

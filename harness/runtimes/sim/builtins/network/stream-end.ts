@@ -3,7 +3,6 @@
 /** What arrives on a connection: bytes, FIN or RST. The end that has dialled first gets `open` or `refused`. */
 export type Segment = Buffer | 'open' | 'refused' | 'end' | 'reset';
 
-/** One end of a connection. */
 export interface StreamEnd {
   /** Set by the owner. Each segment arrives in an event of its own, and in order. */
   receive: (segment: Segment) => void;
