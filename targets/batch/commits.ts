@@ -3,6 +3,7 @@
  * Any number of attempts can succeed, because of backup tasks and repeated stages. The methods `mayCommit`, `revoke`
  * and `count` make sure that each task still counts once.
  */
+import { getOrInsert } from '../../harness/base/collections.ts';
 import type { Json } from '../../harness/base/json.ts';
 import { always, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeId } from '../../harness/node/program.ts';
@@ -124,8 +125,6 @@ export class Commits {
   }
 
   #stage(number: number): StageCommits {
-    const stage = this.#stages.get(number) ?? { attempts: 0, byTask: new Map(), byName: new Map() };
-    this.#stages.set(number, stage);
-    return stage;
+    return getOrInsert(this.#stages, number, () => ({ attempts: 0, byTask: new Map(), byName: new Map() }));
   }
 }

@@ -3,6 +3,7 @@
  * must wait until the version is durable. Otherwise a client could replace a version that a crash undoes, and both
  * would be gone. The view is in the same journal, because it decides which versions the node forgets.
  */
+import { getOrInsert } from '../../harness/base/collections.ts';
 import { equal, type Json } from '../../harness/base/json.ts';
 import { always, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeContext, NodeId } from '../../harness/node/program.ts';
@@ -117,9 +118,7 @@ export class Replica {
 
   /** The tree of the keys that this node and the other one both own. */
   treeWith(peer: NodeId): MerkleTree {
-    const tree = this.#trees.get(peer) ?? new MerkleTree(this.options.leafKeys);
-    this.#trees.set(peer, tree);
-    return tree;
+    return getOrInsert(this.#trees, peer, () => new MerkleTree(this.options.leafKeys));
   }
 
   /** Joins these versions with the copy, and returns the result. */

@@ -9,6 +9,7 @@
  * A node is built in layers, each a class that extends the one before: Learner, Acceptor, Proposer,
  * Coordinator, FastPaxosNode (clients). A broken variant overrides one method of any layer.
  */
+import { getOrInsert } from '../../harness/base/collections.ts';
 import { always, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeContext, NodeId } from '../../harness/node/program.ts';
 import { Ballots } from '../lib/replicated-log/ballots.ts';
@@ -184,12 +185,7 @@ export abstract class Learner {
   }
 
   protected openAt(slot: number): OpenSlot {
-    let open = this.open.get(slot);
-    if (open === undefined) {
-      open = { slot, since: this.now(), votes: new Map() };
-      this.open.set(slot, open);
-    }
-    return open;
+    return getOrInsert(this.open, slot, () => ({ slot, since: this.now(), votes: new Map() }));
   }
 
   protected isChosen(slot: number): boolean {

@@ -11,6 +11,7 @@
  *
  * A round says itself whether it is fast, so that every learner knows which quorum it needs.
  */
+import { getOrInsert } from '../../harness/base/collections.ts';
 import { canonical, equal, isJsonObject, type Json } from '../../harness/base/json.ts';
 import type { Ballot } from '../lib/replicated-log/ballots.ts';
 import { flag, natural } from '../lib/replicated-log/messages.ts';
@@ -57,12 +58,7 @@ const texts = new WeakMap<Entry, string>();
 
 /** The same text for equal entries, and different texts for different ones. */
 export function textOfEntry(entry: Entry): string {
-  let text = texts.get(entry);
-  if (text === undefined) {
-    text = canonical(entry);
-    texts.set(entry, text);
-  }
-  return text;
+  return getOrInsert(texts, entry, () => canonical(entry));
 }
 
 function isRound(value: Json | undefined): value is Round {

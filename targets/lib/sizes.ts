@@ -2,6 +2,7 @@
  * The limits on what clients send to the targets, and the means to keep messages below the network's 16 MiB. A node
  * dies of a message that is too large, so whatever it gathers into one message is limited by bytes, not by count.
  */
+import { getOrInsert } from '../../harness/base/collections.ts';
 import { textBytes, textBytesAtMost, type Json, type JsonObject } from '../../harness/base/json.ts';
 import type { RequestHandler } from '../../harness/node/program.ts';
 import { malformed } from './requests.ts';
@@ -35,9 +36,7 @@ export function bytesOf(entry: Json): number {
   const bound = textBytesAtMost(entry);
   if (bound <= SMALL_BYTES) return bound;
   if (typeof entry !== 'object' || entry === null) return textBytes(entry);
-  const bytes = measured.get(entry) ?? textBytes(entry);
-  measured.set(entry, bytes);
-  return bytes;
+  return getOrInsert(measured, entry, () => textBytes(entry));
 }
 
 export function isLarge(entry: Json): boolean {

@@ -5,6 +5,7 @@
  * The balancer repeats a request until it has an answer. The backend recognises a request that it is working on by its
  * id, and does not begin again.
  */
+import { getOrInsert } from '../../harness/base/collections.ts';
 import type { Json, JsonObject } from '../../harness/base/json.ts';
 import { always, rarely, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeContext } from '../../harness/node/program.ts';
@@ -47,8 +48,6 @@ export function backend({ timers, failPoint, log, options }: NodeContext): CallH
     const call = request as BackendCall;
     if (call.f === 'health') return {};
     sometimes(underWay.has(call.id), 'a request arrives again during its work');
-    const answer = underWay.get(call.id) ?? work(call.id, call);
-    underWay.set(call.id, answer);
-    return answer;
+    return getOrInsert(underWay, call.id, () => work(call.id, call));
   };
 }

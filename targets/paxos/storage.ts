@@ -6,6 +6,7 @@
  * Changes take effect in memory at once, and the journal writes them in the background
  * (lib/storage/journal.ts).
  */
+import { getOrInsert } from '../../harness/base/collections.ts';
 import { equal, isJsonObject, type Json, type JsonObject } from '../../harness/base/json.ts';
 import { always, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeDisk } from '../../harness/node/program.ts';
@@ -66,12 +67,7 @@ export class Storage {
 
   /** The state for an instance. The acceptor changes it in place, and then calls `save`. */
   at(instance: string): Acceptance {
-    let acceptance = this.#acceptances.get(instance);
-    if (acceptance === undefined) {
-      acceptance = { promised: NO_BALLOT, accepted: null };
-      this.#acceptances.set(instance, acceptance);
-    }
-    return acceptance;
+    return getOrInsert(this.#acceptances, instance, () => ({ promised: NO_BALLOT, accepted: null }));
   }
 
   durableAt(instance: string): Readonly<Acceptance> {

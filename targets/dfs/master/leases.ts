@@ -11,6 +11,7 @@
  * the log, so a new master goes on with them. A replica moves only from the version that the request names, so a late
  * request of an earlier master at most repeats a step that the present one would take too.
  */
+import { getOrInsert } from '../../../harness/base/collections.ts';
 import { always, rarely, sometimes } from '../../../harness/node/assertions.ts';
 import type { NodeContext, NodeId } from '../../../harness/node/program.ts';
 import type { Answer, Chunk, ChunkId, Located } from '../messages.ts';
@@ -33,9 +34,7 @@ export interface MasterState {
 
 /** Starts the work, or joins the work that is already running under this key. */
 function shared<Key>(running: Map<Key, Promise<void>>, key: Key, work: () => Promise<void>): Promise<void> {
-  const done = running.get(key) ?? work().finally(() => running.delete(key));
-  running.set(key, done);
-  return done;
+  return getOrInsert(running, key, () => work().finally(() => running.delete(key)));
 }
 
 export class Leases {

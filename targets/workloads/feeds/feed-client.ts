@@ -2,6 +2,7 @@
  * The operations of the workload `feed`, made from a target's protocol. The clients of a run share the positions that
  * they have learnt, so a subscriber often asks one node for a position that only another has reached.
  */
+import { getOrInsert } from '../../../harness/base/collections.ts';
 import type { Polled } from '../../../checkers/feeds/change-feed.ts';
 import type { RecordedEvent } from '../../../checkers/feeds/changes.ts';
 import { FINAL } from '../../../checkers/messages/verdict.ts';
@@ -188,9 +189,7 @@ function measureWaitMs({ isOpen, plan, awaited, reached }: Subscription, nowMs: 
 export function createFeedClient<Connection>(protocol: FeedProtocol<Connection>): FeedClient<Connection> {
   const feeds = new WeakMap<object, Feed<Connection>>();
   const findFeed = ({ run }: Call<unknown>): Feed<Connection> => {
-    const feed = feeds.get(run) ?? new Feed(protocol);
-    feeds.set(run, feed);
-    return feed;
+    return getOrInsert(feeds, run, () => new Feed(protocol));
   };
   return {
     upsert: (call: Call<{ id: number; bytes: number }, Connection>) =>
