@@ -167,7 +167,8 @@ describe('replay --debug', function () {
       what,
     }));
     const first = (tied) =>
-      chooseDefaultTurns({ turns }, { node: 'n1', time: 5, tied }, undefined)[0].turns[0].number;
+      chooseDefaultTurns({ turns, style: { words: {} } }, { node: 'n1', time: 5, tied }, undefined)[0]
+        .turns[0].number;
     assert.deepEqual([first(0), first(1)], [1, 2]);
   });
 });
