@@ -8,11 +8,12 @@
 import { canonical, isJsonObject, type Json } from '../../harness/base/json.ts';
 import type { Checker, Problem } from '../../harness/history/checker.ts';
 import { requireEvidence } from '../../harness/history/examined.ts';
-import { pairCalls, type Call } from '../../harness/history/operation.ts';
+import type { Call } from '../../harness/history/operation.ts';
 import { labelledCalls } from '../common/blame.ts';
-import { entriesOf, byKey } from '../common/calls.ts';
+import { entriesOf } from '../common/calls.ts';
 import { answered, type Answered } from '../common/elements.ts';
 import { findingsByKind, verdictOn } from '../common/findings.ts';
+import { callsByJob } from './batch-result.ts';
 
 /** Each completes "Job 7 …". */
 const TITLES = {
@@ -32,7 +33,7 @@ interface Found {
 export const batchEnds: Checker = {
   name: 'batch-ends',
   check(history) {
-    const all = byKey(pairCalls(history));
+    const all = callsByJob(history);
     const found = all.flatMap((calls) => judge(calls) ?? []);
     const compared = all.filter(
       (calls) => new Set(endsIn(calls).map(({ call }) => call.invoke.f)).size > 1,

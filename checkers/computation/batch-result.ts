@@ -9,11 +9,11 @@
  * - `cancel` allows the job to end as `cancelled`. batch-ends.ts judges its answer.
  */
 import { UsageError } from '../../harness/base/errors.ts';
-import { firstIndexWhere } from '../../harness/base/searching.ts';
+import { lowerBound } from '../../harness/base/searching.ts';
 import type { CheckContext, Checker, Problem } from '../../harness/history/checker.ts';
 import { requireEvidence } from '../../harness/history/examined.ts';
 import { jobsIn, type Job } from './jobs.ts';
-import { pairCalls, type Call } from '../../harness/history/operation.ts';
+import { pairCalls, type Call, type History } from '../../harness/history/operation.ts';
 import { canonical, equal, type Json } from '../../harness/base/json.ts';
 import {
   expectedOf,
@@ -24,7 +24,7 @@ import {
   type Submission,
 } from './batch-flaws.ts';
 import { pictureOf } from './batch-picture.ts';
-import { entriesOf, byKey } from '../common/calls.ts';
+import { entriesOf } from '../common/calls.ts';
 import { labelledCalls } from '../common/blame.ts';
 import { answered, callsOf, type Answered } from '../common/elements.ts';
 import { findingsByKind, verdictOn } from '../common/findings.ts';
@@ -69,7 +69,7 @@ export function batchResult(jobs: Readonly<Record<string, SequentialJob>>, jobsK
   return {
     name: 'batch-result',
     check(history, { logs = {} }: Partial<CheckContext> = {}) {
-      const all = byKey(pairCalls(history));
+      const all = callsByJob(history);
       const mayForget = forgetting(all, jobsKept);
       const found = all.flatMap((calls) => judge(calls, jobs, mayForget) ?? []);
       const ended = all.filter((calls) => endsIn(calls).length > 0).length;
@@ -92,6 +92,11 @@ export function batchResult(jobs: Readonly<Record<string, SequentialJob>>, jobsK
       });
     },
   };
+}
+
+/** Unlike `byKey`, this takes a missing key and a null key for the same job. */
+export function callsByJob(history: History): Call[][] {
+  return [...Map.groupBy(pairCalls(history), ({ invoke }) => canonical(invoke.key ?? null)).values()];
 }
 
 function resultOf({ completion }: Answered): Result {
@@ -120,11 +125,9 @@ function forgetting(all: readonly (readonly Call[])[], jobsKept: number): MayFor
   const [submitted, ended] = [
     all.flatMap((calls) => submissionIn(calls)?.invoke.index ?? []),
     all.flatMap((calls) => endsIn(calls).at(0)?.completion.index ?? []),
-  ].map((indexes) => {
-    indexes.sort((a, b) => a - b);
-    return (before: number) => firstIndexWhere(0, indexes.length, (at) => indexes[at] >= before);
-  });
-  return (submit, read) => submitted(read.completion.index) - ended(submit.invoke.index) > jobsKept;
+  ].map((indexes) => indexes.sort((a, b) => a - b));
+  return (submit, read) =>
+    lowerBound(submitted, read.completion.index) - lowerBound(ended, submit.invoke.index) > jobsKept;
 }
 
 function submissionIn(calls: readonly Call[]): Call | undefined {

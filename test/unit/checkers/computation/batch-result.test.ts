@@ -115,6 +115,14 @@ describe('jobs that are cancelled or forgotten', () => {
     );
   });
 
+  it('should take a missing key and a null key for the same job', () => {
+    const history = historyOf([submit(), cancel('cancelled'), result()]).map(({ key: _, ...entry }) =>
+      entry.f === 'result' ? { ...entry, key: null } : entry,
+    );
+    assert.equal(checker.check(history, { logs: {} }).valid, true);
+    assert.equal(batchEnds.check(history).valid, false);
+  });
+
   it('should not pass for results if every job was cancelled', () => {
     const calls = [submit(), cancel('cancelled'), cancelled()];
     assert.equal(check(...calls).valid, 'unknown');
