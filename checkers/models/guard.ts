@@ -4,7 +4,7 @@
  * malformed history or initial state. It passes through to the user, with the operation added.
  */
 import { UsageError } from '../../harness/base/errors.ts';
-import { canonical, type Json } from '../../harness/base/json.ts';
+import { canonical, defined, type Json } from '../../harness/base/json.ts';
 import { describeThrown } from '../../harness/base/mistake.ts';
 import type { Model } from './model.ts';
 import type { ModelOperation } from './operation.ts';
@@ -12,6 +12,16 @@ import type { ModelOperation } from './operation.ts';
 /** The model made a mistake. The message names the model, the operation, and what the model did. */
 export class ModelError extends Error {
   override readonly name = 'ModelError';
+}
+
+/** The history has an operation whose function the model does not have. */
+export class UnknownFunctionError extends UsageError {
+  readonly f: string;
+
+  constructor(f: string, message: string) {
+    super(message);
+    this.f = f;
+  }
 }
 
 /**
@@ -49,7 +59,8 @@ export function errorOfModel(
 export function refuseUnknown(model: Model, { f, invoked }: Pick<PlacedOperation, 'f' | 'invoked'>): void {
   if (Object.hasOwn(model.operations, f)) return;
   const known = Object.keys(model.operations).join(', ');
-  throw new UsageError(
+  throw new UnknownFunctionError(
+    f,
     `operation ${invoked} is a "${f}", which the model ${model.name} does not support (it supports ${known}); ` +
       'choose a different model, or remove these operations from the history',
   );
@@ -82,8 +93,5 @@ export function withPlace(
 }
 
 function asText({ f, argument, result, key }: ModelOperation): string {
-  const fields: Record<string, Json> = { f, argument };
-  if (result !== undefined) fields['result'] = result;
-  if (key !== undefined) fields['key'] = key;
-  return canonical(fields);
+  return canonical({ f, argument, ...defined({ result, key }) });
 }

@@ -2,7 +2,8 @@
  * `--rename` and `--ignore`. Every test names its functions differently, and the checks know only one name for each.
  * The names are changed while the file is read, so that every check sees the new ones.
  */
-import { didYouMean, messageOf, UsageError } from '../../base/errors.ts';
+import { UnknownFunctionError } from '../../../checkers/models/guard.ts';
+import { didYouMean, UsageError } from '../../base/errors.ts';
 import type { LeftOut } from '../../history/checker.ts';
 import { isClient, type Operation } from '../../history/operation.ts';
 import type { Batches, Transform } from './transforms.ts';
@@ -100,17 +101,19 @@ export class FunctionNames implements Transform {
 }
 
 /** Suggests `--rename` and `--ignore` if a check refused a function. The checks themselves know no options. */
-export function nameHints(text: string): readonly string[] {
-  const f = /is a "(.{1,200}?)", which (?:the model|is neither)/.exec(text)?.[1];
-  if (f !== undefined && /^\d+$/.test(f)) {
-    return ['if the file has numbers for functions, name them, as in --rename 0=get,1=put,2=append'];
-  }
-  return f === undefined ? [] : [`--rename ${f}=<name> renames the operation, and --ignore ${f} skips it`];
+function suggestNameOptions(f: string): string {
+  if (/^\d+$/.test(f))
+    return 'if the file has numbers for functions, name them, as in --rename 0=get,1=put,2=append';
+  return `--rename ${f}=<name> renames the operation, and --ignore ${f} skips it`;
+}
+
+/** The weaker checks name a refused function only in words: their results are public, and have no field for it. */
+export function nameHints(summary: string): readonly string[] {
+  const f = /is a "(.{1,200}?)", which is neither/.exec(summary)?.[1];
+  return f === undefined ? [] : [suggestNameOptions(f)];
 }
 
 export function rethrowWithNameHint(error: unknown): never {
-  const hints = error instanceof UsageError ? nameHints(error.message) : [];
-  throw hints.length === 0
-    ? error
-    : new UsageError([messageOf(error), ...hints].join('; '), { cause: error });
+  if (!(error instanceof UnknownFunctionError)) throw error;
+  throw new UsageError(`${error.message}; ${suggestNameOptions(error.f)}`, { cause: error });
 }
