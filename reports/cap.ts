@@ -214,9 +214,8 @@ export function promiseWords({ verdict, claims, notApplicable, finding }: CapCel
     case 'unknown':
       return `${sign} unknown: ${of('unknown').join(', ')}`;
     case 'not tested':
-      return `${sign} not tested`;
     case 'not claimed':
-      return `${sign} not claimed`;
+      return `${sign} ${verdict}`;
     case 'kept': {
       const rest = of('not claimed').length;
       return `${sign} ${of('kept').length} held${rest === 0 ? '' : `, ${rest} not claimed`}`;
@@ -242,7 +241,7 @@ export function headWords(report: CapReport): string {
   families.delete('none');
   return [
     targets.length === 1 ? targets[0].name : plural(targets.length, 'target'),
-    families.size === 1 ? '1 fault type' : `${families.size} fault types`,
+    plural(families.size, 'fault type'),
     `${plural(runsEach, 'run')} each`,
     `seed ${seed}`,
     formatDuration(elapsedMs),

@@ -278,13 +278,9 @@ function unjudgedLines({ notJudged, found }: ExplorationReport, room: number): s
   const [most, reason] = found.length > 0 ? [1, 1] : [LINES_MAX.reasons, LINES_MAX.reason];
   const others = notJudged.slice(most).reduce((sum, { runs }) => sum + runs, 0);
   return [
-    ...notJudged.slice(0, most).flatMap((one) => wrap(reasonWords(one), room, reason)),
+    ...notJudged.slice(0, most).flatMap((one) => wrap(`${runsWords(one)}: ${one.reason}`, room, reason)),
     ...(others === 0 || found.length > 0 ? [] : [`… and ${plural(others, 'run')} for other reasons`]),
   ];
-}
-
-function reasonWords({ reason, ...some }: ExplorationReport['notJudged'][number]): string {
-  return `${runsWords(some)}: ${reason}`;
 }
 
 /** `7 runs, seeds 4, 9, 12, 13, 20 and 2 more`. */

@@ -28,9 +28,7 @@ const renamedRecords = new WeakMap<RunRecord, RunRecord>();
 
 /** The record with the system's keys in its history and in the findings of its checks. */
 export function withSystemKeys(record: RunRecord): RunRecord {
-  const renamed = renamedRecords.get(record) ?? renameKeys(record);
-  renamedRecords.set(record, renamed);
-  return renamed;
+  return getOrInsert(renamedRecords, record, () => renameKeys(record));
 }
 
 function renameKeys(record: RunRecord): RunRecord {

@@ -10,7 +10,7 @@
  * libraries wait until the database tells them. So unless the check is strict, being cut off is like a pause. It ends
  * when the instance gets any lock again, because a driver may stay away for longer than the fault.
  */
-import { getOrInsert } from '../../harness/base/collections.ts';
+import { addTo, getOrInsert } from '../../harness/base/collections.ts';
 import { plural, spanWords } from '../../harness/base/words.ts';
 import { NANOS_PER_MS } from '../../harness/base/time.ts';
 import { HOLDING, type Holding, backgroundEntries } from '../../harness/history/external/background.ts';
@@ -57,7 +57,7 @@ function groupReports(history: History, { noticeMs, strict }: HolderRules): Repo
       cutOff !== 'active' &&
       (own.first.cutOff === cutOff || atMs >= (backMs.get(fault) ?? Infinity) + noticeMs);
     if (strict || isBack || atMs - own.first.atMs <= FRESH_MS)
-      getOrInsert(groups, `${node} ${hold} ${resumedMs} ${own.gaps}`, () => []).push(report);
+      addTo(groups, `${node} ${hold} ${resumedMs} ${own.gaps}`, report);
     else own.gaps++;
   }
   return [...groups.values()];
@@ -66,12 +66,8 @@ function groupReports(history: History, { noticeMs, strict }: HolderRules): Repo
 function listHolds(history: History, rules: HolderRules): Hold[] {
   return groupReports(history, rules)
     .map((own): Hold => {
-      const [
-        {
-          node = '',
-          value: { key, atMs, resumedMs },
-        },
-      ] = own;
+      const [{ node = '', value }] = own;
+      const { key, atMs, resumedMs } = value;
       const from = Math.max(atMs, resumedMs + rules.noticeMs);
       return { key, node, from, to: own[own.length - 1].value.atMs, isResumed: from > atMs };
     })

@@ -1,4 +1,5 @@
 /** Compares one result of a batch job with that of a sequential run, and puts the difference into words. */
+import { attempt } from '../../harness/base/attempt.ts';
 import { canonical, equal, type JsonObject } from '../../harness/base/json.ts';
 import type { Problem } from '../../harness/history/checker.ts';
 
@@ -39,11 +40,7 @@ export function expectedOf(
   { lines, parameters = {} }: Submission,
   job: SequentialJob,
 ): ReturnType<SequentialJob['sequential']> | undefined {
-  try {
-    return job.sequential(lines, parameters);
-  } catch {
-    return undefined;
-  }
+  return attempt(() => job.sequential(lines, parameters));
 }
 
 export function flawOf(result: Result, submission: Submission, job: SequentialJob): Flaw | undefined {

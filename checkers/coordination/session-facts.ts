@@ -6,7 +6,7 @@
  * list that shows one of its nodes, proves that the session was alive all the time before. And the last promise to
  * its client holds from the start of the session.
  */
-import { addTo } from '../../harness/base/collections.ts';
+import { addTo, getOrInsert } from '../../harness/base/collections.ts';
 import { NANOS_PER_MS } from '../../harness/base/time.ts';
 import { canonical, isJsonObject, type Json, type JsonObject } from '../../harness/base/json.ts';
 import { isNemesisAction } from '../../harness/history/external/background.ts';
@@ -120,8 +120,7 @@ class Sessions {
 
   #named(name: string, call: Call): Session {
     const { process, time } = call.invoke;
-    const found = this.all.get(name);
-    const session = found ?? {
+    const session = getOrInsert(this.all, name, () => ({
       name,
       process,
       since: call.completion?.time ?? time,
@@ -133,8 +132,7 @@ class Sessions {
       after: [],
       early: undefined,
       gone: Infinity,
-    };
-    this.all.set(name, session);
+    }));
     this.#latest.set(process, session);
     return session;
   }

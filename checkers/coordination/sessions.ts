@@ -18,6 +18,7 @@
  * The fifth rule needs a bound, because no operation reports the end of a session whose client disappears. The
  * bound is the longest duration of a session plus the time that a new leader may take to end it.
  */
+import { sum } from '../../harness/base/collections.ts';
 import { NANOS_PER_MS } from '../../harness/base/time.ts';
 import type { Checker, Verdict } from '../../harness/history/checker.ts';
 import type { Call, History } from '../../harness/history/operation.ts';
@@ -297,12 +298,9 @@ function sharedProblem(first: Registration, second: Registration): Sketch {
 function check(history: History, goneWithinMs: number): Verdict {
   const { sessions, directories } = sessionFactsOf(history, goneWithinMs);
   const all = [...sessions.values()];
-  const lists = directories.reduce((sum, directory) => sum + directory.lists.length, 0);
-  const registered = directories.reduce((sum, { registrations }) => sum + registrations.length, 0);
-  const judged = directories.reduce(
-    (sum, own) => sum + (own.registrations.length > 0 ? own.lists.length : 0),
-    0,
-  );
+  const lists = sum(directories.map((own) => own.lists.length));
+  const registered = sum(directories.map((own) => own.registrations.length));
+  const judged = sum(directories.map((own) => (own.registrations.length > 0 ? own.lists.length : 0)));
   const over = all.filter((session) => session.over !== undefined).length;
   const problems = [
     ...all.flatMap(endsTooSoon),

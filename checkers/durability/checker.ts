@@ -64,7 +64,8 @@ function judge(calls: readonly Call[], siblings: boolean, quietFrom: number): Ve
   });
   const all = values.all().filter(({ value }) => value !== null);
   const last = reads.findLast(({ invoke }) => invoke.index > quietFrom);
-  const losses = last === undefined ? [] : lossesIn(calls, values, last, siblings);
+  const findLosses = siblings ? lossesAmongSiblings : lossesInRegister;
+  const losses = last === undefined ? [] : findLosses(calls, values, last);
   const lossesOf = (kind: Loss): readonly LossFound[] => losses.filter((loss) => loss.kind === kind);
   const { tested = [], unread = [] } = Object.groupBy(
     calls.filter((call) => call.invoke.f !== 'read' && returnOf(call) < Infinity),
@@ -86,15 +87,6 @@ function judge(calls: readonly Call[], siblings: boolean, quietFrom: number): Ve
     { reads: reads.length, unread: unread.length },
     examinedWrites(tested.length, unread),
   );
-}
-
-function lossesIn(
-  calls: readonly Call[],
-  values: Elements<Value>,
-  last: Read,
-  siblings: boolean,
-): readonly LossFound[] {
-  return siblings ? lossesAmongSiblings(calls, values, last) : lossesInRegister(calls, values, last);
 }
 
 function duplicated({ value, read }: { readonly value: Json; readonly read: Read }): Problem {

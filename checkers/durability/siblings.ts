@@ -56,21 +56,12 @@ export function lossesAmongSiblings(
     for (const { replaces } of writers.get(value) ?? []) for (const sibling of replaces) kept.add(sibling);
   const losses: LossFound[] = [];
   for (const { call, value, replaces } of writes) {
+    if (returnOf(call) >= last.invoke.index) continue;
     const old = replaces.find((sibling) => shown.has(sibling));
-    const isDue = returnOf(call) < last.invoke.index;
-    if (call.invoke.f === 'delete' || kept.has(value)) {
-      if (isDue && old !== undefined) {
-        losses.push({ kind: 'resurrected', value: old.value, write: call, read: last, hasSiblings: true });
-      }
-    } else if (isDue) {
-      losses.push({
-        kind: old === undefined ? 'lost' : 'stale',
-        value: value.value,
-        write: call,
-        read: last,
-        hasSiblings: true,
-      });
-    }
+    const evidence = { write: call, read: last, hasSiblings: true } as const;
+    if (call.invoke.f !== 'delete' && !kept.has(value))
+      losses.push({ kind: old === undefined ? 'lost' : 'stale', value: value.value, ...evidence });
+    else if (old !== undefined) losses.push({ kind: 'resurrected', value: old.value, ...evidence });
   }
   return losses;
 }

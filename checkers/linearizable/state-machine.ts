@@ -10,6 +10,7 @@
  * This file also catches wrong models. A model that throws, changes a state that it was given, or answers the same
  * question in two ways gets an error that names the mistake, instead of a verdict that cannot be trusted.
  */
+import { getOrInsert } from '../../harness/base/collections.ts';
 import { assert } from '../common/assert.ts';
 import { canonical, type Json } from '../../harness/base/json.ts';
 import { guarded, ModelError } from '../models/guard.ts';
@@ -124,11 +125,7 @@ export class StateMachine {
       result === undefined ? [] : [result],
       key === undefined ? [] : [key],
     ]);
-    const known = this.#classes.get(name);
-    if (known !== undefined) return known;
-    const operationClass = this.#newClass(operation);
-    this.#classes.set(name, operationClass);
-    return operationClass;
+    return getOrInsert(this.#classes, name, () => this.#newClass(operation));
   }
 
   /** The classes of these calls. Computed once for each list of calls. */

@@ -15,7 +15,7 @@ import { callWords, show } from '../../harness/history/words.ts';
 import { blame, labelledCalls } from '../common/blame.ts';
 import { entriesOf } from '../common/calls.ts';
 import { type Answered, returnOf } from '../common/elements.ts';
-import { type Finding, finding, undecided, verdictOn } from '../common/findings.ts';
+import { findingsByKind, type Finding, finding, undecided, verdictOn } from '../common/findings.ts';
 import { type WorkloadChecker, workloadChecker } from '../common/known-functions.ts';
 
 export const FINAL = 'final';
@@ -127,9 +127,8 @@ export function explainByKind(
   rules: Readonly<Record<string, string>>,
   label = callWords,
 ): Finding[] {
-  const found = Map.groupBy(anomalies, ({ kind }) => kind);
-  return Object.entries(rules).map(([kind, rule]) =>
-    finding(kind, found.get(kind) ?? [], (anomaly) => explain(anomaly, rule, capitalized(kind), label)),
+  return findingsByKind(Object.keys(rules), anomalies, (anomaly) =>
+    explain(anomaly, rules[anomaly.kind], capitalized(anomaly.kind), label),
   );
 }
 

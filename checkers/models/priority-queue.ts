@@ -19,7 +19,7 @@ function number(element: Json): Decimal {
 /** Inserts an element into ascending ones. */
 function inserted(ascending: readonly Decimal[], element: Decimal): readonly Decimal[] {
   const place = ascending.findLastIndex((other) => compare(other, element) <= 0) + 1;
-  return [...ascending.slice(0, place), element, ...ascending.slice(place)];
+  return ascending.toSpliced(place, 0, element);
 }
 
 /**

@@ -6,6 +6,7 @@
  * Commands only explain, and digests decide. Logs can lack commands, so a slot that is shown is the first one that is
  * known to differ. If none is, the digests are shown.
  */
+import { tryParseJson } from '../../harness/base/attempt.ts';
 import { isJsonObject, asList, type Json, type JsonObject } from '../../harness/base/json.ts';
 import type { Problem } from '../../harness/history/checker.ts';
 import type { Cell, Figure, Lane } from '../../harness/history/figure.ts';
@@ -64,22 +65,14 @@ function commandsIn({ node, index, time, commands }: AppliedEntry): Content[] {
 }
 
 function sidesOf(contents: readonly Content[]): Side[] {
-  return [
-    ...Map.groupBy(
-      contents.toSorted((a, b) => a.time - b.time),
-      ({ text }) => text,
-    ).values(),
-  ].slice(0, 2);
+  const inOrder = contents.toSorted((a, b) => a.time - b.time);
+  return [...Map.groupBy(inOrder, ({ text }) => text).values()].slice(0, 2);
 }
 
 /** The fields of a command. Empty if the text is not a JSON object, for example because the node truncated it. */
 function fieldsOf(text: string): Partial<JsonObject> {
-  try {
-    const command: unknown = JSON.parse(text);
-    return isJsonObject(command) ? command : {};
-  } catch {
-    return {};
-  }
+  const command = tryParseJson(text);
+  return isJsonObject(command) ? command : {};
 }
 
 /** `write 5 on key 1`, or the beginning of the text. */

@@ -19,11 +19,11 @@ import { canonical, type Json } from '../../harness/base/json.ts';
 import { ILLEGAL } from '../linearizable/state-machine.ts';
 import { casRegister } from '../models/cas-register.ts';
 import { kv } from '../models/kv.ts';
-import { pairOf, type Model } from '../models/model.ts';
+import type { Model } from '../models/model.ts';
 import { register } from '../models/register.ts';
-import type { ClientCall } from './client-calls.ts';
 import { ConstraintGraph, type Constraint } from '../common/constraint-graph.ts';
 import { isCompleted, sessionCount, type SequentialProblem } from './sequential-problem.ts';
+import { accessOf, type Access } from './versions.ts';
 
 /** Why one call must come before another. */
 export type OrderReason = 'session order' | 'reads from' | 'version order';
@@ -72,22 +72,6 @@ const CLOCKS_MAX = 2 ** 26;
 const CALLS_BETWEEN_LOOKS = 1024;
 
 const REGISTERS: readonly Model[] = [register, casRegister, kv];
-
-interface Access {
-  readonly reads: Json | undefined;
-  readonly writes: Json | undefined;
-}
-
-/** The values that the call reads and writes. Undefined if the call does anything else. */
-function accessOf(call: ClientCall): Access | undefined {
-  const { f, argument, result } = call;
-  if (f === 'read' || f === 'get') return { reads: result, writes: undefined };
-  if (f === 'write' || f === 'put') return { reads: undefined, writes: argument };
-  if (f !== 'cas') return undefined;
-  if (result === false) return { reads: undefined, writes: undefined };
-  const [expected, next] = pairOf(call);
-  return { reads: expected, writes: next };
-}
 
 const nameOf = (object: number, value: Json): string => `${object} ${canonical(value)}`;
 
@@ -139,7 +123,7 @@ function readsFrom(problem: SequentialProblem): {
   readonly garbage: number | undefined;
 } {
   const { calls, object } = problem;
-  const accesses = calls.map(accessOf);
+  const accesses = calls.map((call) => accessOf(call, true));
   const { writers, seen, unclear } = valuesOf(problem, accesses);
   const known = { source: new Int32Array(calls.length).fill(NOTHING), writes: new Uint8Array(calls.length) };
   let garbage: number | undefined;

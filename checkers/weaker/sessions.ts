@@ -189,9 +189,7 @@ class SessionWalk {
 function constraintsOf(versions: readonly Version[]): ConstraintGraph<Reason> {
   const graph = new ConstraintGraph<Reason>(versions.length);
   const accesses = new Map<ClientCall, Access>();
-  const accessOf = (call: ClientCall): Access => {
-    return getOrInsert(accesses, call, () => ({ call }));
-  };
+  const accessOf = (call: ClientCall): Access => getOrInsert(accesses, call, () => ({ call }));
   for (const [number, { write, reads }] of versions.entries()) {
     if (write !== undefined) accessOf(write).written = number;
     for (const read of reads) accessOf(read).read = number;

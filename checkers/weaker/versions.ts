@@ -50,7 +50,7 @@ export interface VersionOptions {
 }
 
 /** A read or a write, or both. */
-interface Access {
+export interface Access {
   readonly call: ClientCall;
   readonly reads?: Json;
   readonly writes?: Json;
@@ -67,7 +67,7 @@ const WRITES = new Set(['write', 'put']);
  * The values that the call read and wrote. Undefined if the call is neither a read nor a write. Neither is set if
  * the call proves nothing.
  */
-function accessOf(call: ClientCall, cas: boolean): Access | undefined {
+export function accessOf(call: ClientCall, cas: boolean): Access | undefined {
   const { f, argument, result } = call;
   if (READS.has(f)) return result === undefined ? { call } : { call, reads: result };
   if (WRITES.has(f)) return { call, writes: argument };

@@ -14,6 +14,7 @@
  * That misses a node that drops the end of a log. So `kafka-kept` looks for each acknowledged message in the final
  * polls. It is a checker of its own because a later poll can clear its suspicion, and so it cannot judge a prefix.
  */
+import { getOrInsert } from '../../harness/base/collections.ts';
 import { firstIndexWhere } from '../../harness/base/searching.ts';
 import { UsageError } from '../../harness/base/errors.ts';
 import type { Checker, Problem, Verdict } from '../../harness/history/checker.ts';
@@ -223,9 +224,7 @@ function judgeLogs(calls: readonly Call[]): Log[] {
   const logs = new Map<string, Log>();
   const logOf = (key: Json = null): Log => {
     const name = typeof key === 'string' ? key : JSON.stringify(key);
-    const log = logs.get(name) ?? new Log(name);
-    logs.set(name, log);
-    return log;
+    return getOrInsert(logs, name, () => new Log(name));
   };
   const byLog = <T extends Json>(entry: Operation, fits: (part: Json) => part is T): Map<Log, T> => {
     if (!isJsonObject(entry.value) || !Object.values(entry.value).every(fits)) throw unreadable(entry);

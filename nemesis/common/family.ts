@@ -5,6 +5,7 @@
  * A check never changes parameters: they are recorded as they were drawn or written, with their keys in that order.
  */
 import { z } from 'zod';
+import { getOrInsert } from '../../harness/base/collections.ts';
 import type { NodeState } from '../../harness/cluster/cluster.ts';
 import {
   type Fault,
@@ -87,11 +88,7 @@ export function inState(
 /** State that the faults of one run share. It is created at its first use in that run. */
 export function perRun<T>(create: () => T): (ledger: FaultLedger) => T {
   const states = new WeakMap<FaultLedger, T>();
-  return (ledger) => {
-    const state = states.get(ledger) ?? create();
-    states.set(ledger, state);
-    return state;
-  };
+  return (ledger) => getOrInsert(states, ledger, create);
 }
 
 export type Range = readonly [least: number, most: number];

@@ -19,7 +19,7 @@ import {
   observationOf,
   type Observation,
 } from '../common/confirm.ts';
-import { defineNodeFamily } from '../common/family.ts';
+import { defineNodeFamily, withKinds } from '../common/family.ts';
 import { byProxies, lostAnswers } from './lost-answers.ts';
 
 /** Client timeout, about 100 times a normal answer. */
@@ -86,11 +86,8 @@ const cutOff = defineNodeFamily({
       : byProxies({ kind: 'cut-off', nodes, share: 1, delayMs: 0 }, ledger),
 });
 
-const familyOf = (kind: string): FaultFamily =>
-  Object.hasOwn(lostAnswers.kinds, kind) ? lostAnswers : cutOff;
-
 export const clients: FaultFamily = {
-  ...cutOff,
+  ...withKinds(cutOff, lostAnswers),
   kinds: { ...lostAnswers.kinds, ...cutOff.kinds },
   aimed: AIMING,
   needs: Object.fromEntries(Object.keys(lostAnswers.kinds).map((kind) => [kind, ['client-proxy']])),
@@ -98,7 +95,4 @@ export const clients: FaultFamily = {
   // `twice` fails a correct system that never promised to recognize a repeated request. A cut-off loses no answer, so
   // it must not earn the pass of a test that asks for lost answers.
   onRequest: (abilities) => (abilities.has('client-proxy') ? ['twice', ...Object.keys(cutOff.kinds)] : []),
-  parametersProblem: (kind, parameters) => familyOf(kind).parametersProblem?.(kind, parameters),
-  plan: (kind, ...rest) => familyOf(kind).plan(kind, ...rest),
-  aim: (plan, ledger) => familyOf(plan.kind).aim(plan, ledger),
 };

@@ -10,6 +10,7 @@
  * Garcia-Molina and Salem define the same orders in "Sagas" (T1 … Tn, or T1 … Tj Cj … C1), and for parallel sagas in
  * section 8. The logical clocks of the ledgers tell the state of a part at each moment.
  */
+import { formatList } from '../../../harness/base/words.ts';
 import { isJsonObject } from '../../../harness/base/json.ts';
 import type { Call } from '../../../harness/history/operation.ts';
 import { show } from '../../../harness/history/words.ts';
@@ -69,9 +70,7 @@ export function flawOf(saga: Saga): Flaw | undefined {
 const named = ({ step, at }: Transaction | Effect): string => `"${step}" (at ${at})`;
 
 function listed(transactions: readonly Transaction[]): string {
-  const names = transactions.map(named);
-  const last = names.pop() ?? '';
-  return names.length === 0 ? last : `${names.join(', ')} and ${last}`;
+  return formatList(transactions.map(named));
 }
 
 function effectsOf({ effects }: Saga, { step }: Transaction): readonly Effect[] {

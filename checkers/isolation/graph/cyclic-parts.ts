@@ -59,12 +59,10 @@ export class CyclicParts {
   }
 
   of(order: KnownOrder): SearchedPart {
-    const known = this.#parts.get(order);
-    if (known !== undefined) return known;
-    const larger = this.of(LARGER[order] ?? 'real-time');
-    const part = this.#isWhole ? larger : narrowed(larger, order);
-    this.#parts.set(order, part);
-    return part;
+    return getOrInsert(this.#parts, order, () => {
+      const larger = this.of(LARGER[order] ?? 'real-time');
+      return this.#isWhole ? larger : narrowed(larger, order);
+    });
   }
 }
 

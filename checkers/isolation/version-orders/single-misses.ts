@@ -8,6 +8,7 @@
  * such conclusions, then tries an order of two versions, and goes back where that leads to a contradiction. It keeps a
  * table of which transaction depends on which, so it is for small problems. Others stay undecided.
  */
+import { sum } from '../../../harness/base/collections.ts';
 import type { Validity } from '../../../harness/history/checker.ts';
 import { RW, type VersionOrderProblem } from './problem.ts';
 
@@ -18,10 +19,7 @@ const BYTES_MAX = 2 ** 28;
 
 /** Whether the versions have an order in which no cycle has exactly one anti-dependency. */
 export function allowsNoSingleMiss(problem: VersionOrderProblem, remainingMs: () => number): Validity {
-  const pairs = problem.keys.reduce(
-    (sum, { writers }) => sum + (writers.length * (writers.length - 1)) / 2,
-    0,
-  );
+  const pairs = sum(problem.keys.map(({ writers }) => (writers.length * (writers.length - 1)) / 2));
   if (pairs > PAIRS_MAX || pairs * Dependencies.bytesFor(problem.nodes) > BYTES_MAX) return 'unknown';
   const table = new Dependencies(problem.nodes);
   const { from, to, kind } = problem;

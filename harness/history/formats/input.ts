@@ -7,6 +7,7 @@
  */
 import { closeSync, openSync, readSync, type Stats } from 'node:fs';
 import { open, stat } from 'node:fs/promises';
+import { attempt } from '../../base/attempt.ts';
 import { messageOf, UsageError } from '../../base/errors.ts';
 import { BlockCutter, HistorySource, UncountedLine, type TextBlock } from './source.ts';
 
@@ -136,11 +137,7 @@ export function readFirstBytes(path: string, length: number): Buffer {
 
 /** Invalid text is decoded byte by byte: the reader of the whole file reports what is wrong with it. */
 function headOf(content: Buffer): string {
-  try {
-    return new HistorySource('', content).head;
-  } catch {
-    return content.toString('latin1', 0, PIECE_BYTES);
-  }
+  return attempt(() => new HistorySource('', content).head) ?? content.toString('latin1', 0, PIECE_BYTES);
 }
 
 export function isGzip(bytes: Uint8Array): boolean {

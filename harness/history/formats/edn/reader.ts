@@ -13,6 +13,7 @@
  *
  * Comments and `#_` discards are skipped. https://github.com/edn-format/edn
  */
+import { attempt } from '../../../base/attempt.ts';
 import { exactNumber } from '../../../base/decimal.ts';
 import { canonical, type Json } from '../../../base/json.ts';
 import { closingQuote, DEPTH_MAX, FormReader, TOO_DEEP, type Malformed } from '../entries/form-reader.ts';
@@ -79,12 +80,8 @@ export function readEdn(text: string, malformed: Malformed): readonly Json[] {
 
 /** The only form of a text. Undefined if the text is not EDN, is empty, or has several forms. */
 export function onlyForm(text: string): Json | undefined {
-  try {
-    const forms = readEdn(text, (_, message) => new SyntaxError(message));
-    return forms.length === 1 ? forms[0] : undefined;
-  } catch {
-    return undefined;
-  }
+  const forms = attempt(() => readEdn(text, (_, message) => new SyntaxError(message)));
+  return forms?.length === 1 ? forms[0] : undefined;
 }
 
 export class EdnReader extends FormReader {

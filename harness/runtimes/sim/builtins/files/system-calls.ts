@@ -1,6 +1,7 @@
 /** One process's view of its node's files: the working directory, the descriptors, and the rules of Linux. */
 import { constants } from 'node:fs';
 import { dirname, isAbsolute, resolve } from 'node:path';
+import { attempt } from '../../../../base/attempt.ts';
 import type { Host } from '../../guard/host.ts';
 import { fillRandomly } from '../randomness.ts';
 import {
@@ -70,11 +71,7 @@ export class SystemCalls {
   }
 
   tryFind(path: string, follows = true): Inode | undefined {
-    try {
-      return this.#locate(path, follows).inode;
-    } catch {
-      return undefined;
-    }
+    return attempt(() => this.#locate(path, follows).inode);
   }
 
   realpath(given: string): string {
