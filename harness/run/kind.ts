@@ -16,7 +16,7 @@ import type { generateSchedule } from './faults/schedule.ts';
 import { generateStretches } from './faults/stretches.ts';
 import type { Target } from './target.ts';
 
-/** The traits that servers and applications share. A target alone tells them. */
+/** The traits that a target tells without its runtime. */
 interface TargetTraits {
   /** Whether searches and replays use the simulator unless the user names a runtime, even to repeat a real run. */
   readonly prefersSimulator: boolean;
@@ -35,7 +35,7 @@ interface TargetTraits {
   /** Whether the runtime's progress lines hold warnings, and why a node is not ready. */
   readonly warnsAtStart: boolean;
   /** The least default timeout of a final operation, which may read all that the test has written. */
-  readonly finalTimeoutMs?: number;
+  readonly finalTimeoutMs?: number | undefined;
   /** Why a run on the base commit may not have run that commit's code. */
   readonly baseDoubt?: string;
   /** The flags that do not apply, each with the reason. */
@@ -110,6 +110,16 @@ const SERVER: Kind = {
   search: { allowsPatience: true, explainsDataLoss: true },
 };
 
+/** A server whose messages the harness carries. Its clients behave like those of a node program. */
+const MAELSTROM: Kind = {
+  ...SERVER,
+  variesData: false,
+  batchesHistory: false,
+  finalTimeoutMs: undefined,
+  routing: {},
+  hasReplicas: false,
+};
+
 const APPLICATION: Kind = {
   ...EXTERNAL,
   name: 'application',
@@ -131,6 +141,7 @@ export function findKind(target: Pick<Target, 'system'>): TargetTraits;
 export function findKind(target: Pick<Target, 'system'>, runtime: Pick<Runtime, 'services'>): Kind;
 export function findKind({ system }: Pick<Target, 'system'>, runtime?: Pick<Runtime, 'services'>): Kind {
   if (system === undefined) return PROGRAM;
+  if (system.kind === 'maelstrom') return MAELSTROM;
   return runtime?.services === undefined ? SERVER : APPLICATION;
 }
 

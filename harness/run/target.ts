@@ -406,7 +406,8 @@ function completeExternal(target: OutsideTarget): ExternalTarget {
 
 /** The URL of the module that the nodes run. Undefined for an external system. */
 export function findProgram(target: Target, variant = ''): string | undefined {
-  return target.variants?.[variant]?.nodeModule ?? target.nodeModule;
+  // The external targets of earlier releases may have an empty one.
+  return (target.variants?.[variant]?.nodeModule ?? target.nodeModule) || undefined;
 }
 
 /** The external system that runs. Undefined for a node program. */

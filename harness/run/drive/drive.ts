@@ -5,7 +5,6 @@
  * found on the way ends the clients' work, and only healing follows. Failures of the harness itself become problems of
  * the run, and the history is kept in any case.
  */
-import assert from 'node:assert';
 import { messageOf, UsageError } from '../../base/errors.ts';
 import { isJsonObject, defined, type Json, type JsonObject } from '../../base/json.ts';
 import { Bell, NANOS_PER_MS, type Time, fromNow } from '../../base/time.ts';
@@ -189,7 +188,7 @@ class Drive {
       if (!this.#clientsStopped.aborted) await this.#runProgressPhase();
       if (!this.#clientsStopped.aborted) await watcher.drain?.(this.#clientsStopped);
       if (!this.#clientsStopped.aborted && this.#request.final !== false) await this.#runFinalPhase();
-      await watcher.finish(this.#clientsStopped);
+      await watcher.finish?.(this.#clientsStopped);
       if (this.#targetError !== undefined) throw this.#targetError;
       if (!signal.aborted)
         clientWarnings.push(...this.#clients.results.conclude(this.#earlyStop !== undefined));
@@ -235,7 +234,8 @@ class Drive {
         mistake,
         signal: this.#stopped,
       });
-    assert(system !== undefined, 'the cluster of an external system gives access to it');
+    // The nodes of a Maelstrom program show nothing but their messages.
+    if (system === undefined) return {};
     return new BackgroundWork({
       ...this.#request,
       system,

@@ -39,7 +39,7 @@ export interface InvariantWatch {
 export interface Watcher {
   start?(): Promise<void>;
   drain?(signal: AbortSignal): Promise<void>;
-  finish(signal: AbortSignal): Promise<void> | undefined;
+  finish?(signal: AbortSignal): Promise<void> | undefined;
   stop?(): Promise<void>;
 }
 

@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
-import { app, defineTarget, redis, service } from '../../../../harness/index.ts';
+import { app, defineTarget, maelstrom, redis, service } from '../../../../harness/index.ts';
 import { loadSubject } from '../../../../harness/plan/plan.ts';
 import { planSearch } from '../../../../harness/plan/search.ts';
 import { planTest } from '../../../../harness/plan/test.ts';
 import { assertFlagApplies, findKind } from '../../../../harness/run/kind.ts';
 import { requireTarget } from '../../../../harness/run/load-target.ts';
+import { findProgram } from '../../../../harness/run/target.ts';
 import { resolveRuntime } from '../../../../harness/stock/registry.ts';
 import { register } from '../../../../targets/workloads/index.ts';
 
@@ -40,6 +41,11 @@ describe('the kind of a system', () => {
     assert.equal(findKind(testbed.target, runtime).name, 'application');
   });
 
+  it('should give a Maelstrom program the clients of a node program', () => {
+    const { name, routing, variesData, finalTimeoutMs } = findKind({ system: maelstrom('node') }, {});
+    assert.deepEqual([name, routing, variesData, finalTimeoutMs], ['server', {}, false, undefined]);
+  });
+
   it('should refuse a flag only if it is given and does not apply', async () => {
     assert.throws(
       () => assertFlagApplies(SERVER, '--memory', '1GB'),
@@ -55,6 +61,7 @@ describe('the target of an external system', () => {
     assert.equal('nodeModule' in SERVER, false);
     requireTarget(SERVER, import.meta.url);
     requireTarget({ ...SERVER, nodeModule: '' }, import.meta.url);
+    assert.equal(findProgram({ ...SERVER, nodeModule: '' }), undefined);
     assert.throws(
       () => requireTarget({ ...SERVER, nodeModule: import.meta.url }, import.meta.url),
       /either a nodeModule or a system/,
