@@ -2,7 +2,7 @@
  * The runs of a search that have no verdict: how many, why, and whether they hide something. A workload or a family of
  * faults that they have in common may never have been tested.
  */
-import { OUT_OF_MEMORY } from '../base/threads/memory.ts';
+import { tellsOfNoMemory } from '../base/threads/memory.ts';
 import type { Outcome } from './evaluate/evaluate.ts';
 import type { Scenario } from '../run/repro/scenario.ts';
 
@@ -43,7 +43,7 @@ type Result = Pick<Outcome, 'valid' | 'unknown' | 'thin' | 'harnessFailed'>;
 /** False if more than half of the runs lack a verdict, or all runs of one workload or fault family do. */
 export function areEnoughJudged(runs: number, unjudged: Unjudged): boolean {
   // The history that exhausts a checker's memory is often the one with the violation.
-  if (unjudged.reasons.some(({ reason }) => reason.includes(OUT_OF_MEMORY))) return false;
+  if (unjudged.reasons.some(({ reason }) => tellsOfNoMemory(reason))) return false;
   return runs > 0 && 2 * unjudged.runs <= runs && unjudged.untested.length === 0;
 }
 

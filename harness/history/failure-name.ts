@@ -8,6 +8,8 @@ import { problemKind, type Titled } from './problem-kind.ts';
 const ORIGIN_MAX = 120;
 /** Quoted values, lists, and words with a digit, such as numbers, ids and addresses. */
 const VARYING = /"(?:[^"\\]|\\.)*"|\[[^\]]*\]|\{.*\}|[\w.:/-]*\d[\w.:/-]*/g;
+/** The frame, function and file in the summary of an endless loop, which runtimes/sim/guard/run-away.ts writes. */
+const LOOP_FRAME = /, in (([^(]*)\((?:.*\/)?(.+):\d+\))\. /;
 
 export function failureName(checker: string, problem: Titled): string {
   const when = problem.afterCrash === true ? ' after a crash' : '';
@@ -16,9 +18,14 @@ export function failureName(checker: string, problem: Titled): string {
 
 /** The name of a failure that ended its process, and so has only a summary. */
 export function fatalName(kind: string, summary: string): string {
-  const place = /, in ([^(]*)\((?:.*\/)?(.+):\d+\)\. /.exec(summary);
+  const place = LOOP_FRAME.exec(summary);
   const message = /^.*error.*$/im.exec(summary)?.[0] ?? '';
-  return withOrigin(kind, place === null ? messageTemplate(message) : `${place[1]}in ${place[2]}`);
+  return withOrigin(kind, place === null ? messageTemplate(message) : `${place[2]}in ${place[3]}`);
+}
+
+/** The summary of such a failure as a stack. That of a crash has one, and that of an endless loop names its frame. */
+export function fatalStack(summary: string): string {
+  return summary.replace(LOOP_FRAME, '\n    at $1\n');
 }
 
 function withOrigin(name: string, origin = ''): string {

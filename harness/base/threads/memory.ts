@@ -8,6 +8,9 @@ export const OUT_OF_MEMORY =
   'it ran out of memory. Use a machine or container with more memory and no low --max-old-space-size, ' +
   'or a shorter history';
 
+/** Whether a reason for an unknown verdict is that one. Journals store the reason only as its words. */
+export const tellsOfNoMemory = (reason: string): boolean => reason.includes(OUT_OF_MEMORY);
+
 /** The words of V8, Node.js and C++ when the heap is full, or an array, a table or a text cannot grow. */
 const LACKS = [
   /out of memory|allocation failed|invalid size error|bad_alloc|ENOMEM/,

@@ -2,6 +2,7 @@
  * Checks a run again from its directory, with the checkers of its workload and target. That is useful after a checker
  * was repaired, or if the run was killed before it was checked.
  */
+import { fatalStack } from '../../history/failure-name.ts';
 import { UsageError } from '../../base/errors.ts';
 import { CRASH, isFatal } from '../../explore/evaluate/pool.ts';
 import { withRepro } from '../../run/repro/run-repro.ts';
@@ -130,17 +131,8 @@ function fatalChecks({ directory, results }: LoadedRun): CheckResult[] {
   const title =
     kind === CRASH ? 'The simulation crashed its process' : 'Code in the simulation never returned';
   const window = [results.durationNs, results.durationNs] as const;
-  // The summary of a crash has a stack. That of an endless loop names its frame in a sentence.
-  const stack = summary.replace(/, in ([^(]*\(.+:\d+\))\. /, '\n    at $1\n');
-  return [
-    {
-      checker: kind,
-      valid: false,
-      summary,
-      problems: [{ title, explanation: summary, kind, window, stack }],
-      tookMs: 0,
-    },
-  ];
+  const problem = { title, explanation: summary, kind, window, stack: fatalStack(summary) };
+  return [{ checker: kind, valid: false, summary, problems: [problem], tookMs: 0 }];
 }
 
 /** A line for each checker and each claim that was not tested, and the first problems. */

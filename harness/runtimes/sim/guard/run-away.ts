@@ -133,6 +133,7 @@ function ended(stack: readonly PausedFrame[]): void {
     report({
       node,
       atMs,
+      // Stored runs keep only this sentence, and history/failure-name.ts reads the frame from it.
       summary:
         `${node} is blocking the event loop: since ${formatDuration(atMs)} of simulated time it has been ` +
         `running without returning, in ${where}${inside}. Look for an infinite loop there.`,
