@@ -19,7 +19,7 @@ import { asksForFaults } from '../run/checks/requirements.ts';
 import { RUN_FILES } from '../store/directory.ts';
 import { loadRun } from '../store/load.ts';
 import type { Failure } from './evaluate/evaluate.ts';
-import { type Diagnosis, type RunResults, type TestPlan, findDecidingCheck } from '../store/results.ts';
+import { type RunResults, type TestPlan, findDecidingCheck } from '../store/results.ts';
 import type { Testbed } from '../run/testbed.ts';
 import { readRepro, type Repro } from '../run/repro/repro.ts';
 import { storedRepro } from '../run/repro/run-repro.ts';
@@ -40,8 +40,6 @@ export interface StoredRun {
   readonly repro?: Repro | undefined;
   /** The results of the run in the directory. */
   readonly results?: RunResults;
-  /** What shrinking has found out about the run in the directory. */
-  readonly diagnosis?: Diagnosis | undefined;
   /** The `test` or `explore` command that made the run, if it was simulated. */
   readonly madeBy?: Pick<TestPlan, 'command' | 'invocation'> | undefined;
   /** The faults as the plan described them; absent if a repetition may pass without a confirmed one. */
@@ -96,7 +94,6 @@ async function readRunDirectory(directory: string): Promise<StoredRun> {
     history: simulated ? readHistoryText(directory) : undefined,
     madeBy: simulated && invocation?.name !== 'replay' ? { command, ...defined({ invocation }) } : undefined,
     repro: storedRepro(directory),
-    diagnosis: results.diagnosis,
     complete: complete && results.gaps?.includes('history') !== true,
     notes: simulated ? notes : [...notes, explainOtherRuntime(plan.runtime)],
   };
@@ -123,8 +120,8 @@ export function defaultReplayRuntime(
   { path, file, repro, runtime }: StoredRun,
   { target }: Testbed,
 ): string | undefined {
-  const wasShrunkThere = path === file && repro?.shrunk !== undefined;
   if (!findKind(target).prefersSimulator) return runtime;
+  const wasShrunkThere = path === file && repro?.shrunk !== undefined;
   return wasShrunkThere ? (runtime ?? simRuntime.name) : simRuntime.name;
 }
 

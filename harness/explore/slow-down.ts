@@ -20,12 +20,8 @@ export function slowDown(
   stored: Pick<StoredRun, 'scenario' | 'runtime'>,
   runtime: Pick<Runtime, 'abilities'>,
 ): Scenario | undefined {
-  if (
-    !runtime.abilities.has(STATEMENTS) ||
-    stored.runtime !== 'sim' ||
-    stored.scenario.operations === undefined
-  )
-    return undefined;
+  const wasSimulatedApplication = stored.runtime === 'sim' && runtime.abilities.has(STATEMENTS);
+  if (!wasSimulatedApplication || stored.scenario.operations === undefined) return undefined;
   const scenario = paced(stored.scenario, Infinity);
   const end = Math.min(scenario.timeLimitMs, lengthOf(scenario) + REQUEST_MS);
   const isOfStatements = ({ plan }: ScheduledFault): boolean => plan.family === STATEMENTS;

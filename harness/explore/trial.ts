@@ -82,8 +82,8 @@ export function measure({ scenario, history, faults, claims }: FinishedTrial): T
     claims: claims.filter((claim) => claim.why === undefined || lacksSuccess(claim)),
     succeeded: history.filter((entry) => entry.type === 'ok' && isClient(entry)).length,
     clients: clients.map((client) => ({ ...client, ...sideOf(nodes[client.thread % nodes.length], record) })),
-    ...(record === undefined ? {} : { fault: sightOf(record) }),
-    ...(skipped === undefined ? {} : { skipped }),
+    ...(record && { fault: sightOf(record) }),
+    ...(skipped !== undefined && { skipped }),
   };
 }
 

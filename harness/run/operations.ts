@@ -69,7 +69,7 @@ export function operationsOf(history: History, concurrency: number, before: numb
       thread: (process as number) % concurrency,
       f,
       value,
-      ...(key === undefined ? {} : { key }),
+      ...(key !== undefined && { key }),
     }));
 }
 

@@ -12,7 +12,6 @@
  * results as problems of the harness. A run that cannot go on is still checked as far as it came, and gets its reports.
  */
 import { randomInt } from 'node:crypto';
-import { rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import type { ClusterPlan, Runtime } from '../cluster/cluster.ts';
 import { ownMark } from '../engine/owner.ts';
@@ -21,7 +20,7 @@ import { loadRunRepro } from './repro/run-repro.ts';
 import { type Recorder, openRecorder } from '../history/recorder.ts';
 import type { PackedHistory } from '../history/formats/packed.ts';
 import { writeRunFile } from '../base/files/run-file.ts';
-import { RUN_FILES, createRunDirectory, linkLatest, writeRunJson } from '../store/directory.ts';
+import { RUN_FILES, createRunDirectory, linkLatest, writeRunJson, discardDisks } from '../store/directory.ts';
 import { openTrace } from '../store/load.ts';
 import { areLogsComplete, readNodeLogs } from '../store/node-logs.ts';
 import { releaseDiskSpace, reserveDiskSpace } from '../store/running.ts';
@@ -49,6 +48,8 @@ import type { CheckResult, Gap } from '../store/results.ts';
 import { findKind } from './kind.ts';
 import { RunLog } from './run-log.ts';
 import { startCluster } from './start.ts';
+import type { RunToCheck } from './testbed.ts';
+import type { TraceWriter } from './trace-writer.ts';
 import { formatSchedule } from './faults/schedule-file.ts';
 import { buildResults } from './checks/verdicts.ts';
 import { releaseMemory } from '../base/threads/memory.ts';
@@ -64,18 +65,9 @@ export interface TestRequest extends RunSetup {
   /** URL of the module that exports `standardCheckers`. */
   readonly standardModule: string;
   readonly reporters: readonly Reporter[];
-  readonly trace?: TraceSink;
+  readonly trace?: Pick<TraceWriter, 'begin' | 'close'> | undefined;
   /** Checks a complete run in place of the checkers' own process. */
-  readonly checkHere?: (
-    run: Pick<RunRecord, 'history' | 'logs'> & Pick<DriveOutcome, 'faults' | 'startedMs'>,
-  ) => Promise<readonly CheckResult[]>;
-}
-
-export interface TraceSink {
-  /** The test begins at that time of the cluster, which is time 0 of the trace. */
-  begin(now: number): void;
-  /** The cluster is gone. Throws a HarnessError when not all of the trace could be written. */
-  close(): void;
+  readonly checkHere?: (run: RunToCheck) => Promise<readonly CheckResult[]>;
 }
 
 /** A run that could not begin, or not go on. Its directory has its reports and all else that was recorded. */
@@ -129,7 +121,7 @@ export async function runTest(request: TestRequest): Promise<RunRecord> {
   const explained = downgradeExpectedErrors(logs, faults, recorded.problems);
   const found =
     request.checkHere !== undefined && startedMs !== undefined && gaps.length === 0
-      ? await request.checkHere({ history: packed.operations, logs: explained, faults, startedMs })
+      ? await request.checkHere({ plan, history: packed.operations, logs: explained, faults, startedMs })
       : await check(request, { history: packed, logs: explained, faults, startedMs, watched, gaps });
   // Only now, so that this process and the checkers' do not hold all entries at the same time.
   const history = packed.operations;
@@ -144,6 +136,7 @@ export async function runTest(request: TestRequest): Promise<RunRecord> {
     { plan, target, history, logs, checks, faults, stopped, problems },
     { ...recorded, gaps },
   );
+  // The disks help to debug a failure, but only take up space after a pass.
   if (results.valid === true) discardDisks(directory, plan.nodes);
   const artifacts = { ...openTrace(directory), ...loadRunRepro(directory, { plan, results, history }) };
   const record = await save({ plan: request.plan, results, history, logs, ...artifacts }, request, log);
@@ -277,11 +270,6 @@ async function check(
   const timeoutMs = plan.checkLimitMs ?? CHECK_LIMIT_MS;
   const request = { targetModule, workload: workload.name, standardModule, known: plan.known, timeoutMs };
   return checkRun({ ...request, ...recorded }, signal);
-}
-
-/** Removes the nodes' disks. They help to debug a failure, but only take up space after a pass. */
-function discardDisks(directory: string, nodes: readonly string[]): void {
-  for (const node of nodes) rmSync(join(directory, 'nodes', node, 'data'), { recursive: true, force: true });
 }
 
 /** Writes results and reports. Returns the record with a problem for each file that could not be written. */

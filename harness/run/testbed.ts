@@ -16,7 +16,8 @@ import { collectCheckers, pickTargetContext } from './checks/checkers.ts';
 import { type Target, type Workload, findSystem } from './target.ts';
 import type { History } from '../history/operation.ts';
 import type { RunRecord } from '../store/reporter.ts';
-import type { CheckResult, FaultRecord } from '../store/results.ts';
+import type { CheckResult } from '../store/results.ts';
+import type { DriveOutcome } from './drive/request.ts';
 import { filterApplicable, runChecker } from './checks/check-run.ts';
 import { checkPastKnown } from './checks/known-failures.ts';
 
@@ -56,8 +57,7 @@ export function findSimRuntime(testbed: Testbed, variant = ''): Promise<Runtime>
   const { target, modules } = testbed;
   const system = findSystem(target, variant);
   if (system === undefined) return Promise.resolve(simRuntime);
-  const byVariant = simRuntimes.get(testbed) ?? new Map<string, Promise<Runtime>>();
-  simRuntimes.set(testbed, byVariant);
+  const byVariant = getOrInsert(simRuntimes, testbed, () => new Map<string, Promise<Runtime>>());
   return getOrInsert(byVariant, variant, async () =>
     runtimeOfSystem(system, modules.targetModule, 'sim', variant),
   );
@@ -80,11 +80,8 @@ export function listCheckers(testbed: Testbed, workload: Workload): readonly Che
   return collectCheckers(testbed.target, workload, testbed.standardCheckers);
 }
 
-interface RunToCheck extends Pick<RunRecord, 'plan' | 'history' | 'logs'> {
-  readonly faults: readonly FaultRecord[];
-  readonly startedMs: number;
-  readonly watched?: readonly string[] | undefined;
-}
+export type RunToCheck = Pick<RunRecord, 'plan' | 'history' | 'logs'> &
+  Pick<DriveOutcome, 'faults' | 'startedMs' | 'watched'>;
 
 /** Runs all checkers in this thread. The time limit is for each, and the logs' expected errors must be downgraded. */
 export async function checkHere(

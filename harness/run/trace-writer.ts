@@ -6,11 +6,10 @@
 import { closeSync, openSync, writeSync } from 'node:fs';
 import { HarnessError, messageOf } from '../base/errors.ts';
 import type { SimEntry, SimObserver } from '../runtimes/sim/observer.ts';
-import type { TraceSink } from './run.ts';
 
 const CHUNK = 1 << 16;
 
-export class TraceWriter implements SimObserver, TraceSink {
+export class TraceWriter implements SimObserver {
   readonly #path: string;
   readonly #file: number;
   /** Entries from before the test. They wait until its start is known, because times are relative to it. */
@@ -34,6 +33,7 @@ export class TraceWriter implements SimObserver, TraceSink {
     else this.#early.push(structuredClone(entry));
   }
 
+  /** The test begins at that time of the cluster, which is time 0 of the trace. */
   begin(now: number): void {
     this.#zero = now;
     const early = this.#early ?? [];
@@ -41,6 +41,7 @@ export class TraceWriter implements SimObserver, TraceSink {
     for (const entry of early) this.#append(entry);
   }
 
+  /** Throws a HarnessError when not all of the trace could be written. */
   close(): void {
     if (this.#early !== undefined) this.begin(0);
     this.#flush();

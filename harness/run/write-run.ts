@@ -7,7 +7,7 @@ import type { Runtime } from '../cluster/cluster.ts';
 import { assertSimulated } from '../runtimes/sim/cluster.ts';
 import { simRuntime } from '../runtimes/sim/runtime.ts';
 import { readOrigin } from './checkout.ts';
-import type { RunObserver } from './drive/request.ts';
+import { type RunObserver, SILENT } from './drive/request.ts';
 import { findWorkload } from './load-target.ts';
 import { ableFamilies, familiesIn } from './faults/nemesis-spec.ts';
 import type { Reporter, RunRecord } from '../store/reporter.ts';
@@ -81,21 +81,21 @@ export async function writeRun(
     reporters: options.reporters,
     signal,
     observer,
-    ...defined({ operations, trace }),
+    operations,
+    trace,
     ...(options.wasChecked && {
-      checkHere: async (recorded) =>
-        (await checkHere({ ...recorded, plan }, testbed, CHECK_LIMIT_MS)).map(asJson),
+      checkHere: async (recorded) => (await checkHere(recorded, testbed, CHECK_LIMIT_MS)).map(asJson),
     }),
   });
   return { directory, record };
 }
 
-const SILENT: RunObserver = { phase: () => undefined, live: () => undefined };
+const REPLAY = { name: 'replay' };
 
 function buildStoredPlan(
   scenario: Scenario,
   testbed: Testbed,
-  { command, invocation, requested, version = ownVersion(), checkLimitMs }: WriteRunOptions,
+  { command, invocation = REPLAY, requested, version = ownVersion(), checkLimitMs }: WriteRunOptions,
   { directory, runId, started }: NewRun,
   runtime: string,
 ): TestPlan {
@@ -107,7 +107,7 @@ function buildStoredPlan(
     runtime,
     started,
     command: command ?? `npx splitbrain replay ${quoted(fromHere(directory))}`,
-    invocation: (command === undefined ? undefined : invocation) ?? { name: 'replay' },
+    invocation: command === undefined ? REPLAY : invocation,
     versions: { splitbrain: version, node: process.versions.node },
   });
   const own = runtime === simRuntime.name && settings !== undefined ? { settings } : {};

@@ -73,6 +73,10 @@ export function linkLatest(store: string, directory: string): void {
   }
 }
 
+export function discardDisks(directory: string, nodes: readonly string[]): void {
+  for (const node of nodes) rmSync(join(directory, 'nodes', node, 'data'), { recursive: true, force: true });
+}
+
 export function writeRunJson(directory: string, name: string, value: unknown): void {
   writeRunFile(directory, name, `${JSON.stringify(value, null, 2)}\n`);
 }

@@ -143,6 +143,10 @@ export function decides(
   return candidates.find(({ length }) => length > 0)?.some(({ claimed }) => claimed === 'yes') ?? true;
 }
 
+export function formatProblem({ title, explanation }: Problem): string {
+  return `${title}: ${explanation}`;
+}
+
 /** The check that failed a run. */
 export interface Failure {
   /** Name of the checker that found the failure, or `run-away` for a node that never yields. */

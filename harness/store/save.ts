@@ -4,6 +4,7 @@
  */
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { formatProblem } from './results.ts';
 import { messageOf } from '../base/errors.ts';
 import type { Problem } from '../history/checker.ts';
 import type { Reporter, RunRecord } from './reporter.ts';
@@ -59,7 +60,7 @@ async function writeReport(directory: string, record: RunRecord, reporter: Repor
     if (existsSync(join(directory, reporter.file))) throw error;
     for (const [lacks, partOf] of PARTS) {
       const note = `${reporter.file} omits ${lacks}, because writing the full report failed: ${messageOf(error)}.`;
-      const isWritten = await write(withNotes(partOf(record), [note])).then(
+      const isWritten = await write(withNote(partOf(record), note)).then(
         () => true,
         () => false,
       );
@@ -85,9 +86,8 @@ function wordsOnly({ plan, results }: RunRecord): RunRecord {
   return { plan, results: { ...results, checks, harnessProblems }, history: [], logs: {} };
 }
 
-function withNotes(record: RunRecord, notes: readonly string[]): RunRecord {
-  if (notes.length === 0) return record;
-  return { ...record, results: { ...record.results, notes: [...notes, ...(record.results.notes ?? [])] } };
+export function withNote<Run extends RunRecord>(record: Run, note: string): Run {
+  return { ...record, results: { ...record.results, notes: [note, ...(record.results.notes ?? [])] } };
 }
 
 /**
@@ -116,5 +116,5 @@ export async function saveRun(
 
 /** What went wrong while files were written, one sentence each. */
 export function saveWarnings({ notes, problems }: Omit<WrittenReports, 'paths'>): string[] {
-  return [...notes, ...problems.map(({ title, explanation }) => `${title}: ${explanation}`)];
+  return [...notes, ...problems.map(formatProblem)];
 }

@@ -2,6 +2,7 @@
  * A run as it may be shown and published. The files that checkers and replays read keep every value: the history, the
  * plan, the trace and the repro.
  */
+import { getOrInsert } from '../base/collections.ts';
 import { tryParseJson } from '../base/attempt.ts';
 import type { Json } from '../base/json.ts';
 import { findSecrets, hideInTexts, hideSecrets } from '../base/passwords.ts';
@@ -21,9 +22,7 @@ export function hideInHistory(history: History): History {
 }
 
 export function withoutSecrets(record: RunRecord): RunRecord {
-  const hidden = hiddenRecords.get(record) ?? hideInRecord(record);
-  hiddenRecords.set(record, hidden);
-  return hidden;
+  return getOrInsert(hiddenRecords, record, () => hideInRecord(record));
 }
 
 /** For data whose fields are the user's, or have fixed names. */

@@ -2,6 +2,7 @@
  * Makes results for a run that wrote none, because it was stopped or killed. Its faults are in `running.jsonl`. Runs of
  * older versions lack that file, and their faults are found in the history.
  */
+import { defined } from '../base/json.ts';
 import { countOutcomes, type History } from '../history/operation.ts';
 import { type FaultSpan, faultSpans } from '../history/faults.ts';
 import type { FaultRecord, RunResults, TestPlan } from './results.ts';
@@ -22,9 +23,8 @@ export function unfinishedResults(directory: string, plan: TestPlan, history: Hi
     claims: [],
     checks: [],
     faults: faults === undefined ? faultSpans(history).flatMap(toRecord) : Object.values(faults),
-    ...(startedMs === undefined ? {} : { startedMs }),
-    ...(watched === undefined ? {} : { watched }),
-    ...(recorded ? {} : { gaps: ['history', 'logs'] }),
+    ...defined({ startedMs, watched }),
+    ...(!recorded && { gaps: ['history', 'logs'] }),
     counts: countOutcomes(history),
     durationNs: history.at(-1)?.time ?? 0,
     harnessProblems: [

@@ -3,6 +3,7 @@
  * random ways (future.ts). A binary search finds a turn before which some of these futures escape the failure, and
  * after which at most one does.
  */
+import { getOrInsert } from '../../base/collections.ts';
 import { UsageError } from '../../base/errors.ts';
 import { INVARIANTS } from '../../history/external/background.ts';
 import { problemKind } from '../../history/problem-kind.ts';
@@ -100,8 +101,6 @@ class Trials {
   }
 
   fails(kept: number, number: number): Promise<boolean> {
-    const fails = this.#known.get(`${kept} ${number}`) ?? this.#trial(kept, number);
-    this.#known.set(`${kept} ${number}`, fails);
-    return fails;
+    return getOrInsert(this.#known, `${kept} ${number}`, () => this.#trial(kept, number));
   }
 }

@@ -54,11 +54,7 @@ export function createFuture(
 ): SimFuture {
   const lots = new Map<string, number>();
   // A subject has the same lot wherever the future begins. So two neighbouring moments differ by one event alone.
-  const drawLot = (name: string): number => {
-    const lot = lots.get(name) ?? pickLot(name, number);
-    lots.set(name, lot);
-    return lot;
-  };
+  const drawLot = (name: string): number => getOrInsert(lots, name, () => pickLot(name, number));
   let isCalm = false;
   return {
     kept,

@@ -1,5 +1,5 @@
 /**
- * Keeps a started cluster of an outside system from one short run to the next, because its start takes longer than
+ * Keeps a started cluster of an external system from one short run to the next, because its start takes longer than
  * such a run. Each run gets keys of its own and its own part of the logs.
  *
  * Nothing can prove that old data is harmless: a client may ignore its key. So a failure on a used cluster is only a

@@ -2,6 +2,7 @@
  * A process that evaluates scenarios for a pool (pool.ts), one after another. It works in its main thread, because a
  * simulation needs the event loop for itself, and lives as long as the channel to its parent.
  */
+import { getOrInsert } from '../../base/collections.ts';
 import { onRunAway } from '../../runtimes/sim/guard/run-away.ts';
 import { HarnessError, messageOf, UsageError } from '../../base/errors.ts';
 import { shortenOwnImports } from '../../base/loading/own-imports.ts';
@@ -9,7 +10,7 @@ import { exitNow, onUserExit } from '../../base/threads/exit-guard.ts';
 import { NANOS_PER_MS, type Time } from '../../base/time.ts';
 import type { Counters } from '../coverage/counters.ts';
 import type { Evaluator, Extras, Outcome } from './evaluate.ts';
-import type { Testbed, TestbedModules } from '../../run/testbed.ts';
+import type { Testbed } from '../../run/testbed.ts';
 import type { WorkerResponse, WorkerRequest } from './pool.ts';
 
 // Ctrl-C reaches all processes of a terminal. The parent decides when this one ends.
@@ -36,17 +37,11 @@ function reportAdvance(): void {
   send({ kind: 'advanced' });
 }
 
-function getTestbed(modules: TestbedModules): Promise<Testbed> {
-  const testbed = testbeds.get(modules.targetModule) ?? loadTestbed(modules);
-  testbeds.set(modules.targetModule, testbed);
-  return testbed;
-}
-
 async function handleRequest(request: WorkerRequest): Promise<WorkerResponse> {
   if (request.kind === 'load' && request.coverage)
     counting = import('../coverage/counters.ts').then(({ Counters }) => new Counters().start());
   const counters = await counting;
-  const testbed = getTestbed(request.modules);
+  const testbed = getOrInsert(testbeds, request.modules.targetModule, () => loadTestbed(request.modules));
   if (request.kind === 'load') {
     await testbed.catch(() => undefined);
     return { kind: 'loaded' };

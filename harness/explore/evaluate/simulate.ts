@@ -6,11 +6,11 @@ import type { Time } from '../../base/time.ts';
 import { assertSimulated } from '../../runtimes/sim/cluster.ts';
 import type { SimObserver } from '../../runtimes/sim/observer.ts';
 import type { SimFuture, SimJournal } from '../../runtimes/sim/world.ts';
-import type { LogEntry, Problem, Validity } from '../../history/checker.ts';
+import type { LogEntry } from '../../history/checker.ts';
 import type { History } from '../../history/operation.ts';
 import { memoryRecorder } from '../../history/recorder.ts';
 import { drive } from '../../run/drive/drive.ts';
-import type { DriveOutcome } from '../../run/drive/request.ts';
+import { type DriveOutcome, SILENT } from '../../run/drive/request.ts';
 import { downgradeExpectedErrors } from '../../run/checks/check-run.ts';
 import { followHere } from '../../run/checks/follow.ts';
 import { clusterNodes } from '../../run/cluster-nodes.ts';
@@ -19,20 +19,13 @@ import { selectDecidingCheckers } from '../../run/checks/online-checks.ts';
 import { assertHealthy } from '../../run/cluster-health.ts';
 import { startCluster } from '../../run/start.ts';
 import { findWorkload } from '../../run/load-target.ts';
-import type {
-  CheckResult,
-  ClaimResult,
-  EarlyStop,
-  FaultRecord,
-  Shown,
-  TestPlan,
-} from '../../store/results.ts';
+import { type TestPlan, formatProblem } from '../../store/results.ts';
 import { listScheduledFamilies } from '../../run/faults/schedule.ts';
-import { judgeRun } from '../../run/checks/verdicts.ts';
+import { type Judgement as RunJudgement, judgeRun } from '../../run/checks/verdicts.ts';
 import { checkHere, findSimRuntime, type Testbed } from '../../run/testbed.ts';
 import { toTestPlan, type Scenario } from '../../run/repro/scenario.ts';
 
-export interface SimulatedRun {
+export interface SimulatedRun extends DriveOutcome {
   readonly scenario: Scenario;
   readonly plan: TestPlan;
   readonly history: History;
@@ -40,18 +33,8 @@ export interface SimulatedRun {
   readonly checksum: string;
   /** Virtual time in nanoseconds, from before the nodes booted to the end. */
   readonly simulatedNs: number;
-  /** Milliseconds since the epoch at time 0 of the history. */
-  readonly startedMs: number;
-  /** The same moment in virtual time. */
+  /** The virtual time at time 0 of the history. */
   readonly startedNs: number;
-  /** The names of the target's `invariants`, if they were tested. */
-  readonly watched?: readonly string[] | undefined;
-  readonly faults: readonly FaultRecord[];
-  /** Present if the run was stopped at a violation. */
-  readonly stopped?: EarlyStop | undefined;
-  /** Failures of the harness. */
-  readonly problems: readonly Problem[];
-  readonly notes: readonly string[];
   readonly logs: Readonly<Record<string, readonly LogEntry[]>>;
 }
 
@@ -117,7 +100,7 @@ export async function simulate(
     worked: () => options.future?.calmDown(),
     follower,
     signal: options.signal ?? new AbortController().signal,
-    observer: { phase: () => undefined, live: () => undefined },
+    observer: SILENT,
   };
   let outcome: DriveOutcome | undefined;
   let startedNs = cluster.time.now();
@@ -137,57 +120,29 @@ export async function simulate(
     await cluster.stop();
   }
   return {
+    ...outcome,
     scenario,
     plan,
     history: recorder.operations,
     checksum,
     simulatedNs: cluster.time.now(),
-    startedMs: outcome.startedMs,
     startedNs,
-    watched: outcome.watched,
-    faults: outcome.faults,
-    stopped: outcome.stopped,
-    problems: outcome.problems,
-    notes: outcome.notes,
     logs: Object.fromEntries(
       [...plan.nodes, ...(plan.spares ?? [])].map((node) => [node, cluster.entries(node)]),
     ),
   };
 }
 
-export interface Judgement {
-  readonly valid: Validity;
-  readonly checks: readonly CheckResult[];
-  readonly claims: readonly ClaimResult[];
+export interface Judgement extends Omit<RunJudgement, 'problems'> {
   /** Failures of the harness, one sentence each. */
   readonly problems: readonly string[];
-  /** Reasons why the run is no pass although no check failed, one clause each. */
-  readonly doubts: readonly string[];
-  readonly notes: readonly string[];
-  readonly shown: Shown;
 }
 
 /** Checks a run as `splitbrain test` does. The time limit is for each checker. */
 export async function judge(run: SimulatedRun, testbed: Testbed, timeoutMs: number): Promise<Judgement> {
-  const { plan, history, faults, stopped } = run;
-  const checks = await checkHere(
-    { ...run, logs: downgradeExpectedErrors(run.logs, faults) },
-    testbed,
-    timeoutMs,
-  );
-  const judged = judgeRun({
-    plan: { ...plan, final: run.scenario.final },
-    target: testbed.target,
-    history,
-    logs: run.logs,
-    checks,
-    faults,
-    stopped,
-    problems: run.problems,
-  });
-  return { ...judged, problems: judged.problems.map(sentence) };
-}
-
-function sentence({ title, explanation }: Problem): string {
-  return `${title}: ${explanation}`;
+  const logs = downgradeExpectedErrors(run.logs, run.faults);
+  const checks = await checkHere({ ...run, logs }, testbed, timeoutMs);
+  const plan = { ...run.plan, final: run.scenario.final };
+  const judged = judgeRun({ ...run, plan, target: testbed.target, checks });
+  return { ...judged, problems: judged.problems.map(formatProblem) };
 }

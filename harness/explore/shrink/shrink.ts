@@ -5,6 +5,7 @@
  */
 import { createHash } from 'node:crypto';
 import fc from 'fast-check';
+import { getOrInsert } from '../../base/collections.ts';
 import { PROGRESS } from '../../history/progress.ts';
 import { STARTUP } from '../../history/external/startup.ts';
 import type { Evaluator, Extras, Failure, Outcome } from '../evaluate/evaluate.ts';
@@ -29,6 +30,7 @@ const OTHER_SEEDS = ['1', '2', '3'];
 /** If unfinished shrinking has left more faults, most of them matter only by shifting the run. */
 const UNFINISHED_FAULTS_MAX = 3;
 
+/** The most other seeds if even the smallest run starts its databases and instances. */
 const COSTLY_SEEDS = 1;
 
 export interface ShrinkProgress {
@@ -351,12 +353,9 @@ class Search {
   }
 
   #outcomeOf(scenario: Scenario): Promise<Outcome | undefined> {
-    const digest = digestOf(scenario);
-    const known = this.#outcomes.get(digest);
-    if (known !== undefined) return known;
-    const outcome = this.#evaluate(scenario, extrasFor(scenario));
-    this.#outcomes.set(digest, outcome);
-    return outcome;
+    return getOrInsert(this.#outcomes, digestOf(scenario), () =>
+      this.#evaluate(scenario, extrasFor(scenario)),
+    );
   }
 
   /** A scenario that cannot be run counts as one that does not fail. */

@@ -2,6 +2,7 @@
  * The size of a scenario, by which shrinking compares candidates. Removing something counts for more than making it
  * smaller. Every step of shrinking must reduce the size, so shrinking always ends.
  */
+import { sum } from '../../base/collections.ts';
 import { isJsonObject, type Json, type JsonObject } from '../../base/json.ts';
 import { NANOS_PER_MS } from '../../base/time.ts';
 import type { FaultPlan } from '../../cluster/fault.ts';
@@ -112,8 +113,4 @@ function numbersIn(value: Json): number {
   return sum(
     leavesOf(value).map((leaf) => (typeof leaf === 'number' ? Math.round(1000 * Math.abs(leaf)) : 0)),
   );
-}
-
-function sum(numbers: readonly number[]): number {
-  return numbers.reduce((total, number) => total + number, 0);
 }

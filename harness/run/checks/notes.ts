@@ -9,20 +9,17 @@ import {
   type ServiceUse,
   backgroundEntries,
 } from '../../history/external/background.ts';
-import type { CheckContext, Validity, Verdict } from '../../history/checker.ts';
-import type { History } from '../../history/operation.ts';
+import type { CheckContext, Validity } from '../../history/checker.ts';
 import type { TestPlan } from '../../store/results.ts';
+import type { Happenings } from '../target.ts';
 
 const NO_INNER_RACES = 'Races inside a statement were not tested: use --runtime process.';
 /** The most kinds of notes that are kept for many runs. */
 const KINDS_MAX = 20;
 const NOTE_MAX = 400;
 
-interface NotedRun {
+interface NotedRun extends Omit<Happenings, 'faults'> {
   readonly plan: Pick<TestPlan, 'runtime' | 'known'>;
-  readonly history: History;
-  readonly logs: CheckContext['logs'];
-  readonly checks: readonly Verdict[];
 }
 
 export function listNotes({ plan, history, logs, checks }: NotedRun, valid: Validity): string[] {

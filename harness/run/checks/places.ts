@@ -9,6 +9,7 @@ import { readFileSync, statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Plugin } from 'esbuild';
+import { getOrInsert } from '../../base/collections.ts';
 import { SCRIPT } from '../../base/loading/compile.ts';
 import { definitionOf } from '../../base/mistake.ts';
 import { hidePasswords } from '../../base/passwords.ts';
@@ -83,9 +84,7 @@ function listScriptFrames(stack: string): StackFrame[] {
 }
 
 function findScripts(code: TargetCode): Promise<ReadonlySet<string>> {
-  const finding = scriptsByTarget.get(code.target) ?? scriptsOf(code);
-  scriptsByTarget.set(code.target, finding);
-  return finding;
+  return getOrInsert(scriptsByTarget, code.target, () => scriptsOf(code));
 }
 
 /** Where the target defines the invariant over all nodes that this problem is about. */

@@ -64,7 +64,7 @@ export class PrefixChecks {
         if (this.#needLogs.has(checker)) throw new Error("it reads the nodes' logs");
         if (valid !== false) continue;
         const key = problems.at(0)?.key;
-        return { checker: checker.name, index, ...(key === undefined ? {} : { key }) };
+        return { checker: checker.name, index, ...(key !== undefined && { key }) };
       } catch (error) {
         this.#checkers.delete(checker);
         this.notes.push(

@@ -43,6 +43,7 @@ import {
   type Service,
   type Shown,
   type TestPlan,
+  formatProblem,
 } from '../../store/results.ts';
 import { type ServiceRequest, judgeService } from './service.ts';
 import { findKind } from '../kind.ts';
@@ -176,9 +177,9 @@ export function buildResults(
     ...defined({ startedMs, watched }),
     durationNs: history.at(-1)?.time ?? 0,
     ...defined({ stopped }),
-    ...(notes.length === 0 ? {} : { notes }),
-    ...(gaps.length === 0 ? {} : { gaps }),
-    ...(keyPrefix === '' ? {} : { keyPrefix }),
+    ...(notes.length > 0 && { notes }),
+    ...(gaps.length > 0 && { gaps }),
+    ...(keyPrefix !== '' && { keyPrefix }),
     ...(canSimulate && { canSimulate }),
     harnessProblems: problems,
   };
@@ -308,7 +309,7 @@ function describeEarlyStop({ stopped }: Pick<RunResults, 'stopped'>): string {
 
 function explainUnknown(results: Omit<RunResults, 'summary'>, doubts: readonly string[]): string {
   const problem = results.harnessProblems.at(0);
-  if (problem !== undefined) return `${problem.title}: ${problem.explanation}`;
+  if (problem !== undefined) return formatProblem(problem);
   const unknownSummary = findDecidingCheck(results, 'unknown')?.summary;
   if (unknownSummary !== undefined) return unknownSummary;
   const more = doubts.length > 1 ? ` (and ${doubts.length - 1} more)` : '';

@@ -366,13 +366,11 @@ class Drive {
     if (final === undefined) return;
     this.#request.observer.phase('running final operations on the healed cluster', 'routine');
     await this.#interpret(final, this.#finalPhase.timeoutMs);
-    const gaps = await this.#finalPhase.readEveryReplica(
-      this.#cluster.system?.entries ?? [],
-      (node, reads) => {
-        for (const worker of this.#clients.workers) worker.pin(node);
-        return this.#interpret(reads, this.#finalPhase.timeoutMs);
-      },
-    );
+    const { entries = [] } = this.#cluster.system ?? {};
+    const gaps = await this.#finalPhase.readEveryReplica(entries, (node, reads) => {
+      for (const worker of this.#clients.workers) worker.pin(node);
+      return this.#interpret(reads, this.#finalPhase.timeoutMs);
+    });
     if (!this.#clientsStopped.aborted) for (const gap of gaps) this.#request.observer.phase(gap);
   }
 

@@ -28,6 +28,8 @@ export interface RunObserver {
   live(read: () => LiveCounts): void;
 }
 
+export const SILENT: RunObserver = { phase: () => undefined, live: () => undefined };
+
 export interface RunSetup extends ProgressRequest {
   /** The fault families of the schedule. */
   readonly nemesis: readonly NemesisPart[];

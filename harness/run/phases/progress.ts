@@ -119,7 +119,7 @@ function leavingAlone(
       return {
         description: `${alone.join(' ')} left alone, ${fault.description}`,
         nodes: away,
-        ...(fault.effect === undefined ? {} : { effect }),
+        ...(fault.effect && { effect }),
         inject: () => fault.inject(),
         confirm: () => fault.confirm(),
         heal: () => fault.heal(),

@@ -127,7 +127,7 @@ export function toTestPlan(
     nemesis: families.length === 0 ? 'none' : families.join(','),
     // The faults are given one by one, so there is no mean interval.
     intervalMs: 0,
-    settings: settings,
+    settings,
   };
 }
 

@@ -12,7 +12,7 @@ import { ownMark } from '../../engine/owner.ts';
 import { messageOf, UsageError } from '../../base/errors.ts';
 import { clusterNodes, nodeNames, nodesOn } from '../../run/cluster-nodes.ts';
 import type { Target } from '../../run/target.ts';
-import { RUN_FILES } from '../../store/directory.ts';
+import { RUN_FILES, discardDisks } from '../../store/directory.ts';
 import { noteFacts } from '../../store/running.ts';
 import { prepareRuntime, type Watch } from './cluster-steps.ts';
 import { findRuntime } from '../../stock/registry.ts';
@@ -89,7 +89,7 @@ export async function withOwnCluster<T>(
     });
     await cluster.stop();
     rmSync(join(directory, RUN_FILES.running), { force: true });
-    for (const node of all) rmSync(join(directory, 'nodes', node, 'data'), { recursive: true, force: true });
+    discardDisks(directory, all);
   }
 }
 

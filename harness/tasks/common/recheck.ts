@@ -6,7 +6,7 @@ import { fatalStack } from '../../history/failure-name.ts';
 import { UsageError } from '../../base/errors.ts';
 import { CRASH, isFatal } from '../../explore/evaluate/pool.ts';
 import { withRepro } from '../../run/repro/run-repro.ts';
-import { leadLines, type Validity } from '../../history/checker.ts';
+import { leadLines } from '../../history/checker.ts';
 import {
   ALL_CHECKERS,
   CHECK_LIMIT_MS,
@@ -20,22 +20,19 @@ import { placeLines } from '../../history/code-place.ts';
 import { withParam } from '../../base/loading/parameters.ts';
 import { locateTarget } from '../../run/checkout.ts';
 import { findWorkload, loadTarget, targetModuleOf } from '../../run/load-target.ts';
-import { type CheckResult, type ClaimResult, decides } from '../../store/results.ts';
-import { type Evidence, judgeRun, buildResults } from '../../run/checks/verdicts.ts';
+import { type CheckResult, decides, formatProblem } from '../../store/results.ts';
+import { type Evidence, type Judgement, judgeRun, buildResults } from '../../run/checks/verdicts.ts';
 import { isRunning, loadRun, type LoadedRun } from '../../store/load.ts';
 import { areLogsComplete } from '../../store/node-logs.ts';
 import { releaseDiskSpace } from '../../store/running.ts';
-import { saveRun, saveWarnings } from '../../store/save.ts';
+import { saveRun, saveWarnings, withNote } from '../../store/save.ts';
 import { readFacts } from '../../store/shapes.ts';
 import { targets } from '../../stock/registry.ts';
 import { stockTestbed } from '../../stock/testbed.ts';
 import { withSystemKeys } from '../../../reports/system-keys.ts';
 
-export interface Rechecked {
+export interface Rechecked extends Pick<Judgement, 'valid' | 'checks' | 'claims'> {
   readonly directory: string;
-  readonly valid: Validity;
-  readonly checks: readonly CheckResult[];
-  readonly claims: readonly ClaimResult[];
   /** What the user should know about the run and its files. */
   readonly notes: readonly string[];
 }
@@ -51,12 +48,7 @@ export async function recheck(directory: string, timeoutMs: number): Promise<Rec
     valid: judged.valid,
     checks,
     claims: judged.claims,
-    notes: [
-      ...run.notes,
-      ...judged.problems.map(({ title, explanation }) => `${title}: ${explanation}`),
-      ...judged.doubts,
-      ...judged.notes,
-    ],
+    notes: [...run.notes, ...judged.problems.map(formatProblem), ...judged.doubts, ...judged.notes],
   };
 }
 
@@ -71,7 +63,7 @@ export async function finishRun(directory: string, say?: (line: string) => void)
   const run = withRepro(await loadRun(directory));
   const { plan, history, notes } = run;
   if (run.complete && run.results.checks.at(0)?.checker !== ALL_CHECKERS) return run;
-  if (running) return withNote(run, 'The run is still in progress.');
+  if (running) return addNote(run, 'The run is still in progress.');
   releaseDiskSpace(directory);
   say?.(`checking the ${history.length} history entries that were recorded`);
   try {
@@ -88,17 +80,13 @@ export async function finishRun(directory: string, say?: (line: string) => void)
     return withRepro({ ...checked, notes: [...notes, ...trouble] });
   } catch (error) {
     if (!(error instanceof UsageError)) throw error;
-    return withNote(run, `The history was not checked: ${error.message}`);
+    return addNote(run, `The history was not checked: ${error.message}`);
   }
 }
 
 /** Adds the note twice: for the terminal, and for the reports. */
-function withNote({ results, notes, ...run }: LoadedRun, note: string): LoadedRun {
-  return {
-    ...run,
-    results: { ...results, notes: [note, ...(results.notes ?? [])] },
-    notes: [...notes, note],
-  };
+function addNote(run: LoadedRun, note: string): LoadedRun {
+  return { ...withNote(run, note), notes: [...run.notes, note] };
 }
 
 async function gatherEvidence(run: LoadedRun, timeoutMs: number): Promise<Evidence> {

@@ -109,15 +109,12 @@ export function shrunkJson(
   { failure, file, tookMs, recipe, unchanged }: ShrinkDetails,
 ): object {
   const { scenario, outcome, tried, accepted, finished, fails } = shrunk;
-  const left = {
-    operations: outcome.operations,
-    faults: scenario.faults.length,
-    broken: outcome.faults,
-  };
   return {
     file,
     failure,
-    ...left,
+    operations: outcome.operations,
+    faults: scenario.faults.length,
+    broken: outcome.faults,
     tried,
     accepted,
     finished,

@@ -46,13 +46,10 @@ export function summarizeFailure(
 
 function summarizeShrinking(shrunk: ShrunkFailure): FailureSummary['shrunk'] {
   const { scenario, outcome, tried, finished, fails, recipe, unchanged, tookMs } = shrunk;
-  const size = {
+  return {
     operations: outcome.operations,
     faults: scenario.faults.length,
     nodes: scenario.nodes.length,
-  };
-  return {
-    ...size,
     broken: outcome.faults,
     tried,
     tookMs,

@@ -67,7 +67,7 @@ export async function replaySimulated(replay: Replay, trace: boolean): Promise<S
   const runs = [summarize(results)];
   const repeated = isWhole && times > 1 ? await repeatInMemory(replay, first, runs) : undefined;
   // With another history the code has changed, and the earlier experiments say nothing about it.
-  const diagnosis = comparison?.same === true ? stored.diagnosis : undefined;
+  const diagnosis = comparison?.same === true ? stored.results?.diagnosis : undefined;
   return { ...(await reportReruns(first, stored, runs.slice(1), diagnosis)), runs, comparison, repeated };
 }
 

@@ -7,7 +7,7 @@ import { fatalName } from '../../history/failure-name.ts';
 import { keepRelevant } from '../../run/checks/requirements.ts';
 import { withMoreTime } from '../../history/time-up.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
-import { confirmedFamilies, claimedProperties, symptomsOf } from '../../store/results.ts';
+import { confirmedFamilies, claimedProperties, symptomsOf, formatProblem } from '../../store/results.ts';
 import type { JournalEntry, RunLine } from '../../suite/journal.ts';
 import type { Launched } from './launch.ts';
 
@@ -34,7 +34,7 @@ export function launchedFacts(entry: JournalEntry, { run, code, error }: Launche
     tested: valid === true ? claimedProperties(results, true) : undefined,
     confirmed: confirmedFamilies(results.faults),
     unknown: valid === true ? undefined : results.summary,
-    ...(problem && { unknown: `${problem.title}: ${problem.explanation}`, harnessFailed: true }),
+    ...(problem && { unknown: formatProblem(problem), harnessFailed: true }),
   });
   const facts = toFacts(entry, plan.workload, {
     ...outcome,

@@ -8,6 +8,7 @@ import { constants } from 'node:os';
 import { HarnessError } from '../../../base/errors.ts';
 import { formatDuration } from '../../../base/time.ts';
 import type { NodeState } from '../../../cluster/cluster.ts';
+import type { InstanceOptions } from '../../../runtimes/sim/application/instance.ts';
 import { type SimEvent, type Subject, subjectOf } from '../../../runtimes/sim/event-queue.ts';
 import { runOnHost } from '../../../runtimes/sim/guard/host.ts';
 import type { MomentRandom } from '../../../runtimes/sim/moment-random.ts';
@@ -25,16 +26,9 @@ const TURNS_AT_ONCE = 1000;
 const READS_REAL_CLOCK = /\* monotonic clock: (?!POSIX)/;
 const NOTHING: Input = { kind: 'nothing' };
 
-export interface ServerOptions {
-  readonly id: string;
+export interface ServerOptions extends Pick<InstanceOptions, 'id' | 'wall' | 'output' | 'exited'> {
   readonly world: World;
   readonly program: ServerProgram;
-  /** Milliseconds since the epoch, on a clock that faults can skew. */
-  readonly wall: () => number;
-  /** Gets whole lines of the server's log, each with its line break. */
-  readonly output: (text: string) => void;
-  /** The main process has exited, by itself or after `terminate`. */
-  readonly exited: (ending: string) => void;
   /** A process has died or hung. The server is then down. */
   readonly fail: (error: Error) => void;
   /** The CPU time that one turn may take, and the time for which it may be blocked. */
