@@ -89,8 +89,9 @@ function findScripts(code: TargetCode): Promise<ReadonlySet<string>> {
 
 /** Where the target defines the invariant over all nodes that this problem is about. */
 function invariantOf({ title }: Problem, { target }: TargetCode): StackFrame[] {
-  const found = Object.entries(target.invariants ?? {}).find(([name]) => brokenTitle(name) === title);
-  const frame = found && definitionOf(found[1]);
+  const invariants = Object.entries<unknown>(target.invariants ?? {});
+  const code = invariants.find(([name]) => brokenTitle(name) === title)?.[1];
+  const frame = typeof code === 'function' ? definitionOf(code) : undefined;
   return frame === undefined ? [] : [frame];
 }
 
