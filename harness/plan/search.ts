@@ -126,7 +126,7 @@ function describeRound(plan: Plan, { workloads, parts, rareParts = [] }: SearchS
 }
 
 function hasLeader(target: Target): boolean {
-  return findKind(target).reportsRoles || listSettings(target.system).some(({ leads }) => leads);
+  return findKind(target).reportsRoles === true || listSettings(target.system).some(({ leads }) => leads);
 }
 
 /** Whether a default search of a server leaves out power loss or damaged disks: a clause for each, with the reason. */

@@ -16,24 +16,24 @@ import type { generateSchedule } from './faults/schedule.ts';
 import { generateStretches } from './faults/stretches.ts';
 import type { Target } from './target.ts';
 
-/** The traits that a target tells without its runtime. */
+/** The traits that a target tells without its runtime. An absent flag is false. */
 interface TargetTraits {
   /** Whether searches and replays use the simulator unless the user names a runtime, even to repeat a real run. */
-  readonly prefersSimulator: boolean;
+  readonly prefersSimulator?: boolean;
   /** Whether even the smallest simulated run starts whole programs, and so costs any multiple of its virtual time. */
-  readonly isCostly: boolean;
+  readonly isCostly?: boolean;
   /** Whether any node can stand for any other, so that shrinking may remove nodes and aim faults elsewhere. */
-  readonly hasAlikeNodes: boolean;
+  readonly hasAlikeNodes?: boolean;
   /** Whether the nodes say who leads without a `leads` function. */
-  readonly reportsRoles: boolean;
+  readonly reportsRoles?: boolean;
   /** Whether a search may damage disks and cut the power although no claim asks for that. */
-  readonly mayLoseData: boolean;
+  readonly mayLoseData?: boolean;
   /** Whether the workload varies its data within one run, because there are few runs. */
-  readonly variesData: boolean;
+  readonly variesData?: boolean;
   /** Whether a real run writes the entries of many clients at once, to keep up with a fast system. */
-  readonly batchesHistory: boolean;
+  readonly batchesHistory?: boolean;
   /** Whether the runtime's progress lines hold warnings, and why a node is not ready. */
-  readonly warnsAtStart: boolean;
+  readonly warnsAtStart?: boolean;
   /** The least default timeout of a final operation, which may read all that the test has written. */
   readonly finalTimeoutMs?: number | undefined;
   /** Why a run on the base commit may not have run that commit's code. */
@@ -73,23 +73,15 @@ export interface Kind extends TargetTraits {
 const PROGRAM: Kind = {
   name: 'program',
   prefersSimulator: true,
-  isCostly: false,
   hasAlikeNodes: true,
   reportsRoles: true,
   mayLoseData: true,
-  variesData: false,
-  batchesHistory: false,
-  warnsAtStart: false,
   refuses: {},
   routing: {},
 };
 
 const EXTERNAL: TargetTraits = {
-  prefersSimulator: false,
   isCostly: true,
-  hasAlikeNodes: false,
-  reportsRoles: false,
-  mayLoseData: false,
   variesData: true,
   batchesHistory: true,
   warnsAtStart: true,

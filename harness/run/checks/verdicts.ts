@@ -165,7 +165,8 @@ export function buildResults(
   const { valid, checks, claims, problems, doubts, service, shown, ...judged } = judgeRun(evidence);
   const { startedMs, watched, stopped, gaps = [], keyPrefix = '' } = more;
   const notes = [...new Set([...(more.notes ?? []), ...judged.notes])];
-  const canSimulate = valid === false && plan.runtime !== 'sim' && findKind(evidence.target).prefersSimulator;
+  const canSimulate =
+    valid === false && plan.runtime !== 'sim' && findKind(evidence.target).prefersSimulator === true;
   const results = {
     valid,
     claims,

@@ -57,7 +57,7 @@ export function createClients(
 }
 
 /** The workload's operations at the plan's rate. */
-export function createWork({ plan, workload }: ProgressRequest, { variesData }: Kind): Generator {
+export function createWork({ plan, workload }: ProgressRequest, { variesData = false }: Kind): Generator {
   const { concurrency, timeLimitMs, habits } = plan;
   const options = { concurrency, timeLimitMs, contention: habits?.contention, keyLife: habits?.keyLife };
   const work = createGenerator(workload, 'generator', { ...options, varies: variesData });
