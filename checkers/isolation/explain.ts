@@ -138,19 +138,10 @@ export class Explainer {
   #order(from: number, to: number, name: Naming): DependencyEvidence {
     const { process } = this.#transactions;
     const [earlier, later, by] = [name(from), name(to), process.at(from)];
+    const pair = { from: earlier, to: later };
     return by === process.at(to)
-      ? {
-          from: earlier,
-          to: later,
-          type: 'process',
-          why: `process ${by} performed ${earlier} before ${later}`,
-        }
-      : {
-          from: earlier,
-          to: later,
-          type: 'realtime',
-          why: `${earlier} had returned before ${later} was invoked`,
-        };
+      ? { ...pair, type: 'process', why: `process ${by} performed ${earlier} before ${later}` }
+      : { ...pair, type: 'realtime', why: `${earlier} had returned before ${later} was invoked` };
   }
 
   /** A key that `to` read from `from`, and wrote afterwards. */
@@ -202,17 +193,13 @@ export class Explainer {
       return this.#searchInWords(kind, relation, read, names);
     }
     const { versions } = this.#footprints;
-    const name = nameOfKey(this.#transactions.keys.at(key));
+    const name = this.nameOf(key);
     const [before, after] = [show(versions.valueOf(earlier)), show(versions.valueOf(later))];
-    const isFirst = earlier === versions.first[key];
-    if (this.#areLists) {
-      if (kind === WR) return `${to} read the ${before} that ${from} appended to ${name}`;
-      if (TYPES[kind] === 'ww') return `${to} appended ${after} to ${name} after the ${before} of ${from}`;
-      return `${from} read ${name} without the ${after} that ${to} appended`;
-    }
-    if (kind === WR) return `${to} read the ${before} that ${from} wrote to ${name}`;
-    if (TYPES[kind] === 'ww') return `${to} wrote ${after} to ${name} after the ${before} of ${from}`;
-    const what = isFirst ? `the initial ${before}` : before;
+    const wrote = this.#areLists ? 'appended' : 'wrote';
+    if (kind === WR) return `${to} read the ${before} that ${from} ${wrote} to ${name}`;
+    if (TYPES[kind] === 'ww') return `${to} ${wrote} ${after} to ${name} after the ${before} of ${from}`;
+    if (this.#areLists) return `${from} read ${name} without the ${after} that ${to} appended`;
+    const what = earlier === versions.first[key] ? `the initial ${before}` : before;
     return `${from} read ${what} from ${name}, which ${to} replaced with ${after}`;
   }
 

@@ -37,11 +37,13 @@ export interface Violation {
   readonly example: AnomalyExample;
 }
 
+type GrowingAnomaly = Anomaly & { count: number; readonly examples: AnomalyExample[] };
+
 export class AnomalyReport {
   readonly #explainer: Explainer;
   readonly #asked: KnownOrder;
   readonly #phantoms: Phantoms;
-  readonly #anomalies = new Map<string, Anomaly & { count: number; readonly examples: AnomalyExample[] }>();
+  readonly #anomalies = new Map<string, GrowingAnomaly>();
 
   constructor(explainer: Explainer, asked: KnownOrder, phantoms: Phantoms) {
     this.#explainer = explainer;
@@ -101,10 +103,7 @@ export class AnomalyReport {
     return { explanation: inWords(steps), transactions: this.#transactions(names, steps), cycle: steps };
   }
 
-  #kind(
-    name: string,
-    excludes: readonly Level[],
-  ): Anomaly & { count: number; readonly examples: AnomalyExample[] } {
+  #kind(name: string, excludes: readonly Level[]): GrowingAnomaly {
     const id = `${name} ${excludes.join()}`;
     return getOrInsert(this.#anomalies, id, () => ({ name, excludes, count: 0, examples: [] }));
   }

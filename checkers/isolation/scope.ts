@@ -38,15 +38,12 @@ interface Decided {
 }
 
 /** The levels that the answer speaks of, the weakest first. */
-export function levelsOf({ scale, question }: Pick<Inquiry, 'scale' | 'question'>): readonly Level[] {
+export function levelsOf({ scale, question }: Inquiry): readonly Level[] {
   return levels.filter((level) => scale.levels.includes(level) || question.asked.includes(level));
 }
 
 /** The findings so far, with the names that their levels have on the scale. */
-export function findingsOf({
-  transactions,
-  scale,
-}: Pick<Inquiry, 'transactions' | 'scale'>): readonly FindingKind[] {
+export function findingsOf({ transactions, scale }: Inquiry): readonly FindingKind[] {
   return transactions.findings.kinds.map((found) => {
     return { ...found, excludes: found.excludes.map((level) => scale.nameOf(level) ?? level) };
   });

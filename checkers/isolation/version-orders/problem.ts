@@ -3,14 +3,8 @@
  * and for each key the writers whose order is unknown. Nothing here depends on values or on a format of histories.
  */
 
-/**
- * The kinds of edges. WW leads from a writer to the writer of a later version, WR from a writer to its reader, and RW
- * from a reader to the writer of a later version.
- */
-export const WW = 0;
-export const WR = 1;
-export const RW = 2;
-/** The order of a session, or real time. */
+export { RW, WR, WW } from '../graph/graph.ts';
+/** A further kind of edge: the order of a session, or real time. */
 export const ORDER = 3;
 
 /** Versions of one key. A transaction counts once, with its last write. */

@@ -10,7 +10,6 @@
 import { groupBy, Ints, type Groups } from '../columns.ts';
 import { Choices, type Clause } from './choices.ts';
 import type { Polygraph } from './polygraph.ts';
-import { TIMED_OUT } from '../../../harness/history/time-up.ts';
 
 /** Two runs of versions of one key. */
 export type Pair = readonly [run: number, other: number];
@@ -26,7 +25,7 @@ interface Causes {
 export type Outcome =
   | { readonly valid: true }
   | ({ readonly valid: false } & Causes)
-  | { readonly valid: 'unknown'; readonly why: string };
+  | { readonly valid: 'unknown' };
 
 const STEPS_BETWEEN_LOOKS = 32;
 /** Largest number of choices and sources in the clauses that were learned. They take about half a gigabyte. */
@@ -72,9 +71,8 @@ export class Search {
   /** After the time was up, another call continues the search. */
   run(remainingMs: () => number): Outcome {
     for (let step = 1; ; step++) {
-      if (step % STEPS_BETWEEN_LOOKS === 0 && remainingMs() <= 0) return { valid: 'unknown', why: TIMED_OUT };
-      if (this.#choices.learned > LEARNED_MAX)
-        return { valid: 'unknown', why: 'the search needs too much memory' };
+      if (step % STEPS_BETWEEN_LOOKS === 0 && remainingMs() <= 0) return { valid: 'unknown' };
+      if (this.#choices.learned > LEARNED_MAX) return { valid: 'unknown' };
       if (this.#contradiction === undefined) {
         const choice = this.#nextChoice();
         if (choice === undefined) return { valid: true };

@@ -6,6 +6,7 @@
  * did; of only some of the elements that a transaction appended; and of two lists of which neither is a prefix of the
  * other.
  */
+import { addTo } from '../../../harness/base/collections.ts';
 import { equal, type Json } from '../../../harness/base/json.ts';
 import type { Values } from '../../common/values.ts';
 import { groupBy, Ints, sortedBy, type Groups } from '../columns.ts';
@@ -156,9 +157,7 @@ class ListVersions {
     this.#each(key, WRITE, (rank, transaction) => {
       const element = this.#argument[rank];
       if (!this.#transactions.hasAborted(transaction)) left[element] += 1;
-      else if (aborted.get(element)?.push(this.#stepAt(rank)) === undefined) {
-        aborted.set(element, [this.#stepAt(rank)]);
-      }
+      else addTo(aborted, element, this.#stepAt(rank));
     });
     const unclear = new Set<number>();
     let reader: number | undefined;

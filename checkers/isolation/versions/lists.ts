@@ -104,11 +104,8 @@ export class Lists implements Contents, ReadLists {
   }
 
   #state(transaction: number, key: number): ListState {
-    const known = this.states.at(key);
-    if (known === undefined) {
-      while (this.states.length <= key) this.states.push(newState());
-      return this.#state(transaction, key);
-    }
+    while (this.states.length <= key) this.states.push(newState());
+    const known = this.states[key];
     if (known.user !== transaction) {
       known.user = transaction;
       known.length = UNREAD;
