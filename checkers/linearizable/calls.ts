@@ -53,6 +53,11 @@ export class Calls {
     this.length = columns.invoked.length;
   }
 
+  /** The name of the call's function: `dequeue`. */
+  nameOf(call: number): string {
+    return this.functions[this.columns.f[call]];
+  }
+
   hasCrashed(call: number): boolean {
     return this.columns.returned[call] === NEVER;
   }

@@ -12,33 +12,18 @@ const SHORT = 1 << 17;
 /** `returned` of an open call. A call that is still open at the end counts as crashed. */
 const OPEN = NEVER;
 
-class GrowingColumns {
-  columns: CallColumns;
-  length = 0;
-
-  constructor(capacity: number) {
-    this.columns = newColumns(Math.max(INITIAL_CAPACITY, capacity));
-  }
-
-  /** Makes room for one more call, and returns its position. */
-  add(): number {
-    const { columns, length } = this;
-    if (length === columns.invoked.length) this.columns = resized(columns, (length < SHORT ? 8 : 2) * length);
-    return this.length++;
-  }
-}
-
 export class CallRecorder {
   readonly #values = new Values();
   readonly #functions: string[] = [];
-  readonly #growing: GrowingColumns;
+  #columns: CallColumns;
+  #length = 0;
   readonly #failed: number[] = [];
   /** The open call of each process. Every entry looks here, and an array is faster than a map. */
   readonly #open: (number | undefined)[] = [];
 
   /** @param expected the number of calls to make room for at once */
   constructor(expected = 0) {
-    this.#growing = new GrowingColumns(expected);
+    this.#columns = newColumns(Math.max(INITIAL_CAPACITY, expected));
   }
 
   add(entry: Operation): void {
@@ -54,14 +39,15 @@ export class CallRecorder {
 
   /** The calls, without those that failed. They share the recorder's memory, so this ends the recording. */
   calls(): Calls {
-    const { columns, length } = this.#growing;
-    const all = new Calls(columns, this.#functions, this.#values).range(0, length);
+    const all = new Calls(this.#columns, this.#functions, this.#values).range(0, this.#length);
     return all.drop(this.#failed.sort((a, b) => a - b));
   }
 
   #invoke({ index, time, f, value, key }: Operation, process: number): void {
-    const call = this.#growing.add();
-    const { columns } = this.#growing;
+    const call = this.#length++;
+    const isFull = call === this.#columns.invoked.length;
+    if (isFull) this.#columns = resized(this.#columns, (call < SHORT ? 8 : 2) * call);
+    const columns = this.#columns;
     columns.invoked[call] = index;
     columns.returned[call] = OPEN;
     columns.f[call] = this.#functionId(f);
@@ -77,7 +63,7 @@ export class CallRecorder {
     const call = this.#open[process];
     if (call === undefined) return;
     this.#open[process] = undefined;
-    const { columns } = this.#growing;
+    const columns = this.#columns;
     if (type === 'fail') this.#failed.push(call);
     if (type !== 'ok') return;
     columns.returned[call] = index;

@@ -7,7 +7,7 @@
  */
 import { equal, type Json } from '../../harness/base/json.ts';
 import { registerAttempt, registerMonitor } from '../linearizable/monitors/register/monitor.ts';
-import { casAccess, changesNothing, missed, readAccess, writeAccess } from './register.ts';
+import { casAccess, changesNothing, missed, readAccess } from './register.ts';
 import { show } from '../../harness/history/words.ts';
 import { defineModel, pairOf } from './model.ts';
 
@@ -30,7 +30,7 @@ export const casRegister = defineModel<Json>({
   pure: (operation) => operation.f === 'read' || changesNothing(operation),
   blind: ({ f }) => f === 'write',
   cell(operation) {
-    if (operation.f === 'write') return writeAccess(operation.argument);
+    if (operation.f === 'write') return { leaves: operation.argument };
     return operation.f === 'read' ? readAccess(operation) : casAccess(operation);
   },
   monitors: [registerMonitor(FUNCTIONS), registerAttempt(FUNCTIONS)],

@@ -8,7 +8,7 @@
 import { canonical, equal, isJsonObject, type Json, type JsonObject } from '../../harness/base/json.ts';
 import { textMonitor } from '../linearizable/monitors/register/texts.ts';
 import { registerMonitor } from '../linearizable/monitors/register/monitor.ts';
-import { casAccess, changesNothing, missed, readAccess, writeAccess } from './register.ts';
+import { casAccess, changesNothing, missed, readAccess } from './register.ts';
 import { foreseeGrowth } from './growing.ts';
 import { show } from '../../harness/history/words.ts';
 import { defineModel, pairOf, type Foresight, type Model } from './model.ts';
@@ -116,7 +116,7 @@ function oneKey(key: Json, init: Json | undefined): Model {
     cell(operation) {
       const { f, argument } = operation;
       if (reads(f)) return readAccess(operation);
-      if (overwrites(f)) return writeAccess(f === 'delete' ? store.absent : argument);
+      if (overwrites(f)) return { leaves: f === 'delete' ? store.absent : argument };
       return f === 'cas' ? casAccess(operation) : undefined;
     },
     monitors: MONITORS,

@@ -20,7 +20,7 @@ export const register = defineModel<Json>({
   },
   pure: ({ f }) => f === 'read',
   blind: ({ f }) => f === 'write',
-  cell: (operation) => (operation.f === 'write' ? writeAccess(operation.argument) : readAccess(operation)),
+  cell: (operation) => (operation.f === 'write' ? { leaves: operation.argument } : readAccess(operation)),
   monitors: [registerMonitor({ read: ['read'], write: ['write'] })],
   describe: ({ f, argument, result }) =>
     f === 'read' ? `read → ${show(result)}` : `write ${show(argument)}`,
@@ -45,8 +45,4 @@ export function casAccess(operation: ModelOperation): CellAccess {
   const [expected, next] = pairOf(operation);
   if (missed(operation)) return { lacks: expected };
   return equal(expected, next) ? { needs: expected } : { needs: expected, leaves: next };
-}
-
-export function writeAccess(value: Json): CellAccess {
-  return { leaves: value };
 }

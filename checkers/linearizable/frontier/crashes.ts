@@ -10,6 +10,7 @@
  * Crashed calls are optional in the search itself, so models need no rule for operations that may never have
  * happened.
  */
+import { getOrInsert } from '../../../harness/base/collections.ts';
 import { StepTable, UNASKED } from '../step-table.ts';
 
 /** The result of `use` if all calls of the class are used up. */
@@ -69,12 +70,7 @@ export class ExactAccounts implements CountingAccounts {
 
   /** The account with these numbers of used calls. */
   idOf(counts: readonly number[]): number {
-    const name = counts.join();
-    const known = this.#ids.get(name);
-    if (known !== undefined) return known;
-    const id = this.#counts.push(counts) - 1;
-    this.#ids.set(name, id);
-    return id;
+    return getOrInsert(this.#ids, counts.join(), () => this.#counts.push(counts) - 1);
   }
 }
 

@@ -7,8 +7,9 @@
  * element, and the rest is a linearization of the remaining calls. So if some elements contradict each other by
  * themselves, the whole history is not linearizable.
  */
+import { formatList } from '../../../../harness/base/words.ts';
 import { show } from '../../../../harness/history/words.ts';
-import { ABSENT } from '../../calls.ts';
+import { invalid, type MonitorVerdict } from '../monitor.ts';
 import type { Contents } from './contents.ts';
 import { pickContents } from './picking.ts';
 
@@ -26,29 +27,19 @@ export type Contradicts = (contents: Contents) => Core | undefined;
 
 /** The values of the elements in words: `1, 2 and 3`. */
 export function namesOf({ calls, elements }: Contents, which: readonly number[]): string {
-  const names = which.map((element) => show(calls.values.at(elements.value[element])));
-  return names.length < 2 ? names.join() : `${names.slice(0, -1).join(', ')} and ${names.at(-1) ?? ''}`;
+  return formatList(which.map((element) => show(calls.values.at(elements.value[element]))));
 }
 
-/** The model's name for the call's function: `dequeue`. */
-export function nameOf({ calls }: Pick<Contents, 'calls'>, call: number): string {
-  return calls.functions[calls.columns.f[call]];
-}
-
-/** Minimizes the core, and returns its calls and the reason. */
-export function conflictOf(
-  contents: Contents,
-  core: Core,
-  contradicts: Contradicts,
-): { conflict: readonly number[]; reason: string } {
+/** Minimizes the core, and returns the verdict with its calls. */
+export function conflictOf(contents: Contents, core: Core, contradicts: Contradicts): MonitorVerdict {
   const { elements, sightings } = smallestCore(contents, core, contradicts);
   const { takers, reason } = contradicts(pickContents(contents, elements, sightings)) ?? core;
   const calls = [
     ...elements.flatMap((element) => [contents.elements.insert[element], contents.elements.remove[element]]),
     ...sightings.map((sighting) => contents.sightings.call[sighting]),
     ...takers.map((taker) => contents.takers.call[taker]),
-  ].filter((call) => call !== ABSENT);
-  return { conflict: calls.sort((a, b) => a - b), reason };
+  ];
+  return invalid(calls, reason);
 }
 
 /** Leaves out elements and sightings as long as the rest is a contradiction. */
@@ -81,12 +72,17 @@ function decisiveSightings({ sightings }: Contents, elements: ReadonlySet<number
 }
 
 /** Delta debugging: leaves out ever smaller groups of items while the rest still fails. */
-function needed(items: readonly number[], fails: (kept: readonly number[]) => boolean): readonly number[] {
+export function needed(
+  items: readonly number[],
+  fails: (kept: readonly number[]) => boolean,
+  triesMax = Infinity,
+): readonly number[] {
   let kept = items;
+  let tries = 0;
   let size = Math.ceil(kept.length / 2);
   while (size > 0) {
-    for (let start = 0; start < kept.length;) {
-      const rest = [...kept.slice(0, start), ...kept.slice(start + size)];
+    for (let start = 0; start < kept.length && tries < triesMax; tries++) {
+      const rest = kept.toSpliced(start, size);
       if (fails(rest)) kept = rest;
       else start += size;
     }

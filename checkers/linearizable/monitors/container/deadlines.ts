@@ -11,7 +11,7 @@ import { namesOf, type Contradicts, type Core } from './conflict.ts';
 import { isEmptySighting, windowsOf, type Contents, type Windows } from './contents.ts';
 import { orderByMoment } from './moments.ts';
 import type { Decision } from './outline.ts';
-import { searchTaken } from './taken.ts';
+import { searchTaken, type Known } from './taken.ts';
 
 /**
  * Which elements block which. An element X that was inserted before a call began blocks the call from returning Y if
@@ -35,18 +35,8 @@ export function takeByDeadline(
 ): Decision {
   const deadlines = new Deadlines(contents, blockingOf);
   const tooMany = deadlines.contradiction();
-  if (tooMany === undefined) {
-    const { elements, sightings } = deadlines.involved();
-    const known = { elements, sightings, limits: deadlines.limits() };
-    return searchTaken(contents, known, withoutTakers, contradicts);
-  }
-  return { core: tooMany, contradicts };
-
-  function contradicts(some: Contents): Core | undefined {
-    if (withoutTakers(some) === undefined) return undefined;
-    const decision = takeByDeadline(some, withoutTakers, blockingOf);
-    return 'core' in decision ? decision.core : undefined;
-  }
+  if (tooMany !== undefined) return { core: tooMany };
+  return searchTaken(contents, deadlines.known(), withoutTakers);
 }
 
 /** The calls that return an element or find none, as columns: first each element's remove, then the sightings. */
@@ -183,8 +173,8 @@ class Deadlines {
     return { elements: [...due, ...given], sightings: seen };
   }
 
-  /** For each element with a deadline, the last crashed remove that can have taken it. */
-  limits(): Map<number, number> {
+  /** The elements with a deadline, the calls that set it, and the last crashed remove that can have taken each. */
+  known(): Known {
     const { takers } = this.#contents;
     const limits = new Map<number, number>();
     let begun = 0;
@@ -193,11 +183,6 @@ class Deadlines {
       while (begun < takers.length && takers.first[begun] <= deadline) begun++;
       limits.set(element, begun - 1);
     }
-    return limits;
-  }
-
-  /** The elements with a deadline, and the calls that set it. */
-  involved(): Pick<Core, 'elements' | 'sightings'> {
-    return this.#involvedIn(this.#due);
+    return { ...this.#involvedIn(this.#due), limits };
   }
 }

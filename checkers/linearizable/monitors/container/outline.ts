@@ -15,10 +15,7 @@ import { pickContents } from './picking.ts';
 import { readContents, type ContainerNames } from './reading.ts';
 
 /** A linearizable history (in which elements may be assigned to crashed removes), a contradiction, or neither. */
-export type Decision =
-  | { readonly fits: Contents }
-  | { readonly core: Core; readonly contradicts: Contradicts }
-  | { readonly undecided: string };
+export type Decision = { readonly fits: Contents } | { readonly core: Core } | { readonly undecided: string };
 
 /** What differs between the kinds of objects. */
 export interface Container extends ContainerNames {
@@ -47,25 +44,28 @@ export function containerMonitor(kind: Container): Monitor {
 }
 
 function verdictOf(kind: Container, contents: Contents): MonitorVerdict {
-  const decision = decide(kind, contents);
-  if ('undecided' in decision) return inapplicable(decision.undecided);
-  if ('fits' in decision) return { valid: true, order: () => kind.order(decision.fits) };
-  return { valid: false, ...conflictOf(contents, decision.core, decision.contradicts) };
-}
-
-function decide(kind: Container, contents: Contents): Decision {
   const { contradicts } = kind;
   const core = contradicts(contents);
-  if (core === undefined) return { fits: contents };
-  if (contents.takers.length === 0) return { core, contradicts };
-  const removed = certainlyRemoved(contents);
-  const certain = contradicts(pickContents(contents, removed.elements, removed.sightings));
-  if (certain === undefined) return kind.withTakers(contents);
-  return { core: placedIn(certain, removed), contradicts };
+  if (core === undefined) return { valid: true, order: () => kind.order(contents) };
+  const certain = contents.takers.length === 0 ? core : certainCore(contents, contradicts);
+  if (certain !== undefined) return conflictOf(contents, certain, contradicts);
+
+  const decision = kind.withTakers(contents);
+  if ('undecided' in decision) return inapplicable(decision.undecided);
+  if ('fits' in decision) return { valid: true, order: () => kind.order(decision.fits) };
+  return conflictOf(contents, decision.core, (some) => coreDespiteTakers(kind, some));
 }
 
-/** The elements that completed calls removed, and the sightings of these elements or of the empty object. */
-function certainlyRemoved({ elements, sightings }: Contents): { elements: number[]; sightings: number[] } {
+/** A contradiction that remains whatever the crashed removes took. */
+function coreDespiteTakers(kind: Container, contents: Contents): Core | undefined {
+  if (kind.contradicts(contents) === undefined) return undefined;
+  const decision = kind.withTakers(contents);
+  return 'core' in decision ? decision.core : undefined;
+}
+
+/** A contradiction among the elements that completed calls removed, and the sightings of these or of no element. */
+function certainCore(contents: Contents, contradicts: Contradicts): Core | undefined {
+  const { elements, sightings } = contents;
   const removed: number[] = [];
   for (let element = 0; element < elements.length; element++) {
     if (elements.remove[element] !== ABSENT) removed.push(element);
@@ -75,14 +75,11 @@ function certainlyRemoved({ elements, sightings }: Contents): { elements: number
     const element = sightings.element[sighting];
     if (element === ABSENT || elements.remove[element] !== ABSENT) seen.push(sighting);
   }
-  return { elements: removed, sightings: seen };
-}
-
-/** Translates the numbers of a subset's elements and sightings back to the original ones. */
-function placedIn(core: Core, places: { elements: readonly number[]; sightings: readonly number[] }): Core {
+  const core = contradicts(pickContents(contents, removed, seen));
+  if (core === undefined) return undefined;
   return {
     ...core,
-    elements: core.elements.map((element) => places.elements[element]),
-    sightings: core.sightings.map((sighting) => places.sightings[sighting]),
+    elements: core.elements.map((element) => removed[element]),
+    sightings: core.sightings.map((sighting) => seen[sighting]),
   };
 }

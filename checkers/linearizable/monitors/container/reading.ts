@@ -12,7 +12,6 @@ import { show } from '../../../../harness/history/words.ts';
 import { ABSENT, NEVER, type Calls } from '../../calls.ts';
 import { NIL } from '../../../common/values.ts';
 import { inapplicable, invalid, type MonitorVerdict } from '../monitor.ts';
-import { nameOf } from './conflict.ts';
 import { newElements, newSightings, type Contents, type Elements, type Takers } from './contents.ts';
 import { momentsOf, type Moments } from './moments.ts';
 
@@ -103,8 +102,7 @@ class Reading {
     const { f, argument, result, returned } = this.#calls.columns;
     for (let call = 0; call < this.#calls.length; call++) {
       const role = this.#roles[f[call]];
-      if (role === UNKNOWN)
-        return inapplicable(`the monitor does not support ${nameOf({ calls: this.#calls }, call)}`);
+      if (role === UNKNOWN) return inapplicable(`the monitor does not support ${this.#calls.nameOf(call)}`);
       if (role === INSERT) {
         if (argument[call] === NIL) return inapplicable('nil is not a valid element');
         this.#inserts++;
@@ -202,10 +200,7 @@ function resultOf({ values, columns }: Calls, call: number): string {
 }
 
 function outOfNowhere(calls: Calls, call: number): MonitorVerdict {
-  return invalid(
-    [call],
-    `${nameOf({ calls }, call)} returned ${resultOf(calls, call)}, which was never inserted`,
-  );
+  return invalid([call], `${calls.nameOf(call)} returned ${resultOf(calls, call)}, which was never inserted`);
 }
 
 function removedTwice(
@@ -219,7 +214,7 @@ function removedTwice(
 }
 
 function tooEarly(calls: Calls, { insert }: Elements, element: number, call: number): MonitorVerdict {
-  const reason = `${nameOf({ calls }, call)} returned ${resultOf(calls, call)} before it was inserted`;
+  const reason = `${calls.nameOf(call)} returned ${resultOf(calls, call)} before it was inserted`;
   return invalid([insert[element], call], reason);
 }
 
@@ -236,7 +231,7 @@ function wrongSighting({ calls, elements, sightings }: Contents): MonitorVerdict
       const conflict = [elements.insert[element], elements.remove[element], call];
       return invalid(
         conflict,
-        `${nameOf({ calls }, call)} returned ${resultOf(calls, call)} after it was removed`,
+        `${calls.nameOf(call)} returned ${resultOf(calls, call)} after it was removed`,
       );
     }
   }

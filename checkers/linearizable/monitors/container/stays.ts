@@ -6,7 +6,7 @@
  * element can leave before that moment or arrive after it.
  */
 import { ABSENT } from '../../calls.ts';
-import { type Core, nameOf, namesOf } from './conflict.ts';
+import { type Core, namesOf } from './conflict.ts';
 import { type Contents, isEmptySighting, type Windows } from './contents.ts';
 import type { Timed } from './moments.ts';
 
@@ -74,7 +74,7 @@ export function wrongEmptiness(contents: Contents, windows: Windows): Core | und
     const [first, last] = [sightings.first[sighting], sightings.last[sighting]];
     if (stays.uncoveredFrom(first) <= last) continue;
     const elements = stays.covering(first, last);
-    const name = nameOf(contents, sightings.call[sighting]);
+    const name = contents.calls.nameOf(sightings.call[sighting]);
     const reason = `${name} found nothing while ${namesOf(contents, elements)} must have been there`;
     return { elements, sightings: [sighting], takers: [], reason };
   }

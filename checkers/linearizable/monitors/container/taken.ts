@@ -27,13 +27,7 @@ const WORK_MAX = 1_000_000;
 /** Minimum cost of one check, however few elements it looks at. */
 const WORK_LEAST = 100;
 
-/** Decides by search. `contradicts` is the full decision, crashed removes included, for a subset of the contents. */
-export function searchTaken(
-  contents: Contents,
-  known: Known,
-  withoutTakers: Contradicts,
-  contradicts: Contradicts,
-): Decision {
+export function searchTaken(contents: Contents, known: Known, withoutTakers: Contradicts): Decision {
   const search = new Search(contents, known.limits, withoutTakers);
   const fits = search.run();
   if (fits !== undefined) return { fits };
@@ -41,7 +35,7 @@ export function searchTaken(
     return {
       undecided: 'the verdict depends on which elements were taken by removals with unknown outcomes',
     };
-  return { core: coreOf(contents, known, search.found), contradicts };
+  return { core: coreOf(contents, known, search.found) };
 }
 
 /** A contradiction under some assignment of elements to crashed removes. */

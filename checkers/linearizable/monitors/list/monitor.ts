@@ -79,22 +79,13 @@ class ListCheck {
   /** Checks that the initial list and every read are prefixes of the longest read. Ranks the reads. */
   #compareReads(): MonitorVerdict | undefined {
     const longest = this.#longest;
-    const wrongStart = firstDifference(this.#initial, longest.list);
-    if (wrongStart !== undefined) {
-      return invalid(
-        [longest.call],
-        `a read does not begin with ${show(this.#initial)}, the initial contents of the list`,
-      );
-    }
+    const wrongStart = (call: number): MonitorVerdict =>
+      invalid([call], `a read does not begin with ${show(this.#initial)}, the initial contents of the list`);
+    if (firstDifference(this.#initial, longest.list) !== undefined) return wrongStart(longest.call);
     const compared = new Set<List>([longest.list]);
     for (const { call, list } of this.#reads) {
       this.#rank[call] = 2 * list.length + 1;
-      if (list.length < this.#initial.length) {
-        return invalid(
-          [call],
-          `a read does not begin with ${show(this.#initial)}, the initial contents of the list`,
-        );
-      }
+      if (list.length < this.#initial.length) return wrongStart(call);
       // Equal values are the same object, so this skips repeated results.
       if (compared.has(list)) continue;
       compared.add(list);
@@ -163,12 +154,7 @@ class ListCheck {
   }
 
   #decide(): MonitorVerdict {
-    const ranks: Ranks = {
-      calls: this.#calls,
-      rank: this.#rank,
-      floats: undefined,
-      ranks: 2 * this.#longest.list.length + 3,
-    };
+    const ranks: Ranks = { calls: this.#calls, rank: this.#rank, ranks: 2 * this.#longest.list.length + 3 };
     const inversion = findInversion(ranks);
     return inversion === undefined
       ? { valid: true, order: () => orderByRank(ranks) }

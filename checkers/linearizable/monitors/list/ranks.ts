@@ -21,7 +21,7 @@ export interface Ranks {
   /** The rank of each call, or UNRANKED. For a floating call the minimum rank. */
   readonly rank: Int32Array;
   /** 1 for each floating call. Undefined if there are none. */
-  readonly floats: Uint8Array | undefined;
+  readonly floats?: Uint8Array;
   /** Ranks are less than this. */
   readonly ranks: number;
 }

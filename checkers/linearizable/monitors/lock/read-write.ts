@@ -54,7 +54,7 @@ class ReadWriteLockCheck {
     let holders = this.#initial;
     for (const call of orderBy(moments)) {
       if (moments[call] === NEVER) break;
-      const next = nextHolders(holders, this.#kind(call));
+      const next = nextHolders(holders, this.#calls.nameOf(call));
       if (next === undefined) {
         // A crashed release may be left out.
         if (this.#calls.hasCrashed(call)) continue;
@@ -66,13 +66,9 @@ class ReadWriteLockCheck {
     return { valid: true, order: () => order };
   }
 
-  #kind(call: number): string {
-    return this.#calls.functions[this.#calls.columns.f[call]];
-  }
-
   #moment(call: number): number {
     const { invoked, returned } = this.#calls.columns;
-    return isAcquire(this.#kind(call)) ? returned[call] : invoked[call];
+    return isAcquire(this.#calls.nameOf(call)) ? returned[call] : invoked[call];
   }
 
   /**
@@ -80,18 +76,18 @@ class ReadWriteLockCheck {
    */
   #refused(call: number, moment: number): MonitorVerdict {
     if (this.#initial !== 0) return inapplicable('the lock is held from the start');
-    if (!isAcquire(this.#kind(call))) {
+    if (!isAcquire(this.#calls.nameOf(call))) {
       return inapplicable('a lock was released while it was not held');
     }
-    const wantsWrite = this.#kind(call) === 'acquire-write';
-    const excludes = (held: number): boolean => wantsWrite || this.#kind(held) === 'acquire-write';
+    const wantsWrite = this.#calls.nameOf(call) === 'acquire-write';
+    const excludes = (held: number): boolean => wantsWrite || this.#calls.nameOf(held) === 'acquire-write';
     const holder = this.#holdingAt(moment)?.find(excludes);
     if (holder === undefined) {
       return inapplicable('a process released a lock that it did not hold');
     }
     const { process } = this.#calls.columns;
     const [wants, holds] = [call, holder].map((of) =>
-      this.#kind(of) === 'acquire-write' ? 'write' : 'read',
+      this.#calls.nameOf(of) === 'acquire-write' ? 'write' : 'read',
     );
     const reason =
       `process ${process[call]} got the lock to ${wants} while process ${process[holder]}, holding it to ${holds}, ` +
@@ -104,7 +100,7 @@ class ReadWriteLockCheck {
     const { invoked, returned, process } = this.#calls.columns;
     const holding = new Map<number, number[]>();
     for (let call = 0; call < this.#calls.length && invoked[call] < moment; call++) {
-      const kind = this.#kind(call);
+      const kind = this.#calls.nameOf(call);
       const who = process[call];
       const held = holding.get(who) ?? [];
       holding.set(who, held);
@@ -113,7 +109,7 @@ class ReadWriteLockCheck {
         continue;
       }
       const own = kind === 'release-read' ? 'acquire-read' : 'acquire-write';
-      const released = held.findLastIndex((acquire) => this.#kind(acquire) === own);
+      const released = held.findLastIndex((acquire) => this.#calls.nameOf(acquire) === own);
       if (released === -1) return undefined;
       held.splice(released, 1);
     }

@@ -8,7 +8,7 @@
  * the queue empty needs a moment that no element covers.
  */
 import { ABSENT } from '../../calls.ts';
-import { nameOf, namesOf, type Core } from '../container/conflict.ts';
+import { namesOf, type Core } from '../container/conflict.ts';
 import { SightingsByElement, windowsOf, type Contents, type Windows } from '../container/contents.ts';
 import { takeByDeadline, type Blocking } from '../container/deadlines.ts';
 import { Stays, wrongEmptiness } from '../container/stays.ts';
@@ -73,7 +73,7 @@ function coreOf(contents: Contents, windows: Windows, elements: Int32Array, sigh
     : windows.removeFirst[element];
   const last = Math.min(removeLast[element], isSeen ? sightings.last[sighting] : end);
   const covering = stays.covering(first, last);
-  const gave = `${nameOf(contents, isSeen ? sightings.call[sighting] : remove[element])} gave`;
+  const gave = `${contents.calls.nameOf(isSeen ? sightings.call[sighting] : remove[element])} gave`;
   return {
     elements: [element, ...covering],
     sightings: isSeen ? [sighting] : [],

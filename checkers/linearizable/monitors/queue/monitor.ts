@@ -17,7 +17,6 @@
  * A dequeue that finds the queue empty acts like an element that arrives, reaches the head and leaves at one moment.
  * It contradicts an element if and only if that element covers the moment, so it needs an uncovered moment.
  */
-import { ABSENT } from '../../calls.ts';
 import { namesOf, type Core } from '../container/conflict.ts';
 import { windowsOf, type Contents, type Windows } from '../container/contents.ts';
 import { Stays, wrongEmptiness } from '../container/stays.ts';
@@ -41,20 +40,13 @@ function contradicts(contents: Contents): Core | undefined {
   const windows = windowsOf(contents);
   const firsts = new Firsts(contents, windows);
   if (firsts.contradiction !== undefined) {
-    const [a, b] = firsts.contradiction;
-    return pairCore(
-      contents,
-      [a, b],
-      `${namesOf(contents, [a, b])} were both at the head of the queue at the same time`,
-    );
+    const elements = firsts.contradiction;
+    const reason = `${namesOf(contents, elements)} were both at the head of the queue at the same time`;
+    return { elements, sightings: [], takers: [], reason };
   }
   const stays = new Stays(windows, contents.end, () => true);
   // The original windows suffice for emptiness: the element at the head already covers what narrowing adds.
   return overtaking(contents, windows, stays, firsts) ?? wrongEmptiness(contents, windowsOf(contents));
-}
-
-function pairCore(contents: Contents, elements: readonly number[], reason: string): Core {
-  return { elements: elements.filter((element) => element !== ABSENT), sightings: [], takers: [], reason };
 }
 
 /** An element that reached the head while an element inserted before it was still in the queue. */
@@ -66,11 +58,8 @@ function overtaking(contents: Contents, windows: Windows, stays: Stays, firsts: 
     const earlier = stays.longestAt(before);
     const involved = [earlier, later, ...firsts.around(earlier), ...firsts.around(later)];
     const [name, other] = [namesOf(contents, [later]), namesOf(contents, [earlier])];
-    return pairCore(
-      contents,
-      involved,
-      `${name} was at the head of the queue while ${other}, inserted before it, was still there`,
-    );
+    const reason = `${name} was at the head of the queue while ${other}, inserted before it, was still there`;
+    return { elements: involved, sightings: [], takers: [], reason };
   }
   return undefined;
 }

@@ -15,7 +15,7 @@
  * The count is exact if no call peeked at a left element. Otherwise the search of container/taken.ts starts from it.
  */
 import { ABSENT } from '../../calls.ts';
-import { nameOf, namesOf, type Contradicts, type Core } from '../container/conflict.ts';
+import { namesOf, type Contradicts, type Core } from '../container/conflict.ts';
 import { isEmptySighting, windowsOf, type Contents, type Windows } from '../container/contents.ts';
 import { orderByMoment } from '../container/moments.ts';
 import type { Decision } from '../container/outline.ts';
@@ -28,17 +28,11 @@ import { Firsts } from './firsts.ts';
 export function withTakers(contents: Contents, withoutTakers: Contradicts): Decision {
   const counts = new Counts(contents);
   const core = counts.contradiction();
-  if (core !== undefined) return { core, contradicts };
+  if (core !== undefined) return { core };
   const known = counts.known();
-  if (hasSeenLeft(contents)) return searchTaken(contents, known, withoutTakers, contradicts);
+  if (hasSeenLeft(contents)) return searchTaken(contents, known, withoutTakers);
   const inOrder = Array.from(known.limits.keys(), (element, taker) => [element, taker] as const);
   return { fits: withTaken(contents, inOrder) };
-
-  function contradicts(some: Contents): Core | undefined {
-    if (withoutTakers(some) === undefined) return undefined;
-    const decision = withTakers(some, withoutTakers);
-    return 'core' in decision ? decision.core : undefined;
-  }
 }
 
 function hasSeenLeft({ elements, sightings }: Contents): boolean {
@@ -182,7 +176,7 @@ class Counts {
     const seen =
       sightings.length === 0
         ? `${namesOf(contents, dequeued.slice(0, 1))} was at the head of the queue`
-        : `${nameOf(contents, contents.sightings.call[sightings[0]])} found nothing`;
+        : `${contents.calls.nameOf(contents.sightings.call[sightings[0]])} found nothing`;
     return {
       elements: [...left, ...dequeued],
       sightings,

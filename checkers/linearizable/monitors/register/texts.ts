@@ -227,11 +227,7 @@ function textOf(node: Node | undefined): string {
 }
 
 function fromNowhere(text: Json, read: number): MonitorVerdict {
-  return {
-    valid: false,
-    conflict: [read],
-    reason: `${show(text)} was read, which no operations can have produced`,
-  };
+  return invalid([read], `${show(text)} was read, which no operations can have produced`);
 }
 
 function ambiguous(text: string): MonitorVerdict {

@@ -3,6 +3,7 @@
  * every other add and remove may take effect or be left out. Simply deleting the other calls would not do: without its
  * add, any later observation of the element would look wrong.
  */
+import { needed } from '../container/conflict.ts';
 import type { ElementCalls } from './configurations.ts';
 import { decidePhases } from './phases.ts';
 
@@ -21,22 +22,8 @@ export function smallestConflict(element: ElementCalls, at: number): number[] {
     conflict = last;
     break;
   }
-  return withoutSuperfluous(element, conflict).sort((a, b) => a - b);
-}
-
-/** Delta debugging: leaves out ever smaller pieces while the rest still fails. */
-function withoutSuperfluous(element: ElementCalls, calls: readonly number[]): number[] {
-  let conflict = [...calls];
-  let tries = 0;
-  for (let piece = Math.ceil(conflict.length / 2); tries < MAX_TRIES; piece = Math.ceil(piece / 2)) {
-    for (let start = 0; start < conflict.length && tries < MAX_TRIES; tries++) {
-      const rest = conflict.toSpliced(start, piece);
-      if (rest.length > 0 && isContradiction(element, rest)) conflict = rest;
-      else start += piece;
-    }
-    if (piece === 1) break;
-  }
-  return conflict;
+  const fails = (rest: readonly number[]): boolean => rest.length > 0 && isContradiction(element, rest);
+  return needed(conflict, fails, MAX_TRIES).toSorted((a, b) => a - b);
 }
 
 /** Whether these calls fail together, even if each other add and remove may take effect or not. */

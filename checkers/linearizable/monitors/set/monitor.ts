@@ -9,7 +9,7 @@ import type { Calls } from '../../calls.ts';
 import { smallestConflict } from './conflict.ts';
 import type { ElementCalls } from './configurations.ts';
 import { decidePhases } from './phases.ts';
-import { inapplicable, type Monitor, type MonitorVerdict } from '../monitor.ts';
+import { inapplicable, invalid, type Monitor, type MonitorVerdict } from '../monitor.ts';
 
 const KINDS = ['add', 'remove', 'contains'] as const;
 
@@ -33,7 +33,7 @@ class SetCheck {
     for (let call = 0; call < length; call++) {
       const kind = this.#kinds[f[call]];
       if (kind === undefined) {
-        return inapplicable(`${this.#name(call)} is not about a single element`);
+        return inapplicable(`${this.#calls.nameOf(call)} is not about a single element`);
       }
       if (argument[call] !== argument[0])
         return inapplicable('the operations involve more than one set element');
@@ -43,7 +43,8 @@ class SetCheck {
         values01[call] = kind === 'add' ? 1 : 0;
       } else if (required[call] === 1) {
         const found = values.at(result[call]);
-        if (typeof found !== 'boolean') return this.#neither(call);
+        if (typeof found !== 'boolean')
+          return invalid([call], `${this.#calls.nameOf(call)} returned neither true nor false`);
         values01[call] = found ? 1 : 0;
       }
     }
@@ -51,18 +52,9 @@ class SetCheck {
     return this.#judge({ first: isIn ? 1 : 0, values: values01, writes, required, invoked, returned });
   }
 
-  #name(call: number): string {
-    return this.#calls.functions[this.#calls.columns.f[call]];
-  }
-
-  #neither(call: number): MonitorVerdict {
-    return { valid: false, conflict: [call], reason: `${this.#name(call)} returned neither true nor false` };
-  }
-
   #judge(element: ElementCalls): MonitorVerdict {
     const decided = decidePhases(element);
-    if (decided.valid === 'inapplicable') return decided;
-    if (decided.valid) return { valid: true, order: () => decided.order() };
+    if (decided.valid !== false) return decided;
     const conflict = smallestConflict(element, decided.at);
     return { valid: false, conflict, reason: this.#reason(element, conflict) };
   }
@@ -72,7 +64,7 @@ class SetCheck {
     const [is, not, by] = values[last] === 1 ? ['in', 'out', 'addition'] : ['out', 'in', 'removal'];
     const element = JSON.stringify(this.#calls.values.at(this.#calls.columns.argument[last]));
     return (
-      `the element ${element} must be ${is} at some moment of the last ${this.#name(last)}, ` +
+      `the element ${element} must be ${is} at some moment of the last ${this.#calls.nameOf(last)}, ` +
       `but it was ${not} before, and no ${by} was left that could have changed that in time`
     );
   }

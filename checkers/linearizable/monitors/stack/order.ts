@@ -31,7 +31,7 @@ export function stackOrder(contents: Contents): number[] {
   const timed = new Timed(contents.end);
   const stays = staysOf(contents, windows, peeling);
   for (const stay of stays) addGoing(timed, contents, stay);
-  addBetween(timed, contents, windows, peeling, stays);
+  addBetween(timed, contents, windows, stays);
   for (const stay of stays.reverse()) addComing(timed, contents, stay);
   addMomentary(timed, contents, windows);
   return timed.order();
@@ -76,16 +76,10 @@ function addGoing(timed: Timed, { elements, sightings }: Contents, { element, go
 }
 
 /** Adds peeks at elements that stay throughout the moment, and calls that found the stack empty. */
-function addBetween(
-  timed: Timed,
-  contents: Contents,
-  windows: Windows,
-  peeling: Peeling,
-  elementStays: readonly Stay[],
-): void {
+function addBetween(timed: Timed, contents: Contents, windows: Windows, elementStays: readonly Stay[]): void {
   const { sightings, end } = contents;
-  for (const { element, comes, goes } of elementStays) {
-    for (const [sighting, moment] of peeksOf(peeling, element)) {
+  for (const { comes, goes, seen } of elementStays) {
+    for (const [sighting, moment] of seen) {
       if (comes < moment && moment < goes) timed.add(sightings.call[sighting], moment);
     }
   }
