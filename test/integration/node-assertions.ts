@@ -20,12 +20,7 @@ export function testAssertions(cluster, directory, { shiftsSystem = false } = {}
       await cluster().collect({ disks: false });
       return readNodeLogs(directory(), cluster().nodes);
     }
-    const entries = (node) =>
-      cluster()
-        .log(node)
-        .trim()
-        .split('\n')
-        .map((line) => JSON.parse(line));
+    const entries = (node) => cluster().entries(node);
     return Object.fromEntries(cluster().nodes.map((node) => [node, entries(node)]));
   };
   /** What one look at the cluster finds broken. */

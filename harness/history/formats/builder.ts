@@ -144,7 +144,7 @@ export class HistoryBuilder {
 
   get doubts(): Doubts {
     const { reversedLine, tiedLine, doesTimePass } = this.#disorder;
-    const mayDiffer = this.#dialect !== 'own' && !this.lacksInvocations;
+    const mayDiffer = this.#dialect !== 'own' && this.#lacksInvocations !== true;
     return {
       reversedLine: mayDiffer ? reversedLine : undefined,
       // Indices say in which order entries with equal times were recorded.
@@ -186,11 +186,7 @@ export class HistoryBuilder {
 
   /** Whether only the order within each process counts. Known after the first operation. */
   get timeless(): boolean {
-    return this.options.timeless === true || this.lacksInvocations;
-  }
-
-  get lacksInvocations(): boolean {
-    return this.#lacksInvocations === true;
+    return this.options.timeless === true || this.#lacksInvocations === true;
   }
 
   /** Adds a note for the user. A repeated note appears once. */
@@ -268,7 +264,7 @@ export class HistoryBuilder {
     }
     if (this.#independent === undefined) this.#settleTuples(this.#tuples.end());
     this.#translation.requireNoDoubt(this.#independent === true);
-    if (this.#calls !== undefined || (this.#order === 'time' && !this.lacksInvocations)) {
+    if (this.#calls !== undefined || (this.#order === 'time' && this.#lacksInvocations !== true)) {
       this.#ties = new Ties({
         numbers: this.#calls?.numbers ?? this.#numbers,
         needsClients: this.#needsClients === true,
@@ -319,8 +315,8 @@ export class HistoryBuilder {
     const operation = this.#fields.read(entry, line, previous, this.#independent === true);
     if (isClient(operation)) {
       this.#lacksInvocations ??= operation.type !== 'invoke' && isTransaction(operation.value);
+      if (this.#lacksInvocations) this.#addInvocation(operation, line);
     }
-    if (this.#lacksInvocations === true && isClient(operation)) this.#addInvocation(operation, line);
     this.#take(operation, line);
   }
 

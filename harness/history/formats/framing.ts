@@ -122,7 +122,8 @@ export class FramedParser implements HistoryParser {
         `${block.zeros} NUL bytes at the end of the file (typical after a power failure) were skipped`,
       );
     }
-    this.#parser.take(this.#isFramed ? this.#unframed(block) : block);
+    const isFramed = this.#frame.above > 0 || this.#frame.prefixes.length > 0;
+    this.#parser.take(isFramed ? this.#unframed(block) : block);
   }
 
   end(): void {
@@ -130,10 +131,6 @@ export class FramedParser implements HistoryParser {
       this.#builder.note(`skipped lines around the operations: ${this.#passedOver}`);
     }
     this.#parser.end();
-  }
-
-  get #isFramed(): boolean {
-    return this.#frame.above > 0 || this.#frame.prefixes.length > 0;
   }
 
   #unframed({ text, torn }: TextBlock): TextBlock {

@@ -18,7 +18,7 @@ import { EdnReader, onlyForm } from './edn/reader.ts';
 import { ValueScanner } from './entries/value-scanner.ts';
 import { isType } from './fields/vocabulary.ts';
 import type { HistoryFormat, HistoryParser } from './format.ts';
-import type { SourceName, TextBlock } from './source.ts';
+import type { TextBlock } from './source.ts';
 
 const TYPE = ':(?:invoke|ok|fail|info)';
 /** A process and its type. A keyword needs a tab behind it, because maps hold `:type :ok` too. */
@@ -67,7 +67,6 @@ function holdsJepsenText(text: string): boolean {
 
 class JepsenTextParser implements HistoryParser {
   readonly #builder: HistoryBuilder;
-  readonly #source: SourceName;
   readonly #scanner = new ValueScanner(true);
   #line = 0;
   /** Number of skipped lines. */
@@ -80,7 +79,6 @@ class JepsenTextParser implements HistoryParser {
 
   constructor(builder: HistoryBuilder) {
     this.#builder = builder;
-    this.#source = builder.source;
   }
 
   take({ bytes, torn }: TextBlock): void {
@@ -116,10 +114,7 @@ class JepsenTextParser implements HistoryParser {
       const expected = this.#logged
         ? 'a logger before the operation'
         : 'an operation without a logger prefix';
-      throw this.#source.malformed(
-        this.#line,
-        `expected ${expected}, as in the lines before, got ${shown(line)}`,
-      );
+      throw this.#malformed(`expected ${expected}, as in the lines before, got ${shown(line)}`);
     }
     if (this.#isTestOver) {
       this.#builder.note(
@@ -140,11 +135,9 @@ class JepsenTextParser implements HistoryParser {
     if (rest === '') {
       const logger = this.#logged === true ? 'jepsen.util - ' : '';
       const expected = `expected "${logger}process :type :function value"`;
-      throw this.#source.malformed(this.#line, `${expected}, got ${shown(line)}`);
+      throw this.#malformed(`${expected}, got ${shown(line)}`);
     }
-    if (SECOND.test(rest)) {
-      throw this.#source.malformed(this.#line, `expected one operation per line, got ${shown(line)}`);
-    }
+    if (SECOND.test(rest)) throw this.#malformed(`expected one operation per line, got ${shown(line)}`);
     const name = process.replaceAll(/^[:"]|"$/g, '');
     const fields: Record<string, Json> = {
       process: /^\d+$/.test(name) ? Number(name) : name,
@@ -161,14 +154,16 @@ class JepsenTextParser implements HistoryParser {
 
   /** The argument of an invocation, or the result of a success. */
   #result(rest: string): Fields {
-    const malformed = (message: string): Error =>
-      this.#source.malformed(this.#line, `field "value": ${message}`);
-    const reader = new EdnReader(rest, (_, message) => malformed(message));
+    const reader = new EdnReader(rest, (_, message) => this.#malformed(`field "value": ${message}`));
     const value = reader.form();
     const behind = rest.slice(reader.position);
     if (behind === '') return { value };
     if (NEXT_COLUMN.test(behind)) return { value, error: onlyForm(behind) ?? behind.trim() };
-    throw this.#source.malformed(this.#line, `expected a value and an optional error, got ${shown(rest)}`);
+    throw this.#malformed(`expected a value and an optional error, got ${shown(rest)}`);
+  }
+
+  #malformed(message: string): Error {
+    return this.#builder.source.malformed(this.#line, message);
   }
 }
 

@@ -168,27 +168,13 @@ export class SimCluster implements SimulatedCluster {
     const network = new SimNetwork(world, all, settings);
     this.#network = network;
     const rarePaths = plan.rarePaths === undefined ? undefined : { seed: plan.seed, share: plan.rarePaths };
+    const shared = { spares: this.spares, options: plan.options, world, settings, network, rarePaths };
     for (const id of all) {
       const peers = all.filter((peer) => peer !== id);
-      const { spares } = this;
-      const node = new SimNode({
-        id,
-        peers,
-        spares,
-        options: plan.options,
-        world,
-        settings,
-        network,
-        rarePaths,
-      });
+      const node = new SimNode({ id, peers, ...shared });
       network.connect(id, node);
       this.#members.set(id, node);
     }
-  }
-
-  /** Checksum of all draws and events so far. Equal runs have equal checksums. */
-  get checksum(): string {
-    return this.world.checksum;
   }
 
   get hasBadNetwork(): boolean {
@@ -276,11 +262,6 @@ export class SimCluster implements SimulatedCluster {
 
   resume(node: NodeId): Promise<void> {
     return asPromise(() => this.#member(node).resume());
-  }
-
-  /** The node's log so far, with one JSON line for each entry. */
-  log(node: NodeId): string {
-    return this.#member(node).log;
   }
 
   entries(node: NodeId): LogEntry[] {

@@ -60,11 +60,7 @@ export interface SimDiskPlan {
 }
 
 /** The faults of a disk, which all of its files share. */
-interface DiskFaults {
-  readonly trouble: DiskTrouble;
-  /** No descriptor is left for a file that is not open. */
-  readonly limited: boolean;
-}
+type DiskFaults = Readonly<Pick<SimDisk, 'trouble' | 'limited'>>;
 
 /** One file, across restarts. */
 class SimFile {

@@ -28,7 +28,6 @@ import {
 import { Refused, RequestRouter, encoded, logThrown, mistakeIn } from '../../node/request-router.ts';
 import { startProgram, unstartedWords } from '../../node/start.ts';
 import type { ArmedCrash } from '../../node/fault-state.ts';
-import { NANOS_PER_MS } from '../../base/time.ts';
 import type { Random } from '../../base/random.ts';
 import type { Reply } from '../../cluster/cluster.ts';
 import { ProgramHost } from './program-host.ts';
@@ -82,7 +81,6 @@ export class Incarnation {
   readonly log: NodeLog;
   readonly host: ProgramHost;
   readonly #plan: IncarnationPlan;
-  readonly #born: number;
   readonly #heard = new HeardProbes();
   readonly #router: RequestRouter;
   readonly #clock: NodeClock;
@@ -95,8 +93,8 @@ export class Incarnation {
 
   constructor(plan: IncarnationPlan, number: number) {
     this.#plan = plan;
-    this.#born = plan.world.now;
-    this.#clock = { wall: () => plan.wall(), monotonic: () => this.#monotonic() };
+    // As in a real process, monotonic times from before a restart are useless.
+    this.#clock = { wall: () => plan.wall(), monotonic: () => this.host.monotonic() };
     this.#disk = this.#ownDisk();
     this.host = this.#createHost();
     this.log = createEntryLog(plan.id, this.#clock, (entry) => {
@@ -257,9 +255,9 @@ export class Incarnation {
   }
 
   #burn(cpuMs: number): Promise<Json> {
-    const begun = this.#monotonic();
+    const begun = this.host.monotonic();
     return new Promise((resolve) => {
-      this.#spend(cpuMs, () => resolve({ cpuMs, ms: this.#monotonic() - begun }));
+      this.#spend(cpuMs, () => resolve({ cpuMs, ms: this.host.monotonic() - begun }));
     });
   }
 
@@ -267,11 +265,6 @@ export class Incarnation {
   #dieAt(crash: ArmedCrash): never {
     this.#plan.die(crash);
     throw new Error(`the node died at ${crash.name}`);
-  }
-
-  /** Milliseconds since this incarnation started. As in a real process, values from before a restart are useless. */
-  #monotonic(): number {
-    return (this.#plan.world.now - this.#born) / NANOS_PER_MS;
   }
 
   /** Whether the program's actions have an effect now. */

@@ -5,6 +5,7 @@
  * A stale message does harm only while its receiver expects a fresh one. So half of the late messages wait, once they
  * are old enough, until the next message of their type is sent to their receiver, and arrive just before it.
  */
+import { getOrInsert } from '../../base/collections.ts';
 import { fnv1a } from '../../base/fnv.ts';
 import type { Json } from '../../base/json.ts';
 import { createRandom, type Random } from '../../base/random.ts';
@@ -63,13 +64,10 @@ export class LateMessages {
 
   #typeOf(message: Json): Type {
     const name = typeOf(message);
-    let type = this.#types.get(name);
-    if (type === undefined) {
+    return getOrInsert(this.#types, name, () => {
       const rules = this.#rules.filter((rule) => chooses(rule, name));
-      type = { rules: rules.map((rule) => ({ rule, spentMs: -Infinity })), waiting: new Map() };
-      this.#types.set(name, type);
-    }
-    return type;
+      return { rules: rules.map((rule) => ({ rule, spentMs: -Infinity })), waiting: new Map() };
+    });
   }
 }
 

@@ -163,7 +163,7 @@ export class SimNode implements Receiver, Culprit {
     return world.wait(({ resolve, reject }: Settle<undefined>) => {
       const failed = (reason: string): void => {
         world.cancel(late);
-        reject(this.#notStarted(reason));
+        reject(notStarted({ node: this.id, seen: reason, log: this.log, isFirst: this.#incarnations === 1 }));
       };
       const after = (ms: number, run: () => void): SimEvent => world.after(ms, EVENT.boot, run, this.subject);
       const late = after(START_MS_MAX, () => {
@@ -450,9 +450,5 @@ export class SimNode implements Receiver, Culprit {
   #requireUp(): void {
     if (this.#incarnation !== undefined) return;
     throw new HarnessError(`${this.id} is down: it cannot be paused or resumed`);
-  }
-
-  #notStarted(seen: string): Error {
-    return notStarted({ node: this.id, seen, log: this.log, isFirst: this.#incarnations === 1 });
   }
 }

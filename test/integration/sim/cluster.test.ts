@@ -276,7 +276,7 @@ describe('simulated cluster: the same seed', () => {
     await probeLinks(cluster, LINKS, 100);
     await cluster.resume('n2');
     await answer(cluster, 'n2', 'counts');
-    return cluster.checksum;
+    return cluster.world.checksum;
   }
 
   it('should give the same checksum each time, and another one for another seed', async () => {

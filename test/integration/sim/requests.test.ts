@@ -9,7 +9,6 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
 import { moduleBeside } from '../../../harness/base/module-url.ts';
-import type { LogEntry } from '../../../harness/history/checker.ts';
 import { targets } from '../../../targets/index.ts';
 import {
   bound,
@@ -65,7 +64,7 @@ async function sendMutants(
 async function requireAlive({ cluster, nodes }: Simulated, after: string): Promise<void> {
   for (const node of nodes) {
     if ((await cluster.state(node)) === 'running') continue;
-    const { message, stack } = JSON.parse(cluster.log(node).trim().split('\n').at(-1)) as LogEntry;
+    const { message, stack } = cluster.entries(node).at(-1);
     assert.fail(`${node} died after ${after}: ${JSON.stringify(stack ?? message)}`);
   }
 }

@@ -85,7 +85,7 @@ describe('simulator: a node that is busy for ever', function () {
       const cluster = await clusterAfter(handler, 0);
       assert.equal(await cluster.state('n1'), 'down');
       assert.match(
-        cluster.log('n1'),
+        JSON.stringify(cluster.entries('n1').find(({ event }) => event === 'crashed')),
         /"crashed".*run-away: more than 100000 events and messages in a simulated milli/,
       );
       assert.equal((await cluster.call('n1', 'work', { rounds: 1 }, 1000)).kind, 'refused');

@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import type { ClusterPlan, Link, Reply } from '../../../harness/cluster/cluster.ts';
 import { SimCluster } from '../../../harness/runtimes/sim/cluster.ts';
-import type { LogEntry } from '../../../harness/history/checker.ts';
 import type { Json, JsonObject } from '../../../harness/base/json.ts';
 import { moduleBeside } from '../../../harness/base/module-url.ts';
 
@@ -37,8 +36,7 @@ export async function answer(
 }
 
 export function events(cluster: SimCluster, node: string): string[] {
-  const lines = cluster.log(node).trim().split('\n');
-  return lines.map((line) => (JSON.parse(line) as LogEntry).event);
+  return cluster.entries(node).map(({ event }) => event);
 }
 
 export const statesOf = (cluster: SimCluster): Promise<string[]> =>

@@ -108,10 +108,7 @@ export class StoryWorld {
   }
 
   #logs(): Record<string, LogEntry[]> {
-    const linesOf = (node: string): string[] => this.cluster.log(node).split('\n').filter(Boolean);
-    return Object.fromEntries(
-      this.cluster.nodes.map((node) => [node, linesOf(node).map((line) => JSON.parse(line) as LogEntry)]),
-    );
+    return Object.fromEntries(this.cluster.nodes.map((node) => [node, this.cluster.entries(node)]));
   }
 
   /** The checkers of the target's first workload that report a violation. */

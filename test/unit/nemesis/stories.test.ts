@@ -30,7 +30,7 @@ describe('faults that go on by themselves', () => {
     assert.ok(down.size >= 2, `only ${[...down].join(' ')} was struck`);
     assert.ok(most <= 2, 'a cluster of three is not to lose all of them');
     assert.match((await fault.heal()).evidence, /; \d+ leaders were struck$/);
-    assert.equal(cluster.checksum.length, 8);
+    assert.equal(cluster.world.checksum.length, 8);
   });
 
   it('should give every node back, even if the restart of an earlier leader failed', async () => {
@@ -100,7 +100,7 @@ describe('faults that go on by themselves', () => {
       await fault.confirm();
       await cluster.time.sleep(1000);
       await fault.heal();
-      return cluster.checksum;
+      return cluster.world.checksum;
     };
     for (const kind of ['leader-hunt', 'split-vote-storm', 'rolling-restart'])
       assert.equal(await checksum(kind), await checksum(kind), kind);

@@ -2,6 +2,7 @@
  * Turns records of whole calls, each with a start and an end, into invocations and completions. Records come in any
  * order, so they wait in columns until the file ends. ties.ts then orders the entries that have the same time.
  */
+import { getOrInsert } from '../../../base/collections.ts';
 import type { Json } from '../../../base/json.ts';
 import { plural } from '../../../base/words.ts';
 import type { Draft, OperationType } from '../../operation.ts';
@@ -150,10 +151,7 @@ export class CallRecords {
     }
     if (!isNamed && !needsClients) this.#areSerial = false;
     const process = this.numbers.of(isNamed ? (name as number | string) : 0);
-    let client = this.#clients.get(process);
-    if (client === undefined)
-      this.#clients.set(process, (client = { process, idle: [process], latest: NONE }));
-    return client;
+    return getOrInsert(this.#clients, process, () => ({ process, idle: [process], latest: NONE }));
   }
 
   #settleTimes(first: number, last: number): void {

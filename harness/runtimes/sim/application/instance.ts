@@ -4,7 +4,7 @@ import type { NodeState } from '../../../cluster/cluster.ts';
 import type { NodeId } from '../../../node/program.ts';
 import { NodeFiles } from '../builtins/files/node-files.ts';
 import { ModuleRegistry } from '../builtins/modules/registry.ts';
-import { createProcess } from '../builtins/process.ts';
+import { type ProcessPlan, SimProcess } from '../builtins/process.ts';
 import { type Cause, EventLoop } from '../event-loop.ts';
 import { type Subject, subjectOf } from '../event-queue.ts';
 import { type Culprit, runFor } from '../guard/blame.ts';
@@ -18,11 +18,7 @@ import type { Simulation } from './simulation.ts';
 
 const PIDS = { first: 1000, count: 4_000_000 };
 
-export interface InstanceProgram {
-  readonly argv: readonly string[];
-  readonly execArgv: readonly string[];
-  readonly env: Readonly<Record<string, string>>;
-  readonly cwd: string;
+export interface InstanceProgram extends Pick<ProcessPlan, 'argv' | 'execArgv' | 'env' | 'cwd'> {
   readonly stopSignal: NodeJS.Signals;
   /** A rejection counts as an uncaught error. */
   readonly main: (modules: ModuleRegistry, process: NodeJS.Process) => Promise<void>;
@@ -47,7 +43,7 @@ export class SimInstance implements Culprit {
   readonly #random: MomentRandom;
   readonly #loop: EventLoop;
   #pace = new Pace();
-  #current: ({ readonly host: SimHost } & ReturnType<typeof createProcess>) | undefined;
+  #current: { readonly host: SimHost; readonly own: SimProcess } | undefined;
   #unfinishedLine = '';
 
   constructor(options: InstanceOptions) {
@@ -73,14 +69,14 @@ export class SimInstance implements Culprit {
     const { id, simulation, program, wall } = this.#options;
     const { world, tcp, settings } = simulation;
     const host = new SimHost({ id, world, tcp, wall, perform: (cause, run) => this.#take(cause, run) });
-    const own = createProcess(host, {
+    const own = new SimProcess(host, {
       ...program,
       pid: PIDS.first + host.random.int(PIDS.count),
       disk: this.disk,
       write: (text) => host.hasEnded || this.#write(text),
       exit: (ending) => host.hasEnded || this.#exit(ending),
     });
-    this.#current = { host, ...own };
+    this.#current = { host, own };
     this.#pace = new Pace();
     const main = (): void =>
       runOnHost(host, () => {
@@ -101,7 +97,7 @@ export class SimInstance implements Culprit {
 
   terminate(): void {
     const current = this.#current;
-    current?.host.after(0, () => current.signal(this.#options.program.stopSignal), 'io');
+    current?.host.after(0, () => current.own.signal(this.#options.program.stopSignal), 'io');
   }
 
   pause(): void {
@@ -126,7 +122,7 @@ export class SimInstance implements Culprit {
     const current = this.#current;
     // A native add-on that the program cannot do without is a limit of the simulator, and no bug of the program.
     if (error instanceof UsageError && 'code' in error) this.refuse(error);
-    if (current !== undefined) runOnHost(current.host, () => current.uncaught(error));
+    if (current !== undefined) runOnHost(current.host, () => current.own.uncaught(error));
   }
 
   refuse(error: UsageError): void {
@@ -151,7 +147,7 @@ export class SimInstance implements Culprit {
   readonly #exitIfIdle = (): void => {
     const current = this.#current;
     if (current === undefined || current.host.handles.size > 0) return;
-    current.host.after(0, () => current.host.handles.size > 0 || current.idle(), 'io');
+    current.host.after(0, () => current.host.handles.size > 0 || current.own.idle(), 'io');
   };
 
   #exit(ending: string): void {

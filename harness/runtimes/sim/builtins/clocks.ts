@@ -1,12 +1,11 @@
 /** Every way to ask for the time. */
 import os from 'node:os';
-import { NANOS_PER_MS } from '../../../base/time.ts';
+import { NANOS_PER_MS, NANOS_PER_SECOND } from '../../../base/time.ts';
 import { currentHost, type Host, perHost } from '../guard/host.ts';
 import { type AnyFunction, define, replace, replaceValue } from './replace.ts';
 
 /** After this many readings at one instant, each further one takes time. A busy wait would otherwise never end. */
 const SPIN = { readings: 10_000, stepMs: 0.01 };
-const NANOS_PER_SECOND = 1e9;
 
 interface Entry {
   readonly name: unknown;

@@ -34,7 +34,8 @@ const NOT_INHERITED = /^(_?send|_?disconnect|connected|_?channel|mainModule)$/;
 
 const processes = new WeakMap<Host, NodeJS.Process>();
 
-class SimProcess {
+/** Call its methods in events of the host. */
+export class SimProcess {
   readonly process: NodeJS.Process;
   readonly console: Console;
   readonly #host: Host;
@@ -218,18 +219,6 @@ class SimProcess {
       this.#events.emit('warning', warning);
     });
   }
-}
-
-/** Call the result's functions in events of the host. */
-export function createProcess(host: Host, plan: ProcessPlan): Pick<SimProcess, keyof SimProcess> {
-  const own = new SimProcess(host, plan);
-  return {
-    process: own.process,
-    console: own.console,
-    signal: (name) => own.signal(name),
-    uncaught: (error) => own.uncaught(error),
-    idle: () => own.idle(),
-  };
 }
 
 /** Node's own modules, such as `path`, ask the real process. */

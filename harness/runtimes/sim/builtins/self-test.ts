@@ -12,7 +12,7 @@ import { type Host, runOnHost } from '../guard/host.ts';
 import { NodeFiles } from './files/node-files.ts';
 import { installBuiltins } from './install.ts';
 import { setRealImmediate } from './internals.ts';
-import { createProcess } from './process.ts';
+import { SimProcess } from './process.ts';
 
 /** Runs on a new host with a process of its own, and throws if an assumption does not hold. */
 export type Check = (host: TrialHost) => unknown;
@@ -116,7 +116,7 @@ export async function findFailingCheck(checks: Readonly<Record<string, Check>>):
     const host = new TrialHost();
     try {
       installBuiltins();
-      createProcess(host, { ...plan, disk: new NodeFiles() });
+      new SimProcess(host, { ...plan, disk: new NodeFiles() });
       await host.run(check);
     } catch (error) {
       return describeFailedCheck(name, error);
@@ -132,9 +132,7 @@ export function describeFailedCheck(name: string, error: unknown): string {
   return `the simulator's self-test of ${name} fails on Node.js ${process.version} (${why}). Use Node.js 22 or 24`;
 }
 
-let obstacle: Promise<string | undefined> | undefined;
-
 /** Why applications cannot be simulated on this version of Node.js, if so. */
 export function findNodeObstacle(): Promise<string | undefined> {
-  return (obstacle ??= runOnHost(undefined, () => findFailingCheck(CHECKS)));
+  return runOnHost(undefined, () => findFailingCheck(CHECKS));
 }

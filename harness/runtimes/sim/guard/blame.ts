@@ -75,11 +75,11 @@ export function runFor(culprit: Culprit, run: () => void): void {
 }
 
 /** Runs code of the harness, such as an observer's, in the middle of a node's event, and without a host. */
-export function runForNobody(run: () => void): void {
+export function runForNobody<T>(run: () => T): T {
   const culprit = running;
   switchTo(undefined);
   try {
-    runOnHost(undefined, run);
+    return runOnHost(undefined, run);
   } finally {
     switchTo(culprit);
   }

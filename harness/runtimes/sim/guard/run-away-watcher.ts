@@ -6,6 +6,7 @@ import { writeSync } from 'node:fs';
 import { Session, type Debugger } from 'node:inspector';
 import { isOfHarness, isOfNode, pathOf } from '../../../base/stack.ts';
 import { insideThread } from '../../../base/threads/thread.ts';
+import { usedCpuMs } from '../../../node/clock.ts';
 import type { PausedFrame, WatchPlan } from './run-away.ts';
 
 const STDERR = 2;
@@ -27,8 +28,8 @@ setInterval(() => {
   const now = Atomics.load(pulse, 0);
   if (now !== beat || now % 2 === 0 || Atomics.load(suspensions, 0) > 0) {
     beat = now;
-    since = processorMs();
-  } else if (stopping === undefined && processorMs() - since >= Atomics.load(limitMs, 0)) {
+    since = usedCpuMs(process.cpuUsage());
+  } else if (stopping === undefined && usedCpuMs(process.cpuUsage()) - since >= Atomics.load(limitMs, 0)) {
     stopping = setTimeout(kill, END_MS);
     stopMainThread();
   }
@@ -42,11 +43,6 @@ function kill(): void {
       'an infinite loop.\n',
   );
   process.kill(process.pid, 'SIGKILL');
-}
-
-function processorMs(): number {
-  const { user, system } = process.cpuUsage();
-  return (user + system) / 1000;
 }
 
 function stopMainThread(): void {
@@ -77,7 +73,7 @@ function stopMainThread(): void {
 }
 
 function isOfProgram({ file }: PausedFrame): boolean {
-  return !isOfNode({ file }) && !isOfHarness({ function: '', file: pathOf(file), line: 0 });
+  return !isOfNode({ file }) && !isOfHarness({ file: pathOf(file) });
 }
 
 function frameOf({ functionName, location }: Debugger.CallFrame, files: Map<string, string>): PausedFrame {

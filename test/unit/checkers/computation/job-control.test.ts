@@ -39,8 +39,7 @@ async function record() {
     await act('resend', 0);
     await act('inspect');
     await act('audit');
-    const entries = world.cluster.log('n1').split('\n').filter(Boolean);
-    return { history: world.history, logs: { n1: entries.map((line) => JSON.parse(line)) } };
+    return { history: world.history, logs: { n1: world.cluster.entries('n1') } };
   } finally {
     await world.stop();
   }
@@ -60,8 +59,7 @@ async function recordFull() {
     await world.sleep(1000);
     await act('run', { id: 'sum', function: 'sum', input: [1], returns: 1 });
     await act('audit');
-    const entries = world.cluster.log('n1').split('\n').filter(Boolean);
-    return { history: world.history, entries: entries.map((line) => JSON.parse(line)) };
+    return { history: world.history, entries: world.cluster.entries('n1') };
   } finally {
     await world.stop();
   }

@@ -64,7 +64,7 @@ describe('faults of disks', () => {
     for (const fault of [full, slow]) await fault.heal();
     assert.deepEqual(await statesOf(cluster), ['paused', 'paused', 'paused']);
     assert.equal((await pause.heal()).confirmed, true);
-    assert.match(cluster.log('n1'), /ENOSPC/);
+    assert.match(JSON.stringify(cluster.entries('n1')), /ENOSPC/);
     assert.equal(await cluster.state('n1'), 'running');
   });
 

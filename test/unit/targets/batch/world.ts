@@ -41,11 +41,7 @@ export async function run(name, settings = {}) {
 }
 
 export function logged(fields, node = 'n1') {
-  const entries = world.cluster
-    .log(node)
-    .trim()
-    .split('\n')
-    .map((line) => JSON.parse(line));
+  const entries = world.cluster.entries(node);
   return entries.filter((entry) => Object.entries(fields).every(([name, value]) => entry[name] === value));
 }
 

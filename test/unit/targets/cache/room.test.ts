@@ -9,11 +9,7 @@ describe('the promise to spare the store', () => {
     await world.sleep(200);
     const client = world.actor();
     for (let gets = 0; gets < 5; gets++) await client('get');
-    const log = world.cluster
-      .log('n1')
-      .split('\n')
-      .filter(Boolean)
-      .map((line) => JSON.parse(line));
+    const log = world.cluster.entries('n1');
     await world.stop();
     return expiring.checkers.find(({ name }) => name === 'caching').applies(world.history, { n1: log });
   };

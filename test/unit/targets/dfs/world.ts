@@ -47,11 +47,7 @@ function toolsOf(world: StoryWorld) {
       return statuses.reduce((sum, status) => sum + status[field], 0);
     },
     events: (node: string, event: string) =>
-      cluster
-        .log(node)
-        .split('\n')
-        .filter((line) => line.includes(`"${event}"`))
-        .map((line) => JSON.parse(line)),
+      cluster.entries(node).filter((entry) => JSON.stringify(entry).includes(`"${event}"`)),
     /** The virtual milliseconds that the work takes. */
     took: async (work: () => Promise<unknown>) => {
       const start = cluster.time.now();

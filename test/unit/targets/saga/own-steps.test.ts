@@ -26,7 +26,7 @@ describe('sagas with own steps', () => {
 
   const run = (...sequence) => sagas.run({ id: 's', plan: { sequence } });
   const calls = (): string[] =>
-    [...nodes.cluster.log('n1').matchAll(/"call":"([^"]*)"/g)].map(([, call]) => call);
+    [...JSON.stringify(nodes.cluster.entries('n1')).matchAll(/"call":"([^"]*)"/g)].map(([, call]) => call);
 
   it('should retry errors with the same key, and hand on results', async () => {
     assert.deepEqual(await run(step('a', 'throw throw'), step('b')), {

@@ -80,12 +80,7 @@ describe('three-phase commit', () => {
       await world.sleep(downMs);
       await world.cluster.restart('n1');
       await world.sleep(AFTERWARDS_MS);
-      const entries = (node) =>
-        world.cluster
-          .log(node)
-          .trim()
-          .split('\n')
-          .map((line) => JSON.parse(line));
+      const entries = (node) => world.cluster.entries(node);
       const logs = Object.fromEntries(world.cluster.nodes.map((node) => [node, entries(node)]));
       const { checker, needs } = target.claims.find(({ property }) => property.includes('without their'));
       const verdict = await target.checkers.find(({ name }) => name === checker).check([], { logs });

@@ -11,7 +11,6 @@ import { ENTRY_POINTS } from '../../../../base/loading/entry-points.ts';
 import { isUserFile, registerLoader } from '../../../../base/loading/loader.ts';
 import { findSource, resolveSource } from '../../../../base/loading/resolve.ts';
 import { runForNobody, runUnwatched } from '../../guard/blame.ts';
-import { runOnHost } from '../../guard/host.ts';
 
 /** Kept as data, because an error's stack would keep its host alive. */
 interface Failure {
@@ -25,11 +24,7 @@ const required = new Map<string, Map<string, string | Failure>>();
 
 /** Does work that only the first load in a process needs, so that it leaves no trace in the run. */
 export function outsideHost<T>(work: () => T): T {
-  let result: T | undefined;
-  runForNobody(() => {
-    result = runUnwatched(() => runOnHost(undefined, work));
-  });
-  return result as T;
+  return runForNobody(() => runUnwatched(work));
 }
 
 export function codedError(code: unknown, message: string): Error {

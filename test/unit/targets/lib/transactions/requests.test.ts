@@ -91,7 +91,7 @@ describe('requests for transactions', () => {
 
   it('should run large transactions in turn, so that they cannot overflow a link, and small ones at once', async () => {
     const eventsOf = async (bytes) => {
-      const from = world.cluster.log('n1').length;
+      const from = world.cluster.entries('n1').length;
       await Promise.all(
         [1, 2].map((key) =>
           transact({
@@ -102,8 +102,10 @@ describe('requests for transactions', () => {
           }),
         ),
       );
-      const lines = world.cluster.log('n1').slice(from).trim().split('\n');
-      return lines.map((line) => JSON.parse(line)).map(({ event, decision }) => decision ?? event);
+      return world.cluster
+        .entries('n1')
+        .slice(from)
+        .map(({ event, decision }) => decision ?? event);
     };
     assert.deepEqual(await eventsOf(1_100_000), ['began', 'commit', 'began', 'commit']);
     assert.deepEqual(await eventsOf(1000), ['began', 'began', 'commit', 'commit']);
@@ -137,9 +139,8 @@ describe('requests for transactions', () => {
     await world.restart('n1', 'n2', 'n3', 'n4');
     assert.deepEqual(await read('x'), [30]);
     const remembered = ['n2', 'n3', 'n4'].map((node) => {
-      const lines = world.cluster.log(node).trim().split('\n');
-      const { committed, aborted } = lines
-        .map((line) => JSON.parse(line))
+      const { committed, aborted } = world.cluster
+        .entries(node)
         .findLast(({ event }) => event === 'recovered');
       return committed.length + aborted.length;
     });

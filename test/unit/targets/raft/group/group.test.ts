@@ -118,7 +118,7 @@ describe("a Raft group over a user's machine", () => {
     const deep = JSON.parse('['.repeat(63) + ']'.repeat(63));
     for (const value of [deep, 1, 2]) await append(calls, value);
     assert.equal((await read(calls)).length, 3);
-    assert.match(nodes.cluster.log('n1'), /snapshot-taken/);
+    assert.match(JSON.stringify(nodes.cluster.entries('n1')), /snapshot-taken/);
   });
 
   it('should name the mistake in a machine', () => {

@@ -2,11 +2,11 @@
 import { SimHost } from '../../../../../../harness/runtimes/sim/application/host.ts';
 import { NodeFiles } from '../../../../../../harness/runtimes/sim/builtins/files/node-files.ts';
 import { installBuiltins } from '../../../../../../harness/runtimes/sim/builtins/install.ts';
-import { createProcess } from '../../../../../../harness/runtimes/sim/builtins/process.ts';
+import { SimProcess } from '../../../../../../harness/runtimes/sim/builtins/process.ts';
 import { type Culprit, runFor } from '../../../../../../harness/runtimes/sim/guard/blame.ts';
 import { World } from '../../../../../../harness/runtimes/sim/world.ts';
 
-export type Own = ReturnType<typeof createProcess>;
+export type Own = SimProcess;
 
 interface Options {
   readonly seed?: string;
@@ -37,10 +37,10 @@ export async function runProcess(main: (own: Own) => unknown, options: Options =
   };
   const perform = (_: unknown, run: () => void): void => {
     runFor(culprit, run);
-    world.whenSettled(() => host.handles.size > 0 || host.after(0, own.idle));
+    world.whenSettled(() => host.handles.size > 0 || host.after(0, () => own.idle()));
   };
   const host: SimHost = new SimHost({ id: 'n1', world, perform });
-  const own = createProcess(isHarness ? new SimHost({ id: 'other', world }) : host, {
+  const own = new SimProcess(isHarness ? new SimHost({ id: 'other', world }) : host, {
     argv: [],
     execArgv: [],
     env: { GIVEN: 'given' },
