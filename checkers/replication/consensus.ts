@@ -14,7 +14,7 @@
  * agree with all others of its instance, on every node and after every restart. Its value must have been proposed,
  * and must be the one that clients saw.
  */
-import { addTo } from '../../harness/base/collections.ts';
+import { addTo, getOrInsert } from '../../harness/base/collections.ts';
 import { canonical, type Json } from '../../harness/base/json.ts';
 import type { Checker, LogEntry } from '../../harness/history/checker.ts';
 import { pairCalls, type Call, type History, type Operation } from '../../harness/history/operation.ts';
@@ -24,6 +24,7 @@ import type { Named } from '../../harness/history/tag.ts';
 import { firstAndLast, reported, sketchCalls, type Sketch } from '../common/sketch.ts';
 import { earlierWords } from '../common/blame.ts';
 import { examinedBy, type Vocabulary } from '../common/vocabulary.ts';
+import { entriesOf } from '../common/calls.ts';
 import { NANOS_PER_MS } from '../../harness/base/time.ts';
 
 const WORDS: Vocabulary = { what: 'decided instances', needed: [['propose'], ['read']] };
@@ -56,13 +57,8 @@ const decisionOf = ({ completion }: Call): Json => (completion?.type === 'ok' ? 
 /** All instances that clients or nodes mention, by the canonical text of their key. */
 class Instances extends Map<string, Instance> {
   at(key: Json): Instance {
-    const name = canonical(key);
-    let instance = this.get(name);
-    if (instance === undefined) {
-      instance = { key, proposals: new Map(), sightings: new Map(), undecided: [] };
-      this.set(name, instance);
-    }
-    return instance;
+    const create = (): Instance => ({ key, proposals: new Map(), sightings: new Map(), undecided: [] });
+    return getOrInsert(this, canonical(key), create);
   }
 
   addCall(call: Call): void {
@@ -99,9 +95,7 @@ function instancesOf(history: History, logs: Readonly<Record<string, readonly Lo
 }
 
 const indicesOf = (calls: readonly (Call | undefined)[]): number[] =>
-  calls.flatMap((call) =>
-    call === undefined ? [] : [call.invoke.index, ...(call.completion ? [call.completion.index] : [])],
-  );
+  entriesOf(calls.filter((call) => call !== undefined));
 
 /** The first node and the first client that learned a value. */
 function witnesses(all: readonly Sighting[]): Sighting[] {

@@ -35,6 +35,8 @@ export interface Confirmation {
 export interface FaultEffect {
   /** Some nodes are killed or paused. */
   readonly stops?: boolean;
+  /** What stops them, if the fault does nothing else. */
+  readonly by?: 'kill' | 'pause' | 'power loss';
   /** The state of each of the fault's nodes, in words that continue "n1 was": `killed`, `slow by 40 ms`. */
   readonly state?: string;
   /** The cut links divide the nodes into these groups. */
@@ -79,6 +81,9 @@ export interface Fault {
   /** Ends the fault and probes that it has ended. Can be repeated if it rejects. */
   heal(): Promise<Confirmation>;
 }
+
+/** Why a fault that is aimed at the leader is skipped. */
+export const NO_LEADER = 'no node says that it leads';
 
 /** Splits `loss@leader` into the kind and the nodes to aim at. */
 export function splitKind(text: string): { readonly kind: string; readonly aim?: string } {

@@ -14,12 +14,13 @@ import { requiredAbilities } from '../cluster/fault.ts';
 import { formatLine } from '../history/formats/jsonl.ts';
 import type { History } from '../history/operation.ts';
 import { locateTarget } from '../run/checkout.ts';
+import { findKind } from '../run/kind.ts';
 import { asksForFaults } from '../run/checks/requirements.ts';
 import { RUN_FILES } from '../store/directory.ts';
 import { loadRun } from '../store/load.ts';
 import type { Failure } from './evaluate/evaluate.ts';
 import { type Diagnosis, type RunResults, type TestPlan, findDecidingCheck } from '../store/results.ts';
-import type { Testbed } from './testbed.ts';
+import type { Testbed } from '../run/testbed.ts';
 import { readRepro, type Repro } from '../run/repro/repro.ts';
 import { storedRepro } from '../run/repro/run-repro.ts';
 import { toScenario, type RequestedFaults, type Scenario } from '../run/repro/scenario.ts';
@@ -42,7 +43,7 @@ export interface StoredRun {
   /** What shrinking has found out about the run in the directory. */
   readonly diagnosis?: Diagnosis | undefined;
   /** The `test` or `explore` command that made the run, if it was simulated. */
-  readonly command?: string | undefined;
+  readonly madeBy?: Pick<TestPlan, 'command' | 'invocation'> | undefined;
   /** The faults as the plan described them; absent if a repetition may pass without a confirmed one. */
   readonly requested?: RequestedFaults | undefined;
   /** The history file of a simulated run: a repetition must give the same text. */
@@ -81,6 +82,7 @@ async function readRunDirectory(directory: string): Promise<StoredRun> {
   const run = await loadRun(directory);
   const { plan, results, complete, notes } = run;
   const file = join(directory, RUN_FILES.plan);
+  const { command, invocation } = plan;
   const simulated = plan.runtime === simRuntime.name;
   return {
     path: directory,
@@ -92,7 +94,7 @@ async function readRunDirectory(directory: string): Promise<StoredRun> {
     failure: findDecidingCheck(results, false),
     requested: asksForFaults(plan) ? pickRequestedFaults(plan) : undefined,
     history: simulated ? readHistoryText(directory) : undefined,
-    command: simulated && !plan.command.startsWith('npx splitbrain replay') ? plan.command : undefined,
+    madeBy: simulated && invocation?.name !== 'replay' ? { command, ...defined({ invocation }) } : undefined,
     repro: storedRepro(directory),
     diagnosis: results.diagnosis,
     complete: complete && results.gaps?.includes('history') !== true,
@@ -122,7 +124,7 @@ export function defaultReplayRuntime(
   { target }: Testbed,
 ): string | undefined {
   const wasShrunkThere = path === file && repro?.shrunk !== undefined;
-  if (target.system !== undefined) return runtime;
+  if (!findKind(target).prefersSimulator) return runtime;
   return wasShrunkThere ? (runtime ?? simRuntime.name) : simRuntime.name;
 }
 
@@ -166,7 +168,7 @@ export function assertRuntimeSupports(
     const needs = family === undefined ? [] : requiredAbilities(family, plan.kind);
     const lacking = needs.filter((ability) => !runtime.abilities.has(ability));
     if (lacking.length === 0) continue;
-    const where = testbed.target.system === undefined ? 'in the simulator' : 'on its original runtime';
+    const where = findKind(testbed.target).prefersSimulator ? 'in the simulator' : 'on its original runtime';
     throw new UsageError(
       `${file}: faults: the ${runtime.name} runtime cannot inject ${plan.family}:${plan.kind} here (it lacks: ` +
         `${lacking.join(', ')}); omit --runtime to repeat the run ${where}`,

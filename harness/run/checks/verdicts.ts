@@ -20,7 +20,7 @@ import { PROGRESS } from '../../history/progress.ts';
 import { RECOVERY } from '../../history/recovery.ts';
 import { formatDuration, NANOS_PER_MS } from '../../base/time.ts';
 import { collectCheckers } from './checkers.ts';
-import { type ClaimsRequest, NONE_SUCCEEDED, judgeClaims } from './claims.ts';
+import { type ClaimsRequest, NONE_SUCCEEDED, judgeClaims, lacksSuccess } from './claims.ts';
 import { hasOnlyKnown } from './known-failures.ts';
 import { listNotes } from './notes.ts';
 import {
@@ -45,6 +45,7 @@ import {
   type TestPlan,
 } from '../../store/results.ts';
 import { type ServiceRequest, judgeService } from './service.ts';
+import { findKind } from '../kind.ts';
 import type { Target } from '../target.ts';
 
 /**
@@ -163,7 +164,7 @@ export function buildResults(
   const { valid, checks, claims, problems, doubts, service, shown, ...judged } = judgeRun(evidence);
   const { startedMs, watched, stopped, gaps = [], keyPrefix = '' } = more;
   const notes = [...new Set([...(more.notes ?? []), ...judged.notes])];
-  const canSimulate = valid === false && plan.runtime !== 'sim' && evidence.target.system === undefined;
+  const canSimulate = valid === false && plan.runtime !== 'sim' && findKind(evidence.target).prefersSimulator;
   const results = {
     valid,
     claims,
@@ -201,7 +202,7 @@ function explainNothingTested(
   const ran = checks.filter(({ checker }) => targetCheckers.includes(checker));
   if (hasClaim && (targetCheckers.length === 0 || ran.some(({ checker }) => decides(checker, claims))))
     return undefined;
-  if (claims.some(({ why }) => why === NONE_SUCCEEDED)) return `${NONE_SUCCEEDED}, so no claim was tested`;
+  if (claims.some(lacksSuccess)) return `${NONE_SUCCEEDED}, so no claim was tested`;
   const none = hasClaim ? "no check of the system's responses counts for the verdict" : 'no claim was tested';
   if (claims.some(({ claimed, untested }) => claimed === 'no' && !untested)) {
     const made = `the target makes ${hasClaim ? 'no such claim' : 'none'} under the faults ${plan.nemesis}`;

@@ -3,7 +3,7 @@ import { resolve } from 'node:path';
 import { messageOf } from '../../base/errors.ts';
 import type { Evaluator } from '../../explore/evaluate/evaluate.ts';
 import type { Found } from '../../explore/explore.ts';
-import type { Testbed } from '../../explore/testbed.ts';
+import type { Testbed } from '../../run/testbed.ts';
 import type { NewRun } from '../../run/run.ts';
 import { simRuntime } from '../../runtimes/sim/runtime.ts';
 import { commandFor } from '../../suite/findings.ts';
@@ -55,7 +55,8 @@ export async function followUpFirstFailures(
     const command = scenario.known === undefined ? commandFor(about, scenario.seed) : undefined;
     const context = { testbed, runtime: simRuntime, evaluator: getEvaluator(testbed), watch };
     watch.observer.phase(`analysing the failure of ${about.name}, seed ${scenario.seed}`);
-    const stored = await storeFailure(first, { store, run, command }, context).catch((error: unknown) => {
+    const destination = { store, run, command, invocation: entry.invocation };
+    const stored = await storeFailure(first, destination, context).catch((error: unknown) => {
       watch.observer.phase(`could not write the report: ${messageOf(error)}`);
     });
     if (stored === undefined) continue;

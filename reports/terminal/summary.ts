@@ -1,0 +1,86 @@
+/**
+ * The summary of a test in the terminal: the broken claim, the story that the page tells, and where to look next. It is
+ * the first and often the only thing that people read, so it fits on one screen (24 lines) whatever happened.
+ */
+import { fromHere } from '../../harness/base/shell.ts';
+import { printable } from '../../harness/base/words.ts';
+import type { RunRecord } from '../../harness/store/reporter.ts';
+import { toShownRecord } from '../shown-record.ts';
+import { buildStory, describeBrokenClaim, isDebuggable } from '../story.ts';
+import { setupWords, targetWords } from '../words.ts';
+import {
+  type TerminalOptions,
+  debugLines,
+  headLines,
+  labelled,
+  roomIn,
+  wrap,
+  wrapCommand,
+} from './layout.ts';
+import { type Part, listBriefParts, listDetailedParts } from './parts.ts';
+
+const SCREEN_LINES = 24;
+/** With the progress lines, a log has at most 18 lines for a pass and 25 for a failure. */
+const BRIEF_LINES = { pass: 16, other: 23 };
+/** The order in which parts are shortened when the screen is full. */
+const SHORTENED_FIRST = [
+  'Operations',
+  'Errors',
+  'Claims',
+  'Faults',
+  'Checked',
+  'Problem',
+  'Run',
+  'Stopped',
+  'Latency',
+  'Note',
+  'Crash',
+  'Code',
+  'Evidence',
+  'At the time',
+  'Event',
+  'Cause',
+  '',
+  'NOT CLAIMED',
+  'NOT TESTED',
+];
+/** The evidence for tested claims matters more than the reasons why others were not tested. */
+const BRIEF_SHORTENED_FIRST = ['NOT CLAIMED', 'NOT TESTED', 'Run', 'Event', ...SHORTENED_FIRST];
+
+/** The terminal summary of a test, without a line break at its end. Only violated claims can exceed its lines. */
+export function terminalSummary(stored: RunRecord, options: TerminalOptions): string {
+  const record = toShownRecord(stored);
+  const { valid } = record.results;
+  const { brief = false, colour, directory } = options;
+  const room = roomIn(options);
+  const failure = valid === false ? buildStory(record) : undefined;
+  const run = `${targetWords(record.plan)}: ${setupWords(record.plan, record.results)}`;
+  const head = headLines(
+    valid,
+    wrap(failure ? describeBrokenClaim(record) : run, room, brief ? 3 : 2),
+    colour,
+  );
+  const foot = [
+    ...labelled('Report', directory === undefined ? [] : [`${printable(directory)}/report.html`]),
+    ...(directory !== undefined && isDebuggable(record) ? debugLines(fromHere(directory)) : []),
+    ...(brief && valid === true ? [] : labelled('Repeat', wrapCommand(record.plan.command, room))),
+  ];
+  const briefLines = valid === true ? BRIEF_LINES.pass : BRIEF_LINES.other;
+  const linesMax = (brief ? briefLines : SCREEN_LINES) - head.length - foot.length;
+  const subject = { record, failure, run, room, colour };
+  const body = brief
+    ? fitted(listBriefParts(subject), linesMax, BRIEF_SHORTENED_FIRST)
+    : fitted(listDetailedParts(subject), linesMax, SHORTENED_FIRST);
+  return [...head, ...body, ...foot].join('\n');
+}
+
+function fitted(parts: readonly Part[], linesMax: number, order: readonly string[]): string[] {
+  const told = parts.map(({ lines, size: [most] }) => lines(most));
+  for (const place of order.map((name) => parts.findIndex(({ label }) => label === name))) {
+    if (place === -1) continue;
+    const over = told.flat().length - linesMax;
+    const { lines, size } = parts[place];
+    if (over > 0) told[place] = lines(Math.max(size[1], told[place].length - over));
+  }
+  return parts.flatMap(({ label }, place) => labelled(label, told[place]));
+}
