@@ -1,8 +1,11 @@
 /** `explore` and `shrink` on real clusters, as a user runs them. Each case takes minutes. */
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { splitbrain, temporaryDirectory } from '../../support/e2e/cli.ts';
+import { install } from '../track-record/install.ts';
+import { selectSubjects } from '../track-record/subjects.ts';
 
 const NATS = 'test/tools/track-record/targets/nats.ts';
 const TALLY = 'test/fixtures/outside/tally/target.ts';
@@ -20,14 +23,16 @@ describe('search and shrinking on real clusters', function () {
   beforeEach(() => (store = temporaryDirectory()));
   afterEach(() => store.remove());
 
-  async function run(words: string) {
-    const { code, stdout, stderr } = await splitbrain([...words.split(' '), '--out', store.path, '--json']);
+  async function run(words: string, env = {}) {
+    const args = [...words.split(' '), '--out', store.path, '--json'];
+    const { code, stdout, stderr } = await splitbrain(args, { env });
     return { code, ...JSON.parse(stdout.trim().split('\n').at(-1) || assert.fail(stderr)) };
   }
 
   it('should pass a correct service, and give no verdict after too few runs', async () => {
     const search = `explore ${TALLY} --nemesis kill,pause --time-limit 6s --rate 30`;
-    const passed = await run(`${search} --seeds 2`);
+    // The only fault of seed 2 is aimed at the leader, and this service has none.
+    const passed = await run(`${search} --seeds 3..4`);
     assert.deepEqual([passed.code, passed.real.confirmed], [0, ['kill', 'pause']]);
     const short = await run(`${search} --seeds 3..3`);
     assert.deepEqual([short.code, short.real.missing], [2, ['a confirmed fault of the family pause']]);
@@ -45,9 +50,11 @@ describe('search and shrinking on real clusters', function () {
   });
 
   it('should shrink a lost write of a large run to 20 operations and 2 faults, in its default budget', async () => {
+    const [subject] = selectSubjects(['nats-7564'], 'buggy');
+    const { env } = await install({ ...subject, packages: {} }, join(tmpdir(), 'splitbrain-servers'));
     const load = '--nemesis power:all --interval 15s --rate 10000 --concurrency 100 --time-limit 40s';
-    const { directory } = await run(`test ${NATS} --workload stream --runtime process ${load}`);
-    const shrunk = await run(`shrink ${directory}`);
+    const { directory } = await run(`test ${NATS} --workload stream --runtime process ${load}`, env);
+    const shrunk = await run(`shrink ${directory}`, env);
     tell(shrunk);
     assert.ok(
       shrunk.operations <= 20 && shrunk.faults <= 2 && shrunk.fails.times > 0,
