@@ -148,9 +148,7 @@ class Drive {
       // If a start fails, `#heal` tries again and reports it.
       startMembers: (lags) => {
         const starting = this.#ledger.settleMembers(0).catch(() => undefined);
-        return instances === undefined
-          ? starting
-          : starting.then(() => instances.giveWayTo(lags, this.#time));
+        return starting.then(() => instances?.giveWayTo(lags, this.#time));
       },
       record: (wait) => this.#recordMarker(RECOVERY, wait),
       report: (line) => this.#announce(line, 'routine'),
