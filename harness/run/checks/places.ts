@@ -9,6 +9,7 @@ import { readFileSync, statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Plugin } from 'esbuild';
+import { getOrInsert } from '../../base/collections.ts';
 import { SCRIPT } from '../../base/loading/compile.ts';
 import { definitionOf } from '../../base/mistake.ts';
 import { hidePasswords } from '../../base/passwords.ts';
@@ -83,15 +84,14 @@ function listScriptFrames(stack: string): StackFrame[] {
 }
 
 function findScripts(code: TargetCode): Promise<ReadonlySet<string>> {
-  const finding = scriptsByTarget.get(code.target) ?? scriptsOf(code);
-  scriptsByTarget.set(code.target, finding);
-  return finding;
+  return getOrInsert(scriptsByTarget, code.target, () => scriptsOf(code));
 }
 
 /** Where the target defines the invariant over all nodes that this problem is about. */
 function invariantOf({ title }: Problem, { target }: TargetCode): StackFrame[] {
-  const found = Object.entries(target.invariants ?? {}).find(([name]) => brokenTitle(name) === title);
-  const frame = found && definitionOf(found[1]);
+  const invariants = Object.entries<unknown>(target.invariants ?? {});
+  const code = invariants.find(([name]) => brokenTitle(name) === title)?.[1];
+  const frame = typeof code === 'function' ? definitionOf(code) : undefined;
   return frame === undefined ? [] : [frame];
 }
 

@@ -43,6 +43,7 @@ import {
   type Service,
   type Shown,
   type TestPlan,
+  formatProblem,
 } from '../../store/results.ts';
 import { type ServiceRequest, judgeService } from './service.ts';
 import { findKind } from '../kind.ts';
@@ -164,7 +165,8 @@ export function buildResults(
   const { valid, checks, claims, problems, doubts, service, shown, ...judged } = judgeRun(evidence);
   const { startedMs, watched, stopped, gaps = [], keyPrefix = '' } = more;
   const notes = [...new Set([...(more.notes ?? []), ...judged.notes])];
-  const canSimulate = valid === false && plan.runtime !== 'sim' && findKind(evidence.target).prefersSimulator;
+  const canSimulate =
+    valid === false && plan.runtime !== 'sim' && findKind(evidence.target).prefersSimulator === true;
   const results = {
     valid,
     claims,
@@ -176,9 +178,9 @@ export function buildResults(
     ...defined({ startedMs, watched }),
     durationNs: history.at(-1)?.time ?? 0,
     ...defined({ stopped }),
-    ...(notes.length === 0 ? {} : { notes }),
-    ...(gaps.length === 0 ? {} : { gaps }),
-    ...(keyPrefix === '' ? {} : { keyPrefix }),
+    ...(notes.length > 0 && { notes }),
+    ...(gaps.length > 0 && { gaps }),
+    ...(keyPrefix !== '' && { keyPrefix }),
     ...(canSimulate && { canSimulate }),
     harnessProblems: problems,
   };
@@ -308,7 +310,7 @@ function describeEarlyStop({ stopped }: Pick<RunResults, 'stopped'>): string {
 
 function explainUnknown(results: Omit<RunResults, 'summary'>, doubts: readonly string[]): string {
   const problem = results.harnessProblems.at(0);
-  if (problem !== undefined) return `${problem.title}: ${problem.explanation}`;
+  if (problem !== undefined) return formatProblem(problem);
   const unknownSummary = findDecidingCheck(results, 'unknown')?.summary;
   if (unknownSummary !== undefined) return unknownSummary;
   const more = doubts.length > 1 ? ` (and ${doubts.length - 1} more)` : '';
