@@ -11,7 +11,6 @@
  * `split: false`. By locality (Herlihy and Wing, theorem 1) the verdict is the same. The price: the witness has no
  * single order over all keys. `algorithm: 'frontier'` with `split: false` searches the whole.
  */
-import { availableParallelism } from 'node:os';
 import type { Json, JsonObject } from '../../harness/base/json.ts';
 import { worst, type Checker, type Validity, type Verdict } from '../../harness/history/checker.ts';
 import type { History, Operation } from '../../harness/history/operation.ts';
@@ -144,7 +143,7 @@ async function searchHistory(
   const { init, algorithm = DEFAULT_ALGORITHM, memoryBytes = DEFAULT_MEMORY_BYTES } = options;
   const {
     timeoutMs = DEFAULT_TIMEOUT_MS,
-    threads = availableParallelism(),
+    threads,
     onProgress,
     witness = false,
     explain = true,

@@ -10,6 +10,7 @@
  * and the load of the machine. Each slice starts the search from the beginning. Slices grow so fast that this hardly
  * costs anything.
  */
+import { availableParallelism } from 'node:os';
 import type { LoadedModel } from '../models/load.ts';
 import { absoluteNow, Deadline } from './deadline.ts';
 import { orderBy } from './monitors/order.ts';
@@ -56,7 +57,7 @@ export interface PartsRequest {
   readonly settings: PartSettings;
   readonly timeoutMs: number;
   /** Largest number of worker threads. The calling thread does not count, because it only waits for them. */
-  readonly threads: number;
+  readonly threads: number | undefined;
   readonly onProgress?: ((progress: Progress) => void) | undefined;
 }
 
@@ -117,7 +118,7 @@ class PartsSearch {
     return searchInWorkers({
       reference,
       settings: this.#request.settings,
-      threads: this.#request.threads,
+      threads: this.#request.threads ?? availableParallelism(),
       parts: rest.map((position) => this.#parts[position]),
       steps,
       deadline: this.#deadline,

@@ -13,6 +13,7 @@ import { BlockCutter, HistorySource, UncountedLine, type TextBlock } from './sou
 export const STANDARD_INPUT = '-';
 
 const PIECE_BYTES = 1 << 19;
+const SMALL_BYTES = 1 << 14;
 
 /**
  * The text of a file, in blocks. Each is valid until the next is asked for. Throws a UsageError if it is not text.
@@ -76,11 +77,14 @@ async function* readPieces(path: string, name: string, readsAhead: boolean): Pie
 
 /** @param readsAhead whether to read the next piece while this one is parsed; in a pipe, that read may never end */
 async function* filePieces(path: string, readsAhead: boolean): Pieces {
+  // Large buffers for each of many small files would cause full garbage collections. A pipe has no size.
+  const isSmall = readsAhead && (await stat(path)).size < SMALL_BYTES;
+  const pieceBytes = isSmall ? SMALL_BYTES : PIECE_BYTES;
   const file = await open(path);
-  const buffers = [Buffer.allocUnsafe(PIECE_BYTES), Buffer.allocUnsafe(PIECE_BYTES)];
+  const buffers = [Buffer.allocUnsafe(pieceBytes), Buffer.allocUnsafe(pieceBytes)];
   let reads = 0;
   const read = async (): Promise<Buffer> => {
-    const { buffer, bytesRead } = await file.read(buffers[reads++ % 2], 0, PIECE_BYTES, null);
+    const { buffer, bytesRead } = await file.read(buffers[reads++ % 2], 0, pieceBytes, null);
     return buffer.subarray(0, bytesRead);
   };
   try {
