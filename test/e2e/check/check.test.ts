@@ -1,5 +1,5 @@
 /**
- * `splitbrain check` from the command line: its output and exit codes.
+ * `splitbrain check` from the command line: its output and exit codes. Each exit code also comes from the launcher.
  */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
@@ -9,8 +9,10 @@ import { gzipSync } from 'node:zlib';
 import { formatHistory } from '../../unit/harness/history/writers.ts';
 import { alone, history, type Entry } from '../../unit/checkers/histories.ts';
 import { ROOT, splitbrain, temporaryDirectory } from '../../support/e2e/cli.ts';
+import { runCommand, shareCommandProcess } from '../../support/e2e/command-lines.ts';
 
 describe('splitbrain check', () => {
+  shareCommandProcess();
   const directory = temporaryDirectory();
   after(() => directory.remove());
 
@@ -29,7 +31,7 @@ describe('splitbrain check', () => {
   });
 
   it('should explain why a history is not linearizable', async () => {
-    const { code, stdout } = await splitbrain(['check', bad(), '--model', 'register', '--verbose']);
+    const { code, stdout } = await runCommand(['check', bad(), '--model', 'register', '--verbose']);
     assert.equal(code, 1);
     assert.match(stdout, /bad\.jsonl: NOT linearizable/);
     assert.match(stdout, /process 4's read → 5 \(index 2–3\)/);
@@ -37,7 +39,7 @@ describe('splitbrain check', () => {
   });
 
   it('should print one line for each of several files, and exit with the worst verdict', async () => {
-    const { code, stdout } = await splitbrain(['check', bad(), good(), '--model', 'register']);
+    const { code, stdout } = await runCommand(['check', bad(), good(), '--model', 'register']);
     assert.equal(code, 1);
     assert.match(
       stdout,
@@ -48,11 +50,11 @@ describe('splitbrain check', () => {
   it('should check the others if one of several files cannot be read, and never exit with success', async () => {
     const torn = join(directory.path, 'torn.jsonl');
     writeFileSync(torn, '{"index":0,');
-    const { code, stdout, stderr } = await splitbrain(['check', torn, good(), '--model', 'register']);
+    const { code, stdout, stderr } = await runCommand(['check', torn, good(), '--model', 'register']);
     assert.equal(code, 254);
     assert.match(stdout, /^linearizable {6}\S+good\.jsonl .*\n2 files: 1 linearizable, 1 not read\n$/);
     assert.match(stderr, /torn\.jsonl: contains no operations/);
-    const worse = await splitbrain(['check', torn, bad(), '--model', 'register', '--json']);
+    const worse = await runCommand(['check', torn, bad(), '--model', 'register', '--json']);
     assert.equal(worse.code, 1);
     const [first, second] = worse.stdout
       .trim()
@@ -69,14 +71,14 @@ describe('splitbrain check', () => {
     const only = join(directory.path, 'only');
     mkdirSync(only);
     renameSync(good(), join(only, 'good.jsonl'));
-    const alone = await splitbrain(['check', only, '--model', 'register']);
+    const alone = await runCommand(['check', only, '--model', 'register']);
     assert.equal(alone.code, 0);
     assert.match(alone.stdout, /good\.jsonl: linearizable\n/);
-    const all = await splitbrain(['check', join(directory.path, '**/{good,bad}*'), '--model', 'register']);
+    const all = await runCommand(['check', join(directory.path, '**/{good,bad}*'), '--model', 'register']);
     assert.equal(all.code, 1);
     assert.match(all.stdout, /\n2 files: 1 linearizable, 1 failed\n$/);
     rmSync(only, { recursive: true });
-    const none = await splitbrain(['check', join(directory.path, '*.tsv')]);
+    const none = await runCommand(['check', join(directory.path, '*.tsv')]);
     assert.equal(none.code, 254);
     assert.match(none.stderr, /\*\.tsv: no history found \(1 file looked at\)/);
   });
@@ -104,7 +106,7 @@ describe('splitbrain check', () => {
     assert.match(stderr, /standard input:3: field "index": .* save them to a file, which can be read twice/);
     const path = join(directory.path, 'unsorted.jsonl');
     writeFileSync(path, input);
-    assert.equal((await splitbrain(['check', path, '--model', 'register'])).code, 0);
+    assert.equal((await runCommand(['check', path, '--model', 'register'])).code, 0);
   });
 
   it('should check large files in several threads, and print the verdicts in their order', async () => {
@@ -132,7 +134,7 @@ describe('splitbrain check', () => {
   });
 
   it('should print JSON for machines', async () => {
-    const { code, stdout } = await splitbrain(['check', bad(), '--model', 'register', '--json']);
+    const { code, stdout } = await runCommand(['check', bad(), '--model', 'register', '--json']);
     const { result } = JSON.parse(stdout) as {
       result: { valid: boolean; keys: { linearization: number[] }[] };
     };
@@ -162,7 +164,7 @@ describe('splitbrain check', () => {
       ...alone(1, 'read', null, 1),
     );
     const ask = (...options: string[]): Promise<{ code: number | null; stdout: string }> =>
-      splitbrain(['check', stale, '--consistency', ...options]);
+      runCommand(['check', stale, '--consistency', ...options]);
     const sequential = await ask('sequential', '--model', 'register');
     assert.equal(sequential.code, 0);
     assert.match(
@@ -180,7 +182,7 @@ describe('splitbrain check', () => {
   it('should check them for several files and for standard input, too', async () => {
     const backwards = [...alone(0, 'write', 1), ...alone(0, 'write', 2), ...alone(0, 'read', null, 1)];
     const path = file('backwards.jsonl', ...backwards);
-    const both = await splitbrain(['check', path, good(), '--consistency', 'sessions']);
+    const both = await runCommand(['check', path, good(), '--consistency', 'sessions']);
     assert.equal(both.code, 1);
     assert.match(
       both.stdout,
@@ -196,11 +198,11 @@ describe('splitbrain check', () => {
   });
 
   it('should refuse contradictory options', async () => {
-    const { code, stderr } = await splitbrain(['check', good(), '--model', 'register', '--timeout', 'soon']);
+    const { code, stderr } = await runCommand(['check', good(), '--model', 'register', '--timeout', 'soon']);
     assert.equal(code, 254);
     assert.match(stderr, /--timeout: "soon" is not a duration/);
     const wrong = async (...options: string[]): Promise<string> => {
-      const refused = await splitbrain(['check', good(), '--model', 'register', ...options]);
+      const refused = await runCommand(['check', good(), '--model', 'register', ...options]);
       assert.equal(refused.code, 254);
       return refused.stderr;
     };
@@ -209,7 +211,7 @@ describe('splitbrain check', () => {
       /--memory: "much" is not a size; expected for example 512MB/,
     );
     assert.match(await wrong('--only-key', '7', '--key', 'none'), /--only-key: --key none says/);
-    const right = await splitbrain(['check', good(), '--model', 'register', '--memory', '0.5GiB']);
+    const right = await runCommand(['check', good(), '--model', 'register', '--memory', '0.5GiB']);
     assert.equal(right.code, 0);
   });
 });

@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { RunResults } from '../../../harness/store/results.ts';
 import { splitbrain, temporaryDirectory } from '../../support/e2e/cli.ts';
+import { runCommand, shareCommandProcess } from '../../support/e2e/command-lines.ts';
 
 const COMMAND =
   'test raft --runtime sim --workload register --nodes 3 --rate 30 --time-limit 6s --json'.split(' ');
@@ -16,11 +17,12 @@ interface Run {
 }
 
 describe('splitbrain test --runtime sim', function () {
+  shareCommandProcess();
   const directory = temporaryDirectory();
   after(() => directory.remove());
 
-  async function run(...more: string[]): Promise<Run> {
-    const { code, stdout, stderr } = await splitbrain([...COMMAND, ...more, '--out', directory.path]);
+  async function run(more: string[], start = runCommand): Promise<Run> {
+    const { code, stdout, stderr } = await start([...COMMAND, ...more, '--out', directory.path]);
     assert.notEqual(stdout, '', stderr);
     const written = JSON.parse(stdout) as { directory: string; results: RunResults };
     const read = (file: string): string => readFileSync(join(written.directory, file), 'utf8');
@@ -31,9 +33,9 @@ describe('splitbrain test --runtime sim', function () {
 
   it('should write the same history in every process for the same seed, and another for another', async () => {
     const [first, again, other] = [
-      await run('--seed', '5'),
-      await run('--seed', '5'),
-      await run('--seed', '6'),
+      await run(['--seed', '5'], splitbrain),
+      await run(['--seed', '5']),
+      await run(['--seed', '6']),
     ];
     assert.equal(first.code, 0);
     assert.equal(first.results.valid, true);
@@ -52,7 +54,7 @@ describe('splitbrain test --runtime sim', function () {
   ];
 
   it('should exit with 254 for a node that uses a real file, with file, line, call and replacement', async () => {
-    const { code, stderr } = await splitbrain(leaky('file', 'swallow'));
+    const { code, stderr } = await runCommand(leaky('file', 'swallow'));
     assert.equal(code, 254);
     const last = stderr.trimEnd().split('\n').at(-1) ?? '';
     assert.match(
@@ -63,7 +65,7 @@ describe('splitbrain test --runtime sim', function () {
   });
 
   it('should prove with --verify-determinism that its run is repeatable', async () => {
-    const run = await splitbrain([
+    const run = await runCommand([
       ...COMMAND.filter((word) => word !== '--json'),
       ...['--seed', '5', '--verify-determinism', '--out', directory.path],
     ]);
@@ -76,7 +78,7 @@ describe('splitbrain test --runtime sim', function () {
   });
 
   it('should exit with 254 with --verify-determinism if it is not, and name the first difference', async () => {
-    const { code, stdout, stderr } = await splitbrain([
+    const { code, stdout, stderr } = await runCommand([
       ...leaky('counter', 'rumours'),
       '--verify-determinism',
     ]);
@@ -86,12 +88,12 @@ describe('splitbrain test --runtime sim', function () {
       stderr,
       /^splitbrain: two runs of the same scenario, seed 3, differ\.\nThe two runs diverge at event \d+/m,
     );
-    const unasked = await splitbrain(leaky('counter', 'rumours'));
+    const unasked = await runCommand(leaky('counter', 'rumours'));
     assert.doesNotMatch(unasked.stderr, /differ/);
   });
 
   it('should refuse --verify-determinism on runtimes that never repeat runs', async () => {
-    const { code, stderr } = await splitbrain([
+    const { code, stderr } = await runCommand([
       'test',
       'raft',
       '--runtime',
@@ -107,7 +109,7 @@ describe('splitbrain test --runtime sim', function () {
 
   it('should exit with 1 for a broken variant', async () => {
     const cutOff = ['--nemesis', 'partition:leader', '--interval', '2s'];
-    const { code, results } = await run('--seed', '1', '--variant', 'local-reads', ...cutOff);
+    const { code, results } = await run(['--seed', '1', '--variant', 'local-reads', ...cutOff]);
     assert.equal(code, 1);
     assert.equal(results.valid, false);
   });

@@ -5,6 +5,7 @@ import { existsSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { findJournals, readJournal } from '../../../harness/suite/journal.ts';
 import { until } from '../../support/until.ts';
+import { shareCommandProcess } from '../../support/e2e/command-lines.ts';
 import { type Expected, Project, QUICK } from '../../support/e2e/gate-project.ts';
 
 const whole = { code: 2, junit: ['passed', 'error'] } as const;
@@ -60,6 +61,7 @@ const SITUATIONS: Record<string, Expected & { stores: string }> = {
 describe('splitbrain merge', function () {
   // The first hook runs many commands, one after another.
   this.timeout(600_000);
+  shareCommandProcess();
   let project: Project;
   const journalOf = (store: string): string => findJournals(join(project.path, store))[0];
   const seedsOf = (store: string): string[] =>
@@ -85,9 +87,7 @@ describe('splitbrain merge', function () {
     await shard('2/2 --out earlier');
     project.git('commit', '--quiet', '--allow-empty', '--message', 'later');
     await shard('2/2 --out deep/down/failed', 'lost', 1);
-    await Promise.all(
-      ['1/2 --out a', '2/2 --out b', '2/2 --out night --profile night'].map((words) => shard(words)),
-    );
+    for (const words of ['1/2 --out a', '2/2 --out b', '2/2 --out night --profile night']) await shard(words);
     const lines = project
       .read(relative(project.path, journalOf('b')))
       .replace(/"id":"/, '"id":"x')
@@ -118,9 +118,7 @@ describe('splitbrain merge', function () {
   it('should split the seeds of a search, and merge its shards', async () => {
     project.write('answers.ts', "export default ['right'];");
     const search = 'explore ./oracle.ts --nemesis none --time-limit 1s --rate 20 --jobs 1 --seeds 5..9';
-    await Promise.all(
-      [1, 2].map((shard) => project.run(`${search} --shard ${shard}/2 --out search/${shard}`)),
-    );
+    for (const shard of [1, 2]) await project.run(`${search} --shard ${shard}/2 --out search/${shard}`);
     assert.deepEqual([seedsOf('search/1').join(), seedsOf('search/2').join()], ['5,6', '7,8,9']);
     await project.assertGate('merge search', { code: 0, junit: ['passed'], says: /5 runs in 2 shards/ });
     await project.run(`${search} --variant late --no-shrink --shard 1/2 --out found`);
