@@ -10,6 +10,7 @@ import { V8_FLAGS } from './v8-flags.ts';
 import { listFiles } from './files.ts';
 import { Progress } from './progress.ts';
 import { GroupTiming } from './timing.ts';
+import { assignWorkers } from './workers.ts';
 
 const { default: options, GROUPS } = await import(pathToFileURL('.mocharc.js').href);
 const { Base } = Mocha.reporters;
@@ -53,12 +54,9 @@ async function runFiles(name: string, files: readonly string[], jobs: number): P
     process.stdout,
     () => `[${formatElapsed()}] ${name}: ${timing.endedFiles} of ${files.length} files; ${formatTotal()}`,
   );
-  await new Promise((done) => {
-    const runner = mocha.run(done);
-    for (const event of ['pass', 'pending', 'fail'])
-      runner.on(event, (test, error) => timing.noteEnd(findFile(test, error)));
-  });
-  for (const line of timing.describe(files, jobs)) print(line);
+  assignWorkers(files, jobs, timing);
+  await new Promise((done) => void mocha.run(done));
+  for (const line of timing.describe()) print(line);
 }
 
 function printSummary(): void {

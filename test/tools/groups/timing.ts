@@ -8,25 +8,18 @@ const readIdleMs = (): number => cpus().reduce((sum, { times }) => sum + times.i
 export class GroupTiming {
   readonly #begunMs = performance.now();
   readonly #idleMs = readIdleMs();
-  readonly #endsMs = new Map<string, number>();
+  readonly #ended: { file: string; ms: number }[] = [];
 
-  /** A worker reports all events of a file together, when the file has ended. */
-  noteEnd(file: string): void {
-    this.#endsMs.set(file, performance.now() - this.#begunMs);
+  noteEnd(file: string, ms: number): void {
+    this.#ended.push({ file, ms });
   }
 
   get endedFiles(): number {
-    return this.#endsMs.size;
+    return this.#ended.length;
   }
 
-  /** The first `jobs` files have started at once, and each later one when another ended. */
-  describe(files: readonly string[], jobs: number): string[] {
-    const startsMs = [...Array.from({ length: jobs }, () => 0), ...this.#endsMs.values()];
-    const slowest = files
-      .map((file, at) => ({ file, ms: this.#endsMs.get(file) - startsMs[at] }))
-      .filter(({ ms }) => ms >= 0)
-      .sort((a, b) => b.ms - a.ms)
-      .slice(0, SLOWEST);
+  describe(): string[] {
+    const slowest = this.#ended.toSorted((a, b) => b.ms - a.ms).slice(0, SLOWEST);
     const idle = (readIdleMs() - this.#idleMs) / (performance.now() - this.#begunMs);
     return [
       `  CPUs ${Math.round(100 * idle)}% idle; slowest files:`,
