@@ -10,5 +10,8 @@ export const V8_FLAGS = process.versions.node.startsWith('24.')
       '--retain-maps-for-n-gc=50',
       '--no-flush-bytecode',
       '--no-enable-enumerated-keyed-access-bytecode',
+      // The other workers keep all cores busy, so V8's background threads only add work.
+      '--single-threaded-gc',
+      '--invocation-count-for-turbofan=30000',
     ]
   : [];
