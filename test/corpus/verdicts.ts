@@ -3,7 +3,8 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { cpSync, readFileSync, readdirSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
-import { ROOT, splitbrain, temporaryDirectory } from '../support/e2e/cli.ts';
+import { ROOT, temporaryDirectory } from '../support/e2e/cli.ts';
+import { runCommand, shareCommandProcess } from '../support/e2e/command-lines.ts';
 import { requirePrograms } from '../support/programs.ts';
 import { describeCorpus, expectedRows } from './corpus.ts';
 
@@ -38,7 +39,7 @@ async function runCase(corpus, row) {
     execFileSync('chmod', ['-R', 'u+w', copy.path]);
     symlinkSync(join(ROOT, 'node_modules'), join(copy.path, 'node_modules'));
     const cwd = join(copy.path, row.folder);
-    const { code, stdout, stderr } = await splitbrain(row.arguments.split(' '), { cwd });
+    const { code, stdout, stderr } = await runCommand(row.arguments.split(' '), { cwd });
     assert.ok(
       row['right exit codes'].split('/').includes(String(code)),
       `exit code ${code}\n${stdout}${stderr}`,
@@ -57,6 +58,7 @@ export function describeVerdictCases({ isReal }) {
     (row) => (row.arguments.startsWith('test ') && !row.arguments.includes('--runtime sim')) === isReal,
   );
   describe(`verdicts ${isReal ? 'on processes' : 'in the simulator'}`, () => {
+    if (!isReal) shareCommandProcess();
     before(function () {
       requirePrograms(this, 'cc', 'redis-server', 'pg_createcluster');
     });

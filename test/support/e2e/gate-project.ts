@@ -4,7 +4,8 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { parseXml } from '../xml.ts';
-import { type CliOptions, type CliResult, ROOT, splitbrain, temporaryDirectory } from './cli.ts';
+import { type CliOptions, type CliResult, ROOT, temporaryDirectory } from './cli.ts';
+import { runCommand } from './command-lines.ts';
 
 /** The options of an entry whose runs take milliseconds. */
 export const QUICK = {
@@ -64,7 +65,7 @@ export class Project {
 
   /** `line` is split at spaces. */
   run(line: string, options: CliOptions = {}): Promise<CliResult> {
-    return splitbrain(line.split(' '), { cwd: this.path, ...options });
+    return runCommand(line.split(' '), { cwd: this.path, ...options });
   }
 
   /** Requires that exit code, JUnit, the terminal, Markdown and the page all give this verdict. */
