@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Expected, Project, QUICK } from '../../support/e2e/gate-project.ts';
+import { shareCommandProcess } from '../../support/e2e/command-lines.ts';
 
 const known = (variant: string | undefined, expires: string, failure = 'answers: late') => ({
   knownFailures: [{ target: 'oracle.ts', variant, failure, reason: 'issue 7', expires }],
@@ -111,6 +112,7 @@ const SITUATIONS: Record<string, Expected & { tests: object[]; more?: object; an
 };
 
 describe('splitbrain suite', () => {
+  shareCommandProcess();
   let project: Project;
   afterEach(() => project.remove());
 

@@ -1,6 +1,7 @@
 /** A known or an old failure is excused, and hides no other. */
 import assert from 'node:assert/strict';
 import { FlawedProject, knowing } from '../../support/e2e/flawed-project.ts';
+import { shareCommandProcess } from '../../support/e2e/command-lines.ts';
 
 const SUITE = 'suite --jobs 1 --seed 1';
 const TINY = 'assertions: … is tiny';
@@ -9,6 +10,7 @@ const WRONG_READS = ['linearizable: stale read', 'linearizable: impossible answe
 const LOSS = /Failure flawed: linearizable: [a-z ]+ after a crash/;
 
 describe('a known failure', () => {
+  shareCommandProcess();
   let project: FlawedProject;
   afterEach(() => project.remove());
 
@@ -28,7 +30,8 @@ describe('a known failure', () => {
     it(`should excuse "${old}" as ${known[0]}, and not hide "${fresh}"`, async () => {
       project = new FlawedProject([old], { failFast: true }, knowing(...known));
       await project.expect(SUITE, 0, /with known failures/);
-      project.setFlaws(old, fresh);
+      project.remove();
+      project = new FlawedProject([old, fresh], { failFast: true }, knowing(...known));
       await project.expect(SUITE, 1, says);
     });
 
