@@ -8,6 +8,7 @@ import type { RunResults, TestPlan } from '../../../harness/store/results.ts';
 import { readHistory } from '../../../harness/history/formats/read.ts';
 import { requireDocker } from '../../integration/docker/engine.ts';
 import { splitbrain, temporaryDirectory, type CliResult } from '../../support/e2e/cli.ts';
+import { runCommand, shareCommandProcess } from '../../support/e2e/command-lines.ts';
 import { containersOf } from '../../support/e2e/containers.ts';
 
 /** A leader that is cut off and answers reads by itself is wrong with almost any seed. */
@@ -29,10 +30,11 @@ interface Printed {
 }
 
 describe('splitbrain replay', function () {
+  shareCommandProcess();
   const scratch = temporaryDirectory();
   after(() => scratch.remove());
   const store = join(scratch.path, 'store');
-  const replay = (...args: string[]): Promise<CliResult> => splitbrain(['replay', ...args, '--out', store]);
+  const replay = (...args: string[]): Promise<CliResult> => runCommand(['replay', ...args, '--out', store]);
   const printed = ({ stdout, stderr }: CliResult): Printed => {
     assert.notEqual(stdout, '', stderr);
     return JSON.parse(stdout) as Printed;
@@ -41,10 +43,11 @@ describe('splitbrain replay', function () {
   let first: Printed;
   let short: Printed;
   before(async () => {
+    // In a process of its own, because a replay must give the same bytes in another process.
     const result = await splitbrain([...TEST, '--out', store]);
     assert.equal(result.code, 1, result.stderr);
     first = printed(result);
-    short = printed(await splitbrain([...SHORT, '--out', store]));
+    short = printed(await runCommand([...SHORT, '--out', store]));
   });
 
   it('should repeat a run byte for byte, report that, and use its exit code', async () => {
@@ -66,7 +69,7 @@ describe('splitbrain replay', function () {
     assert.ok(existsSync(join(directory, 'trace.jsonl')));
     assert.match(readFileSync(join(directory, 'report.html'), 'utf8'), /<section id="messages"/);
     assert.doesNotMatch(readFileSync(join(first.directory, 'report.html'), 'utf8'), /<section id="messages"/);
-    const again = await splitbrain(['report', directory, '--format', 'html']);
+    const again = await runCommand(['report', directory, '--format', 'html']);
     assert.equal(again.code, 0, again.stderr);
     assert.match(readFileSync(join(directory, 'report.html'), 'utf8'), /<section id="messages"/);
   });
