@@ -94,8 +94,8 @@ export function describeExistingProjects(scratch: string, path: readonly string[
     return stdout + stderr;
   }
 
-  /** Runs the commands of the GitHub workflow in a fresh clone, as a single shard. Returns its JUnit report. */
-  async function runWorkflow(top: string, base: string, expected: number): Promise<string> {
+  /** Installs a fresh clone as the GitHub workflow does. The function runs its suite as one shard, and returns JUnit. */
+  async function prepareWorkflow(top: string): Promise<(base: string, expected: number) => Promise<string>> {
     const clone = mkdtempSync(join(scratch, 'clone-'));
     await shell(top, `git clone . ${clone}`);
     const folder = join(clone, '.github/workflows');
@@ -103,8 +103,12 @@ export function describeExistingProjects(scratch: string, path: readonly string[
     const [install, suite] = jobs.shard.steps.filter((step) => 'run' in step && !('if' in step));
     await shell(join(clone, install['working-directory']), install.run);
     const cwd = join(clone, defaults.run['working-directory']);
-    await shell(cwd, `SHARD=1/1; BASE=${base}; PROFILE=; ${suite.run}`, expected);
-    return readFileSync(join(cwd, 'store/junit.xml'), 'utf8');
+    return async (base, expected) => {
+      // The commits of these tests change no dependency, so the clone can keep its packages.
+      await shell(cwd, 'rm -rf store; git pull --ff-only');
+      await shell(cwd, `SHARD=1/1; BASE=${base}; PROFILE=; ${suite.run}`, expected);
+      return readFileSync(join(cwd, 'store/junit.xml'), 'utf8');
+    };
   }
 
   for (const { name, directory, journal, files, prepare, test } of PROJECTS)
@@ -146,10 +150,11 @@ export function describeExistingProjects(scratch: string, path: readonly string[
       });
 
       it('should have a green gate in a fresh clone, and a red one after a commit with a bug', async () => {
-        assert.match(await runWorkflow(top, '', 0), /<testcase /);
+        const runSuite = await prepareWorkflow(top);
+        assert.match(await runSuite('', 0), /<testcase /);
         edit(join(top, journal.file), (text) => text.replace('@synced', ''));
         await shell(top, 'git commit --all');
-        const report = await runWorkflow(top, 'HEAD^1', 1);
+        const report = await runSuite('HEAD^1', 1);
         assert.match(report, /<failure[^>]*linearizable/);
         assert.match(report, /\bNew\b/);
       });

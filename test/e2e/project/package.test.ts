@@ -295,7 +295,7 @@ describe('the package', function () {
       await succeed(
         folder,
         process.execPath,
-        join(ROOT, 'node_modules/typescript/bin/tsc'),
+        join(ROOT, 'node_modules/typescript-7/bin/tsc'),
         '-p',
         'types.json',
       );
@@ -324,7 +324,7 @@ describe('the package', function () {
       writeFileSync(join(project, 'quick.config.ts'), quick);
       const correct = readFileSync(target, 'utf8');
       writeFileSync(target, correct.replace(/^.*disk\.sync.*\n/m, ''));
-      const gate = [...NPX, 'suite', '--seed', '1', 'quick.config.ts'];
+      const gate = [...NPX, 'suite', '--seed', '1', '--jobs', '1', 'quick.config.ts'];
       const { code, stdout, stderr } = await run(project, gate).finally(() => writeFileSync(target, correct));
       assert.equal(code, 1, stdout + stderr);
       assert.match(readFileSync(join(project, 'store/junit.xml'), 'utf8'), /<failure[^>]*linearizable/);
