@@ -3,12 +3,14 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { verifyTarget } from '../../../harness/api/verify.ts';
 import { COUNTING, FlawedProject } from '../../support/e2e/flawed-project.ts';
+import { shareCommandProcess } from '../../support/e2e/command-lines.ts';
 
 const RUN = './flawed.ts --runtime sim --time-limit 6s --rate 30';
 const NAMED = 'kill:leader,partition';
 const NEVER = /fault kill:leader never occurred \(skipped: no node says that it leads\).*role: 'leader'/;
 
 describe('the requirements of a plan', () => {
+  shareCommandProcess();
   let project: FlawedProject;
   afterEach(() => project.remove());
 
@@ -19,15 +21,19 @@ describe('the requirements of a plan', () => {
     'suite --jobs 1 --seed 1',
   ])
     it(`should include each named fault: ${line}`, async () => {
-      project = new FlawedProject(['no leader'], { nemesis: NAMED });
       const faults = [
         { family: 'kill', kind: 'leader', start: '1s', lastsMs: 200 },
         { family: 'kill', kind: 'n2', start: '2s', lastsMs: 200 },
       ];
-      project.write('faults.json', JSON.stringify(faults));
-      await project.expect(line, 2, NEVER);
-      project.setFlaws();
-      await project.expect(line, 0);
+      for (const [flaws, code, says] of [
+        [['no leader'], 2, NEVER],
+        [[], 0],
+      ]) {
+        project?.remove();
+        project = new FlawedProject(flaws, { nemesis: NAMED });
+        project.write('faults.json', JSON.stringify(faults));
+        await project.expect(line, code, says);
+      }
     });
 
   it('should hold for verify', async () => {
