@@ -33,13 +33,20 @@ describe('replaying simulated runs', function () {
   });
   after(() => rmSync(store, { recursive: true, force: true }));
 
+  /** A process for the checkers takes longer than a run, so only the test of the verdict starts one. */
   function write(scenario: Scenario, options: Partial<WriteRunOptions> = {}): Promise<WrittenRun> {
-    return writeRun(scenario, testbed, { store, version: '0.0.0', reporters: [], ...options });
+    return writeRun(scenario, testbed, {
+      store,
+      version: '0.0.0',
+      reporters: [],
+      wasChecked: true,
+      ...options,
+    });
   }
 
   it('should write the same run as a simulation in memory, with its verdict', async () => {
     const run = await simulate(generated, testbed);
-    const { directory, record } = await write(generated, { reporters });
+    const { directory, record } = await write(generated, { reporters, wasChecked: false });
     assert.equal(readFileSync(join(directory, 'history.jsonl'), 'utf8'), textOf(run.history));
     assert.equal(record.results.valid, (await judge(run, testbed, 10_000)).valid);
     assert.match(
