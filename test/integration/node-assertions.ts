@@ -27,7 +27,7 @@ export function testAssertions(cluster, directory, { shiftsSystem = false } = {}
   const look = async (invariants) => {
     const over = new AbortController();
     let found;
-    const lookLast = watchInvariants({
+    const { finish: lookLast } = watchInvariants({
       cluster: cluster(),
       target: { name: 'sample', invariants },
       watched: () => undefined,

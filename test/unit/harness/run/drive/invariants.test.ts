@@ -13,7 +13,7 @@ async function watch(statusOf, invariants = ONE_LEADER, failures = {}) {
     const body = path === '_/status' ? statusOf(node, rounds[node]++) : (failures[node] ?? null);
     return body === undefined ? { kind: 'lost' } : { kind: 'answer', body };
   };
-  const lookLast = watchInvariants({
+  const { finish: lookLast } = watchInvariants({
     cluster: { nodes: ['n1'], spares: ['n2'], call, time: { sleep: () => new Promise(() => fallAsleep()) } },
     target: { name: 'sample', invariants },
     watched: (names) => told.watched.push(...names),
