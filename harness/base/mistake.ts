@@ -4,8 +4,9 @@
  */
 import type { Session } from 'node:inspector';
 import { inspect } from 'node:util';
+import { getOrInsert } from './collections.ts';
 import { UsageError, messageOf } from './errors.ts';
-import { type StackFrame, placeName, sourceOf, userPlaceIn } from './stack.ts';
+import { type ScriptLocation, type StackFrame, placeName, sourceOf, userPlaceIn } from './stack.ts';
 
 /** The global name under which the debugger finds the function. */
 const SUBJECT = 'splitbrainSubject';
@@ -43,10 +44,7 @@ export function atPlace(place: StackFrame | undefined): string {
  * file.
  */
 export function atFunction(code: unknown): string {
-  if (typeof code !== 'function') return '';
-  const words = known.get(code) ?? atPlace(definitionOf(code));
-  known.set(code, words);
-  return words;
+  return typeof code === 'function' ? getOrInsert(known, code, () => atPlace(definitionOf(code))) : '';
 }
 
 /** Describes the value that a function returned, in a few words: `nothing`, `a function`, `5`. */
@@ -73,9 +71,7 @@ export function definitionOf(code: object): StackFrame | undefined {
         { objectId: result.objectId ?? '' },
         (__, { internalProperties }) => {
           const location = internalProperties?.find(({ name }) => name === '[[FunctionLocation]]')?.value
-            ?.value as
-            | { readonly scriptId: string; readonly lineNumber: number; readonly columnNumber: number }
-            | undefined;
+            ?.value as (ScriptLocation & { readonly scriptId: string }) | undefined;
           if (location === undefined) return;
           if (!scripts.has(location.scriptId)) listScripts(session, location.scriptId);
           const script = scripts.get(location.scriptId);

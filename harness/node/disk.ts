@@ -2,6 +2,7 @@
  * The disk of a real node: a flat directory of durable files (durable-file.ts).
  */
 import { mkdir } from 'node:fs/promises';
+import { getOrInsert } from '../base/collections.ts';
 import type { Random } from '../base/random.ts';
 import type { DiskGate } from './disk-gate.ts';
 import { DurableFile } from './durable-file.ts';
@@ -40,14 +41,11 @@ export interface OpenDisk extends NodeDisk {
 export async function openDisk(directory: string, gate: DiskGate): Promise<OpenDisk> {
   await mkdir(directory, { recursive: true });
   const files = new Map<string, DurableFile>();
-  const file = (name: string): DurableFile => {
-    const known = files.get(name);
-    if (known !== undefined) return known;
-    requireFlatName(name);
-    const made = new DurableFile(directory, name, gate);
-    files.set(name, made);
-    return made;
-  };
+  const file = (name: string): DurableFile =>
+    getOrInsert(files, name, () => {
+      requireFlatName(name);
+      return new DurableFile(directory, name, gate);
+    });
   return {
     read: async (name, range) => {
       requireRange(range);

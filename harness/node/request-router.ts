@@ -121,14 +121,15 @@ export class RequestRouter implements NodeClients {
 
   constructor(options: RouterOptions) {
     this.#options = options;
+    const { network } = options;
     this.#own = new Map<string, RequestHandler>([
       ['_/status', () => this.#status()],
       ['_/health', () => this.#health()],
       ['_/ping', ({ to, nonce, times }) => this.#ping(to, noncesOf(nonce, times))],
-      ['_/heard', ({ nonce, times }) => this.#heard(noncesOf(nonce, times))],
+      ['_/heard', ({ nonce, times }) => tallyProbes(noncesOf(nonce, times).map((one) => network.heard(one)))],
       ['_/disk', ({ file, offset }) => this.#disk(file, offset)],
-      ['_/connections', () => this.#options.network.connections()],
-      ['_/hang-up', ({ to }) => this.#hangUp(to)],
+      ['_/connections', () => network.connections()],
+      ['_/hang-up', ({ to }) => onPeer(to, (peer) => ({ closed: network.hangUp(peer) }))],
       ...Object.entries(options.own ?? {}),
     ]);
   }
@@ -210,14 +211,6 @@ export class RequestRouter implements NodeClients {
       for (const nonce of nonces) this.#options.network.probe(peer, nonce);
       return { sent: true };
     });
-  }
-
-  #heard(nonces: readonly string[]): Json {
-    return tallyProbes(nonces.map((nonce) => this.#options.network.heard(nonce)));
-  }
-
-  #hangUp(to: Json | undefined): Json {
-    return onPeer(to, (peer) => ({ closed: this.#options.network.hangUp(peer) }));
   }
 
   #disk(file: Json | undefined, offset: Json | undefined): Promise<JsonObject> {

@@ -2,10 +2,10 @@
  * Where a run came from: the directory of its command, and the commit. A run that failed in CI is repeated in another
  * checkout, so commands and repros name a user's target relative to that directory.
  */
-import { spawnSync } from 'node:child_process';
 import { existsSync, realpathSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve, sep } from 'node:path';
 import { UsageError } from '../base/errors.ts';
+import { git } from '../base/files/git.ts';
 import { isPath } from './load-target.ts';
 import type { TestPlan } from '../store/results.ts';
 
@@ -13,16 +13,12 @@ const GIT_LIMIT_MS = 2000;
 
 /** The fields of a plan that tell where this command runs. */
 export function readOrigin(target: string, cwd = process.cwd()): Pick<TestPlan, 'cwd' | 'checkout'> {
-  const git = (...words: string[]): string | undefined => {
-    const options = { cwd, encoding: 'utf8', timeout: GIT_LIMIT_MS } as const;
-    const { status, stdout } = spawnSync('git', ['--no-optional-locks', ...words], options);
-    return status === 0 ? stdout.trim() : undefined;
-  };
-  const commit = git('rev-parse', '--verify', 'HEAD');
+  const ask = (...words: string[]): string | undefined => git(cwd, words, { timeout: GIT_LIMIT_MS });
+  const commit = ask('rev-parse', '--verify', 'HEAD');
   if (commit === undefined) return { cwd };
   // Untracked files, such as the store, do not make the checkout dirty. An untracked target does.
-  const lacksTarget = isPath(target) && git('ls-files', '--error-unmatch', '--', target) === undefined;
-  const dirty = lacksTarget || git('status', '--porcelain', '--untracked-files=no') !== '';
+  const lacksTarget = isPath(target) && ask('ls-files', '--error-unmatch', '--', target) === undefined;
+  const dirty = lacksTarget || ask('status', '--porcelain', '--untracked-files=no') !== '';
   return { cwd, checkout: { commit, dirty } };
 }
 

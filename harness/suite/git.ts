@@ -1,15 +1,8 @@
 /** What a suite needs from git: the commit and its tree, and the files of the base. It changes no repository. */
-import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { HarnessError, UsageError } from '../base/errors.ts';
+import { git } from '../base/files/git.ts';
 import type { Header } from './journal.ts';
-
-/** The output, or undefined if git is missing or fails. */
-function git(cwd: string, words: readonly string[], env: NodeJS.ProcessEnv = {}): string | undefined {
-  const options = { cwd, encoding: 'utf8', env: { ...process.env, ...env }, maxBuffer: Infinity } as const;
-  const { status, stdout } = spawnSync('git', ['--no-optional-locks', ...words], options);
-  return status === 0 ? stdout.trim() : undefined;
-}
 
 export interface Revision extends Pick<Header, 'checkout'> {
   readonly tree?: string;
@@ -59,12 +52,12 @@ export function isUnchanged({ root, commit }: Base): boolean {
 
 /** Writes the files of the base into `<scratch>/base`, and returns that path. */
 export function checkOut({ root, commit }: Base, scratch: string): string {
-  const [path, env] = [join(scratch, 'base'), { GIT_INDEX_FILE: join(scratch, 'index') }];
+  const [path, env] = [join(scratch, 'base'), { ...process.env, GIT_INDEX_FILE: join(scratch, 'index') }];
   const steps = [
     ['read-tree', commit],
     ['checkout-index', '--all', `--prefix=${path}/`],
   ];
-  if (steps.every((words) => git(root, words, env) !== undefined)) return path;
+  if (steps.every((words) => git(root, words, { env }) !== undefined)) return path;
   throw new HarnessError(`git cannot check out ${commit.slice(0, 10)}`);
 }
 

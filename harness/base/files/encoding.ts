@@ -3,6 +3,7 @@
  * while it is read. Other encodings are refused, because a wrong guess could make two different values equal.
  */
 import { isUtf8 } from 'node:buffer';
+import { attempt } from '../attempt.ts';
 import { UsageError } from '../errors.ts';
 
 type Encoding = 'utf-8' | 'utf-16le' | 'utf-16be' | 'utf-32';
@@ -99,12 +100,8 @@ function isText(bytes: Buffer, torn: boolean): boolean {
 }
 
 function isBeginningOfUtf8(bytes: Buffer): boolean {
-  try {
-    new TextDecoder('utf-8', { fatal: true }).decode(bytes, { stream: true });
-    return true;
-  } catch {
-    return false;
-  }
+  const decoder = new TextDecoder('utf-8', { fatal: true });
+  return attempt(() => decoder.decode(bytes, { stream: true })) !== undefined;
 }
 
 function faultOf(line: Buffer): string {

@@ -31,12 +31,8 @@ export function readJson(file: string, name = file): unknown {
   const fault = encodingFault(bytes, false);
   if (fault !== undefined) throw new UsageError(`${name}:${fault.line}: ${fault.message}`);
   return parseJson(bytes.toString(), name, (error) => {
-    throw new UsageError(
-      `${name}: is not valid JSON: ${printable(messageOf(error).replaceAll(/\s+/g, ' '))}`,
-      {
-        cause: error,
-      },
-    );
+    const why = printable(messageOf(error).replaceAll(/\s+/g, ' '));
+    throw new UsageError(`${name}: is not valid JSON: ${why}`, { cause: error });
   });
 }
 

@@ -114,12 +114,7 @@ export class Charts {
     const surface = new Surface(plot.ctx.canvas, this.#view);
     surface.height = HEIGHT;
     plot.hooks.drawAxes = [() => this.#drawBehindLines(kind, plot, surface)];
-    listenToPointer(
-      surface,
-      this.#view,
-      { hover: (place) => this.#readOut(place && surface.timeAt(place.x)) },
-      frame,
-    );
+    listenToPointer(surface, { hover: (place) => this.#readOut(place && surface.timeAt(place.x)) }, frame);
     listenToKeys(frame, this.#view);
     return () => {
       surface.width = frame.clientWidth;
@@ -137,7 +132,7 @@ export class Charts {
     context.save();
     context.scale(uPlot.pxRatio, uPlot.pxRatio);
     surface.clipped(() => {
-      drawWindows(surface, this.#run.faults, this.#run.problems, TOP, HEIGHT - AXIS_HEIGHT, this.#view.max);
+      drawWindows(surface, this.#run.faults, this.#run.problems, TOP, HEIGHT - AXIS_HEIGHT);
       if (kind === LATENCY) this.#drawDots(plot, surface);
     });
     context.restore();

@@ -5,7 +5,7 @@ import type { Json } from '../../../harness/base/json.ts';
 import type { FaultRecord } from '../../../harness/store/results.ts';
 import type { PlacedCall } from './call-table.ts';
 import { callWords, OUTCOME_WORDS } from './calls.ts';
-import { facts, make } from './dom.ts';
+import { facts, make, type Fact } from './dom.ts';
 import { formatNanos } from './view.ts';
 
 /** Fills `place` with the operation, or with a hint if none is selected. */
@@ -26,26 +26,24 @@ export function tipWords(call: PlacedCall): string {
   return `${callWords(call)} · ${outcome} · ${formatNanos(end - start)} · process ${invoke.process}`;
 }
 
-function rows(call: PlacedCall, faults: readonly FaultRecord[]): [name: string, value: string][] {
+function rows(call: PlacedCall, faults: readonly FaultRecord[]): Fact[] {
   const { invoke, completion, outcome } = call;
   const inForce = faults.filter((fault) => fault.start <= call.end && call.start <= (fault.end ?? Infinity));
-  const optional = (name: string, value: Json | undefined): [string, string][] =>
-    value === undefined ? [] : [[name, typeof value === 'string' ? value : JSON.stringify(value)]];
+  const text = (value: Json | undefined): string | undefined =>
+    value === undefined || typeof value === 'string' ? value : JSON.stringify(value);
   const until = completion === undefined ? 'no completion was recorded' : `${(call.end / 1e9).toFixed(6)} s`;
   return [
     ['Outcome', OUTCOME_WORDS[outcome]],
     ['Function', invoke.f],
-    ...optional('Key', invoke.key),
-    ...optional('Argument', invoke.value),
-    ...(outcome === 'ok' ? optional('Result', completion?.value) : []),
-    ...optional('Error', completion?.error),
+    ['Key', text(invoke.key)],
+    ['Argument', text(invoke.value)],
+    ['Result', outcome === 'ok' ? text(completion?.value) : undefined],
+    ['Error', text(completion?.error)],
     ['Process', `${invoke.process} (client ${call.lane})`],
-    ...optional('Node', completion?.node ?? invoke.node),
+    ['Node', text(completion?.node ?? invoke.node)],
     ['Began', `${(call.start / 1e9).toFixed(6)} s`],
     ['Ended', until],
-    ...(completion === undefined
-      ? []
-      : ([['Took', formatNanos(call.end - call.start)]] as [string, string][])),
+    ['Took', completion && formatNanos(call.end - call.start)],
     [
       'In the history',
       completion === undefined ? `entry ${invoke.index}` : `entries ${invoke.index} and ${completion.index}`,

@@ -29,8 +29,13 @@ export function goTo(section: HTMLElement, picture: HTMLElement): void {
   picture.focus({ preventScroll: true });
 }
 
-export function facts(rows: readonly (readonly [name: string, value: string])[]): HTMLElement {
-  const items = rows.map(([name, value]) => make('div', {}, make('dt', {}, name), make('dd', {}, value)));
+export type Fact = readonly [name: string, value: string | undefined];
+
+/** Leaves out the rows without a value. */
+export function facts(rows: readonly Fact[]): HTMLElement {
+  const items = rows.flatMap(([name, value]) =>
+    value === undefined ? [] : make('div', {}, make('dt', {}, name), make('dd', {}, value)),
+  );
   return make('dl', { className: 'facts' }, ...items);
 }
 

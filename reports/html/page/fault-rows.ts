@@ -4,8 +4,7 @@
  */
 import type { FaultRecord } from '../../../harness/store/results.ts';
 import { shortened } from './calls.ts';
-import { colour, MARGIN_LEFT, type Surface } from './surface.ts';
-import type { TimeView } from './view.ts';
+import { MARGIN_LEFT, type Surface } from './surface.ts';
 
 /** Height of a row, in pixels. */
 export const FAULT_ROW = 18;
@@ -26,22 +25,16 @@ export function faultRows(faults: readonly FaultRecord[]): FaultRecord[][] {
 }
 
 /** Draws the first row at `top`. A fault that no probe confirmed is faint, and its words say so. */
-export function drawFaultRows(
-  surface: Surface,
-  view: TimeView,
-  rows: readonly FaultRecord[][],
-  top: number,
-): void {
-  const { context } = surface;
+export function drawFaultRows(surface: Surface, rows: readonly FaultRecord[][], top: number): void {
+  const { context, view } = surface;
   rows.forEach((row, place) => {
     const y = top + place * FAULT_ROW + 2;
     for (const fault of row) {
       if (fault.start > view.to || (fault.end ?? Infinity) < view.from) continue;
       const from = Math.max(MARGIN_LEFT, surface.x(fault.start));
       const width = Math.max(2, surface.x(fault.end ?? view.max) - from);
-      context.fillStyle = colour('fault');
       context.globalAlpha = fault.confirmed ? 1 : 0.4;
-      context.fillRect(from, y, width, FAULT_ROW - 4);
+      surface.fill('fault', from, y, width, FAULT_ROW - 4);
       context.globalAlpha = 1;
       const unseen = fault.masked === true ? 'masked' : 'not confirmed';
       const words = fault.confirmed ? fault.kind : `${fault.kind} (${unseen})`;
@@ -52,14 +45,13 @@ export function drawFaultRows(
 
 export function labelFaultRows(surface: Surface, rows: readonly FaultRecord[][], top: number): void {
   rows.forEach(([first], place) => {
-    surface.marginLabel(first.family, top + place * FAULT_ROW + FAULT_ROW / 2, colour('fault'));
+    surface.marginLabel(first.family, top + place * FAULT_ROW + FAULT_ROW / 2, 'fault');
   });
 }
 
 /** Writes text on a coloured box and cuts it to the room. Writes nothing if there is too little room. */
-export function fitWords({ context }: Surface, text: string, x: number, y: number, room: number): void {
+export function fitWords(surface: Surface, text: string, x: number, y: number, room: number): void {
   const fitting = Math.floor(room / 6.2);
   if (fitting < 3) return;
-  context.fillStyle = colour('label');
-  context.fillText(shortened(text, fitting), x, y + 0.5, room);
+  surface.write('label', shortened(text, fitting), x, y + 0.5, room);
 }

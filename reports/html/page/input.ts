@@ -6,7 +6,7 @@
 import type { PlacedCall } from './call-table.ts';
 import { lowerBound } from '../../../harness/base/searching.ts';
 import type { Lane } from './calls.ts';
-import type { Surface } from './surface.ts';
+import type { Point, Surface } from './surface.ts';
 import type { TimeView } from './view.ts';
 
 const ZOOM_STEP = 1.5;
@@ -15,8 +15,8 @@ const PAN_STEP = 0.2;
 /** Events that do more than move the view. */
 export interface InputHandlers {
   /** `place` is undefined when the pointer leaves the canvas. */
-  hover(place: { readonly x: number; readonly y: number } | undefined): void;
-  click?(place: { readonly x: number; readonly y: number }): void;
+  hover(place: Point | undefined): void;
+  click?(place: Point): void;
   /** Select the next (1) or previous (-1) operation in the same lane (`time`), or one in the next lane (`lane`). */
   step(direction: 1 | -1, where: 'time' | 'lane'): void;
   clear(): void;
@@ -25,11 +25,11 @@ export interface InputHandlers {
 /** `target` gets the events. It must have the position of the surface's canvas. */
 export function listenToPointer(
   surface: Surface,
-  view: TimeView,
   handlers: Pick<InputHandlers, 'hover' | 'click'>,
   target: HTMLElement = surface.canvas,
 ): void {
-  const placeOf = ({ clientX, clientY }: MouseEvent): { x: number; y: number } => {
+  const { view } = surface;
+  const placeOf = ({ clientX, clientY }: MouseEvent): Point => {
     const { left, top } = target.getBoundingClientRect();
     return { x: clientX - left, y: clientY - top };
   };

@@ -16,7 +16,7 @@ import { LogTable } from './logs.ts';
 import { periodAround } from './marked.ts';
 import { Overview } from './overview.ts';
 import { byCompletion } from './stats.ts';
-import { forgetColours, redraws, showTip } from './surface.ts';
+import { forgetColours, redraws, showTip, type Point } from './surface.ts';
 import { watchCopyButtons, watchPrinting, watchTheme } from './buttons.ts';
 import { Timeline } from './timeline.ts';
 import { DiagramControls } from './diagram/controls.ts';
@@ -49,12 +49,7 @@ class Page {
     this.#view = new TimeView(end + 1);
     const content = { lanes: this.#lanes, faults, problems, marked: [], selected: undefined };
     this.#timeline = new Timeline(element('timeline-canvas', HTMLCanvasElement), this.#view, content);
-    this.#overview = new Overview(
-      element('overview-canvas', HTMLCanvasElement),
-      this.#view,
-      faults,
-      problems,
-    );
+    this.#overview = new Overview(element('overview-canvas', HTMLCanvasElement), this.#view, data);
     const completed = byCompletion(this.#calls);
     this.#overview.setCalls(completed);
     this.#charts = new Charts(this.#view, data, completed);
@@ -117,7 +112,7 @@ class Page {
 
   #listen(): void {
     const { surface } = this.#timeline;
-    listenToPointer(surface, this.#view, {
+    listenToPointer(surface, {
       hover: (place) => this.#hover(place),
       click: ({ x, y }) => this.#select(this.#timeline.hit(x, y)),
     });
@@ -130,7 +125,7 @@ class Page {
     });
   }
 
-  #hover(place: { readonly x: number; readonly y: number } | undefined): void {
+  #hover(place: Point | undefined): void {
     const call = place && this.#timeline.hit(place.x, place.y);
     showTip(this.#tip, this.#timeline.surface, place, call && tipWords(call));
   }

@@ -2,9 +2,8 @@
  * The strip above the timeline. It shows the whole run (successful operations per second, faults, problems) and frames
  * the period that the timeline shows. Drag on it to select another period.
  */
-import type { FaultRecord } from '../../../harness/store/results.ts';
 import { OUTCOMES } from './call-table.ts';
-import type { MarkedWindow } from './data.ts';
+import type { PageData } from './data.ts';
 import type { Completed } from './stats.ts';
 import { colour, drawWindows, MARGIN_LEFT, Surface } from './surface.ts';
 import { TimeView } from './view.ts';
@@ -15,21 +14,14 @@ const BARS = 300;
 export class Overview {
   readonly #surface: Surface;
   readonly #view: TimeView;
-  readonly #faults: readonly FaultRecord[];
-  readonly #problems: readonly MarkedWindow[];
+  readonly #run: Pick<PageData, 'faults' | 'problems'>;
   readonly #bars = new Uint32Array(BARS);
 
   /** `view` is the timeline's period: the frame shows it, and dragging changes it. */
-  constructor(
-    canvas: HTMLCanvasElement,
-    view: TimeView,
-    faults: readonly FaultRecord[],
-    problems: readonly MarkedWindow[],
-  ) {
+  constructor(canvas: HTMLCanvasElement, view: TimeView, run: Pick<PageData, 'faults' | 'problems'>) {
     this.#surface = new Surface(canvas, new TimeView(view.max));
     this.#view = view;
-    this.#faults = faults;
-    this.#problems = problems;
+    this.#run = run;
     this.#listen(canvas);
   }
 
@@ -45,9 +37,9 @@ export class Overview {
     const surface = this.#surface;
     surface.begin(HEIGHT);
     const { context } = surface;
-    surface.marginLabel('whole run', HEIGHT / 2, colour('muted'));
+    surface.marginLabel('whole run', HEIGHT / 2, 'muted');
     surface.clipped(() => {
-      drawWindows(surface, this.#faults, this.#problems, 0, HEIGHT, this.#view.max);
+      drawWindows(surface, this.#run.faults, this.#run.problems, 0);
       const most = Math.max(1, ...this.#bars);
       const width = surface.plotWidth / BARS;
       context.fillStyle = colour('ok');
@@ -61,9 +53,7 @@ export class Overview {
       context.fillRect(MARGIN_LEFT, 0, from - MARGIN_LEFT, HEIGHT);
       context.fillRect(to, 0, surface.width - to, HEIGHT);
       context.globalAlpha = 1;
-      context.strokeStyle = colour('focus');
-      context.lineWidth = 2;
-      context.strokeRect(from + 1, 1, Math.max(2, to - from - 2), HEIGHT - 2);
+      surface.outline('focus', 2, from + 1, 1, Math.max(2, to - from - 2), HEIGHT - 2);
     });
   }
 

@@ -34,10 +34,22 @@ export type ColourName =
   | 'focus'
   | 'label';
 
+export interface Point {
+  readonly x: number;
+  readonly y: number;
+}
+
+export interface Segment {
+  readonly x1: number;
+  readonly y1: number;
+  readonly x2: number;
+  readonly y2: number;
+}
+
 export class Surface {
   readonly canvas: HTMLCanvasElement;
   readonly context: CanvasRenderingContext2D;
-  readonly #view: TimeView;
+  readonly view: TimeView;
   width = 0;
   height = 0;
 
@@ -46,7 +58,7 @@ export class Surface {
     if (context === null) throw new Error('this browser cannot draw on a canvas');
     this.canvas = canvas;
     this.context = context;
-    this.#view = view;
+    this.view = view;
   }
 
   /** Clears the canvas and adapts its resolution to its size on the page. */
@@ -71,11 +83,11 @@ export class Surface {
   }
 
   x(time: number): number {
-    return MARGIN_LEFT + ((time - this.#view.from) / this.#view.span) * this.plotWidth;
+    return MARGIN_LEFT + ((time - this.view.from) / this.view.span) * this.plotWidth;
   }
 
   timeAt(x: number): number {
-    return this.#view.from + ((x - MARGIN_LEFT) / this.plotWidth) * this.#view.span;
+    return this.view.from + ((x - MARGIN_LEFT) / this.plotWidth) * this.view.span;
   }
 
   /** Clips everything that `draw` does to the plot area. */
@@ -88,10 +100,37 @@ export class Surface {
     this.context.restore();
   }
 
-  marginLabel(text: string, y: number, colour: string): void {
-    this.context.fillStyle = colour;
+  fill(name: ColourName, x: number, y: number, width: number, height: number): void {
+    this.context.fillStyle = colour(name);
+    this.context.fillRect(x, y, width, height);
+  }
+
+  outline(name: ColourName, thickness: number, x: number, y: number, width: number, height: number): void {
+    this.context.strokeStyle = colour(name);
+    this.context.lineWidth = thickness;
+    this.context.strokeRect(x, y, width, height);
+  }
+
+  line({ x1, y1, x2, y2 }: Segment, name: ColourName, thickness: number, dash: number[] = []): void {
+    const { context } = this;
+    context.strokeStyle = colour(name);
+    context.lineWidth = thickness;
+    context.setLineDash(dash);
+    context.beginPath();
+    context.moveTo(x1, y1);
+    context.lineTo(x2, y2);
+    context.stroke();
+    context.setLineDash([]);
+  }
+
+  write(name: ColourName, text: string, x: number, y: number, room?: number): void {
+    this.context.fillStyle = colour(name);
+    this.context.fillText(text, x, y, room);
+  }
+
+  marginLabel(text: string, y: number, name: ColourName): void {
     this.context.textAlign = 'right';
-    this.context.fillText(text, MARGIN_LEFT - 8, y, MARGIN_LEFT - 10);
+    this.write(name, text, MARGIN_LEFT - 8, y, MARGIN_LEFT - 10);
     this.context.textAlign = 'left';
   }
 }
@@ -120,7 +159,7 @@ export function redraws(surface: Surface, draw: () => void): () => void {
 export function showTip(
   tip: HTMLElement,
   surface: Surface,
-  place: { readonly x: number; readonly y: number } | undefined,
+  place: Point | undefined,
   words: string | undefined,
 ): void {
   tip.hidden = place === undefined || words === undefined;
@@ -145,23 +184,17 @@ export function forgetColours(): void {
   colours.clear();
 }
 
-/** Draws labels at `y`, and faint lines from `top` to `bottom`. */
-export function drawTimeAxis(surface: Surface, view: TimeView, y: number, top: number, bottom: number): void {
-  const { context } = surface;
-  context.strokeStyle = colour('line');
-  context.lineWidth = 1;
+/** Draws labels at the top, and faint lines below them. */
+export function drawTimeAxis(surface: Surface): void {
+  const { context, view } = surface;
   for (const tick of timeTicks(view.from, view.to, surface.plotWidth / TICK_ROOM)) {
     const x = Math.round(surface.x(tick)) + 0.5;
-    context.beginPath();
-    context.moveTo(x, top);
-    context.lineTo(x, bottom);
-    context.stroke();
-    context.fillStyle = colour('muted');
+    surface.line({ x1: x, y1: AXIS_HEIGHT, x2: x, y2: surface.height }, 'line', 1);
     const words = formatMoment(tick, view.span);
     const half = context.measureText(words).width / 2;
     // Moves labels at the edges inwards, so that none is cut off.
     const centre = Math.min(Math.max(x, MARGIN_LEFT + half), MARGIN_LEFT + surface.plotWidth - half);
-    context.fillText(words, centre - half, y);
+    surface.write('muted', words, centre - half, AXIS_HEIGHT / 2);
   }
 }
 
@@ -171,14 +204,13 @@ export function drawWindows(
   faults: readonly FaultRecord[],
   problems: readonly MarkedWindow[],
   top: number,
-  bottom: number,
-  end: number,
+  bottom = surface.height,
 ): void {
-  const { context } = surface;
+  const { context, view } = surface;
   context.fillStyle = colour('fault-band');
   for (const fault of faults) {
     const x = surface.x(fault.start);
-    context.fillRect(x, top, Math.max(1, surface.x(fault.end ?? end) - x), bottom - top);
+    context.fillRect(x, top, Math.max(1, surface.x(fault.end ?? view.max) - x), bottom - top);
   }
   const problem = problems.at(0);
   if (problem === undefined) return;
@@ -186,9 +218,14 @@ export function drawWindows(
   const [left, right] = [problem.from, problem.to].map((time) =>
     Math.min(Math.max(0, surface.x(time)), surface.width),
   );
-  context.strokeStyle = colour(problem.decides ? 'bad' : 'muted');
-  context.lineWidth = 2;
   context.setLineDash([5, 3]);
-  context.strokeRect(left, top + 1, Math.max(3, right - left), bottom - top - 2);
+  surface.outline(
+    problem.decides ? 'bad' : 'muted',
+    2,
+    left,
+    top + 1,
+    Math.max(3, right - left),
+    bottom - top - 2,
+  );
   context.setLineDash([]);
 }

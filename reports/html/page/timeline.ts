@@ -85,12 +85,11 @@ export class Timeline {
     const faultsTop = AXIS_HEIGHT + (problems.length > 0 ? PROBLEM_ROW : 0);
     let bottom = faultsTop + this.#faultRows.length * FAULT_ROW + 4;
     this.#tops = [0, ...laneHeights(lanes.length, marked)].map((height) => (bottom += height));
-    const height = Math.ceil(bottom + 4);
-    surface.begin(height);
+    surface.begin(Math.ceil(bottom + 4));
     surface.clipped(() => {
-      drawWindows(surface, faults, marked.length > 0 ? [] : problems, faultsTop, height, this.#view.max);
-      drawTimeAxis(surface, this.#view, AXIS_HEIGHT / 2, AXIS_HEIGHT, height);
-      drawFaultRows(surface, this.#view, this.#faultRows, faultsTop);
+      drawWindows(surface, faults, marked.length > 0 ? [] : problems, faultsTop);
+      drawTimeAxis(surface);
+      drawFaultRows(surface, this.#faultRows, faultsTop);
       this.#drawProblems(problems);
       surface.context.globalAlpha = marked.length > 0 ? FAINT : 1;
       for (const lane of lanes) this.#drawLane(lane);
@@ -115,8 +114,7 @@ export class Timeline {
       context.fillStyle = colour(decides ? 'bad' : 'muted');
       context.fillRect(start, AXIS_HEIGHT + PROBLEM_ROW - 2, this.surface.x(to) - start, 2);
       context.fillRect(x, AXIS_HEIGHT, width, PROBLEM_ROW);
-      context.fillStyle = colour('panel');
-      context.fillText(String(number), x + 5, AXIS_HEIGHT + PROBLEM_ROW / 2);
+      this.surface.write('panel', String(number), x + 5, AXIS_HEIGHT + PROBLEM_ROW / 2);
     }
   }
 
@@ -219,18 +217,14 @@ export class Timeline {
         this.#writeInside(box, () => words);
       else {
         context.clearRect(x + 6, box.y, needed - 12, box.height);
-        context.fillStyle = colour('text');
-        context.fillText(words, x + 8, box.y + box.height / 2);
+        this.surface.write('text', words, x + 8, box.y + box.height / 2);
         free = Math.max(free, x + needed);
       }
     });
   }
 
   #drawRing({ x, y, width, height }: Area, name: 'bad' | 'focus'): void {
-    const { context } = this.surface;
-    context.strokeStyle = colour(name);
-    context.lineWidth = RING;
-    context.strokeRect(x - RING / 2, y - RING / 2, width + RING, height + RING);
+    this.surface.outline(name, RING, x - RING / 2, y - RING / 2, width + RING, height + RING);
   }
 
   /** Names as many lanes as there is room for, those with marked calls first. */
@@ -241,7 +235,7 @@ export class Timeline {
       const y = (this.#tops[lane] + this.#tops[lane + 1]) / 2 - 1;
       if (taken.some((other) => Math.abs(other - y) < WORDS_HEIGHT)) continue;
       taken.push(y);
-      this.surface.marginLabel(`client ${lane}`, y, colour(marked.has(lane) ? 'text' : 'muted'));
+      this.surface.marginLabel(`client ${lane}`, y, marked.has(lane) ? 'text' : 'muted');
     }
   }
 }

@@ -9,7 +9,7 @@ import { ARROWS_MAX, Diagram } from './diagram.ts';
 import { element, facts, fillSelect, make } from '../dom.ts';
 import { listenToKeys, listenToPointer } from '../input.ts';
 import { spansOf } from './node-spans.ts';
-import { redraws, showTip } from '../surface.ts';
+import { redraws, showTip, type Point } from '../surface.ts';
 import {
   passesTrace,
   stretchFrom,
@@ -69,7 +69,7 @@ export class DiagramControls {
     this.#listenToFilters();
     this.#listenToButtons(timeline);
     const { surface } = this.#diagram;
-    listenToPointer(surface, this.#view, {
+    listenToPointer(surface, {
       hover: (place) => this.#hover(place),
       click: ({ x, y }) => this.#select(this.#diagram.hit(x, y)),
     });
@@ -141,7 +141,7 @@ export class DiagramControls {
     if (next !== undefined) this.#select(next);
   }
 
-  #hover(place: { readonly x: number; readonly y: number } | undefined): void {
+  #hover(place: Point | undefined): void {
     const item = place && this.#diagram.hit(place.x, place.y);
     showTip(this.#tip, this.#diagram.surface, place, item && traceTip(item));
   }

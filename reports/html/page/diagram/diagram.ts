@@ -10,7 +10,15 @@ import type { FaultRecord } from '../../../../harness/store/results.ts';
 import type { MarkedWindow } from '../data.ts';
 import { drawFaultRows, FAULT_ROW, faultRows, labelFaultRows } from '../fault-rows.ts';
 import { isLeading, type NodeSpans, type Span } from './node-spans.ts';
-import { AXIS_HEIGHT, colour, drawTimeAxis, drawWindows, MARGIN_LEFT, Surface } from '../surface.ts';
+import {
+  AXIS_HEIGHT,
+  colour,
+  drawTimeAxis,
+  drawWindows,
+  MARGIN_LEFT,
+  Surface,
+  type Segment,
+} from '../surface.ts';
 import { isLost, type TraceItem } from './trace-items.ts';
 import type { TimeView } from '../view.ts';
 
@@ -35,13 +43,6 @@ export interface DiagramContent {
   /** The items in view that pass the filters, in order of time. */
   readonly items: readonly TraceItem[];
   readonly selected: TraceItem | undefined;
-}
-
-interface Segment {
-  readonly x1: number;
-  readonly y1: number;
-  readonly x2: number;
-  readonly y2: number;
 }
 
 export class Diagram {
@@ -98,18 +99,18 @@ export class Diagram {
     surface.begin(height);
     surface.clipped(() => {
       this.#drawStruck(faults);
-      drawTimeAxis(surface, this.#view, AXIS_HEIGHT / 2, AXIS_HEIGHT, height);
-      drawFaultRows(surface, this.#view, this.#faultRows, AXIS_HEIGHT);
-      this.#line({ x1: 0, y1: this.#clientsY, x2: surface.width, y2: this.#clientsY }, 'line', 1);
+      drawTimeAxis(surface);
+      drawFaultRows(surface, this.#faultRows, AXIS_HEIGHT);
+      surface.line({ x1: 0, y1: this.#clientsY, x2: surface.width, y2: this.#clientsY }, 'line', 1);
       for (const node of nodes) this.#drawLane(node);
       if (this.crowded) this.#drawCrowd(items);
       else this.#drawItems(items);
       for (const node of nodes) this.#drawRoleWords(node);
-      drawWindows(surface, [], problems, AXIS_HEIGHT, height, this.#view.max);
+      drawWindows(surface, [], problems, AXIS_HEIGHT);
       if (selected !== undefined) this.#drawSelected(selected);
     });
-    surface.marginLabel('clients', this.#clientsY, colour('muted'));
-    for (const node of nodes) surface.marginLabel(node, this.#laneY(this.#place(node)), colour('text'));
+    surface.marginLabel('clients', this.#clientsY, 'muted');
+    for (const node of nodes) surface.marginLabel(node, this.#laneY(this.#place(node)), 'text');
     labelFaultRows(surface, this.#faultRows, AXIS_HEIGHT);
   }
 
@@ -154,7 +155,7 @@ export class Diagram {
 
   #drawLane(node: string): void {
     const y = this.#laneY(this.#place(node));
-    this.#line({ x1: 0, y1: y, x2: this.surface.width, y2: y }, 'muted', 1);
+    this.surface.line({ x1: 0, y1: y, x2: this.surface.width, y2: y }, 'muted', 1);
     const { away, roles } = this.#content.spans.get(node) ?? { away: [], roles: [] };
     for (const span of roles.filter(isLeading)) this.#drawLeading(span, y);
     for (const span of away) this.#drawAway(span, y);
@@ -163,8 +164,7 @@ export class Diagram {
   /** The leader has a thick line. */
   #drawLeading(span: Span, y: number): void {
     const { from, to } = this.#visible(span);
-    this.surface.context.fillStyle = colour('good');
-    if (to > from) this.surface.context.fillRect(from, y - 3, Math.max(2, to - from), 6);
+    if (to > from) this.surface.fill('good', from, y - 3, Math.max(2, to - from), 6);
   }
 
   /** Writes the role that a node reports above the start of its span. */
@@ -175,8 +175,7 @@ export class Diagram {
       const { from, to } = this.#visible(span);
       const words = span.epoch === undefined ? span.what : `${span.what} ${span.epoch}`;
       if (context.measureText(words).width + 8 > to - from) continue;
-      context.fillStyle = colour(isLeading(span) ? 'good' : 'muted');
-      context.fillText(words, from + 4, y);
+      this.surface.write(isLeading(span) ? 'good' : 'muted', words, from + 4, y);
     }
   }
 
@@ -184,15 +183,12 @@ export class Diagram {
     const { from, to } = this.#visible(span);
     if (to <= from) return;
     const { context } = this.surface;
-    context.fillStyle = colour('panel');
-    context.fillRect(from, y - 9, to - from, 18);
-    context.fillStyle = colour('fault');
+    this.surface.fill('panel', from, y - 9, to - from, 18);
     context.globalAlpha = span.what === 'down' ? 0.75 : 0.45;
-    context.fillRect(from, y - 7, Math.max(2, to - from), 14);
+    this.surface.fill('fault', from, y - 7, Math.max(2, to - from), 14);
     context.globalAlpha = 1;
     if (context.measureText(span.what).width + 8 > to - from) return;
-    context.fillStyle = colour(span.what === 'down' ? 'label' : 'text');
-    context.fillText(span.what, from + 4, y + 0.5);
+    this.surface.write(span.what === 'down' ? 'label' : 'text', span.what, from + 4, y + 0.5);
   }
 
   #visible({ from, to }: Span): { from: number; to: number } {
@@ -213,36 +209,32 @@ export class Diagram {
     const segment = this.#segment(item);
     const lost = isLost(item);
     this.surface.context.globalAlpha = roomy || lost ? 0.9 : 0.55;
-    this.#line(segment, lost ? 'bad' : 'ok', 1.2, item.fate === undefined ? [4, 3] : []);
+    this.surface.line(segment, lost ? 'bad' : 'ok', 1.2, item.fate === undefined ? [4, 3] : []);
     if (lost) this.#cross(segment.x2, segment.y2, roomy ? (item.fate ?? '') : '');
     else if (item.fate !== undefined) this.#head(segment);
     this.surface.context.globalAlpha = 1;
   }
 
   #drawMark(item: TraceItem, roomy: boolean): void {
-    const { context } = this.surface;
     const { x1: x, y1: y } = this.#segment(item);
     const { kind, fate, content } = item;
     switch (kind) {
       case 'request':
       case 'reply':
-        if (roomy) this.#line({ x1: x, y1: this.#clientsY, x2: x, y2: y }, 'line', 1);
+        if (roomy) this.surface.line({ x1: x, y1: this.#clientsY, x2: x, y2: y }, 'line', 1);
         this.#triangle(x, kind === 'request' ? this.#clientsY + 4 : this.#clientsY, kind, true);
         this.#triangle(x, y, kind, kind === 'request' || fate === 'answer');
         return;
       case 'disk': {
         const failed = typeof content === 'object' && content !== null && 'error' in content;
-        context.fillStyle = colour(failed ? 'bad' : 'muted');
-        context.fillRect(x - 1, y - 3, 2, failed ? 9 : 6);
+        this.surface.fill(failed ? 'bad' : 'muted', x - 1, y - 3, 2, failed ? 9 : 6);
         return;
       }
       case 'timer':
-        context.fillStyle = colour('doubt');
-        context.fillRect(x - 1.5, y - 1.5, 3, 3);
+        this.surface.fill('doubt', x - 1.5, y - 1.5, 3, 3);
         return;
       default:
-        context.fillStyle = colour(kind === 'life' ? 'fault' : 'muted');
-        context.fillRect(x - 0.5, y - 4, kind === 'life' ? 2 : 1, 8);
+        this.surface.fill(kind === 'life' ? 'fault' : 'muted', x - 0.5, y - 4, kind === 'life' ? 2 : 1, 8);
     }
   }
 
@@ -258,48 +250,25 @@ export class Diagram {
       if (isLost(item)) column.lost++;
       most = Math.max(most, column.sent);
     }
-    const { context } = this.surface;
     const scale = (this.#laneHeight * 0.42) / most;
     for (const [key, { sent, lost }] of columns) {
       const [place, column] = key.split('/').map(Number);
       const x = MARGIN_LEFT + column * COLUMN;
       const y = this.#laneY(place);
-      context.fillStyle = colour('ok');
-      context.fillRect(x, y - sent * scale, COLUMN - 1, sent * scale);
-      context.fillStyle = colour('bad');
-      context.fillRect(x, y, COLUMN - 1, Math.max(lost > 0 ? 2 : 0, lost * scale));
+      this.surface.fill('ok', x, y - sent * scale, COLUMN - 1, sent * scale);
+      this.surface.fill('bad', x, y, COLUMN - 1, Math.max(lost > 0 ? 2 : 0, lost * scale));
     }
   }
 
   #drawSelected(item: TraceItem): void {
     const segment = this.#segment(item);
-    const { context } = this.surface;
     if (item.to === undefined) {
-      context.strokeStyle = colour('focus');
-      context.lineWidth = 2.5;
-      context.strokeRect(segment.x1 - 7, segment.y1 - 7, 14, 14);
+      this.surface.outline('focus', 2.5, segment.x1 - 7, segment.y1 - 7, 14, 14);
       return;
     }
-    this.#line(segment, 'focus', 3, item.fate === undefined ? [4, 3] : []);
+    this.surface.line(segment, 'focus', 3, item.fate === undefined ? [4, 3] : []);
     if (isLost(item)) this.#cross(segment.x2, segment.y2, item.fate ?? '');
     else if (item.fate !== undefined) this.#head(segment, 9, 'focus');
-  }
-
-  #line(
-    { x1, y1, x2, y2 }: Segment,
-    name: 'line' | 'muted' | 'ok' | 'bad' | 'focus',
-    width: number,
-    dash: number[] = [],
-  ): void {
-    const { context } = this.surface;
-    context.strokeStyle = colour(name);
-    context.lineWidth = width;
-    context.setLineDash(dash);
-    context.beginPath();
-    context.moveTo(x1, y1);
-    context.lineTo(x2, y2);
-    context.stroke();
-    context.setLineDash([]);
   }
 
   #head({ x1, y1, x2, y2 }: Segment, size = 6, name: 'ok' | 'focus' = 'ok'): void {
@@ -315,11 +284,9 @@ export class Diagram {
 
   #cross(x: number, y: number, words: string): void {
     const size = 4;
-    this.#line({ x1: x - size, y1: y - size, x2: x + size, y2: y + size }, 'bad', 2);
-    this.#line({ x1: x - size, y1: y + size, x2: x + size, y2: y - size }, 'bad', 2);
-    const { context } = this.surface;
-    context.fillStyle = colour('bad');
-    context.fillText(words, x + 7, y);
+    this.surface.line({ x1: x - size, y1: y - size, x2: x + size, y2: y + size }, 'bad', 2);
+    this.surface.line({ x1: x - size, y1: y + size, x2: x + size, y2: y - size }, 'bad', 2);
+    this.surface.write('bad', words, x + 7, y);
   }
 
   /** Points down for a request and up for an answer. An answer other than success is hollow. */

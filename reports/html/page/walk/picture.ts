@@ -7,6 +7,7 @@ import type { Call } from '../../../../harness/history/operation.ts';
 import { callWords } from '../../../../harness/history/words.ts';
 import { shortened } from '../calls.ts';
 import { make } from '../dom.ts';
+import type { Point } from '../surface.ts';
 import { layOutWalk, type WalkBar } from './layout.ts';
 import type { Step } from './steps.ts';
 
@@ -18,11 +19,6 @@ const BAR = 22;
 const LABEL_MAX = 28;
 /** A long label keeps its end, because lists and texts grow there. */
 const LABEL_TAIL = 16;
-
-interface Point {
-  readonly x: number;
-  readonly y: number;
-}
 
 /**
  * Draws the steps, and `others` as bars without a point. Each element of a step has the step's number in `data-step`.

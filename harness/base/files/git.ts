@@ -1,0 +1,9 @@
+/** Runs git in a user's repository. It takes no optional locks, which would disturb the user's own git commands. */
+import { spawnSync, type SpawnSyncOptions } from 'node:child_process';
+
+/** The output, or undefined if git is missing or fails. */
+export function git(cwd: string, words: readonly string[], more: SpawnSyncOptions = {}): string | undefined {
+  const options = { ...more, cwd, encoding: 'utf8', maxBuffer: Infinity } as const;
+  const { status, stdout } = spawnSync('git', ['--no-optional-locks', ...words], options);
+  return status === 0 ? stdout.trim() : undefined;
+}
