@@ -94,7 +94,7 @@ export function describeExistingProjects(scratch: string, path: readonly string[
     return stdout + stderr;
   }
 
-  /** Installs a fresh clone as the GitHub workflow does. The function runs its suite as one shard, and returns JUnit. */
+  /** Installs a fresh clone as the GitHub workflow does. The function runs one shard, and returns its JUnit report. */
   async function prepareWorkflow(top: string): Promise<(base: string, expected: number) => Promise<string>> {
     const clone = mkdtempSync(join(scratch, 'clone-'));
     await shell(top, `git clone . ${clone}`);
