@@ -2,11 +2,12 @@
  * `splitbrain list` with a name says which requests a node must answer for a workload.
  */
 import assert from 'node:assert/strict';
-import { splitbrain } from '../../support/e2e/cli.ts';
+import { runCommand, shareCommandProcess } from '../../support/e2e/command-lines.ts';
 
 describe('splitbrain list <name>', () => {
+  shareCommandProcess();
   it('should show the operations of a workload', async () => {
-    const { code, stdout } = await splitbrain(['list', 'register']);
+    const { code, stdout } = await runCommand(['list', 'register']);
     assert.equal(code, 0);
     assert.match(
       stdout,
@@ -16,13 +17,13 @@ describe('splitbrain list <name>', () => {
 
   it('should show a workload that belongs to one target', async () => {
     assert.match(
-      (await splitbrain(['list', 'job-control'])).stdout,
+      (await runCommand(['list', 'job-control'])).stdout,
       /^job-control \(--workload\): [^]*\n {2}cancel /,
     );
   });
 
   it('should suggest the name that was probably meant', async () => {
-    const { code, stderr } = await splitbrain(['list', 'regster']);
+    const { code, stderr } = await runCommand(['list', 'regster']);
     assert.equal(code, 254);
     assert.match(
       stderr,

@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict';
 import { readFileSync, realpathSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { splitbrain, temporaryDirectory } from '../../support/e2e/cli.ts';
+import { temporaryDirectory } from '../../support/e2e/cli.ts';
+import { runCommand, shareCommandProcess } from '../../support/e2e/command-lines.ts';
 
 /** The node, the checker and the target share a file. It fails only if both node and checker get their values. */
 const TARGET = `
@@ -30,13 +31,14 @@ export default defineTarget({
 const TEST = 'test ./oracle.ts --runtime sim --nemesis none --time-limit 1s --rate 50 --seed 1 --no-shrink';
 
 describe('parameters of a target, through the command line', () => {
+  shareCommandProcess();
   const home = temporaryDirectory();
   before(() => writeFileSync(join(home.path, 'oracle.ts'), TARGET));
   after(() => home.remove());
   const readPlan = () => JSON.parse(readFileSync(join(home.path, 'store/latest/test.json'), 'utf8'));
 
   async function run(line, expected) {
-    const { code, stdout, stderr } = await splitbrain(line.split(' '), { cwd: home.path });
+    const { code, stdout, stderr } = await runCommand(line.split(' '), { cwd: home.path });
     assert.equal(code, expected, stdout + stderr);
     return stdout + stderr;
   }

@@ -1,6 +1,7 @@
 /** `splitbrain suite --base`: is a failure new or old, and does it block? */
 import assert from 'node:assert/strict';
 import { type Expected, Project, QUICK } from '../../support/e2e/gate-project.ts';
+import { shareCommandProcess } from '../../support/e2e/command-lines.ts';
 
 interface Situation extends Expected {
   readonly before: string[];
@@ -50,6 +51,7 @@ const SITUATIONS: Record<string, Situation> = {
 };
 
 describe('splitbrain suite --base', () => {
+  shareCommandProcess();
   let project: Project;
   afterEach(() => project.remove());
 

@@ -1,6 +1,7 @@
 /** A regression guards against its bug, and not against one timing. */
 import assert from 'node:assert/strict';
 import { COUNTING, FlawedProject, knowing } from '../../support/e2e/flawed-project.ts';
+import { shareCommandProcess } from '../../support/e2e/command-lines.ts';
 
 const SUITE = 'suite --jobs 1 --grep regression';
 
@@ -30,6 +31,7 @@ const KEPT = {
 };
 
 describe('a regression', () => {
+  shareCommandProcess();
   let project: FlawedProject;
   beforeEach(() => {
     project = new FlawedProject([]);
