@@ -82,7 +82,7 @@ describe('simulated runs with --fail-fast', function () {
   });
 
   it('should repeat from its directory, byte for byte', async () => {
-    const options = { store: scratch, version: '0.0.0', reporters: [] };
+    const options = { store: scratch, version: '0.0.0', reporters: [], wasChecked: true };
     const { directory, record } = await writeRun(scenario('local-reads'), testbed, options);
     assert.equal(record.results.valid, false);
     assert.ok(record.results.stopped !== undefined);

@@ -26,7 +26,7 @@ describe('a simulated application', () => {
   it('should pass under every family of faults, and confirm each', async () => {
     const families =
       'statements,steps,kill,terminate,pause,partition,outage,clock,connections,slow-link,clients';
-    const { faults } = await run(`jobs --nemesis ${families} --time-limit 120s`, 0);
+    const { faults } = await run(`jobs --nemesis ${families} --time-limit 120s --rate 20`, 0);
     const confirmed = new Set(faults.filter((fault) => fault.confirmed).map(({ family }) => family));
     assert.deepEqual(confirmed, new Set(families.split(',')));
   });
