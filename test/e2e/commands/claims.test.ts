@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { splitbrain, temporaryDirectory } from '../../support/e2e/cli.ts';
+import { temporaryDirectory } from '../../support/e2e/cli.ts';
+import { runCommand, shareCommandProcess } from '../../support/e2e/command-lines.ts';
 
 const FORGETFUL_NODE = new URL('../../fixtures/nodes/forgetful-node.ts', import.meta.url).href;
 
@@ -24,12 +25,13 @@ export default defineTarget({
 }
 
 describe('claims on the command line', function () {
+  shareCommandProcess();
   const scratch = temporaryDirectory();
   after(() => scratch.remove());
 
   const run = (command: string, under: string, ...options: readonly string[]) => {
     writeFileSync(join(scratch.path, 'forgetful.ts'), forgetful(under));
-    return splitbrain([command, './forgetful.ts', '--nemesis', 'kill', ...options], { cwd: scratch.path });
+    return runCommand([command, './forgetful.ts', '--nemesis', 'kill', ...options], { cwd: scratch.path });
   };
   const test = (under: string, ...options: readonly string[]) =>
     run('test', under, '--runtime', 'sim', '--rate', '100', '--time-limit', '8s', '--seed', '1', ...options);
@@ -49,7 +51,7 @@ describe('claims on the command line', function () {
     assert.equal(code, 1, stdout);
     assert.match(stdout, /violated its claim "linearizable"/);
     assert.match(stdout, /--claims all/, 'the command that repeats the run says so');
-    const again = await splitbrain(['check', 'store/latest'], { cwd: scratch.path });
+    const again = await runCommand(['check', 'store/latest'], { cwd: scratch.path });
     assert.equal(again.code, 1, again.stdout);
   });
 

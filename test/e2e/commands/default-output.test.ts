@@ -1,16 +1,18 @@
 /** What a log gets without --verbose. */
 import assert from 'node:assert/strict';
-import { splitbrain, temporaryDirectory } from '../../support/e2e/cli.ts';
+import { temporaryDirectory } from '../../support/e2e/cli.ts';
+import { runCommand, shareCommandProcess } from '../../support/e2e/command-lines.ts';
 
 describe('the default output', function () {
   this.timeout(120_000);
+  shareCommandProcess();
   const folder = temporaryDirectory();
   after(() => folder.remove());
 
   async function run(args: string, exitCode: number, linesMax: number): Promise<string> {
     const env = { SPLITBRAIN_VERBOSE: undefined, SPLITBRAIN_NO_SHRINK: undefined };
     const command = `${args} --runtime sim --time-limit 10s --rate 50`;
-    const { code, stdout, stderr } = await splitbrain(command.split(' '), { cwd: folder.path, env });
+    const { code, stdout, stderr } = await runCommand(command.split(' '), { cwd: folder.path, env });
     const text = stderr + stdout;
     assert.equal(code, exitCode, text);
     assert.ok(text.trimEnd().split('\n').length <= linesMax, text);

@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { readFileSync, realpathSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { Scenario } from '../../../harness/run/repro/scenario.ts';
-import { splitbrain, temporaryDirectory } from '../../support/e2e/cli.ts';
-import { runCommandLines } from '../../support/e2e/command-lines.ts';
+import { temporaryDirectory } from '../../support/e2e/cli.ts';
+import { runCommand, runCommandLines, shareCommandProcess } from '../../support/e2e/command-lines.ts';
 import { mocha } from '../../support/e2e/mocha.ts';
 
 const TEST = 'test raft --runtime sim --nodes 3 --rate 50 --time-limit 2s --interval 500ms --json'.split(' ');
@@ -20,6 +20,7 @@ interface Answer {
 
 describe('splitbrain shrink', function () {
   this.timeout(900_000);
+  shareCommandProcess();
   const scratch = temporaryDirectory();
   after(() => scratch.remove());
   const store = join(scratch.path, 'store');
@@ -28,7 +29,7 @@ describe('splitbrain shrink', function () {
   before(async () => {
     // Tries runs until one fails. Any failure will do: integration/explore/shrink.test.ts shrinks long runs.
     const found = ['--seed', '1', '--test-count', '10', '--fail-fast', '--variant', 'volatile-vote'];
-    const run = await splitbrain([...TEST, ...found, '--out', store]);
+    const run = await runCommand([...TEST, ...found, '--out', store]);
     assert.equal(run.code, 1, run.stderr);
     answer = await shrunk(join(store, 'latest'));
     // A busy machine needs several attempts. Each begins where the last one ended.
@@ -36,7 +37,7 @@ describe('splitbrain shrink', function () {
   });
 
   async function shrunk(path: string): Promise<Answer> {
-    const { code, stdout, stderr } = await splitbrain(['shrink', path, '--jobs', '1', '--json']);
+    const { code, stdout, stderr } = await runCommand(['shrink', path, '--jobs', '1', '--json']);
     assert.equal(code, 1, stderr);
     return JSON.parse(stdout) as Answer;
   }
@@ -50,7 +51,7 @@ describe('splitbrain shrink', function () {
 
   it('should shrink further on request, and write the result elsewhere', async () => {
     const out = join(scratch.path, 'regressions');
-    const { code, stdout } = await splitbrain(['shrink', answer.file, '--budget', '2s', '--out', out]);
+    const { code, stdout } = await runCommand(['shrink', answer.file, '--budget', '2s', '--out', out]);
     assert.equal(code, 1);
     const { scenario } = JSON.parse(readFileSync(join(out, 'repro.json'), 'utf8'));
     const isSmaller = ['operations', 'faults', 'nodes'].some(
@@ -79,9 +80,9 @@ describe('splitbrain shrink', function () {
   it('should do nothing for a run that does not fail', async () => {
     const quiet = ['--seed', '2', '--nemesis', 'none'];
     const correct = join(scratch.path, 'correct');
-    const run = await splitbrain([...TEST, ...quiet, '--out', correct]);
+    const run = await runCommand([...TEST, ...quiet, '--out', correct]);
     assert.equal(run.code, 0, run.stderr);
-    const { code, stdout } = await splitbrain(['shrink', join(correct, 'latest')]);
+    const { code, stdout } = await runCommand(['shrink', join(correct, 'latest')]);
     assert.equal(code, 0);
     assert.match(stdout, /does not fail in the simulator, so there is nothing to shrink/);
   });

@@ -5,11 +5,13 @@
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { ROOT, splitbrain, temporaryDirectory } from '../../support/e2e/cli.ts';
+import { ROOT, temporaryDirectory } from '../../support/e2e/cli.ts';
+import { runCommand, shareCommandProcess } from '../../support/e2e/command-lines.ts';
 
 const PAGE = readFileSync(join(ROOT, 'docs/primitives/transactions.md'), 'utf8');
 
 describe('the network is cut when all have voted yes', () => {
+  shareCommandProcess();
   const scratch = temporaryDirectory();
   after(() => scratch.remove());
 
@@ -22,7 +24,7 @@ describe('the network is cut when all have voted yes', () => {
     .replace(/ +#.*/, '')
     .split(/\s+/)
     .map((arg) => (arg === name ? file : arg));
-  const test = (target) => splitbrain(['test', target, ...args, '--out', scratch.path]);
+  const test = (target) => runCommand(['test', target, ...args, '--out', scratch.path]);
   before(() => writeFileSync(file, schedule));
 
   it('should be the schedule that lies beside the target', () => {
