@@ -4,18 +4,27 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { CapReport } from '../../../reports/index.ts';
-import { splitbrain, temporaryDirectory } from '../../support/e2e/cli.ts';
+import { temporaryDirectory } from '../../support/e2e/cli.ts';
+import { runCommand, shareCommandProcess } from '../../support/e2e/command-lines.ts';
 
 const GOSSIP = fileURLToPath(new URL('../../fixtures/targets/gossip-target.ts', import.meta.url));
 
 describe('splitbrain cap', () => {
+  shareCommandProcess();
   const scratch = temporaryDirectory();
   after(() => scratch.remove());
   const cap = (...args: readonly string[]) =>
-    splitbrain(['cap', ...args, '--runs', '1', '--seed', '1'], { cwd: scratch.path });
+    runCommand(['cap', ...args, '--runs', '1', '--seed', '1'], { cwd: scratch.path });
 
   it('should measure whom two targets serve under a partition, and what they keep', async () => {
-    const { code, stdout, stderr } = await cap('raft', GOSSIP, '--nemesis', 'partition', '--json');
+    const { code, stdout, stderr } = await cap(
+      'raft',
+      GOSSIP,
+      '--nemesis',
+      'partition',
+      '--jobs=1',
+      '--json',
+    );
     assert.equal(code, 1, stderr);
     const { targets, page } = JSON.parse(stdout) as CapReport & { readonly page: string };
     assert.deepEqual(
@@ -31,7 +40,7 @@ describe('splitbrain cap', () => {
     assert.ok(existsSync(join(scratch.path, page)));
     const [, { cells }] = targets;
     const repeat = cells.find(({ family }) => family === 'partition')?.repeat ?? assert.fail('no command');
-    const repeated = await splitbrain(repeat.split(' ').slice(2), { cwd: scratch.path });
+    const repeated = await runCommand(repeat.split(' ').slice(2), { cwd: scratch.path });
     assert.equal(repeated.code, 1, repeated.stdout);
   });
 

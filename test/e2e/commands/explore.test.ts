@@ -8,7 +8,7 @@ import type { ExplorationReport } from '../../../reports/index.ts';
 import { readResults } from '../../../harness/store/shapes.ts';
 import { readRepro } from '../../../harness/run/repro/repro.ts';
 import { type CliResult, splitbrain, temporaryDirectory } from '../../support/e2e/cli.ts';
-import { runCommandLines } from '../../support/e2e/command-lines.ts';
+import { runCommand, runCommandLines, shareCommandProcess } from '../../support/e2e/command-lines.ts';
 import { FORGETFUL } from '../../support/e2e/forgetful.ts';
 
 /** Ids of this process's children. */
@@ -38,13 +38,14 @@ async function until(what: string, condition: () => boolean): Promise<void> {
 }
 
 describe('splitbrain explore', function () {
+  shareCommandProcess();
   const scratch = temporaryDirectory();
   after(() => scratch.remove());
   const out = ['--out', join(scratch.path, 'store')];
 
   it('should catch a broken variant, and write a run directory with repro.json and its test', async () => {
     const args = ['explore', 'raft', '--variant', 'no-dedup', '--seeds', '200', '--time-limit', '5s'];
-    const { code, stdout, stderr } = await splitbrain([...args, '--shrink-budget', '15s', ...out]);
+    const { code, stdout, stderr } = await runCommand([...args, '--shrink-budget', '15s', ...out]);
     assert.equal(code, 1, stdout + stderr);
     assert.match(stdout, /^FAIL\s+raft, variant no-dedup/);
     assert.match(stdout, /Found\s+linearizable in run \d+, seed \d+/);
@@ -62,7 +63,7 @@ describe('splitbrain explore', function () {
     assert.equal(scenario.variant, 'no-dedup');
     for (const file of ['test.json', 'history.jsonl', 'results.json', 'report.html', 'repro.test.mts'])
       assert.ok(existsSync(join(repro, '..', file)), file);
-    const replayed = await splitbrain(['replay', repro, ...out]);
+    const replayed = await runCommand(['replay', repro, ...out]);
     assert.equal(replayed.code, 1, replayed.stdout + replayed.stderr);
   });
 
@@ -70,7 +71,7 @@ describe('splitbrain explore', function () {
     const search =
       'explore raft --variant local-reads --workload register --nemesis partition:leader --time-limit 8s';
     const explore = (seeds, known, ...more) =>
-      splitbrain([
+      runCommand([
         ...search.split(' '),
         '--no-shrink',
         '--jobs=1',
@@ -87,7 +88,7 @@ describe('splitbrain explore', function () {
 
   it('should find nothing in the correct Raft', async () => {
     const args = ['explore', 'raft', '--seeds', '11..22', '--time-limit', '3s', '--jobs', '1', '--json'];
-    const { code, stdout, stderr } = await splitbrain([...args, ...out]);
+    const { code, stdout, stderr } = await runCommand([...args, ...out]);
     assert.equal(code, 0, stdout + stderr);
     const report = JSON.parse(stdout) as ExplorationReport;
     assert.equal(report.valid, true);
@@ -101,7 +102,7 @@ describe('splitbrain explore', function () {
   it("should name a run that the harness could not make, and keep its nodes' logs", async () => {
     // No message arrives in time, so the cluster is never complete.
     const args = ['explore', 'raft', '--nodes', '3', '--sim', 'latency=6000', '--seeds', '7..7'];
-    const { code, stdout, stderr } = await splitbrain([...args, ...out]);
+    const { code, stdout, stderr } = await runCommand([...args, ...out]);
     assert.equal(code, 255, stdout + stderr);
     assert.match(stdout, /^UNKNOWN\s+raft: 1 run/);
     assert.match(stdout, /Not counted\s+1 run, seed 7: before the test began/);
@@ -129,7 +130,7 @@ describe('splitbrain explore', function () {
       '--no-shrink',
       '--json',
     ];
-    const { code, stdout, stderr } = await splitbrain([...args, ...out], { cwd: scratch.path });
+    const { code, stdout, stderr } = await runCommand([...args, ...out], { cwd: scratch.path });
     assert.equal(code, 1, stdout + stderr);
     const [found] = (JSON.parse(stdout) as ExplorationReport).found;
     assert.equal(found?.kind, 'linearizable');
