@@ -37,7 +37,7 @@ export function apiPage(program: ts.Program, entries: ReadonlyMap<string, string
   });
   const others = describeAll(checker, findUnexported(checker, exported), described);
   const links = wrap([...contents, '[other types](#other-types)'].join(', '));
-  const page = `${[HEAD, links, ...sections, OTHERS_HEAD, ...others].join('\n\n')}\n`;
+  const page = `${[HEAD, links, ...sections, ...(others.length > 0 ? [OTHERS_HEAD] : []), ...others].join('\n\n')}\n`;
   return exported.reduce(useExportedName, page);
 }
 

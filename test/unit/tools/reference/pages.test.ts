@@ -66,7 +66,7 @@ describe('the page of the API', () => {
       '- `d`: Dee.',
       '- `fc`: From the package fast-check.',
       '**Types**',
-      '- `F`: Eh.',
+      '- `F = 1`: Eh.',
     ]);
   });
 
