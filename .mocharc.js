@@ -29,6 +29,8 @@ export const GROUPS = {
       'test/e2e/project/package.test.ts',
       'test/corpus/verdicts.test.ts',
       'test/integration/sim/{regressions,other-timing,libraries/libraries,targets/raft}.test.ts',
+      'test/e2e/{gate/known-failures,reports/first-screen}.test.ts',
+      'test/integration/{explore/red-suite,sim/application/runtime}.test.ts',
       'test/e2e/!(alone)/**/*.test.ts',
       'test/corpus/**/*.test.ts',
       'test/integration/{explore,history,sim}/**/*.test.ts',
@@ -40,6 +42,7 @@ export const GROUPS = {
     jobs: 3,
     spec: [
       'test/integration/process/app.test.ts',
+      'test/integration/docker/nemesis.test.ts',
       'test/e2e/alone/**/*.test.ts',
       'test/integration/{docker,process}/**/*.test.ts',
     ],

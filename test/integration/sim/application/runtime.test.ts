@@ -5,6 +5,7 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { runApp } from '../../../fixtures/outside/app/run.ts';
 import { splitbrain, temporaryDirectory } from '../../../support/e2e/cli.ts';
+import { shareCommandProcess } from '../../../support/e2e/command-lines.ts';
 import { requirePrograms } from '../../../support/programs.ts';
 
 describe('a simulated application', () => {
@@ -22,6 +23,7 @@ describe('a simulated application', () => {
     requirePrograms(this, 'redis-server', 'cc');
   });
   after(store.remove);
+  shareCommandProcess();
 
   it('should pass under every family of faults, and confirm each', async () => {
     const families =

@@ -5,6 +5,7 @@ import { regressionRequirements } from '../../../../harness/explore/regression/r
 import { readRepro } from '../../../../harness/run/repro/repro.ts';
 import { runApp } from '../../../fixtures/outside/app/run.ts';
 import { temporaryDirectory } from '../../../support/e2e/cli.ts';
+import { shareCommandProcess } from '../../../support/e2e/command-lines.ts';
 import { requirePrograms } from '../../../support/programs.ts';
 
 describe('a simulated start that fails', () => {
@@ -19,6 +20,7 @@ describe('a simulated start that fails', () => {
     requirePrograms(this, 'redis-server', 'cc');
   });
   after(store.remove);
+  shareCommandProcess();
 
   it('should be a finding with its code and statements, whose regression needs only a start', async () => {
     const { findings, problem } = await runApp('starts --runtime sim --shrink 1m', store.path, 1);
