@@ -18,16 +18,16 @@ const only = (name, comment, from, allowed) => ({
  */
 const LAYERS = {
   harness:
-    'base history node cluster engine runtimes client generator outside store run explore stock plan suite tasks api',
+    'base history node cluster engine runtimes simulator client generator outside store run explore stock plan suite tasks api',
   'harness/base': 'threads',
   'harness/cli': 'common',
   'harness/engine': 'docker',
   'harness/explore': 'coverage evaluate shrink',
   'harness/history/formats': 'entries',
   'harness/outside': 'statements strace pods app invariants',
-  'harness/runtimes/sim/builtins': 'modules',
+  'harness/simulator/builtins': 'modules',
   'harness/run': 'faults checks application phases',
-  'harness/runtimes/sim': 'guard builtins',
+  'harness/simulator': 'guard builtins',
   'harness/tasks': 'common pages failure suite',
   targets: 'lib workloads raft abd-register two-phase-commit dfs batch',
   'targets/batch': 'report',

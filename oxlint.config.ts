@@ -95,7 +95,7 @@ export default defineConfig({
     // A pause inside a loop belongs to a wait for a condition. The simulator's own timers are virtual.
     {
       files: ['test/{unit,integration,e2e,corpus}/**/*.ts'],
-      excludeFiles: ['test/unit/harness/runtimes/sim/builtins/**'],
+      excludeFiles: ['test/unit/harness/simulator/builtins/**'],
       rules: {
         'eslint-js/no-restricted-syntax': [
           'error',

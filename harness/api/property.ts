@@ -6,7 +6,7 @@ import { resolve } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import fc from 'fast-check';
 import { supportedKinds, type FaultFamily } from '../cluster/fault.ts';
-import { simRuntime } from '../runtimes/sim/runtime.ts';
+import { simRuntime } from '../simulator/runtime.ts';
 import { importUserModule } from '../base/loading/loader.ts';
 import { LIMITS, withinLimit } from '../base/limits.ts';
 import { checkFields, listFields } from '../base/loading/unknown-fields.ts';

@@ -14,7 +14,7 @@ import { MILD_FAULTS } from '../run/application/instances.ts';
 import type { NemesisPart } from '../run/faults/nemesis-spec.ts';
 import { classifyFault, generateStretches } from '../run/faults/stretches.ts';
 import type { Scenario } from '../run/repro/scenario.ts';
-import { type SimSettings, parseSettings } from '../runtimes/sim/options.ts';
+import { type SimSettings, parseSettings } from '../simulator/options.ts';
 import { drawClients } from './draw-clients.ts';
 import {
   type SearchSpace,

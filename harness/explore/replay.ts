@@ -7,7 +7,7 @@
  */
 import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { simRuntime } from '../runtimes/sim/runtime.ts';
+import { simRuntime } from '../simulator/runtime.ts';
 import { UsageError } from '../base/errors.ts';
 import type { Runtime } from '../cluster/cluster.ts';
 import { requiredAbilities } from '../cluster/fault.ts';

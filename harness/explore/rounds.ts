@@ -12,7 +12,7 @@ import { splitKind } from '../cluster/fault.ts';
 import type { NodeId } from '../node/program.ts';
 import type { NemesisPart } from '../run/faults/nemesis-spec.ts';
 import { type ScheduledFault, generateSchedule } from '../run/faults/schedule.ts';
-import { parseSettings } from '../runtimes/sim/options.ts';
+import { parseSettings } from '../simulator/options.ts';
 import { drawServerClients } from './draw-clients.ts';
 import type { Conditions, Load, SearchSpace, Strategy } from './strategy.ts';
 import { forkSearch, mergeFaults, planStalls } from './strategy.ts';

@@ -10,12 +10,7 @@
  * The search is not steered. Scenarios near a run that showed new behaviour, rare `sometimes` or rare code fail no more
  * often than fresh ones (`npm run bench -- steering`), and a seed alone would not repeat them.
  */
-import {
-  parseSettings,
-  type Distribution,
-  type LateRule,
-  type SimSettings,
-} from '../runtimes/sim/options.ts';
+import { parseSettings, type Distribution, type LateRule, type SimSettings } from '../simulator/options.ts';
 import { requiredAbilities, type FaultFamily } from '../cluster/fault.ts';
 import type { NodeId } from '../node/program.ts';
 import type { Random } from '../base/random.ts';

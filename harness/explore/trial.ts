@@ -6,7 +6,7 @@
  * Clients live beside their nodes. If they reached all nodes across a partition, those on the side of the minority
  * would ask the other side, and every system would look available.
  */
-import { parseSettings } from '../runtimes/sim/options.ts';
+import { parseSettings } from '../simulator/options.ts';
 import type { FaultPlan } from '../cluster/fault.ts';
 import { availabilityOf, type ClientAvailability, type Phases, type Span } from '../history/availability.ts';
 import { isClient, type History } from '../history/operation.ts';

@@ -131,7 +131,7 @@ export const WEIGHTS = {
     loss: { low: 0.001, high: 0.1 },
     duplicates: { low: 0.001, high: 0.2 },
   },
-  /** Rules for late messages (runtimes/sim/late.ts). A late copy stalls nothing, so there can be many more. */
+  /** Rules for late messages (simulator/late.ts). A late copy stalls nothing, so there can be many more. */
   late: {
     rules: [0, 0, 1, 1, 2],
     copies: 0.5,

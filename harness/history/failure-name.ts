@@ -8,7 +8,7 @@ import { problemKind, type Titled } from './problem-kind.ts';
 const ORIGIN_MAX = 120;
 /** Quoted values, lists, and words with a digit, such as numbers, ids and addresses. */
 const VARYING = /"(?:[^"\\]|\\.)*"|\[[^\]]*\]|\{.*\}|[\w.:/-]*\d[\w.:/-]*/g;
-/** The frame, function and file in the summary of an endless loop, which runtimes/sim/guard/run-away.ts writes. */
+/** The frame, function and file in the summary of an endless loop, which simulator/guard/run-away.ts writes. */
 const LOOP_FRAME = /, in (([^(]*)\((?:.*\/)?(.+):\d+\))\. /;
 
 export function failureName(checker: string, problem: Titled): string {

@@ -1,6 +1,6 @@
 /**
  * Finds the handler for a client's request: one of the program's, or one of the harness's under `_/`. All runtimes
- * share this router. Only the transport differs: HTTP in client-port.ts, events in harness/runtimes/sim.
+ * share this router. Only the transport differs: HTTP in client-port.ts, events in harness/simulator.
  */
 import { inspect } from 'node:util';
 import type { Json, JsonObject } from '../base/json.ts';

@@ -18,7 +18,7 @@ import { canProveProgress } from '../run/phases/progress.ts';
 import { defaultRecoveryMs } from '../run/phases/recovery.ts';
 import type { FixedFields, Scenario } from '../run/repro/scenario.ts';
 import type { Target, Workload } from '../run/target.ts';
-import { changesFromText } from '../runtimes/sim/settings-text.ts';
+import { changesFromText } from '../simulator/settings-text.ts';
 import { canSimulate, resolveRuntime } from '../stock/registry.ts';
 import { findTestbed } from '../stock/testbed.ts';
 import { type Mode, type RunOptions, type RunValues, parseOptions, toFlag, withDefaults } from './options.ts';

@@ -10,7 +10,7 @@ import { partsOf, readSchedule } from '../run/faults/schedule-file.ts';
 import { type GivenFault, assertFaultCountWithinLimit, scheduleFor } from '../run/faults/schedule.ts';
 import { findLongestFaultMs } from '../run/faults/stretches.ts';
 import type { RequestedFaults, Scenario } from '../run/repro/scenario.ts';
-import { parseSettings } from '../runtimes/sim/options.ts';
+import { parseSettings } from '../simulator/options.ts';
 import { DEFAULT_NEMESIS, type RunOptions, formatCommand } from './options.ts';
 import { type Plan, type Runs, type Subject, createPlan } from './plan.ts';
 

@@ -7,7 +7,7 @@ import { importUserModule } from '../base/loading/loader.ts';
 import { getOrInsert } from '../base/collections.ts';
 import type { Runtime } from '../cluster/cluster.ts';
 import { runtimeOfSystem } from '../outside/runtimes.ts';
-import { simRuntime } from '../runtimes/sim/runtime.ts';
+import { simRuntime } from '../simulator/runtime.ts';
 import type { FaultFamily } from '../cluster/fault.ts';
 import type { Checker } from '../history/checker.ts';
 import { type Kind, findKind } from './kind.ts';

@@ -5,7 +5,7 @@
  */
 import { closeSync, openSync, writeSync } from 'node:fs';
 import { HarnessError, messageOf } from '../base/errors.ts';
-import type { SimEntry, SimObserver } from '../runtimes/sim/observer.ts';
+import type { SimEntry, SimObserver } from '../simulator/observer.ts';
 
 const CHUNK = 1 << 16;
 

@@ -4,8 +4,8 @@
  */
 import { join } from 'node:path';
 import type { Runtime } from '../cluster/cluster.ts';
-import { assertSimulated } from '../runtimes/sim/cluster.ts';
-import { simRuntime } from '../runtimes/sim/runtime.ts';
+import { assertSimulated } from '../simulator/cluster.ts';
+import { simRuntime } from '../simulator/runtime.ts';
 import { readOrigin } from './checkout.ts';
 import { type RunObserver, SILENT } from './drive/request.ts';
 import { findWorkload } from './load-target.ts';

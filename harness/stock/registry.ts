@@ -2,7 +2,7 @@
 import type { Runtime } from '../cluster/cluster.ts';
 import { dockerRuntime } from '../runtimes/docker/runtime.ts';
 import { processRuntime } from '../runtimes/process/runtime.ts';
-import { simRuntime } from '../runtimes/sim/runtime.ts';
+import { simRuntime } from '../simulator/runtime.ts';
 import { UsageError, didYouMean } from '../base/errors.ts';
 import { runtimeNames, runtimeOfSystem } from '../outside/runtimes.ts';
 import { type Target, findSystem } from '../run/target.ts';

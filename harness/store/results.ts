@@ -4,7 +4,7 @@
  */
 import type { Way } from '../cluster/cluster.ts';
 import type { FaultEffect } from '../cluster/fault.ts';
-import type { SimEntry } from '../runtimes/sim/observer.ts';
+import type { SimEntry } from '../simulator/observer.ts';
 import type { History, OutcomeCounts } from '../history/operation.ts';
 import { problemKind, problemSentence } from '../history/problem-kind.ts';
 import { ASSERTIONS } from '../history/assertions.ts';

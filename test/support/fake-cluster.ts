@@ -14,7 +14,7 @@ import {
   type NodeState,
   type Reply,
 } from '../../harness/cluster/cluster.ts';
-import { World } from '../../harness/runtimes/sim/world.ts';
+import { World } from '../../harness/simulator/world.ts';
 import { HarnessError, UsageError } from '../../harness/base/errors.ts';
 import { type JsonObject, canonical } from '../../harness/base/json.ts';
 import type { NodeId } from '../../harness/node/program.ts';

@@ -4,7 +4,7 @@
  */
 import { flushCompileCache } from 'node:module';
 import { relative } from 'node:path';
-import { SimCluster } from '../../harness/runtimes/sim/cluster.ts';
+import { SimCluster } from '../../harness/simulator/cluster.ts';
 import { shortenOwnImports } from '../../harness/base/loading/own-imports.ts';
 import { V8_FLAGS } from '../tools/groups/v8-flags.ts';
 import { restoreClock } from './clock.ts';

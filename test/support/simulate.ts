@@ -2,8 +2,8 @@
  * Runs a test on a simulated cluster without the command line and without a run directory, for tests and benchmarks
  * that need many runs.
  */
-import { simRuntime } from '../../harness/runtimes/sim/runtime.ts';
-import { parseSettings } from '../../harness/runtimes/sim/options.ts';
+import { simRuntime } from '../../harness/simulator/runtime.ts';
+import { parseSettings } from '../../harness/simulator/options.ts';
 import { loadTestbed, type Testbed } from '../../harness/run/testbed.ts';
 import type { Scenario } from '../../harness/run/repro/scenario.ts';
 import { nodeNames } from '../../harness/run/cluster-nodes.ts';

@@ -24,7 +24,7 @@ import {
 } from '../../explore/replay.ts';
 import type { Testbed } from '../../run/testbed.ts';
 import { formatLine } from '../../history/formats/jsonl.ts';
-import { withoutEventLimit } from '../../runtimes/sim/guard/run-away.ts';
+import { withoutEventLimit } from '../../simulator/guard/run-away.ts';
 import { RUN_FILES } from '../../store/directory.ts';
 import { toExitCode } from '../common/exit-code.ts';
 import { printLabelled } from '../common/print.ts';

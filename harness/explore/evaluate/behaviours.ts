@@ -5,7 +5,7 @@
  * The features are generic. A target adds its own through its log and its status: which log events follow one another,
  * which roles a node passes through, which messages reach it in which role.
  */
-import type { SimEntry, SimObserver } from '../../runtimes/sim/observer.ts';
+import type { SimEntry, SimObserver } from '../../simulator/observer.ts';
 import { FNV_BASIS, fnv1a } from '../../base/fnv.ts';
 import type { Json } from '../../base/json.ts';
 import { typeOf } from '../../node/message-type.ts';

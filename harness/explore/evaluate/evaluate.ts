@@ -26,7 +26,7 @@ import {
 } from '../../store/results.ts';
 import type { Counted } from '../coverage/program.ts';
 import { type AssertionsReached, assertedIn } from '../coverage/tally.ts';
-import { TypesSent } from '../../runtimes/sim/late.ts';
+import { TypesSent } from '../../simulator/late.ts';
 import type { Sighting } from '../../store/diagnosis.ts';
 import { findDiagnostics } from './diagnostics.ts';
 import type { FuturePlan } from './future.ts';

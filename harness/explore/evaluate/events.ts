@@ -8,9 +8,9 @@ import { isJsonObject, type Json } from '../../base/json.ts';
 import { isOfHarness, isOfPackage, stackHere, type StackFrame } from '../../base/stack.ts';
 import type { SavedStatement } from '../../history/external/statement.ts';
 import { typeOf } from '../../node/message-type.ts';
-import type { SimEvent } from '../../runtimes/sim/event-queue.ts';
-import type { SimEntry, SimObserver } from '../../runtimes/sim/observer.ts';
-import { EVENT, TURN, type SimJournal } from '../../runtimes/sim/world.ts';
+import type { SimEvent } from '../../simulator/event-queue.ts';
+import type { SimEntry, SimObserver } from '../../simulator/observer.ts';
+import { EVENT, TURN, type SimJournal } from '../../simulator/world.ts';
 import type { NodeEvent, Sighting } from '../../store/diagnosis.ts';
 
 /** Times are virtual, since the start of the simulation. */

@@ -11,9 +11,9 @@ import { isJsonObject } from '../../base/json.ts';
 import { createRandom } from '../../base/random.ts';
 import { NANOS_PER_MS } from '../../base/time.ts';
 import { isProbe } from './events.ts';
-import type { PacketLabel } from '../../runtimes/sim/application/tap.ts';
-import type { SimEvent } from '../../runtimes/sim/event-queue.ts';
-import { EVENT, TURN, type SimFuture } from '../../runtimes/sim/world.ts';
+import type { PacketLabel } from '../../simulator/application/tap.ts';
+import type { SimEvent } from '../../simulator/event-queue.ts';
+import { EVENT, TURN, type SimFuture } from '../../simulator/world.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 
 /** The number of futures of a moment. */

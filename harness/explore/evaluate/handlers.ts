@@ -10,8 +10,8 @@ import { pathOf, sourceOf } from '../../base/stack.ts';
 import type { CodePlace } from '../../history/code-place.ts';
 import { placeAt } from '../../run/checks/places.ts';
 import { getCompiledSource } from '../../base/loading/loader.ts';
-import { hasSimulatedTwin } from '../../runtimes/sim/builtins/modules/scripts.ts';
-import type { SimJournal } from '../../runtimes/sim/world.ts';
+import { hasSimulatedTwin } from '../../simulator/builtins/modules/scripts.ts';
+import type { SimJournal } from '../../simulator/world.ts';
 import { isOfProgram } from '../coverage/program.ts';
 import type { Handled } from './events.ts';
 

@@ -3,9 +3,9 @@
  * event at which two runs differ. Events are stored in typed arrays, about 20 bytes each, because a run has hundreds of
  * thousands.
  */
-import { checksumOf } from '../../runtimes/sim/checksum.ts';
-import type { SimEvent } from '../../runtimes/sim/event-queue.ts';
-import { EVENT, type SimJournal } from '../../runtimes/sim/world.ts';
+import { checksumOf } from '../../simulator/checksum.ts';
+import type { SimEvent } from '../../simulator/event-queue.ts';
+import { EVENT, type SimJournal } from '../../simulator/world.ts';
 import { NANOS_PER_MS } from '../../base/time.ts';
 
 const FIRST_SIZE = 1 << 14;

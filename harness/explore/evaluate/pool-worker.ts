@@ -3,7 +3,7 @@
  * simulation needs the event loop for itself, and lives as long as the channel to its parent.
  */
 import { getOrInsert } from '../../base/collections.ts';
-import { onRunAway } from '../../runtimes/sim/guard/run-away.ts';
+import { onRunAway } from '../../simulator/guard/run-away.ts';
 import { HarnessError, messageOf, UsageError } from '../../base/errors.ts';
 import { shortenOwnImports } from '../../base/loading/own-imports.ts';
 import { exitNow, onUserExit } from '../../base/threads/exit-guard.ts';

@@ -3,9 +3,9 @@
  * then checks the run in this thread.
  */
 import type { Time } from '../../base/time.ts';
-import { assertSimulated } from '../../runtimes/sim/cluster.ts';
-import type { SimObserver } from '../../runtimes/sim/observer.ts';
-import type { SimFuture, SimJournal } from '../../runtimes/sim/world.ts';
+import { assertSimulated } from '../../simulator/cluster.ts';
+import type { SimObserver } from '../../simulator/observer.ts';
+import type { SimFuture, SimJournal } from '../../simulator/world.ts';
 import type { LogEntry } from '../../history/checker.ts';
 import type { History } from '../../history/operation.ts';
 import { memoryRecorder } from '../../history/recorder.ts';

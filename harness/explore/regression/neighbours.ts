@@ -9,7 +9,7 @@
 import { type Random, createRandom } from '../../base/random.ts';
 import { defaultRecoveryMs } from '../../run/phases/recovery.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
-import { DEFAULT_SETTINGS, type SimSettings } from '../../runtimes/sim/options.ts';
+import { DEFAULT_SETTINGS, type SimSettings } from '../../simulator/options.ts';
 import { logBetween } from '../weights.ts';
 import { mapTimes } from '../shrink/simplify/times.ts';
 

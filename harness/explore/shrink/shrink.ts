@@ -9,7 +9,7 @@ import { getOrInsert } from '../../base/collections.ts';
 import { PROGRESS } from '../../history/progress.ts';
 import { STARTUP } from '../../history/external/startup.ts';
 import type { Evaluator, Extras, Failure, Outcome } from '../evaluate/evaluate.ts';
-import { byName } from '../../runtimes/sim/late.ts';
+import { byName } from '../../simulator/late.ts';
 import type { Testbed } from '../../run/testbed.ts';
 import { findKind } from '../../run/kind.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';

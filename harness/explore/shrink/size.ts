@@ -6,7 +6,7 @@ import { sum } from '../../base/collections.ts';
 import { isJsonObject, type Json, type JsonObject } from '../../base/json.ts';
 import { NANOS_PER_MS } from '../../base/time.ts';
 import type { FaultPlan } from '../../cluster/fault.ts';
-import type { LateRule, SimSettings } from '../../runtimes/sim/options.ts';
+import type { LateRule, SimSettings } from '../../simulator/options.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 
 /** Whether `a` is simpler than `b`: smaller in the first dimension in which they differ. Seeds do not count. */

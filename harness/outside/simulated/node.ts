@@ -4,10 +4,10 @@ import { Bell } from '../../base/time.ts';
 import type { ClockSkew, NodeState } from '../../cluster/cluster.ts';
 import type { GroupMember } from '../../cluster/node-group.ts';
 import type { NodeId } from '../../node/program.ts';
-import type { InstanceOptions, SimInstance } from '../../runtimes/sim/application/instance.ts';
-import type { Simulation } from '../../runtimes/sim/application/simulation.ts';
-import { WallClock } from '../../runtimes/sim/clock.ts';
-import type { SimEntry } from '../../runtimes/sim/observer.ts';
+import type { InstanceOptions, SimInstance } from '../../simulator/application/instance.ts';
+import type { Simulation } from '../../simulator/application/simulation.ts';
+import { WallClock } from '../../simulator/clock.ts';
+import type { SimEntry } from '../../simulator/observer.ts';
 import type { OutputLog } from '../output-log.ts';
 import type { SimulatedServer } from './servers/server.ts';
 

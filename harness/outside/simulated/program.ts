@@ -1,7 +1,7 @@
 /** What a simulated instance runs: the script of its `command`, or its `start` function as a real instance would. */
 import { dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import type { InstanceProgram } from '../../runtimes/sim/application/instance.ts';
+import type { InstanceProgram } from '../../simulator/application/instance.ts';
 import { describePlace } from '../app/app.ts';
 import type { InstanceConfig } from '../app/instance-protocol.ts';
 import { runInstance } from '../app/instance.ts';

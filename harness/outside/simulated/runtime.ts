@@ -2,10 +2,10 @@
 import { UsageError } from '../../base/errors.ts';
 import { type Ability, type ClusterPlan, type Runtime, native } from '../../cluster/cluster.ts';
 import { processRuntime } from '../../runtimes/process/runtime.ts';
-import { Simulation, testSimulator } from '../../runtimes/sim/application/simulation.ts';
-import { SIM_ABILITIES, type SimulatedCluster } from '../../runtimes/sim/cluster.ts';
-import { simRuntime } from '../../runtimes/sim/runtime.ts';
-import type { World } from '../../runtimes/sim/world.ts';
+import { Simulation, testSimulator } from '../../simulator/application/simulation.ts';
+import { SIM_ABILITIES, type SimulatedCluster } from '../../simulator/cluster.ts';
+import { simRuntime } from '../../simulator/runtime.ts';
+import type { World } from '../../simulator/world.ts';
 import { OutsideCluster } from '../cluster.ts';
 import { type PlacedRole, placeRoles, withRoles } from '../roles.ts';
 import type { Role, Roles, Service } from '../system.ts';

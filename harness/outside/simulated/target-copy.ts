@@ -3,8 +3,8 @@
  * loads the target anew. All its functions then come from that copy, since `setup` may leave a login for the client.
  */
 import assert from 'node:assert';
-import type { SimHost } from '../../runtimes/sim/application/host.ts';
-import { ModuleRegistry } from '../../runtimes/sim/builtins/modules/registry.ts';
+import type { SimHost } from '../../simulator/application/host.ts';
+import { ModuleRegistry } from '../../simulator/builtins/modules/registry.ts';
 import type { LoadedTarget } from '../app/instance.ts';
 import { type PlacedRole, type SystemSpec, mergeProtocols, placeRoles } from '../roles.ts';
 import type { Protocol, Role, ServerProgram } from '../system.ts';

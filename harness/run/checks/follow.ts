@@ -9,8 +9,8 @@
  * their own, because clients must not wait for a slow check. The thread gets the next batch of entries when it has
  * taken the last one, so that a slow thread does not pile up copies of the history.
  */
-import { runOnHost } from '../../runtimes/sim/guard/host.ts';
-import { standStill } from '../../runtimes/sim/world.ts';
+import { runOnHost } from '../../simulator/guard/host.ts';
+import { standStill } from '../../simulator/world.ts';
 import type { Checker } from '../../history/checker.ts';
 import type { Operation } from '../../history/operation.ts';
 import type { Block, PackedHistory } from '../../history/formats/packed.ts';

@@ -10,7 +10,7 @@ import { waitsIn } from '../../history/recovery.ts';
 import { faultSpans } from '../../history/faults.ts';
 import { findFailedStart } from '../../history/external/startup.ts';
 import type { JsonObject } from '../../base/json.ts';
-import { parseSettings, type SimSettings } from '../../runtimes/sim/options.ts';
+import { parseSettings, type SimSettings } from '../../simulator/options.ts';
 import type { FieldShapes } from '../../store/field-shapes.ts';
 import type { RunFields, TestPlan } from '../../store/results.ts';
 import { runFieldShapes } from '../../store/shapes.ts';

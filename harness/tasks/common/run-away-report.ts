@@ -1,6 +1,6 @@
 /**
  * Reports a run in which a simulated node never yields. This process is stuck in the node's loop and about to be ended
- * (runtimes/sim/guard/run-away.ts). So it notes the failure in the run's directory, and starts `splitbrain report`.
+ * (simulator/guard/run-away.ts). So it notes the failure in the run's directory, and starts `splitbrain report`.
  */
 import { spawn } from 'node:child_process';
 import { writeSync } from 'node:fs';
@@ -10,7 +10,7 @@ import { placeLines } from '../../history/code-place.ts';
 import { placeAt } from '../../run/checks/places.ts';
 import { formatAnnotations } from './annotations.ts';
 import { isAlive, markOf } from '../../engine/owner.ts';
-import { onRunAway } from '../../runtimes/sim/guard/run-away.ts';
+import { onRunAway } from '../../simulator/guard/run-away.ts';
 import { RUN_AWAY } from '../../explore/evaluate/pool.ts';
 import { isRunning } from '../../store/load.ts';
 import { noteFacts } from '../../store/running.ts';

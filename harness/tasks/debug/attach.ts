@@ -4,8 +4,8 @@ import { UsageError } from '../../base/errors.ts';
 import { simulate, type SimulatedRun } from '../../explore/evaluate/simulate.ts';
 import type { Testbed } from '../../run/testbed.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
-import { withoutEventLimit } from '../../runtimes/sim/guard/run-away.ts';
-import { supervised, type Supervisor } from '../../runtimes/sim/guard/supervisor.ts';
+import { withoutEventLimit } from '../../simulator/guard/run-away.ts';
+import { supervised, type Supervisor } from '../../simulator/guard/supervisor.ts';
 import type { Stop } from './first-line.ts';
 import { replayTimeouts, type Rehearsal } from './rehearsal.ts';
 

@@ -12,7 +12,7 @@ import { sourceOf, type StackFrame } from '../../base/stack.ts';
 import { startThread } from '../../base/threads/thread.ts';
 import { simulate } from '../../explore/evaluate/simulate.ts';
 import type { Testbed } from '../../run/testbed.ts';
-import { supervised, type Supervisor } from '../../runtimes/sim/guard/supervisor.ts';
+import { supervised, type Supervisor } from '../../simulator/guard/supervisor.ts';
 import { replayTimeouts, type Rehearsal, type Turn } from './rehearsal.ts';
 import { TARGETS } from './sources.ts';
 import type { FirstFrame, StepPlan } from './stepper-main.ts';

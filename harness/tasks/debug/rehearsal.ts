@@ -12,8 +12,8 @@ import type { FunctionOutcome, NodeId } from '../../node/program.ts';
 import { findClient } from '../../run/drive/clients.ts';
 import { findWorkload, requireNodeProgram } from '../../run/load-target.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
-import { supervised, type Supervisor, type TurnCause } from '../../runtimes/sim/guard/supervisor.ts';
-import { EVENT, type SimJournal } from '../../runtimes/sim/world.ts';
+import { supervised, type Supervisor, type TurnCause } from '../../simulator/guard/supervisor.ts';
+import { EVENT, type SimJournal } from '../../simulator/world.ts';
 
 /** Equal requests overtake each other, so each carries its number in this field until it reaches its node. */
 const MARK = 'splitbrain: request';

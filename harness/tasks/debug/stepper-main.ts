@@ -4,7 +4,7 @@
  */
 import { Session, type Debugger } from 'node:inspector';
 import { insideThread } from '../../base/threads/thread.ts';
-import type { PausedFrame } from '../../runtimes/sim/guard/run-away.ts';
+import type { PausedFrame } from '../../simulator/guard/run-away.ts';
 
 export interface StepPlan {
   /** 1 while a chosen turn runs. The main thread writes it. */

@@ -15,7 +15,7 @@ import type { Validity } from '../../history/checker.ts';
 import { duration, prepareOutDirectory, parseJobs } from '../../plan/values.ts';
 import { writeRepro } from '../../run/repro/repro.ts';
 import { toScenario } from '../../run/repro/scenario.ts';
-import { simRuntime } from '../../runtimes/sim/runtime.ts';
+import { simRuntime } from '../../simulator/runtime.ts';
 import { canSimulate, resolveRuntime } from '../../stock/registry.ts';
 import { loadStoredTestbed } from '../../stock/testbed.ts';
 import { isRunDirectory } from '../../store/directory.ts';

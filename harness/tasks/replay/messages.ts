@@ -6,7 +6,7 @@ import { plural, printable } from '../../base/words.ts';
 import type { Failure } from '../../explore/evaluate/evaluate.ts';
 import type { Comparison, StoredRun } from '../../explore/replay.ts';
 import type { Validity } from '../../history/checker.ts';
-import { DEFAULT_SETTINGS, type SimSettings } from '../../runtimes/sim/options.ts';
+import { DEFAULT_SETTINGS, type SimSettings } from '../../simulator/options.ts';
 import { equal, type Json } from '../../base/json.ts';
 
 const LINE_MAX = 160;

@@ -5,7 +5,7 @@ import type { Evaluator } from '../../explore/evaluate/evaluate.ts';
 import type { Found } from '../../explore/explore.ts';
 import type { Testbed } from '../../run/testbed.ts';
 import type { NewRun } from '../../run/run.ts';
-import { simRuntime } from '../../runtimes/sim/runtime.ts';
+import { simRuntime } from '../../simulator/runtime.ts';
 import { commandFor } from '../../suite/findings.ts';
 import type { Finding } from '../../suite/gate.ts';
 import type { JournalWriter, KeptLine } from '../../suite/journal.ts';

@@ -12,7 +12,7 @@ import { fromHere, quoted } from '../../base/shell.ts';
 import { writeRunFile } from '../../base/files/run-file.ts';
 import { makeDirectory } from '../../store/directory.ts';
 import { findConfig, loadConfig } from '../../suite/config-shape.ts';
-import { simRuntime } from '../../runtimes/sim/runtime.ts';
+import { simRuntime } from '../../simulator/runtime.ts';
 import type { Watch } from '../common/cluster-steps.ts';
 import { duration } from '../../plan/values.ts';
 import { withEvaluator } from '../common/runs.ts';

@@ -70,7 +70,7 @@ describe('explaining a simulated application', function () {
   it("should report the user's line of an endless loop, and leave no server", async () => {
     const loop = `restock() { for (;;) escapeLiteral('x'.repeat(1000)); },`;
     const head = `import { escapeLiteral } from 'pg';
-      import { limitEvents } from '${ROOT}harness/runtimes/sim/guard/run-away.ts';\n`;
+      import { limitEvents } from '${ROOT}harness/simulator/guard/run-away.ts';\n`;
     const text =
       head + read('shop.target.ts').replace(/restock: \(.*/, loop.replace('{', '{ limitEvents(500);'));
     writeFileSync(join(cwd, 'loop.ts'), text);

@@ -15,7 +15,7 @@ import { Attached, startDebugging } from '../../support/e2e/debugger.ts';
 import { scenarioOf, testbedOf } from '../../support/simulate.ts';
 
 const TARGET = join(ROOT, 'test/fixtures/targets/debugged-target.ts');
-const RUN_AWAY = JSON.stringify(join(ROOT, 'harness/runtimes/sim/guard/run-away.ts'));
+const RUN_AWAY = JSON.stringify(join(ROOT, 'harness/simulator/guard/run-away.ts'));
 const SAME = /^Debugged +the same history as without a debugger, byte for byte: \d+ entries\n\S/;
 
 /** Stands for hours: no processor time is left for any event, and the next function outlasts its deadline asleep. */

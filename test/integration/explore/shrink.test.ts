@@ -4,7 +4,7 @@ import { evaluatorHere, type Evaluator, type Outcome } from '../../../harness/ex
 import { simulate } from '../../../harness/explore/evaluate/simulate.ts';
 import { withLate } from '../../../harness/explore/shrink/simplify/cluster.ts';
 import { RECOVERY } from '../../../harness/history/recovery.ts';
-import { byName } from '../../../harness/runtimes/sim/late.ts';
+import { byName } from '../../../harness/simulator/late.ts';
 import type { Testbed } from '../../../harness/run/testbed.ts';
 import type { Scenario } from '../../../harness/run/repro/scenario.ts';
 import { shrink, type Shrunk } from '../../../harness/explore/shrink/shrink.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { moduleBeside } from '../../../harness/base/module-url.ts';
 import { judge, simulate } from '../../../harness/explore/evaluate/simulate.ts';
-import { SimCluster } from '../../../harness/runtimes/sim/cluster.ts';
+import { SimCluster } from '../../../harness/simulator/cluster.ts';
 import { scenarioOf, testbedOf } from '../../support/simulate.ts';
 import { ask, planOf } from './simulated.ts';
 

@@ -1,5 +1,5 @@
 /** The context of a simulated node. */
-import { SimCluster } from '../../../harness/runtimes/sim/cluster.ts';
+import { SimCluster } from '../../../harness/simulator/cluster.ts';
 import { testAssertions } from '../node-assertions.ts';
 import { CONTEXT_PLAN, testContext } from '../node-context.ts';
 import { planOf } from './simulated.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { SimCluster } from '../../../harness/runtimes/sim/cluster.ts';
+import { SimCluster } from '../../../harness/simulator/cluster.ts';
 import { temporaryDirectory } from '../../support/e2e/cli.ts';
 import { answer, ask, planOf } from './simulated.ts';
 

@@ -11,7 +11,7 @@ import { isClient, type Operation } from '../../../harness/history/operation.ts'
 import { filterApplicable, runChecker } from '../../../harness/run/checks/check-run.ts';
 import { clusterNodes, nodeNames } from '../../../harness/run/cluster-nodes.ts';
 import type { Target, Workload } from '../../../harness/run/target.ts';
-import { SimCluster } from '../../../harness/runtimes/sim/cluster.ts';
+import { SimCluster } from '../../../harness/simulator/cluster.ts';
 import { targets } from '../../../targets/index.ts';
 import { scenarioOf, testbedOf } from '../../support/simulate.ts';
 import { simulated } from '../../support/targets/simulated.ts';

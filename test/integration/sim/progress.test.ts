@@ -12,7 +12,7 @@ import {
 import { findProgress } from '../../../harness/history/progress.ts';
 import { formatLine } from '../../../harness/history/formats/jsonl.ts';
 import { ableFamilies } from '../../../harness/run/faults/nemesis-spec.ts';
-import { simRuntime } from '../../../harness/runtimes/sim/runtime.ts';
+import { simRuntime } from '../../../harness/simulator/runtime.ts';
 import { faults } from '../../../nemesis/index.ts';
 import { testbedOf, scenarioOf, type SimulationOptions } from '../../support/simulate.ts';
 

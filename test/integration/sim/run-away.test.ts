@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { fork } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import { SimCluster } from '../../../harness/runtimes/sim/cluster.ts';
-import type { RunAway } from '../../../harness/runtimes/sim/guard/run-away.ts';
+import { SimCluster } from '../../../harness/simulator/cluster.ts';
+import type { RunAway } from '../../../harness/simulator/guard/run-away.ts';
 import { moduleBeside } from '../../../harness/base/module-url.ts';
 
 const PROCESS = fileURLToPath(moduleBeside(import.meta.url, '../../fixtures/run-away-process'));

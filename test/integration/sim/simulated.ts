@@ -1,7 +1,7 @@
 /** Simulated clusters of three nodes for the tests of this folder, with helpers that question them. */
 import assert from 'node:assert/strict';
 import type { ClusterPlan, Link, Reply } from '../../../harness/cluster/cluster.ts';
-import { SimCluster } from '../../../harness/runtimes/sim/cluster.ts';
+import { SimCluster } from '../../../harness/simulator/cluster.ts';
 import type { Json, JsonObject } from '../../../harness/base/json.ts';
 import { moduleBeside } from '../../../harness/base/module-url.ts';
 

@@ -1,6 +1,6 @@
 /** Faults of simulated nodes: disks, pace, power, memory, and restarts with another disk or program. */
 import assert from 'node:assert/strict';
-import { SimCluster } from '../../../harness/runtimes/sim/cluster.ts';
+import { SimCluster } from '../../../harness/simulator/cluster.ts';
 import { isJsonObject, type Json } from '../../../harness/base/json.ts';
 import { moduleBeside } from '../../../harness/base/module-url.ts';
 import { NANOS_PER_MS } from '../../../harness/base/time.ts';

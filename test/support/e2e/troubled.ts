@@ -7,8 +7,8 @@ import { FORGETFUL_NODE } from './forgetful.ts';
 const TARGET = `
 import { clients, limit } from 'splitbrain';
 import { send } from '${ROOT}harness/engine/process/group.ts';
-import { outsideHost } from '${ROOT}harness/runtimes/sim/builtins/modules/resolve.ts';
-import { limitEvents } from '${ROOT}harness/runtimes/sim/guard/run-away.ts';
+import { outsideHost } from '${ROOT}harness/simulator/builtins/modules/resolve.ts';
+import { limitEvents } from '${ROOT}harness/simulator/guard/run-away.ts';
 ${FORGETFUL_NODE.replace('serve({', 'serve({ spin() { limitEvents(500); for (;;); }, die: () => die(),')}
 const die = () => outsideHost(() => send(process.pid, 'SIGKILL'));
 const verdict = (valid, more) => ({ valid, summary: 'as it is', problems: [], ...more });

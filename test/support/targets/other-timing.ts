@@ -2,7 +2,7 @@
 import type { Evaluator } from '../../../harness/explore/evaluate/evaluate.ts';
 import { type Regression, runRegression } from '../../../harness/explore/regression/regression.ts';
 import type { Scenario } from '../../../harness/run/repro/scenario.ts';
-import type { Distribution } from '../../../harness/runtimes/sim/options.ts';
+import type { Distribution } from '../../../harness/simulator/options.ts';
 
 function slower(delay: Distribution, plusMs: number): Distribution {
   const change = (ms: number): number => 1.5 * ms + plusMs;

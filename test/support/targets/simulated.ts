@@ -3,7 +3,7 @@ import { createRandom } from '../../../harness/base/random.ts';
 import { NANOS_PER_MS } from '../../../harness/base/time.ts';
 import type { ClientContext } from '../../../harness/client/client.ts';
 import type { ClusterPlan } from '../../../harness/cluster/cluster.ts';
-import { SimCluster } from '../../../harness/runtimes/sim/cluster.ts';
+import { SimCluster } from '../../../harness/simulator/cluster.ts';
 
 export interface Simulated extends ClientContext, AsyncDisposable {
   readonly cluster: SimCluster;

@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import type { Completion } from '../../../harness/client/client.ts';
-import { SimCluster } from '../../../harness/runtimes/sim/cluster.ts';
+import { SimCluster } from '../../../harness/simulator/cluster.ts';
 import type { LogEntry } from '../../../harness/history/checker.ts';
 import type { Operation } from '../../../harness/history/operation.ts';
 import { memoryRecorder } from '../../../harness/history/recorder.ts';

@@ -7,7 +7,7 @@
  * latencies, a client waits one message longer than the command needs to be learned. With uneven latencies, few delays
  * can still take long, because a fast quorum is larger and waits for a slower message.
  */
-import { parseSettings } from '../../../harness/runtimes/sim/options.ts';
+import { parseSettings } from '../../../harness/simulator/options.ts';
 import type { Testbed } from '../../../harness/run/testbed.ts';
 import { simulate, type SimulatedRun } from '../../../harness/explore/evaluate/simulate.ts';
 import { pairCalls } from '../../../harness/history/operation.ts';

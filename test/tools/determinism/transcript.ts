@@ -5,7 +5,7 @@ import { formatLine } from '../../../harness/history/formats/jsonl.ts';
 import type { RunOptions } from '../../../harness/plan/options.ts';
 import { loadSubject } from '../../../harness/plan/plan.ts';
 import { type PlannedTest, planTest } from '../../../harness/plan/test.ts';
-import { EVENT, type SimJournal } from '../../../harness/runtimes/sim/world.ts';
+import { EVENT, type SimJournal } from '../../../harness/simulator/world.ts';
 import { LIBRARIES } from '../../support/libraries.ts';
 
 const SHORT: RunOptions = { runtime: 'sim', timeLimit: '4s', interval: '1s', rate: '15', concurrency: '4' };

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import type { Fault, FaultLedger } from '../../../harness/cluster/fault.ts';
 import { createLedger } from '../../../harness/cluster/ledger.ts';
-import type { SimCluster } from '../../../harness/runtimes/sim/cluster.ts';
+import type { SimCluster } from '../../../harness/simulator/cluster.ts';
 import { createRandom } from '../../../harness/base/random.ts';
 import { ALL, begin, familyOf, NODES, settle, started, startedNumb } from './simulated-nodes.ts';
 import { stopSimulations } from '../../support/hooks.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import type { JsonObject } from '../../../harness/base/json.ts';
 import type { Fault } from '../../../harness/cluster/fault.ts';
 import { createLedger } from '../../../harness/cluster/ledger.ts';
-import { SimCluster } from '../../../harness/runtimes/sim/cluster.ts';
+import { SimCluster } from '../../../harness/simulator/cluster.ts';
 import { COUNTING, countUnder, type Counted } from '../../support/counting.ts';
 import { stopSimulations } from '../../support/hooks.ts';
 import { begin, FIRST, RAFT, settle, started, statesOf, whileWriting } from './simulated-nodes.ts';

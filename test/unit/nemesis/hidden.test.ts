@@ -8,7 +8,7 @@ import { allLinks, type Link } from '../../../harness/cluster/cluster.ts';
 import type { Confirmation, Fault } from '../../../harness/cluster/fault.ts';
 import { createLedger } from '../../../harness/cluster/ledger.ts';
 import { countPings } from '../../../harness/cluster/probe.ts';
-import type { SimCluster } from '../../../harness/runtimes/sim/cluster.ts';
+import type { SimCluster } from '../../../harness/simulator/cluster.ts';
 import { ALL, begin, FIRST, NODES, started, startedNumb } from './simulated-nodes.ts';
 import { stopSimulations } from '../../support/hooks.ts';
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { simRuntime } from '../../../harness/runtimes/sim/runtime.ts';
+import { simRuntime } from '../../../harness/simulator/runtime.ts';
 import { emulated } from '../../../harness/cluster/cluster.ts';
 import type { FaultFamily } from '../../../harness/cluster/fault.ts';
 import type { Json } from '../../../harness/base/json.ts';

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { PARTS, type ClusterPlan, type NodeState, type Parts } from '../../../harness/cluster/cluster.ts';
 import type { Fault, FaultFamily, FaultLedger } from '../../../harness/cluster/fault.ts';
 import { createLedger } from '../../../harness/cluster/ledger.ts';
-import { SimCluster } from '../../../harness/runtimes/sim/cluster.ts';
+import { SimCluster } from '../../../harness/simulator/cluster.ts';
 import type { JsonObject } from '../../../harness/base/json.ts';
 import { moduleBeside } from '../../../harness/base/module-url.ts';
 import { createRandom } from '../../../harness/base/random.ts';

@@ -9,7 +9,7 @@ import { UsageError } from '../../../harness/base/errors.ts';
 import type { JsonObject } from '../../../harness/base/json.ts';
 import { createRandom } from '../../../harness/base/random.ts';
 import { supportedKinds } from '../../../harness/cluster/fault.ts';
-import { simRuntime } from '../../../harness/runtimes/sim/runtime.ts';
+import { simRuntime } from '../../../harness/simulator/runtime.ts';
 import { AIMS } from '../../../nemesis/common/aim.ts';
 import { faults } from '../../../nemesis/index.ts';
 import {

@@ -1,5 +1,5 @@
 /** Shrinking passes for phases, nodes, network and disks: everything but operations and faults. */
-import { parseSettings, type LateRule } from '../../../runtimes/sim/options.ts';
+import { parseSettings, type LateRule } from '../../../simulator/options.ts';
 import { isJsonObject, type Json, type JsonObject } from '../../../base/json.ts';
 import type { NodeId } from '../../../node/program.ts';
 import type { ScheduledFault } from '../../../run/faults/schedule.ts';

@@ -3,7 +3,7 @@ import { supportedKinds, type FaultFamily, type FaultPlan } from '../../../clust
 import { canonical, type Json } from '../../../base/json.ts';
 import type { NodeId } from '../../../node/program.ts';
 import { createRandom } from '../../../base/random.ts';
-import { simRuntime } from '../../../runtimes/sim/runtime.ts';
+import { simRuntime } from '../../../simulator/runtime.ts';
 import type { ScheduledFault } from '../../../run/faults/schedule.ts';
 import type { Scenario } from '../../../run/repro/scenario.ts';
 import { sizeOfPlan } from '../size.ts';

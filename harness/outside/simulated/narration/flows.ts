@@ -5,9 +5,9 @@
 import { defined } from '../../../base/json.ts';
 import type { ClientOperation } from '../../../client/caller.ts';
 import type { Link } from '../../../cluster/cluster.ts';
-import type { TurnCause } from '../../../runtimes/sim/guard/supervisor.ts';
-import type { Segment } from '../../../runtimes/sim/builtins/network/stream-end.ts';
-import type { World } from '../../../runtimes/sim/world.ts';
+import type { TurnCause } from '../../../simulator/guard/supervisor.ts';
+import type { Segment } from '../../../simulator/builtins/network/stream-end.ts';
+import type { World } from '../../../simulator/world.ts';
 import { type Said, readOutcome, readRequestLine, readStatus } from './words.ts';
 
 const SIGNALS = { open: 'connect', refused: 'refusal', end: 'close', reset: 'reset' };

@@ -8,11 +8,11 @@
 import { callers } from '../../../client/caller.ts';
 import type { Link } from '../../../cluster/cluster.ts';
 import type { NodeId } from '../../../node/program.ts';
-import type { EndTap, Tap } from '../../../runtimes/sim/application/tap.ts';
-import { HARNESS } from '../../../runtimes/sim/application/tcp.ts';
-import { type TurnCause, supervisor } from '../../../runtimes/sim/guard/supervisor.ts';
-import type { Segment } from '../../../runtimes/sim/builtins/network/stream-end.ts';
-import type { World } from '../../../runtimes/sim/world.ts';
+import type { EndTap, Tap } from '../../../simulator/application/tap.ts';
+import { HARNESS } from '../../../simulator/application/tcp.ts';
+import { type TurnCause, supervisor } from '../../../simulator/guard/supervisor.ts';
+import type { Segment } from '../../../simulator/builtins/network/stream-end.ts';
+import type { World } from '../../../simulator/world.ts';
 import type { Role } from '../../system.ts';
 import { type Flow, MessageFlow, RequestFlow, type Stage } from './flows.ts';
 import { Dialogue } from './words.ts';

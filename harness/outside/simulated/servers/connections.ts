@@ -3,7 +3,7 @@
  * PostgreSQL accepts a connection in one process, and serves it in a child.
  */
 import { addTo } from '../../../base/collections.ts';
-import type { Segment, StreamEnd } from '../../../runtimes/sim/builtins/network/stream-end.ts';
+import type { Segment, StreamEnd } from '../../../simulator/builtins/network/stream-end.ts';
 import { INPUT_MAX, type Input } from './keeper.ts';
 
 interface Connection {

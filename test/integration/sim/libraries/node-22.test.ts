@@ -5,7 +5,7 @@ import { ROOT } from '../../../support/e2e/cli.ts';
 import { NODE_22, requireLibraries } from '../../../support/libraries.ts';
 import { listFiles } from '../../../tools/groups/files.ts';
 
-const SPEC = ['test/unit/harness/runtimes/sim/builtins/**/*.test.ts'];
+const SPEC = ['test/unit/harness/simulator/builtins/**/*.test.ts'];
 const LIMIT_MS = 300_000;
 
 describe("the simulator's built-in modules", () => {

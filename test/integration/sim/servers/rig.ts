@@ -4,7 +4,7 @@ import pg from 'pg';
 import { postgres, redis } from '../../../../harness/outside/app/databases.ts';
 import { Keeper } from '../../../../harness/outside/simulated/servers/keeper.ts';
 import { SimulatedServer } from '../../../../harness/outside/simulated/servers/server.ts';
-import { EVENT, World } from '../../../../harness/runtimes/sim/world.ts';
+import { EVENT, World } from '../../../../harness/simulator/world.ts';
 import { requirePrograms } from '../../../support/programs.ts';
 
 export async function startRig(kind, { seed = '1', settings = {}, ...options } = {}) {

@@ -11,7 +11,7 @@ import { simulate } from '../../../../harness/explore/evaluate/simulate.ts';
 import { reproOf, shrink } from '../../../../harness/explore/shrink/shrink.ts';
 import { readRepro, writeRepro } from '../../../../harness/run/repro/repro.ts';
 import type { Scenario } from '../../../../harness/run/repro/scenario.ts';
-import type { SimEvent } from '../../../../harness/runtimes/sim/event-queue.ts';
+import type { SimEvent } from '../../../../harness/simulator/event-queue.ts';
 import { findTestbed } from '../../../../harness/stock/testbed.ts';
 import type { NodeEvent } from '../../../../harness/store/diagnosis.ts';
 

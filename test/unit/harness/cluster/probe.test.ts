@@ -4,7 +4,7 @@ import type { Cluster, Reply } from '../../../../harness/cluster/cluster.ts';
 import { probeHealth, probeLinks } from '../../../../harness/cluster/probe.ts';
 import type { JsonObject } from '../../../../harness/base/json.ts';
 import { NANOS_PER_MS } from '../../../../harness/base/time.ts';
-import { World } from '../../../../harness/runtimes/sim/world.ts';
+import { World } from '../../../../harness/simulator/world.ts';
 
 /** A cluster whose nodes report a ping at the `hearsAt`-th request, or never if it is 0. */
 function clusterThatHears(hearsAt: number): { cluster: Cluster; calls: string[] } {

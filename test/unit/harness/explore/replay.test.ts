@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { DEFAULT_SETTINGS } from '../../../../harness/runtimes/sim/options.ts';
+import { DEFAULT_SETTINGS } from '../../../../harness/simulator/options.ts';
 import { UsageError } from '../../../../harness/base/errors.ts';
 import { loadStoredTestbed } from '../../../../harness/stock/testbed.ts';
 import {

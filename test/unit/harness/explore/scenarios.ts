@@ -1,5 +1,5 @@
 /** Invented scenarios for tests, and an evaluator that judges them by a predicate. */
-import { parseSettings } from '../../../../harness/runtimes/sim/options.ts';
+import { parseSettings } from '../../../../harness/simulator/options.ts';
 import type { Evaluator, Outcome } from '../../../../harness/explore/evaluate/evaluate.ts';
 import type { Scenario } from '../../../../harness/run/repro/scenario.ts';
 import { nodeNames } from '../../../../harness/run/cluster-nodes.ts';

@@ -3,7 +3,7 @@
  * many kinds of faults.
  */
 import assert from 'node:assert/strict';
-import { DEFAULT_SETTINGS } from '../../../../harness/runtimes/sim/options.ts';
+import { DEFAULT_SETTINGS } from '../../../../harness/simulator/options.ts';
 import { parseScenario } from '../../../../harness/run/repro/scenario.ts';
 import type { SearchSpace } from '../../../../harness/explore/strategy.ts';
 import { drawScenario } from '../../../../harness/explore/swarm.ts';

@@ -11,7 +11,7 @@ import { createLedger } from '../../../../harness/cluster/ledger.ts';
 import { hostAndPort, running } from '../../../../harness/index.ts';
 import { runtimeOfSystem } from '../../../../harness/outside/runtimes.ts';
 import { collectAbilities, parseNemesis } from '../../../../harness/run/faults/nemesis-spec.ts';
-import { simRuntime } from '../../../../harness/runtimes/sim/runtime.ts';
+import { simRuntime } from '../../../../harness/simulator/runtime.ts';
 import { clients } from '../../../../nemesis/index.ts';
 import { clientOn, listening, release } from '../../../fixtures/outside/loopback.ts';
 import { requirePrograms } from '../../../support/programs.ts';

@@ -1,6 +1,6 @@
 /** Checks that all nodes answer and all links work. */
 import assert from 'node:assert/strict';
-import { SimCluster } from '../../../../harness/runtimes/sim/cluster.ts';
+import { SimCluster } from '../../../../harness/simulator/cluster.ts';
 import { moduleBeside } from '../../../../harness/base/module-url.ts';
 import {
   findHealthProblem,

@@ -7,7 +7,7 @@ import { pathToFileURL } from 'node:url';
 import { parameters, withParam } from '../../../../harness/base/loading/parameters.ts';
 import { bundleNode } from '../../../../harness/engine/bundle.ts';
 import { loadTarget } from '../../../../harness/run/load-target.ts';
-import { loadProgram } from '../../../../harness/runtimes/sim/instances.ts';
+import { loadProgram } from '../../../../harness/simulator/instances.ts';
 import { temporaryDirectory } from '../../../support/e2e/cli.ts';
 
 const DEFAULTS = { version: '6.9.0', batch: 10, strict: false };

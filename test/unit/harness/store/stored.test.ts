@@ -7,7 +7,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { recheck } from '../../../../harness/tasks/common/recheck.ts';
-import { simRuntime } from '../../../../harness/runtimes/sim/runtime.ts';
+import { simRuntime } from '../../../../harness/simulator/runtime.ts';
 import { loadStoredTestbed } from '../../../../harness/stock/testbed.ts';
 import { compareHistories, readStoredRun } from '../../../../harness/explore/replay.ts';
 import { simulate } from '../../../../harness/explore/evaluate/simulate.ts';

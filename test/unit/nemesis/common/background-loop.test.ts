@@ -1,6 +1,6 @@
 /** Loops that run while a fault is in force. */
 import assert from 'node:assert/strict';
-import { World } from '../../../../harness/runtimes/sim/world.ts';
+import { World } from '../../../../harness/simulator/world.ts';
 import { BackgroundLoop } from '../../../../nemesis/common/background-loop.ts';
 
 describe('background loops', () => {

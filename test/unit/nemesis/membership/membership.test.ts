@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import type { Fault, FaultLedger } from '../../../../harness/cluster/fault.ts';
 import { createLedger } from '../../../../harness/cluster/ledger.ts';
-import { SimCluster } from '../../../../harness/runtimes/sim/cluster.ts';
+import { SimCluster } from '../../../../harness/simulator/cluster.ts';
 import { simulate, judge } from '../../../../harness/explore/evaluate/simulate.ts';
-import { parseSettings } from '../../../../harness/runtimes/sim/options.ts';
+import { parseSettings } from '../../../../harness/simulator/options.ts';
 import type { JsonObject } from '../../../../harness/base/json.ts';
 import { moduleBeside } from '../../../../harness/base/module-url.ts';
 import { createRandom } from '../../../../harness/base/random.ts';

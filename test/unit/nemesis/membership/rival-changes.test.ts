@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import type { Fault, FaultLedger } from '../../../../harness/cluster/fault.ts';
 import { createLedger } from '../../../../harness/cluster/ledger.ts';
 import type { Membership } from '../../../../harness/cluster/membership.ts';
-import { SimCluster } from '../../../../harness/runtimes/sim/cluster.ts';
+import { SimCluster } from '../../../../harness/simulator/cluster.ts';
 import { evaluatorHere, type Outcome } from '../../../../harness/explore/evaluate/evaluate.ts';
 import type { JsonObject } from '../../../../harness/base/json.ts';
 import { moduleBeside } from '../../../../harness/base/module-url.ts';

@@ -1,7 +1,7 @@
 /** Changes of members during which a node dies. */
 import assert from 'node:assert/strict';
 import { createLedger } from '../../../../harness/cluster/ledger.ts';
-import { SimCluster } from '../../../../harness/runtimes/sim/cluster.ts';
+import { SimCluster } from '../../../../harness/simulator/cluster.ts';
 import { node as program } from '../../../../targets/dynamo-kv/node.ts';
 import target from '../../../../targets/dynamo-kv/target.ts';
 import { Fabric } from '../../../support/targets/fabric.ts';

@@ -1,7 +1,7 @@
 /** What a nemesis learns about the members when a newcomer dies before all groups have adopted it. */
 import assert from 'node:assert/strict';
 import { createLedger } from '../../../../harness/cluster/ledger.ts';
-import { SimCluster } from '../../../../harness/runtimes/sim/cluster.ts';
+import { SimCluster } from '../../../../harness/simulator/cluster.ts';
 import target from '../../../../targets/sharded-kv/target.ts';
 
 const NODES = ['n1', 'n2', 'n3'];

@@ -3,7 +3,7 @@
  * others.
  */
 import assert from 'node:assert/strict';
-import type { SimEntry } from '../../../../../harness/runtimes/sim/observer.ts';
+import type { SimEntry } from '../../../../../harness/simulator/observer.ts';
 import { Behaviours } from '../../../../../harness/explore/evaluate/behaviours.ts';
 import type { SimulatedRun } from '../../../../../harness/explore/evaluate/simulate.ts';
 import type { LogEntry } from '../../../../../harness/history/checker.ts';

@@ -1,7 +1,7 @@
 /** The events that faults can wait for, on nodes with scripted answers and in simulated runs. */
 import assert from 'node:assert/strict';
 import type { Reply } from '../../../../../harness/cluster/cluster.ts';
-import { parseSettings } from '../../../../../harness/runtimes/sim/options.ts';
+import { parseSettings } from '../../../../../harness/simulator/options.ts';
 import { judge, simulate, type SimulatedRun } from '../../../../../harness/explore/evaluate/simulate.ts';
 import { timedOf } from '../../../../../harness/explore/evaluate/evaluate.ts';
 import { formatLine } from '../../../../../harness/history/formats/jsonl.ts';

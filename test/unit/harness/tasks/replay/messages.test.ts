@@ -8,7 +8,7 @@ import {
   formatFailureRate,
   type RealRun,
 } from '../../../../../harness/tasks/replay/messages.ts';
-import { DEFAULT_SETTINGS } from '../../../../../harness/runtimes/sim/options.ts';
+import { DEFAULT_SETTINGS } from '../../../../../harness/simulator/options.ts';
 
 const earlier = { versions: { splitbrain: '0.0.9', node: '22.22.0' }, complete: true };
 const linearizable = { kind: 'linearizable', summary: 'Key 3 is not linearizable.' };

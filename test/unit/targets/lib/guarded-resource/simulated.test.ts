@@ -3,7 +3,7 @@
  * and nodes.
  */
 import assert from 'node:assert/strict';
-import { parseSettings } from '../../../../../harness/runtimes/sim/options.ts';
+import { parseSettings } from '../../../../../harness/simulator/options.ts';
 import { findTestbed } from '../../../../../harness/stock/testbed.ts';
 import type { Scenario } from '../../../../../harness/run/repro/scenario.ts';
 import { judge, simulate, type Judgement } from '../../../../../harness/explore/evaluate/simulate.ts';

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { parseSettings } from '../../../../../../harness/runtimes/sim/options.ts';
+import { parseSettings } from '../../../../../../harness/simulator/options.ts';
 import type { Scenario } from '../../../../../../harness/run/repro/scenario.ts';
 import {
   calmSettings,

@@ -1,0 +1,120 @@
+/** The host (guard/host.ts) of one start of an application's instance, or of the harness that drives them. */
+import { AsyncResource } from 'node:async_hooks';
+import type { UsageError } from '../../base/errors.ts';
+import type { Random } from '../../base/random.ts';
+import { NANOS_PER_MS } from '../../base/time.ts';
+import type { Cause } from '../event-loop.ts';
+import { type Subject, subjectOf } from '../event-queue.ts';
+import { runForNobody } from '../guard/blame.ts';
+import type { NetworkHost } from '../builtins/network/handle.ts';
+import { type Host, runOnHost } from '../guard/host.ts';
+import { EVENT, type World, standStill } from '../world.ts';
+
+export interface SimHostOptions {
+  readonly id: string;
+  readonly world: World;
+  readonly tcp?: NetworkHost['tcp'];
+  /** Default: true time. */
+  readonly wall?: () => number;
+  /** Runs an event on the node's event loop. The harness has none, and is never late. */
+  readonly perform?: (cause: Cause, run: () => void) => void;
+}
+
+export class SimHost implements Host {
+  readonly tcp: NetworkHost['tcp'] | undefined;
+  readonly id: string;
+  readonly random: Random;
+  readonly handles = new Set<object>();
+  readonly cleanups = new Set<() => void>();
+  hasEnded = false;
+  readonly #options: SimHostOptions;
+  readonly #subject: Subject;
+  readonly #bornNs: number;
+  /** By delay. The world orders simultaneous events at random, but Node.js keeps the order of equal timers. */
+  readonly #lastDueNs = new Map<number, number>();
+
+  constructor(options: SimHostOptions) {
+    const { id, world } = options;
+    this.id = id;
+    this.tcp = options.tcp;
+    this.#options = options;
+    this.#subject = subjectOf(id);
+    this.#bornNs = world.now;
+    this.random = world.random(`host/${id}/${world.now}`);
+  }
+
+  wall(): number {
+    return this.#options.wall?.() ?? this.#options.world.wall();
+  }
+
+  monotonic(): number {
+    return (this.#options.world.now - this.#bornNs) / NANOS_PER_MS;
+  }
+
+  after(ms: number, run: () => void, cause: Cause = 'timer'): () => void {
+    if (this.hasEnded) return () => undefined;
+    const { world, perform } = this.#options;
+    const dueNs = Math.max(world.now + Math.ceil(ms * NANOS_PER_MS), (this.#lastDueNs.get(ms) ?? 0) + 1);
+    this.#lastDueNs.set(ms, dueNs);
+    const context = new AsyncResource('Simulated');
+    let isWanted = true;
+    const fire = (): void => {
+      if (isWanted) run();
+    };
+    const kind = perform === undefined ? EVENT.wait : cause === 'timer' ? EVENT.timer : EVENT.disk;
+    const due = (): void => this.perform(cause, context, fire);
+    const event = world.after((dueNs - world.now) / NANOS_PER_MS, kind, due, this.#subject);
+    return () => {
+      isWanted = false;
+      world.cancel(event);
+    };
+  }
+
+  /** Gives the running event to this host. */
+  perform(cause: Cause, context: AsyncResource, run: () => void): void {
+    const { perform } = this.#options;
+    const enter = (code: () => void): void => context.runInAsyncScope(() => runOnHost(this, code));
+    if (this.hasEnded) return;
+    if (perform === undefined) enter(() => throwInContext(run));
+    else perform(cause, () => enter(run));
+  }
+
+  awaitReal<T>(work: () => Promise<T>): Promise<T> {
+    return new Promise((resolve) => {
+      if (this.hasEnded) return;
+      runForNobody(() => {
+        const result = runOnHost(undefined, () => standStill((async () => work())()));
+        // The caller handles a rejection, but only in the later event.
+        result.catch(() => undefined);
+        this.handles.add(result);
+        const arrive = (): void => {
+          this.handles.delete(result);
+          resolve(result);
+        };
+        this.after(0, arrive, 'io');
+      });
+    });
+  }
+
+  refuse(error: UsageError): void {
+    this.#options.world.refuse(error);
+  }
+
+  end(): void {
+    this.hasEnded = true;
+    for (const cleanup of this.cleanups) cleanup();
+    this.cleanups.clear();
+    this.handles.clear();
+  }
+}
+
+/** The context of an uncaught error tells whether a client's driver threw it, and would be gone outside the event. */
+function throwInContext(run: () => void): void {
+  try {
+    run();
+  } catch (error) {
+    process.nextTick(() => {
+      throw error;
+    });
+  }
+}

@@ -1,0 +1,164 @@
+/** One instance of a simulated application, across restarts. Each start has its own host, process and modules. */
+import { UsageError } from '../../base/errors.ts';
+import type { NodeState } from '../../cluster/cluster.ts';
+import type { NodeId } from '../../node/program.ts';
+import { NodeFiles } from '../builtins/files/node-files.ts';
+import { ModuleRegistry } from '../builtins/modules/registry.ts';
+import { type ProcessPlan, SimProcess } from '../builtins/process.ts';
+import { type Cause, EventLoop } from '../event-loop.ts';
+import { type Subject, subjectOf } from '../event-queue.ts';
+import { type Culprit, runFor } from '../guard/blame.ts';
+import { runOnHost } from '../guard/host.ts';
+import { Pace } from '../guard/pace.ts';
+import type { MomentRandom } from '../moment-random.ts';
+import { drawMs } from '../options.ts';
+import { EVENT, TURN } from '../world.ts';
+import { SimHost } from './host.ts';
+import type { Simulation } from './simulation.ts';
+
+const PIDS = { first: 1000, count: 4_000_000 };
+
+export interface InstanceProgram extends Pick<ProcessPlan, 'argv' | 'execArgv' | 'env' | 'cwd'> {
+  readonly stopSignal: NodeJS.Signals;
+  /** A rejection counts as an uncaught error. */
+  readonly main: (modules: ModuleRegistry, process: NodeJS.Process) => Promise<void>;
+}
+
+export interface InstanceOptions {
+  readonly id: NodeId;
+  readonly simulation: Simulation;
+  readonly program: InstanceProgram;
+  readonly wall: () => number;
+  /** Gets whole lines. */
+  readonly output: (text: string) => void;
+  /** Called when the process has ended, unless `kill` has ended it. */
+  readonly exited: (ending: string) => void;
+}
+
+export class SimInstance implements Culprit {
+  readonly id: NodeId;
+  readonly disk = new NodeFiles();
+  readonly #options: InstanceOptions;
+  readonly #subject: Subject;
+  readonly #random: MomentRandom;
+  readonly #loop: EventLoop;
+  #pace = new Pace();
+  #current: { readonly host: SimHost; readonly own: SimProcess } | undefined;
+  #unfinishedLine = '';
+
+  constructor(options: InstanceOptions) {
+    const { world } = options.simulation;
+    this.id = options.id;
+    this.#options = options;
+    this.#subject = subjectOf(this.id);
+    this.#random = world.place(`node/${this.id}`);
+    const run = (code: () => void): void => this.#runEvent(code);
+    this.#loop = new EventLoop({ world, random: this.#random, subject: this.#subject, run });
+  }
+
+  get now(): number {
+    return this.#options.simulation.world.now;
+  }
+
+  get state(): NodeState {
+    if (this.#current === undefined) return 'down';
+    return this.#loop.paused ? 'paused' : 'running';
+  }
+
+  start(): void {
+    const { id, simulation, program, wall } = this.#options;
+    const { world, tcp, settings } = simulation;
+    const host = new SimHost({ id, world, tcp, wall, perform: (cause, run) => this.#take(cause, run) });
+    const own = new SimProcess(host, {
+      ...program,
+      pid: PIDS.first + host.random.int(PIDS.count),
+      disk: this.disk,
+      write: (text) => host.hasEnded || this.#write(text),
+      exit: (ending) => host.hasEnded || this.#exit(ending),
+    });
+    this.#current = { host, own };
+    this.#pace = new Pace();
+    const main = (): void =>
+      runOnHost(host, () => {
+        program.main(new ModuleRegistry(host, own), own.process).catch((error: unknown) => this.crash(error));
+      });
+    const boot = (): void => {
+      if (!host.hasEnded) this.#take('start', main);
+    };
+    world.after(drawMs(settings.bootMs, this.#random.here()), EVENT.boot, boot, this.#subject, TURN);
+  }
+
+  kill(): void {
+    this.#current?.host.end();
+    this.#current = undefined;
+    this.#loop.forget();
+    this.#write('\n');
+  }
+
+  terminate(): void {
+    const current = this.#current;
+    current?.host.after(0, () => current.own.signal(this.#options.program.stopSignal), 'io');
+  }
+
+  pause(): void {
+    this.#loop.pause();
+  }
+
+  resume(): void {
+    this.#loop.resume();
+  }
+
+  /** The time as the program would read it. */
+  readClock(): number {
+    return runOnHost(this.#current?.host, () => Date.now());
+  }
+
+  close(): void {
+    this.kill();
+    runOnHost(undefined, () => this.disk.close());
+  }
+
+  crash(error: unknown): void {
+    const current = this.#current;
+    // A native add-on that the program cannot do without is a limit of the simulator, and no bug of the program.
+    if (error instanceof UsageError && 'code' in error) this.refuse(error);
+    if (current !== undefined) runOnHost(current.host, () => current.own.uncaught(error));
+  }
+
+  refuse(error: UsageError): void {
+    this.#options.simulation.world.refuse(error);
+  }
+
+  #take(what: Cause | 'start', run: () => void): void {
+    const { tap } = this.#options.simulation.tcp;
+    this.#loop.take(what === 'start' ? 'io' : what, tap?.turn(this.id, what, run) ?? run);
+  }
+
+  #runEvent(code: () => void): void {
+    const exceeded = this.#pace.exceeds(this.now);
+    if (exceeded !== undefined) {
+      this.#exit(`run-away: more than ${exceeded}`);
+      return;
+    }
+    this.#options.simulation.world.whenSettled(this.#exitIfIdle);
+    runFor(this, code);
+  }
+
+  readonly #exitIfIdle = (): void => {
+    const current = this.#current;
+    if (current === undefined || current.host.handles.size > 0) return;
+    current.host.after(0, () => current.host.handles.size > 0 || current.own.idle(), 'io');
+  };
+
+  #exit(ending: string): void {
+    this.kill();
+    this.#options.exited(ending);
+  }
+
+  #write(text: string): void {
+    const end = text.lastIndexOf('\n') + 1;
+    const lines = end === 0 ? '' : this.#unfinishedLine + text.slice(0, end);
+    this.#unfinishedLine = end === 0 ? this.#unfinishedLine + text : text.slice(end);
+    if (lines.length > 1) this.#options.output(lines);
+  }
+}

@@ -1,0 +1,133 @@
+/**
+ * What the nodes of a simulated application share: the world, the network with its faults, and the harness's host.
+ *
+ * The harness runs on a host like an instance does. So its proxies, its HTTP helpers and the user's clients are the
+ * same code as with real processes, and need not know that their sockets and timers are simulated.
+ */
+import { setImmediate } from 'node:timers/promises';
+import { HarnessError } from '../../base/errors.ts';
+import type { JsonObject } from '../../base/json.ts';
+import { asPromise, within } from '../../base/settle.ts';
+import type { ClusterTime } from '../../base/time.ts';
+import type { ClusterPlan, Parts } from '../../cluster/cluster.ts';
+import { HeardProbes, numberNonces, tallyProbes } from '../../node/network/heard-probes.ts';
+import type { NodeId } from '../../node/program.ts';
+import { installBuiltins } from '../builtins/install.ts';
+import { holdStackLimit } from '../builtins/machine.ts';
+import { releaseIdleParsers } from '../builtins/network/http.ts';
+import { installNetwork } from '../builtins/network/install.ts';
+import { checkNetwork } from '../builtins/network/self-test.ts';
+import { describeFailedCheck, findNodeObstacle } from '../builtins/self-test.ts';
+import { runForNobody } from '../guard/blame.ts';
+import { currentHost, runOnHost } from '../guard/host.ts';
+import { SimNetwork } from '../network.ts';
+import { type SimSettings, parseSettings } from '../options.ts';
+import { World } from '../world.ts';
+import { SimHost } from './host.ts';
+import { HARNESS, SimTcp } from './tcp.ts';
+
+const SELF_TEST_MS = 500;
+
+export class Simulation {
+  readonly world: World;
+  readonly time: ClusterTime;
+  readonly settings: SimSettings;
+  readonly tcp: SimTcp;
+  readonly harness: SimHost;
+  readonly #network: SimNetwork;
+  readonly #heard = new HeardProbes();
+  readonly #ended = Promise.withResolvers<undefined>();
+
+  readonly links: Parts['links'] = {
+    cut: (links) => asPromise(() => this.#network.cut(links)),
+    shape: (links, shape) => asPromise(() => this.#network.shape(links, shape)),
+    heal: (links) => {
+      this.#network.heal(links);
+      return asPromise(() => this.tcp.retransmit(links));
+    },
+    reset: (links) => {
+      this.#network.reset(links);
+      return asPromise(() => this.tcp.reset(links));
+    },
+  };
+
+  /** Throws a UsageError if the plan's simulator settings are invalid. */
+  constructor({ seed, nodes, settings }: Pick<ClusterPlan, 'seed' | 'nodes' | 'settings'>) {
+    installBuiltins();
+    installNetwork();
+    // TCP hides lost and duplicated packets, so the pings must not suffer them either.
+    this.settings = { ...parseSettings(settings), loss: 0, duplicates: 0 };
+    this.world = new World(seed);
+    this.time = this.world.time;
+    this.#network = new SimNetwork(this.world, nodes, this.settings);
+    this.tcp = new SimTcp(this.world, this.#network, this.settings);
+    this.harness = new SimHost({ id: HARNESS, world: this.world, tcp: this.tcp });
+    this.harness.cleanups.add(holdStackLimit());
+    for (const node of nodes) {
+      this.#network.attach(node);
+      this.#network.connect(node, {
+        arrive(take) {
+          take();
+          return true;
+        },
+        deliver: (from, parcel) => {
+          if ('probe' in parcel) this.#heard.remember(parcel.probe, from);
+        },
+      });
+    }
+  }
+
+  /** Does the work on the harness's host, while time passes. It must not wait for anything real. */
+  enter<T>(work: () => Promise<T>): Promise<T> {
+    if (currentHost() === this.harness || this.harness.hasEnded) return runOnHost(this.harness, work);
+    // It begins and ends in events of its own, so that the run does not depend on what the caller does around it.
+    const begun = this.time.sleep(0);
+    const done = begun.then(() => runOnHost(this.harness, work)).finally(() => this.time.sleep(0));
+    const stopped = this.#ended.promise.then(() =>
+      Promise.reject(new HarnessError('the simulation was stopped')),
+    );
+    return this.time.until(Promise.race([done, stopped]));
+  }
+
+  /** Runs code of the harness in the middle of any event. So a line of output is no event, and changes no run. */
+  tellHarness(run: () => void): void {
+    runForNobody(() => runOnHost(this.harness, run));
+  }
+
+  /** Responds to a probe of links (cluster/probe.ts) in the node's place. Pings share the links with TCP. */
+  probe(node: NodeId, name: string, body: JsonObject): JsonObject {
+    if (name === 'connections') return this.#network.connections(node);
+    const { to, nonce, times = 1 } = body as { to: NodeId; nonce: string; times?: number };
+    if (name === 'heard') return tallyProbes(numberNonces(nonce, times).map((one) => this.#heard.find(one)));
+    if (name !== 'ping') throw new Error(`a simulated application has no probe "${name}"`);
+    for (const probe of numberNonces(nonce, times)) this.#network.send(node, to, { probe });
+    return { sent: true };
+  }
+
+  /** Resolves when no event runs any more. Call it from outside. */
+  async end(): Promise<void> {
+    this.harness.end();
+    this.#ended.resolve(undefined);
+    do await setImmediate();
+    while (this.world.isRunning);
+    releaseIdleParsers();
+  }
+}
+
+let obstacle: Promise<string | undefined> | undefined;
+
+/** Why applications cannot be simulated on this version of Node.js, if so. */
+export function testSimulator(): Promise<string | undefined> {
+  return (obstacle ??= findNodeObstacle().then((found) => found ?? findNetworkObstacle()));
+}
+
+async function findNetworkObstacle(): Promise<string | undefined> {
+  try {
+    const simulation = new Simulation({ seed: 'self-test', nodes: [] });
+    await simulation.enter(() => within(SELF_TEST_MS, checkNetwork())).finally(() => simulation.end());
+    if (simulation.world.refusal !== undefined) throw simulation.world.refusal;
+    return undefined;
+  } catch (error) {
+    return describeFailedCheck('the network', error);
+  }
+}

@@ -1,0 +1,25 @@
+/** The contract of a listener on simulated TCP and on instances. See harness/outside/simulated/narration. */
+import type { Link } from '../../cluster/cluster.ts';
+import type { NodeId } from '../../node/program.ts';
+import type { Segment } from '../builtins/network/stream-end.ts';
+
+/** Part of the content of a packet's event. */
+export interface PacketLabel {
+  /** What it carries, in a word. */
+  readonly kind?: string | undefined;
+  /** Present if its next stop is an instance or a database, unless it is a probe. */
+  readonly connection?: string | undefined;
+}
+
+export interface EndTap {
+  sent(segment: Segment): PacketLabel;
+  /** Must call `deliver` at once. */
+  receive(segment: Segment, deliver: () => void): void;
+  closed(): void;
+}
+
+export interface Tap {
+  dialled(link: Link): readonly [near?: EndTap, far?: EndTap];
+  /** An event has reached an instance. Returns what the instance runs in place of `run`, now or after a pause. */
+  turn(node: NodeId, what: 'start' | 'timer' | 'io', run: () => void): () => void;
+}

@@ -1,0 +1,204 @@
+/**
+ * The native functions below `node:fs`, in their synchronous form, on a node's files. Replacing these few leaves all
+ * options, checks, streams and file handles to Node's own code.
+ */
+import { constants } from 'node:fs';
+import { NANOS_PER_MS } from '../../../base/time.ts';
+import { asBytes, fillRandomly } from '../randomness.ts';
+import { fail, type Inode, S_IFCHR, S_IFDIR, S_IFLNK, S_IFREG } from './node-files.ts';
+import type { SystemCalls } from './system-calls.ts';
+
+const { O_RDONLY, O_WRONLY, O_CREAT, O_EXCL, O_TRUNC, COPYFILE_EXCL, X_OK } = constants;
+const BLOCK_BYTES = 4096;
+/** libuv's numbers for the types of directory entries. */
+const ENTRY_TYPES = { [S_IFREG]: 1, [S_IFDIR]: 2, [S_IFLNK]: 3, [S_IFCHR]: 6 };
+
+type Encoding = BufferEncoding | 'buffer' | null | undefined;
+
+export interface NativeFunction {
+  /** The name in error messages, if it is not that of the function. */
+  readonly syscall: string | undefined;
+  /** How many arguments, from the first, are paths. */
+  readonly paths: number;
+  readonly run: (calls: SystemCalls, ...args: never[]) => unknown;
+}
+
+const taking =
+  (paths: number) =>
+  (run: NativeFunction['run'], syscall?: string): NativeFunction => ({ paths, run, syscall });
+const onDescriptor = taking(0);
+const onPath = taking(1);
+const onPaths = taking(2);
+
+function encode(text: string, encoding: Encoding): string | Buffer {
+  return encoding === 'buffer' ? Buffer.from(text) : Buffer.from(text).toString(encoding ?? 'utf8');
+}
+
+function pack(figures: number[], isBig: boolean): Float64Array | BigInt64Array {
+  return isBig ? BigInt64Array.from(figures, BigInt) : Float64Array.from(figures);
+}
+
+function packStats({ mode, links, number, size, times }: Inode, isBig: boolean): unknown {
+  const owner = [process.getuid?.() ?? 0, process.getgid?.() ?? 0];
+  const stamps = [times.access, times.modify, times.change, times.birth].flatMap((ms) => [
+    Math.floor(ms / 1000),
+    Math.round((ms % 1000) * NANOS_PER_MS),
+  ]);
+  return pack(
+    [1, mode, links, ...owner, 0, BLOCK_BYTES, number, size, Math.ceil(size / 512), ...stamps],
+    isBig,
+  );
+}
+
+function stat(follows: boolean): NativeFunction {
+  return onPath((calls, path: string, isBig: boolean, _: unknown, throwsIfMissing?: boolean) => {
+    const inode = throwsIfMissing === false ? calls.tryFind(path, follows) : calls.find(path, follows);
+    return inode && packStats(inode, isBig);
+  });
+}
+
+/** The three forms of a function that changes an inode: `chown`, `lchown` and `fchown`. */
+function changing(
+  name: string,
+  change: (inode: Inode, ...args: number[]) => void,
+): Record<string, NativeFunction> {
+  return {
+    [name]: onPath((calls, path: string, ...args: number[]) => change(calls.find(path), ...args)),
+    [`l${name}`]: onPath((calls, path: string, ...args: number[]) =>
+      change(calls.find(path, false), ...args),
+    ),
+    [`f${name}`]: onDescriptor((calls, fd: number, ...args: number[]) =>
+      change(calls.file(fd).inode, ...args),
+    ),
+  };
+}
+
+function transfer(
+  calls: SystemCalls,
+  how: 'read' | 'write',
+  fd: number,
+  buffers: unknown[],
+  at: unknown,
+): number {
+  const isPosition = (typeof at === 'number' || typeof at === 'bigint') && at >= 0;
+  let count = 0;
+  for (const buffer of buffers)
+    count += calls[how](fd, asBytes(buffer), isPosition ? Number(at) + count : undefined);
+  return count;
+}
+
+function transferRange(how: 'read' | 'write'): NativeFunction {
+  return onDescriptor(
+    (calls, fd: number, buffer: unknown, offset?: number, length?: number, at?: unknown) => {
+      const range = asBytes(buffer)
+        .subarray(offset ?? 0)
+        .subarray(0, length ?? Infinity);
+      return transfer(calls, how, fd, [range], at);
+    },
+    how,
+  );
+}
+
+function transferAll(how: 'read' | 'write'): NativeFunction {
+  return onDescriptor(
+    (calls, fd: number, buffers: unknown[], at: unknown) => transfer(calls, how, fd, buffers, at),
+    how,
+  );
+}
+
+function readWhole(calls: SystemCalls, file: string | number, flags: number): Buffer {
+  const fd = typeof file === 'number' ? file : calls.open(file, flags);
+  const bytes = Buffer.alloc(calls.file(fd).inode.size);
+  const count = calls.read(fd, bytes);
+  if (fd !== file) calls.close(fd);
+  return bytes.subarray(0, count);
+}
+
+function writeWhole(
+  calls: SystemCalls,
+  file: string | number,
+  data: string | Buffer,
+  flags: number,
+  mode: number,
+): void {
+  const fd = typeof file === 'number' ? file : calls.open(file, flags, mode);
+  calls.write(fd, Buffer.from(data));
+  if (fd !== file) calls.close(fd);
+}
+
+export const NATIVE_FUNCTIONS: Partial<Record<string, NativeFunction>> = {
+  open: onPath((calls, path: string, flags: number, mode: number) => calls.open(path, flags, mode)),
+  close: onDescriptor((calls, fd: number) => calls.close(fd)),
+  read: transferRange('read'),
+  readBuffers: transferAll('read'),
+  readFileUtf8: onPath(
+    (calls, file: string, flags: number) => readWhole(calls, file, flags).toString(),
+    'open',
+  ),
+  writeBuffer: transferRange('write'),
+  writeBuffers: transferAll('write'),
+  writeString: onDescriptor((calls, fd: number, text: string, at: unknown, encoding: string) => {
+    const bytes = Buffer.from(text, Buffer.isEncoding(encoding) ? encoding : 'utf8');
+    return transfer(calls, 'write', fd, [bytes], at);
+  }, 'write'),
+  writeFileUtf8: onPath(writeWhole, 'open'),
+  copyFile: onPaths((calls, from: string, to: string, how: number) => {
+    const flags = O_WRONLY | O_CREAT | ((how & COPYFILE_EXCL) === 0 ? O_TRUNC : O_EXCL);
+    writeWhole(calls, to, readWhole(calls, from, O_RDONLY), flags, calls.find(from).mode);
+  }, 'copyfile'),
+  ftruncate: onDescriptor((calls, fd: number, size: number) => calls.truncate(fd, size)),
+  fsync: onDescriptor((calls, fd: number) => void calls.file(fd)),
+  fdatasync: onDescriptor((calls, fd: number) => void calls.file(fd)),
+
+  stat: stat(true),
+  lstat: stat(false),
+  fstat: onDescriptor((calls, fd: number, isBig: boolean) => packStats(calls.file(fd).inode, isBig)),
+  statfs: onPath((calls, path: string, isBig: boolean) => {
+    calls.find(path);
+    // Newer versions have a second block size. Equal figures suit both layouts.
+    return pack([0, ...Array.from({ length: 7 }, () => 2 ** 18)], isBig);
+  }),
+  existsSync: onPath((calls, path: string) => calls.tryFind(path) !== undefined),
+  internalModuleStat: onPath((calls, path: string) => {
+    const inode = calls.tryFind(path);
+    return inode === undefined ? -1 : Number(inode.type === S_IFDIR);
+  }),
+  access: onPath((calls, path: string, how: number) => {
+    if ((calls.find(path).mode & 0o111) === 0 && (how & X_OK) !== 0) fail('EACCES');
+  }),
+  ...changing('chmod', (inode, mode) => void (inode.mode = inode.type | (mode & 0o7777))),
+  ...changing('chown', () => undefined),
+  ...changing('utimes', ({ times }, access, modify) => {
+    times.access = access * 1000;
+    times.modify = modify * 1000;
+  }),
+
+  readdir: onPath((calls, path: string, encoding: Encoding, withTypes: boolean) => {
+    const entries = calls.find(path).list();
+    const names = entries.map(([name]) => encode(name, encoding));
+    return withTypes ? [names, entries.map(([, inode]) => ENTRY_TYPES[inode.type])] : names;
+  }, 'scandir'),
+  mkdir: onPath((calls, path: string, mode: number, isRecursive: boolean) =>
+    calls[isRecursive ? 'mkdirAll' : 'mkdir'](path, mode),
+  ),
+  mkdtemp: onPath((calls, prefix: string, encoding: Encoding) => {
+    let path;
+    do path = prefix + fillRandomly(calls.host, Buffer.alloc(3)).toString('hex');
+    while (calls.tryFind(path) !== undefined);
+    calls.mkdir(path, 0o700);
+    return encode(path, encoding);
+  }),
+  rmdir: onPath((calls, path: string) => calls.remove(path, 'directory')),
+  unlink: onPath((calls, path: string) => calls.remove(path, 'file')),
+  rmSync: onPath((calls, path: string, _: number, isRecursive: boolean) => {
+    if (calls.tryFind(path, false) !== undefined) calls.remove(path, isRecursive ? 'tree' : 'file');
+  }, 'rm'),
+  rename: onPaths((calls, from: string, to: string) => calls.rename(from, to)),
+  link: onPaths((calls, from: string, to: string) => calls.link(from, to)),
+  symlink: onPaths((calls, target: string, path: string) => calls.symlink(target, path)),
+  readlink: onPath((calls, path: string, encoding: Encoding) => {
+    const { type, target } = calls.find(path, false);
+    return type === S_IFLNK ? encode(target, encoding) : fail('EINVAL');
+  }),
+  realpath: onPath((calls, path: string, encoding: Encoding) => encode(calls.realpath(path), encoding)),
+};

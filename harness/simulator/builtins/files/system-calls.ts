@@ -1,0 +1,215 @@
+/** One process's view of its node's files: the working directory, the descriptors, and the rules of Linux. */
+import { constants } from 'node:fs';
+import { dirname, isAbsolute, resolve } from 'node:path';
+import { attempt } from '../../../base/attempt.ts';
+import type { Host } from '../../guard/host.ts';
+import { fillRandomly } from '../randomness.ts';
+import {
+  fail,
+  Failure,
+  type Inode,
+  type NodeFiles,
+  type Place,
+  S_IFCHR,
+  S_IFDIR,
+  S_IFLNK,
+  S_IFREG,
+  systemError,
+} from './node-files.ts';
+
+const { O_RDONLY, O_WRONLY, O_RDWR, O_CREAT, O_EXCL, O_TRUNC, O_APPEND, O_DIRECTORY, O_NOFOLLOW } = constants;
+
+/** Far above all real descriptors, so that one that reaches the real kernel names no file. */
+const FIRST_DESCRIPTOR = 2 ** 24;
+
+interface OpenFile {
+  readonly inode: Inode;
+  readonly path: string;
+  readonly flags: number;
+  position: number;
+}
+
+/** Only the hosts of applications have files of their own. */
+export const mounts = new WeakMap<Host, SystemCalls>();
+
+export class SystemCalls {
+  readonly host: Host;
+  readonly watchers = new Set<(event: 'rename' | 'change', path: string) => void>();
+  cwd: string;
+  readonly #files: NodeFiles;
+  readonly #print: (text: string) => void;
+  readonly #open = new Map<number, OpenFile>();
+  #nextDescriptor = FIRST_DESCRIPTOR;
+  #mask = 0o022;
+
+  constructor(host: Host, files: NodeFiles, cwd: string, print: (text: string) => void) {
+    this.host = host;
+    this.cwd = cwd;
+    this.#files = files;
+    this.#print = print;
+    for (const [fd, target] of ['stdin', 'stdout', 'stderr'].entries())
+      this.#open.set(fd, { inode: files.createDevice(target), path: '', flags: O_RDWR, position: 0 });
+  }
+
+  chdir(path: string): void {
+    try {
+      if (this.find(path).type !== S_IFDIR) fail('ENOTDIR');
+    } catch (error) {
+      throw error instanceof Failure ? systemError(error.message, 'chdir', this.cwd, path) : error;
+    }
+    this.cwd = this.realpath(path);
+  }
+
+  umask(mask: string | number = this.#mask): number {
+    const before = this.#mask;
+    this.#mask = typeof mask === 'string' ? Number.parseInt(mask, 8) : mask;
+    return before;
+  }
+
+  find(path: string, follows = true): Inode {
+    return this.#locate(path, follows).inode ?? fail('ENOENT');
+  }
+
+  tryFind(path: string, follows = true): Inode | undefined {
+    return attempt(() => this.#locate(path, follows).inode);
+  }
+
+  realpath(given: string): string {
+    const { inode, path } = this.#locate(given, true);
+    return inode === undefined ? fail('ENOENT') : path;
+  }
+
+  file(fd: number): OpenFile {
+    return this.#open.get(fd) ?? fail('EBADF');
+  }
+
+  open(path: string, flags: number, mode = 0o666): number {
+    const has = (flag: number): boolean => (flags & flag) !== 0;
+    const place = this.#locate(path, !has(O_NOFOLLOW | O_EXCL));
+    const creates = has(O_CREAT) && (has(O_EXCL) || place.inode === undefined);
+    const inode = creates ? this.#create(place, S_IFREG, mode) : (place.inode ?? fail('ENOENT'));
+    if (inode.type === S_IFLNK) fail('ELOOP');
+    if (inode.type === S_IFDIR && has(O_WRONLY | O_RDWR)) fail('EISDIR');
+    if (inode.type !== S_IFDIR && has(O_DIRECTORY)) fail('ENOTDIR');
+    const fd = this.#nextDescriptor++;
+    this.#open.set(fd, { inode, path: place.path, flags, position: 0 });
+    if (has(O_TRUNC) && !creates) this.truncate(fd, 0);
+    return fd;
+  }
+
+  close(fd: number): void {
+    if (!this.#open.delete(fd)) fail('EBADF');
+  }
+
+  /** Without a position, reads at that of the descriptor and advances it. So does `write`. */
+  read(fd: number, into: Buffer, position?: number): number {
+    const file = this.file(fd);
+    const { inode } = file;
+    if ((file.flags & O_WRONLY) !== 0) fail('EBADF');
+    if (inode.type === S_IFDIR) fail('EISDIR');
+    if (inode.target === 'zero') return into.fill(0).length;
+    if (inode.target.endsWith('random')) return fillRandomly(this.host, into).length;
+    const count = inode.bytes.subarray(position ?? file.position).copy(into);
+    if (position === undefined) file.position += count;
+    return count;
+  }
+
+  write(fd: number, bytes: Buffer, position?: number): number {
+    const file = this.file(fd);
+    const { inode } = file;
+    if (!isWritable(file)) fail('EBADF');
+    if (inode.target.startsWith('std')) this.#print(bytes.toString());
+    if (inode.type === S_IFCHR || bytes.length === 0) return bytes.length;
+    const start = (file.flags & O_APPEND) === 0 ? (position ?? file.position) : inode.size;
+    this.truncate(fd, Math.max(inode.size, start + bytes.length));
+    if (position === undefined) file.position = start + bytes.length;
+    return bytes.copy(inode.bytes, start);
+  }
+
+  truncate(fd: number, size: number): void {
+    const file = this.file(fd);
+    if (!isWritable(file)) fail('EINVAL');
+    file.inode.resize(size);
+    this.#touch(file.inode, 'change', file.path);
+  }
+
+  mkdir(path: string, mode: number): void {
+    this.#create(this.#locate(path, false), S_IFDIR, mode);
+  }
+
+  /** Returns the first directory that was missing. */
+  mkdirAll(path: string, mode: number): string | undefined {
+    if (this.tryFind(path)?.type === S_IFDIR) return undefined;
+    const above = dirname(path);
+    const first =
+      above !== path && this.tryFind(above) === undefined ? this.mkdirAll(above, mode) : undefined;
+    if (this.tryFind(path)?.type !== S_IFDIR) this.mkdir(path, mode);
+    return first ?? resolve(this.cwd, path);
+  }
+
+  symlink(target: string, path: string): void {
+    this.#create(this.#locate(path, false), S_IFLNK, 0o777).target = target;
+  }
+
+  link(from: string, to: string): void {
+    const inode = this.find(from, false);
+    const place = this.#locate(to, false);
+    if (place.inode !== undefined) fail('EEXIST');
+    if (inode.type === S_IFDIR) fail('EPERM');
+    inode.links++;
+    this.#put(place, inode);
+  }
+
+  remove(path: string, what: 'file' | 'directory' | 'tree'): void {
+    const place = this.#locate(path, false);
+    const inode = place.inode ?? fail('ENOENT');
+    if (what !== 'tree') assertRemovable(inode, what === 'directory');
+    this.#put(place, undefined);
+  }
+
+  rename(fromPath: string, toPath: string): void {
+    const from = this.#locate(fromPath, false);
+    const to = this.#locate(toPath, false);
+    const inode = from.inode ?? fail('ENOENT');
+    if (inode === to.inode) return;
+    if (to.path.startsWith(`${from.path}/`)) fail('EINVAL');
+    if (from.path.startsWith(`${to.path}/`)) fail('ENOTEMPTY');
+    if (to.inode !== undefined) assertRemovable(to.inode, inode.type === S_IFDIR);
+    inode.links++;
+    this.#put(from, undefined);
+    this.#put(to, inode);
+  }
+
+  #locate(path: string, follows: boolean): Place {
+    if (path === '') fail('ENOENT');
+    const place = this.#files.locate(isAbsolute(path) ? path : `${this.cwd}/${path}`, follows);
+    return path.endsWith('/') && place.inode?.type === S_IFREG ? fail('ENOTDIR') : place;
+  }
+
+  #create(place: Place, type: number, mode: number): Inode {
+    if (place.inode !== undefined) fail('EEXIST');
+    const inode = this.#files.createInode(type | (mode & 0o7777 & ~this.#mask), this.host.wall());
+    this.#put(place, inode);
+    return inode;
+  }
+
+  #put(place: Place, inode: Inode | undefined): void {
+    if (place.inode !== undefined) place.inode.links--;
+    place.parent.entries.set(place.name, inode);
+    this.#touch(place.parent, 'rename', place.path);
+  }
+
+  #touch({ times }: Inode, event: 'rename' | 'change', path: string): void {
+    times.modify = times.change = this.host.wall();
+    for (const watcher of this.watchers) watcher(event, path);
+  }
+}
+
+function isWritable({ flags }: OpenFile): boolean {
+  return (flags & (O_WRONLY | O_RDWR)) !== O_RDONLY;
+}
+
+function assertRemovable(inode: Inode, asDirectory: boolean): void {
+  if (asDirectory && inode.list().length > 0) fail('ENOTEMPTY');
+  if (!asDirectory && inode.type === S_IFDIR) fail('EISDIR');
+}

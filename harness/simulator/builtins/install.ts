@@ -1,0 +1,81 @@
+/**
+ * Puts the replacements in place. Node programs need only some, and only while simulations run, so a test runner finds
+ * its globals untouched afterwards. Once an application is simulated, all of them stay for good.
+ */
+import { syncBuiltinESMExports } from 'node:module';
+import { interceptExit } from '../../base/threads/exit-guard.ts';
+import { runOnHost } from '../guard/host.ts';
+import { replaceClocks } from './clocks.ts';
+import { replaceFiles } from './files/replace-files.ts';
+import { setRealImmediate } from './internals.ts';
+import { replaceLifetimes } from './lifetimes.ts';
+import { replaceMachine } from './machine.ts';
+import { replaceMessageChannel } from './message-channel.ts';
+import { replaceProcess } from './process.ts';
+import { replaceRandomizedCryptography, replaceRandomness } from './randomness.ts';
+import { forbidToPrograms, refuseToApplications } from './refusals.ts';
+import { recordReplacements, type Replacement } from './replace.ts';
+import { replaceThreadPool } from './thread-pool.ts';
+import { replaceTimers } from './timers.ts';
+
+let holders = 0;
+let common: readonly Replacement[] | undefined;
+let isInstalled = false;
+
+function replaceCommon(): void {
+  // Otherwise `releaseBuiltins` could put back a `process.exit` that is not intercepted.
+  interceptExit();
+  forbidToPrograms();
+  replaceTimers();
+  replaceClocks();
+  replaceRandomness();
+  replaceThreadPool();
+  replaceRandomizedCryptography();
+  replaceMachine();
+  replaceLifetimes();
+  replaceMessageChannel();
+}
+
+/** Replaces what node programs need. Calls are counted, because simulations may run side by side. */
+export function holdBuiltins(): void {
+  if (++holders > 1) return;
+  runOnHost(undefined, () => {
+    if (common === undefined) common = recordReplacements(replaceCommon);
+    else for (const { holder, name, replaced } of common) Object.defineProperty(holder, name, replaced);
+    syncBuiltinESMExports();
+  });
+}
+
+/** Reverses one `holdBuiltins`; the last one restores everything. */
+export function releaseBuiltins(): void {
+  if (--holders > 0) return;
+  for (const { holder, name, original } of common?.toReversed() ?? []) {
+    if (original === undefined) Reflect.deleteProperty(holder, name);
+    else Object.defineProperty(holder, name, original);
+  }
+  syncBuiltinESMExports();
+}
+
+/** Loads a node program with the replacements in place, because its top level may keep references to them. */
+export async function guardedLoad<T>(load: () => Promise<T>): Promise<T> {
+  holdBuiltins();
+  try {
+    return await load();
+  } finally {
+    // By then the simulation has begun and holds them too, which saves restoring and replacing them for each run.
+    setRealImmediate(releaseBuiltins);
+  }
+}
+
+/** Replaces what applications need, except for the network. */
+export function installBuiltins(): void {
+  if (isInstalled) return;
+  isInstalled = true;
+  holdBuiltins();
+  runOnHost(undefined, () => {
+    replaceFiles();
+    replaceProcess();
+    refuseToApplications();
+    syncBuiltinESMExports();
+  });
+}

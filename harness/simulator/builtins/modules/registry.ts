@@ -1,0 +1,216 @@
+/**
+ * The modules of one start of a node. Like a real process, it shares no variable of a module or package with other
+ * nodes, and loses them all when it dies. Only splitbrain's own modules are shared.
+ *
+ * Loading takes no simulated time and no event. Files are found and compiled synchronously outside the host, so the
+ * first run of a process is the same as every later one.
+ */
+import { isBuiltin } from 'node:module';
+import { dirname, join, resolve } from 'node:path';
+import { fileURLToPath, pathToFileURL } from 'node:url';
+import { getOrInsert } from '../../../base/collections.ts';
+import { messageOf } from '../../../base/errors.ts';
+import { type Exports, unwrapCommonJs } from '../../../base/loading/loader.ts';
+import { readParam } from '../../../base/loading/parameters.ts';
+import type { Host } from '../../guard/host.ts';
+import { isNodeProgram } from '../replace.ts';
+import { CommonJs, type CommonJsModule } from './commonjs.ts';
+import { EsModule, ForeignModule, type Importable } from './es-module.ts';
+import { isolateGlobals } from './globals.ts';
+import { type Key, createOverlay } from './overlay.ts';
+import { type Patches, getPatches, watchMembers } from './patches.ts';
+import { codedError, outsideHost, resolveImport, resolveRequire } from './resolve.ts';
+import { IMPORT } from './rewrite.ts';
+import { type EsScript, OWN_GLOBALS, compileGenerated, loadScript } from './scripts.ts';
+
+/** `fs.promises` is the same object as `node:fs/promises`. */
+const SUBMODULES = new Set<Key>(['promises', 'posix', 'types']);
+
+export class ModuleRegistry {
+  readonly #host: Host;
+  readonly #process: NodeJS.Process;
+  readonly #globals: readonly unknown[];
+  readonly #commonJs: CommonJs;
+  readonly #patches: Patches;
+  readonly #builtins = new Map<string, unknown>();
+  readonly #overlays = new Map<object, object>();
+  /** By URL. */
+  readonly #imported = new Map<string, Importable>();
+  readonly #unwrapped = new Map<string, Importable>();
+  #entry = import.meta.filename;
+  #main: string | undefined;
+  #param: string | undefined;
+
+  /** The given `process` gets this registry's `getBuiltinModule` and `mainModule`. */
+  constructor(host: Host, globals: { readonly process?: NodeJS.Process; readonly console?: Console } = {}) {
+    this.#host = host;
+    this.#patches = getPatches(host);
+    this.#commonJs = new CommonJs({
+      host,
+      getBuiltin: this.#getBuiltin.bind(this),
+      run: this.#run.bind(this),
+    });
+    const getBuiltinModule = (name: string): unknown =>
+      isBuiltin(name) ? this.#getBuiltin(name) : undefined;
+    this.#process = Object.defineProperties(globals.process ?? coverProcess(), {
+      getBuiltinModule: { configurable: true, writable: true, value: getBuiltinModule },
+      mainModule: { configurable: true, get: () => this.#commonJs.main },
+    });
+    const own = { process: this.#process, console: globals.console ?? createOverlay(console) };
+    for (const [name, value] of Object.entries({ ...own, module: this.#commonJs.Module }))
+      this.#builtins.set(name, value);
+    const global = isolateGlobals(host, {
+      ...own,
+      [IMPORT]: (name: unknown) => this.#createImport(this.#entry)(name),
+    });
+    this.#globals = OWN_GLOBALS.map((name): unknown => Reflect.get(global, name));
+  }
+
+  /** Imports a user's module, whose URL may have parameters. */
+  async import(url: string): Promise<Exports> {
+    return this.load(url);
+  }
+
+  /** Like `import`, but the result is a promise only if a module has a top-level await. */
+  load(url: string): Exports | Promise<Exports> {
+    this.#entry = fileURLToPath(url);
+    this.#param = readParam(url);
+    const module = this.#find(resolveImport(this.#entry, this.#entry));
+    const finish = (): Exports => unwrapCommonJs(module.namespace);
+    return module.evaluate()?.then(finish) ?? finish();
+  }
+
+  /** Runs the file as `node` does. The preloads are the arguments of `--require` and `--import`. */
+  async runMain(file: string, preloads: readonly string[]): Promise<void> {
+    const directory = this.#process.cwd();
+    const importer = join(directory, '[command]');
+    this.#main = this.#entry = resolveRequire(resolve(directory, file), importer);
+    for (const preload of preloads) await this.#createImport(importer)(preload);
+    await this.#find(pathToFileURL(this.#main).href).evaluate();
+  }
+
+  #createImport(importer: string, unwrapsDefault = false): (specifier: unknown) => Promise<Exports> {
+    return async (specifier) => {
+      // The importer's own top level ends first.
+      await Promise.resolve();
+      const module = this.#find(resolveImport(String(specifier), importer), unwrapsDefault);
+      await module.evaluate();
+      return module.namespace;
+    };
+  }
+
+  #find(url: string, unwrapsDefault = false): Importable {
+    const module = getOrInsert(this.#imported, url, () => this.#create(url, false));
+    if (!unwrapsDefault || module instanceof EsModule) return module;
+    return getOrInsert(this.#unwrapped, url, () => this.#create(url, true));
+  }
+
+  #create(url: string, unwrapsDefault: boolean): Importable {
+    if (isBuiltin(url)) return new ForeignModule(() => this.#getBuiltin(url), false);
+    if (url.startsWith('node:'))
+      throw codedError('ERR_UNKNOWN_BUILTIN_MODULE', `No such built-in module: ${url}`);
+    if (!url.startsWith('file:'))
+      throw codedError('ERR_UNSUPPORTED_ESM_URL_SCHEME', `The simulator imports only files, and not ${url}`);
+    const file = fileURLToPath(url);
+    const script = loadScript(file, this.#param);
+    if (script.format === 'module') return this.#createEsModule(url, script);
+    if (script.format === 'shared') return new ForeignModule(() => script.exports, true);
+    const isMain = file === this.#main;
+    return new ForeignModule(
+      () => this.#commonJs.Module._load(file, isMain ? null : undefined, isMain),
+      unwrapsDefault,
+    );
+  }
+
+  #createEsModule(url: string, script: EsScript): EsModule {
+    const { file, unwrapsDefault } = script;
+    this.#patches.expect(script.assigned);
+    const meta = {
+      dirname: dirname(file),
+      filename: file,
+      main: file === this.#main,
+      resolve: (specifier: string) => resolveImport(specifier, file),
+      url,
+    };
+    return new EsModule(script, {
+      meta,
+      globals: [this.#createImport(file, unwrapsDefault), ...this.#globals],
+      find: (specifier) => this.#find(resolveImport(specifier, file), unwrapsDefault),
+    });
+  }
+
+  #run(module: CommonJsModule, file: string, text?: string): void {
+    const script = text === undefined ? loadScript(file, this.#param) : compileGenerated(text, file);
+    if (script.format === 'commonjs') {
+      this.#patches.expect(script.assigned);
+      const { exports } = module;
+      const require = this.#commonJs.createRequire(module);
+      script.run.call(
+        exports,
+        exports,
+        require,
+        module,
+        file,
+        module.path,
+        this.#createImport(file),
+        ...this.#globals,
+      );
+    } else if (script.format === 'addon') this.#process.dlopen(module, file);
+    else if (script.format === 'json') module.exports = parseJson(script.text, file);
+    else module.exports = script.format === 'shared' ? script.exports : this.#requireEsModule(file);
+  }
+
+  #requireEsModule(file: string): unknown {
+    const module = this.#find(pathToFileURL(file).href);
+    if (module instanceof EsModule && module.isAsync())
+      throw codedError(
+        'ERR_REQUIRE_ASYNC_MODULE',
+        `${file} needs a top-level await; use import() and not require()`,
+      );
+    void module.evaluate();
+    const { namespace } = module;
+    if ('module.exports' in namespace) return namespace['module.exports'];
+    if (!('default' in namespace)) return namespace;
+    const __esModule = { value: true, enumerable: true };
+    return Object.create(null, { __esModule, ...Object.getOwnPropertyDescriptors(namespace) });
+  }
+
+  #getBuiltin(name: string): unknown {
+    return getOrInsert(this.#builtins, name.replace(/^node:/, ''), () =>
+      this.#cover(outsideHost(() => process.getBuiltinModule(name))),
+    );
+  }
+
+  #cover(real: unknown): unknown {
+    watchMembers(real);
+    // A class, such as that of `node:events`, must keep its identity.
+    if (typeof real !== 'object' || real === null) return real;
+    const read = (key: Key): unknown =>
+      SUBMODULES.has(key) ? this.#cover(Reflect.get(real, key)) : Reflect.get(real, key);
+    const onChange = (key: Key): void => {
+      // Node's own code reads it, and the simulated network keeps one for each host.
+      if (
+        key === 'globalAgent' &&
+        real === process.getBuiltinModule('node:http') &&
+        !isNodeProgram(this.#host)
+      )
+        Reflect.set(real, key, Reflect.get(overlay, key));
+    };
+    const overlay = getOrInsert(this.#overlays, real, () => createOverlay(real, { read, onChange }));
+    return overlay;
+  }
+}
+
+/** For a host without a process of its own. Its listeners would otherwise pile up on the real one. */
+function coverProcess(): NodeJS.Process {
+  const own = { env: createOverlay(process.env), _events: Object.create(null) as object, _eventsCount: 0 };
+  return Object.assign(createOverlay(process), own);
+}
+
+function parseJson(text: string, file: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch (error) {
+    throw new SyntaxError(`${file}: ${messageOf(error)}`, { cause: error });
+  }
+}

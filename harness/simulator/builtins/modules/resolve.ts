@@ -1,0 +1,99 @@
+/**
+ * Finds the file of an import, once in a process. Node's own resolvers do the work, after TypeScript's rules for a
+ * user's file.
+ */
+import { realpathSync, statSync } from 'node:fs';
+import module from 'node:module';
+import { fileURLToPath, pathToFileURL } from 'node:url';
+import { getOrInsert } from '../../../base/collections.ts';
+import { messageOf } from '../../../base/errors.ts';
+import { ENTRY_POINTS } from '../../../base/loading/entry-points.ts';
+import { isUserFile, registerLoader } from '../../../base/loading/loader.ts';
+import { findSource, resolveSource } from '../../../base/loading/resolve.ts';
+import { runForNobody, runUnwatched } from '../../guard/blame.ts';
+
+/** Kept as data, because an error's stack would keep its host alive. */
+interface Failure {
+  readonly message: string;
+  readonly code: unknown;
+}
+
+/** By importer and specifier. */
+const imported = new Map<string, Map<string, string | Failure>>();
+const required = new Map<string, Map<string, string | Failure>>();
+
+/** Does work that only the first load in a process needs, so that it leaves no trace in the run. */
+export function outsideHost<T>(work: () => T): T {
+  return runForNobody(() => runUnwatched(work));
+}
+
+export function codedError(code: unknown, message: string): Error {
+  return Object.assign(new Error(message), { code });
+}
+
+/** Returns a URL. Like `import.meta.resolve`, it does not need the file to exist. */
+export function resolveImport(specifier: string, importer: string): string {
+  return remember(imported, specifier, importer, () => {
+    const source = findUserSource(specifier, importer);
+    if (source !== undefined) return pathToFileURL(source).href;
+    const url = askNode(specifier, importer);
+    if (!url.startsWith('file:') || !isUserFile(importer) || isFile(fileURLToPath(url))) return url;
+    // Node.js has found the package, but the path in it is incomplete: `lodash/debounce`.
+    const file = findSource(fileURLToPath(url));
+    return file === undefined ? url : pathToFileURL(realpathSync(file)).href;
+  });
+}
+
+/** Returns a path, or the name of a built-in module. */
+export function resolveRequire(
+  specifier: string,
+  importer: string,
+  options?: NodeJS.RequireResolveOptions,
+): string {
+  const key = options?.paths === undefined ? specifier : [specifier, ...options.paths].join('\0');
+  return remember(required, key, importer, () => {
+    const source = key === specifier ? findUserSource(specifier, importer) : undefined;
+    return source ?? module.createRequire(importer).resolve(specifier, options);
+  });
+}
+
+export function isFile(path: string): boolean {
+  return statSync(path, { throwIfNoEntry: false })?.isFile() === true;
+}
+
+function remember(cache: typeof imported, specifier: string, importer: string, find: () => string): string {
+  const known = getOrInsert(cache, importer, () => new Map<string, string | Failure>());
+  const found = getOrInsert(known, specifier, () => {
+    try {
+      return outsideHost(find);
+    } catch (error) {
+      return { message: messageOf(error), code: (error as Partial<Failure>).code };
+    }
+  });
+  if (typeof found === 'string') return found;
+  // The program may yet write the file.
+  if (/^[./]/.test(specifier)) known.delete(specifier);
+  throw codedError(found.code, found.message);
+}
+
+function findUserSource(specifier: string, importer: string): string | undefined {
+  if (Object.hasOwn(ENTRY_POINTS, specifier)) return fileURLToPath(ENTRY_POINTS[specifier] ?? '');
+  if (module.isBuiltin(specifier) || !isUserFile(importer)) return undefined;
+  const file = resolveSource(specifier, importer);
+  return file === undefined ? undefined : realpathSync(file);
+}
+
+/** `import.meta.resolve` takes another parent only under a flag, but a hook may change the parent. */
+function askNode(specifier: string, importer: string): string {
+  registerLoader();
+  // With a query, the loader of users' modules does not take the parent for one of its own.
+  const parentURL = `${pathToFileURL(importer).href}?`;
+  const hooks = module.registerHooks({
+    resolve: (name, context, next) => next(name, { ...context, parentURL }),
+  });
+  try {
+    return import.meta.resolve(specifier);
+  } finally {
+    hooks.deregister();
+  }
+}

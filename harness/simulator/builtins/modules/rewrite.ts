@@ -1,0 +1,197 @@
+/**
+ * Turns a module into the body of a function, which can run any number of times. Imports and exports are overwritten
+ * in place and returned as data. No other character moves, so stacks, source maps and coverage need no translation.
+ */
+import { createRequire } from 'node:module';
+import type * as Acorn from 'acorn';
+import { childrenOf } from '../../../base/loading/syntax-tree.ts';
+
+/** Variables of the rewritten code. None is longer than what it replaces. */
+export const IMPORT = '$mport';
+export const LINK = '$link$';
+export const DEFAULT = '$dflt$';
+
+/** An export of another module. */
+export interface Imported {
+  /** An index of `requests`. */
+  readonly request: number;
+  /** Absent for the namespace. */
+  readonly name?: string;
+}
+
+type Edit = readonly [start: number, end: number, text: string];
+
+/** Plain data, because it is cached on disk. */
+export interface Outline {
+  readonly edits: Edit[];
+  /** The specifiers of the static imports, in order. */
+  readonly requests: string[];
+  readonly imports: [variable: string, from: Imported][];
+  /** A number is an index of `variables`. */
+  readonly exports: [name: string, from: Imported | number][];
+  /** The exported variables. A mutable one may change after the module's top level has ended. */
+  readonly variables: { readonly name: string; readonly isMutable: boolean }[];
+  /** The requests of `export *`. */
+  readonly stars: number[];
+  hasAwait: boolean;
+}
+
+/** Throws acorn's SyntaxError. */
+export function outlineModule(text: string, sourceType: 'module' | 'commonjs'): Outline {
+  // With a warm cache, nothing is parsed.
+  const acorn = createRequire(import.meta.url)('acorn') as typeof Acorn;
+  return new Reader(text).read(acorn.parse(text, { ecmaVersion: 'latest', sourceType }));
+}
+
+export function applyEdits(text: string, edits: readonly Edit[]): string {
+  let result = '';
+  for (const [start, end, replacement] of edits.toSorted((a, b) => a[0] - b[0])) {
+    let excess = replacement.length;
+    const blanks = text.slice(start, end).replaceAll(/./g, () => (excess-- > 0 ? '' : ' '));
+    result += text.slice(result.length, start) + replacement + blanks;
+  }
+  return result + text.slice(result.length);
+}
+
+class Reader {
+  readonly #outline: Outline = {
+    edits: [],
+    requests: [],
+    imports: [],
+    exports: [],
+    variables: [],
+    stars: [],
+    hasAwait: false,
+  };
+  readonly #text: string;
+  /** The variable behind each exported name. */
+  readonly #exported = new Map<string, string>();
+  /** The names that functions assign to. Scopes are ignored, since a name too many only costs speed. */
+  readonly #assigned = new Set<string>();
+
+  constructor(text: string) {
+    this.#text = text;
+  }
+
+  read(program: Acorn.Program): Outline {
+    this.#visit(program, false);
+    const { imports, exports, variables } = this.#outline;
+    const imported = new Map(imports);
+    for (const [exported, name] of this.#exported) {
+      exports.push([exported, imported.get(name) ?? variables.length]);
+      if (!imported.has(name)) variables.push({ name, isMutable: this.#assigned.has(name) });
+    }
+    return this.#outline;
+  }
+
+  #visit(node: Acorn.AnyNode, isInFunction: boolean): void {
+    if (node.type === 'ImportDeclaration') this.#readImport(node);
+    else if (node.type === 'ExportNamedDeclaration') this.#readExport(node);
+    else if (node.type === 'ExportAllDeclaration') this.#readStar(node);
+    else if (node.type === 'ExportDefaultDeclaration') this.#readDefault(node);
+    else if (node.type === 'ImportExpression') this.#replaceKeyword(node.start, IMPORT);
+    else if (node.type === 'MetaProperty' && node.meta.name === 'import')
+      this.#replaceKeyword(node.start, LINK);
+    else if ('callee' in node) this.#readCall(node);
+    if (isInFunction) for (const name of assignedBy(node)) this.#assigned.add(name);
+    else this.#outline.hasAwait ||= awaits(node);
+    const isInside = isInFunction || 'params' in node || node.type === 'PropertyDefinition';
+    for (const child of childrenOf(node)) this.#visit(child, isInside);
+  }
+
+  #replaceKeyword(start: number, variable: string): void {
+    this.#outline.edits.push([start, start + 'import'.length, variable]);
+  }
+
+  /** The semicolon ends a previous statement that has none. */
+  #remove(start: number, end: number, replacement = ''): void {
+    this.#outline.edits.push([start, end, `;${replacement}`]);
+  }
+
+  #request(source: Acorn.Literal): number {
+    return this.#outline.requests.push(nameOf(source)) - 1;
+  }
+
+  #readImport(node: Acorn.ImportDeclaration): void {
+    const request = this.#request(node.source);
+    for (const one of node.specifiers) {
+      const name = one.type === 'ImportSpecifier' ? nameOf(one.imported) : 'default';
+      const from = one.type === 'ImportNamespaceSpecifier' ? { request } : { request, name };
+      this.#outline.imports.push([one.local.name, from]);
+    }
+    this.#remove(node.start, node.end);
+  }
+
+  #readExport({ start, end, source, specifiers, declaration }: Acorn.ExportNamedDeclaration): void {
+    const request = source ? this.#request(source) : undefined;
+    for (const { local, exported } of specifiers) {
+      if (request === undefined) this.#exported.set(nameOf(exported), nameOf(local));
+      else this.#outline.exports.push([nameOf(exported), { request, name: nameOf(local) }]);
+    }
+    const declared = declaration?.type === 'VariableDeclaration' ? declaration.declarations : [declaration];
+    for (const name of declared.flatMap((one) => (one ? boundBy(one.id) : [])))
+      this.#exported.set(name, name);
+    this.#remove(start, declaration?.start ?? end);
+  }
+
+  #readStar({ start, end, source, exported }: Acorn.ExportAllDeclaration): void {
+    const request = this.#request(source);
+    if (exported) this.#outline.exports.push([nameOf(exported), { request }]);
+    else this.#outline.stars.push(request);
+    this.#remove(start, end);
+  }
+
+  #readDefault({ start, declaration }: Acorn.ExportDefaultDeclaration): void {
+    const isDeclared = declaration.type === 'FunctionDeclaration' || declaration.type === 'ClassDeclaration';
+    this.#exported.set('default', (isDeclared ? declaration.id?.name : undefined) ?? DEFAULT);
+    if (!isDeclared) this.#remove(start, this.#findEnd('default', start), `let ${DEFAULT}=`);
+    else if (declaration.id) this.#remove(start, declaration.start);
+    else if (declaration.type === 'ClassDeclaration')
+      this.#remove(start, this.#findEnd('class', start), `class ${DEFAULT}`);
+    else {
+      const keywords = `${declaration.async ? 'async ' : ''}function${declaration.generator ? '*' : ''}`;
+      this.#remove(start, this.#findEnd('(', start), `${keywords} ${DEFAULT}(`);
+    }
+  }
+
+  /** The end of the next such token outside comments. */
+  #findEnd(token: string, start: number): number {
+    const tokens = /\/\*[^]*?\*\/|\/\/.*|\w+|\S/g;
+    tokens.lastIndex = start;
+    while ((tokens.exec(this.#text)?.[0] ?? token) !== token);
+    return tokens.lastIndex;
+  }
+
+  /** Libraries write `Function('name', 'return import(name)')`, so that TypeScript does not make it a `require`. */
+  #readCall({ callee, arguments: given }: Acorn.CallExpression | Acorn.NewExpression): void {
+    if (callee.type !== 'Identifier' || (callee.name !== 'Function' && callee.name !== 'eval')) return;
+    const code = given.at(-1);
+    const parts = code?.type === 'TemplateLiteral' ? code.quasis : code?.type === 'Literal' ? [code] : [];
+    for (const { start, end } of parts)
+      for (const { index } of this.#text.slice(start, end).matchAll(/(?<![\w$.])import\(/g))
+        this.#replaceKeyword(start + index, IMPORT);
+  }
+}
+
+function nameOf(node: Acorn.Identifier | Acorn.Literal): string {
+  return node.type === 'Identifier' ? node.name : String(node.value);
+}
+
+function awaits(node: Acorn.AnyNode): boolean {
+  if (node.type === 'VariableDeclaration') return node.kind === 'await using';
+  return node.type === 'AwaitExpression' || (node.type === 'ForOfStatement' && node.await);
+}
+
+function assignedBy(node: Acorn.AnyNode): string[] {
+  if (node.type === 'UpdateExpression') return boundBy(node.argument);
+  const isLoop = node.type === 'ForInStatement' || node.type === 'ForOfStatement';
+  return isLoop || node.type === 'AssignmentExpression' ? boundBy(node.left) : [];
+}
+
+/** The variables of a pattern. */
+function boundBy(node: Acorn.AnyNode): string[] {
+  if (node.type === 'Identifier') return [node.name];
+  if (node.type === 'Property') return boundBy(node.value);
+  if (node.type === 'AssignmentPattern') return boundBy(node.left);
+  return /Pattern$|^RestElement$/.test(node.type) ? childrenOf(node).flatMap(boundBy) : [];
+}

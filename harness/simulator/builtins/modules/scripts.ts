@@ -1,0 +1,248 @@
+/**
+ * Compiles each file once in a process, into a function that every host calls anew. Node.js never frees a module, and
+ * has `vm.SourceTextModule` only under a flag. Nothing here refers to a host.
+ */
+import { hash } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import Module from 'node:module';
+import { sep } from 'node:path';
+import { fileURLToPath, pathToFileURL } from 'node:url';
+import { compileFunction } from 'node:vm';
+import { attempt } from '../../../base/attempt.ts';
+import { getOrInsert } from '../../../base/collections.ts';
+import { messageOf } from '../../../base/errors.ts';
+import { readCached, writeCached } from '../../../base/loading/cache.ts';
+import { compileAsModule } from '../../../base/loading/compile.ts';
+import { isSplitbrainFile } from '../../../base/loading/entry-points.ts';
+import { isDeclaredEsm } from '../../../base/loading/interop.ts';
+import { recordLoadedFile } from '../../../base/loading/loaded-files.ts';
+import { compileUserModule, isUserFile, setCompiledSource } from '../../../base/loading/loader.ts';
+import { withParam } from '../../../base/loading/parameters.ts';
+import { moduleBeside } from '../../../base/module-url.ts';
+import { isOfPackage } from '../../../base/stack.ts';
+import { type Property, findAssigned } from './patches.ts';
+import { codedError, isFile, outsideHost } from './resolve.ts';
+import { IMPORT, type Imported, LINK, type Outline, applyEdits, outlineModule } from './rewrite.ts';
+
+export type Script =
+  | EsScript
+  | CommonJsScript
+  | { readonly format: 'json'; readonly text: string }
+  | { readonly format: 'shared'; readonly exports: unknown }
+  | { readonly format: 'addon' };
+
+export interface CommonJsScript {
+  readonly format: 'commonjs';
+  readonly assigned: readonly Property[];
+  /** Takes the values of `COMMONJS_VARIABLES`. */
+  readonly run: (...values: unknown[]) => unknown;
+}
+
+/** The globals that every module gets as variables, because each host has its own. */
+export const OWN_GLOBALS = ['globalThis', 'global', 'process', 'console', 'Reflect'];
+const COMMONJS_VARIABLES = [
+  'exports',
+  'require',
+  'module',
+  '__filename',
+  '__dirname',
+  IMPORT,
+  ...OWN_GLOBALS,
+];
+
+/** Ends each script. V8 drops a variable that no closure uses, and a debugger's console would then lack it. */
+const KEEP_GLOBALS = `\n;()=>[${OWN_GLOBALS.join()}]`;
+
+/** Tells the script of a user's ES module from the one that the harness has imported, whose offsets differ. */
+const SIMULATED = '?simulated';
+
+/** Skips the lines of comments, where types are imported. */
+const MAY_IMPORT = /^(?![ \t]*(?:\/\/|\/?\*(?!.*\*\/.*import))).*\bimport\s*\(/m;
+/** A shorter text is parsed faster than its outline is written to disk. */
+const CACHED_LENGTH_MIN = 4000;
+
+const scripts = new Map<string | undefined, Map<string, Script>>();
+/** The scripts of users' ES modules, by the URL of the harness's copy. */
+const twins = new Map<string, EsScript>();
+const generated = new Map<string, CommonJsScript>();
+/** Node.js keeps a source map for as long as its module lives. */
+const mapHolders: Module[] = [];
+let rewriterDigest: string | undefined;
+
+/** @param param the values that the file gets from `parameters()` */
+export function loadScript(file: string, param: string | undefined): Script {
+  const own = param === undefined || isOfPackage({ file }) ? undefined : param;
+  const known = getOrInsert(scripts, own, () => new Map<string, Script>());
+  return getOrInsert(known, file, () => outsideHost(() => readScript(file, own)));
+}
+
+/** Whether this is the harness's own copy of a module that hosts run too. */
+export function hasSimulatedTwin(url: string): boolean {
+  return twins.get(url)?.isUsed === true;
+}
+
+/** For code that a program passes to `module._compile`. */
+export function compileGenerated(text: string, file: string): CommonJsScript {
+  return getOrInsert(generated, `${file}\0${text}`, () => outsideHost(() => compileCommonJs(text, file)));
+}
+
+function readScript(file: string, param: string | undefined): Script {
+  if (!isFile(file)) throw codedError('ERR_MODULE_NOT_FOUND', `Cannot find module '${file}'`);
+  // Classes must be those of the harness. Only workloads use fast-check, so it would slow down each start for nothing.
+  if (isSplitbrainFile(file) || file.includes(`${sep}node_modules${sep}fast-check${sep}`))
+    return { format: 'shared', exports: Module.createRequire(import.meta.url)(file) };
+  recordLoadedFile(file);
+  if (file.endsWith('.node')) return { format: 'addon' };
+  const url = pathToFileURL(file).href;
+  const compiled = compileUserModule(url);
+  const text = (compiled?.source ?? readFileSync(file, 'utf8')).replace(/^\uFEFF/, ' ').replace(/^#!/, '//');
+  if (file.endsWith('.json')) return { format: 'json', text };
+  if (compiled?.format === 'module') return createUserScript(text, url, param);
+  const mayBeModule = compiled === undefined && !file.endsWith('.cjs');
+  // A user's ES module without a line that begins with `import` or `export` has not been compiled yet.
+  const asModule = (): EsScript =>
+    isUserFile(file)
+      ? createUserScript(compileAsModule(file, text), url, param)
+      : new EsScript(text, url, false);
+  if (mayBeModule && isDeclaredEsm(file)) return asModule();
+  // `parameters()` reads the values from the name of its caller. Libraries that look at their caller expect a path.
+  const name = param !== undefined && /\bparameters\b/.test(text) ? withParam(url, param) : file;
+  if (compiled !== undefined) registerSource(name === file ? url : name, text);
+  try {
+    return compileCommonJs(text, name);
+  } catch (error) {
+    const script = mayBeModule ? attempt(asModule) : undefined;
+    if (script === undefined) throw error;
+    return script;
+  }
+}
+
+function createUserScript(compiled: string, url: string, param: string | undefined): EsScript {
+  const script = new EsScript(compiled, withParam(url + SIMULATED, param), true);
+  twins.set(url, script).set(withParam(url, param), script);
+  return script;
+}
+
+function compileCommonJs(text: string, filename: string): CommonJsScript {
+  const mayImport = /\bimport\s*\(/.test(text) && MAY_IMPORT.test(text);
+  const body = mayImport ? applyEdits(text, readOutline(text, filename, 'commonjs').edits) : text;
+  const compile = (variables: string[]): CommonJsScript['run'] => {
+    try {
+      return compileFunction(body + KEEP_GLOBALS, variables, { filename }) as CommonJsScript['run'];
+    } catch (error) {
+      // `const process = …` cannot shadow a parameter, and an outer function would move all offsets.
+      const taken = /^Identifier '(\w+)' has already been declared/.exec(messageOf(error))?.[1] ?? '';
+      if (!OWN_GLOBALS.includes(taken) || !variables.includes(taken)) throw error;
+      return compile(variables.with(variables.indexOf(taken), LINK + taken));
+    }
+  };
+  return { format: 'commonjs', assigned: findAssigned(text), run: compile(COMMONJS_VARIABLES) };
+}
+
+/** What the function of an ES module gets from its host. */
+export interface Link {
+  /** `import()`, and then the values of `OWN_GLOBALS`. */
+  readonly globals: readonly unknown[];
+  /** The imports that cannot change any more, at their places in the outline. */
+  readonly fixed: readonly unknown[];
+  /** Has a getter for each other import. */
+  readonly live: object;
+  readonly meta: object;
+  /** Takes a reader for each exported variable. If it returns a promise, the module pauses before its first line. */
+  begin(readers: readonly (() => unknown)[]): Promise<void> | undefined;
+}
+
+type Linker = (link: Link) => () => Generator | Promise<void>;
+
+export class EsScript {
+  readonly format = 'module';
+  readonly file: string;
+  readonly outline: Outline;
+  readonly assigned: readonly Property[];
+  readonly exports: ReadonlyMap<string, Imported | number>;
+  /** As in tsc and esbuild, only a CommonJS project unwraps the default export of a compiled ES module. */
+  readonly unwrapsDefault: boolean;
+  readonly #body: string;
+  readonly #options: { readonly filename: string; readonly columnOffset: number };
+  readonly #linkers = new Map<string, Linker>();
+
+  constructor(text: string, url: string, isCompiled: boolean) {
+    this.file = fileURLToPath(url);
+    this.outline = readOutline(text, this.file, 'module');
+    this.assigned = findAssigned(text);
+    this.exports = new Map(this.outline.exports);
+    this.unwrapsDefault = isCompiled && !isDeclaredEsm(this.file);
+    this.#body = applyEdits(text, this.outline.edits);
+    const { length } = this.#writeHead([]);
+    // The first line of compiled code is not the user's.
+    this.#options = { filename: url, columnOffset: isCompiled ? 0 : -length };
+    if (isCompiled) registerSource(url, ' '.repeat(length) + text);
+  }
+
+  get isUsed(): boolean {
+    return this.#linkers.size > 0;
+  }
+
+  /** Returns the module's top level. */
+  link(link: Link): ReturnType<Linker> {
+    const live = Object.getOwnPropertyNames(link.live);
+    const compile = (): Linker =>
+      compileFunction(
+        `${this.#writeHead(live)}${this.#body}${KEEP_GLOBALS}}}}`,
+        [LINK],
+        this.#options,
+      ) as Linker;
+    return getOrInsert(this.#linkers, live.join(), () => outsideHost(compile))(link);
+  }
+
+  /**
+   * `with` makes an import live without a change to the code that reads it. It is slow, so all other imports are
+   * constants. The length does not depend on which are live.
+   */
+  #writeHead(live: readonly string[]): string {
+    const { imports, variables, hasAwait } = this.outline;
+    const blankIf = (isBlank: boolean, code: string): string => (isBlank ? ' '.repeat(code.length) : code);
+    const declare = (names: string[]): string =>
+      names.map((name) => blankIf(live.includes(name), name)).join();
+    const begin = `${LINK}.begin([${variables.map(({ name }) => `()=>${name}`).join()}])`;
+    return (
+      `${blankIf(live.length === 0, `with(${LINK}.live)`)}{let[${declare([IMPORT, ...OWN_GLOBALS])}]=${LINK}.globals;` +
+      `{const[${declare(imports.map(([name]) => name))}]=${LINK}.fixed;` +
+      `return ${hasAwait ? 'async function' : 'function*'}(){'use strict';` +
+      `{const ${LINK}pause=${begin};if(${LINK}pause)${hasAwait ? 'await' : 'yield'} ${LINK}pause}`
+    );
+  }
+}
+
+function readOutline(text: string, file: string, format: 'module' | 'commonjs'): Outline {
+  try {
+    if (text.length < CACHED_LENGTH_MIN) return outlineModule(text, format);
+    rewriterDigest ??= hash('sha1', readFileSync(new URL(moduleBeside(import.meta.url, './rewrite'))));
+    const name = `outline-${hash('sha1', file)}`;
+    const digest = hash('sha1', rewriterDigest + format + text);
+    const cached = readCached(
+      name,
+      (bytes) => JSON.parse(String(bytes)) as Partial<Record<string, Outline>>,
+    )?.[digest];
+    const outline = cached ?? outlineModule(text, format);
+    if (cached === undefined) writeCached(name, JSON.stringify({ [digest]: outline }));
+    return outline;
+  } catch (error) {
+    const { loc, message } = error as Error & { loc?: { line: number } };
+    if (loc === undefined) throw error;
+    throw Object.assign(new SyntaxError(message), {
+      stack: `SyntaxError: ${message}\n    at ${file}:${loc.line}`,
+    });
+  }
+}
+
+/** Node.js reads source maps only from its own modules, so an empty module of the same name carries the map. */
+function registerSource(url: string, source: string): void {
+  setCompiledSource(url, source);
+  Module.setSourceMapsSupport(true, Module.getSourceMapsSupport());
+  const holder = new Module(url) as Module & { _compile(text: string, name: string, format: string): void };
+  const comment = source.slice(source.lastIndexOf('//# sourceMappingURL='));
+  // V8 reports it under another name, or coverage would take it for a run of the whole file.
+  holder._compile(`//# sourceURL=splitbrain:source-map\n${comment}`, url, 'commonjs');
+  mapHolders.push(holder);
+}

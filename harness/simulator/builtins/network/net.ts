@@ -1,0 +1,182 @@
+/**
+ * `node:net` on simulated TCP. Only methods of the prototypes are replaced, so a reference that a package took earlier
+ * is simulated too, as is all that Node.js builds on sockets.
+ */
+import { AsyncResource } from 'node:async_hooks';
+import { channel } from 'node:diagnostics_channel';
+import net, { type Server, type Socket } from 'node:net';
+import tls from 'node:tls';
+import { LOOPBACK } from '../../../cluster/ports.ts';
+import type { Host } from '../../guard/host.ts';
+import type { SocketEnd } from './stream-end.ts';
+import { refuse, replace } from '../replace.ts';
+import { UNDECLARED, isLocalName } from './dns.ts';
+import { Handle, type NetworkHost, SocketHandle, createSystemError } from './handle.ts';
+import { prepareHttpServer } from './http.ts';
+
+export const NO_TLS = 'TLS is not simulated';
+const NO_PIPES = 'only TCP ports are simulated';
+
+type ConnectArguments = [{ host?: string; port?: unknown; path?: string }, (() => void) | null];
+type Chunk = { readonly chunk: string | Uint8Array; readonly encoding: BufferEncoding };
+
+type InnerSocket = Socket & { _handle: unknown; _undestroy(): void; _reset(): void; _onTimeout(): void };
+type InnerServer = Server & {
+  _handle: unknown;
+  _connections: number;
+  allowHalfOpen: boolean;
+  pauseOnConnect: boolean;
+  highWaterMark: number;
+};
+
+const { _normalizeArgs: normalize } = net as unknown as {
+  _normalizeArgs: (args: unknown[]) => ConnectArguments;
+};
+const clientSockets = channel('net.client.socket');
+const idleTimers = new WeakMap<object, IdleTimer>();
+
+export function replaceNet(): void {
+  const { prototype } = net.Socket;
+  replace(prototype, 'connect', (host, args, socket) => connect(host, args, socket as InnerSocket));
+  replace(net.Server.prototype, '_listen2', (host, args, server) =>
+    listen(host, args, server as InnerServer),
+  );
+  // The harness also writes to real sockets from its host, such as its standard output.
+  replace(prototype, '_writeGeneric', (_host, args, socket, real) => {
+    const { _handle: handle, connecting } = socket as InnerSocket;
+    if (connecting || !(handle instanceof SocketHandle)) return Reflect.apply(real, socket, args);
+    const [isList, chunk, encoding, done] = args;
+    Object.assign(socket as Socket, { _pendingData: null, _pendingEncoding: '' });
+    idleTimers.get(socket as Socket)?.refresh();
+    handle.write(
+      joinChunks((isList === true ? chunk : [{ chunk, encoding }]) as Chunk[]),
+      done as () => void,
+    );
+    return undefined;
+  });
+  replace(prototype, 'resetAndDestroy', (_host, args, self, real) => {
+    const socket = self as InnerSocket;
+    if (!(socket._handle instanceof SocketHandle)) return Reflect.apply(real, socket, args);
+    if (socket.connecting) socket.once('connect', () => socket._reset());
+    else socket._reset();
+    return socket;
+  });
+  replace(prototype, '_unrefTimer', (_host, _args, socket) => idleTimers.get(socket as Socket)?.refresh());
+  replace(prototype, 'setTimeout', (host, [ms, listener], socket) =>
+    setIdleTimeout(host, socket as InnerSocket, Number(ms), listener as (() => void) | undefined),
+  );
+}
+
+function assertNetwork(host: Host, call: string): asserts host is NetworkHost {
+  if ((host as Partial<NetworkHost>).tcp === undefined)
+    refuse(host, call, 'a node program has only context.network');
+}
+
+function connect(host: Host, args: unknown[], socket: InnerSocket): Socket {
+  const [options, connected] = Array.isArray(args[0]) ? (args[0] as ConnectArguments) : normalize(args);
+  const name = options.host || 'localhost';
+  const port = Number(options.port);
+  const call = `connect(${options.path || `${name}:${port}`})`;
+  assertNetwork(host, call);
+  if (host.hasEnded) return socket;
+  if (options.path) refuse(host, call, NO_PIPES);
+  const end = (isLocalName(host, name) && host.tcp.connect(host.id, port)) || refuse(host, call, UNDECLARED);
+  clientSockets.publish({ socket });
+  if (connected !== null) socket.once('connect', connected);
+  // A socket may be used again, and then has a `write` of its own that fails.
+  Reflect.deleteProperty(socket, 'write');
+  socket._undestroy();
+  const handle = new SocketHandle(host, end);
+  handle.attach(
+    Object.assign(socket, { _handle: handle, _peername: null, _sockname: null, connecting: true }),
+  );
+  idleTimers.get(socket)?.refresh();
+  socket.emit('connectionAttempt', LOOPBACK, port, 4);
+  return socket;
+}
+
+function listen(host: Host, [address, wanted]: unknown[], server: InnerServer): void {
+  assertNetwork(host, 'listen()');
+  if (host.hasEnded) return;
+  if (server instanceof tls.Server) refuse(host, 'listen()', NO_TLS);
+  if (typeof wanted !== 'number' || wanted < 0) refuse(host, 'listen()', NO_PIPES);
+  const context = new AsyncResource('Simulated');
+  // The kernel accepts a connection even while its process is paused.
+  const port = host.tcp.listen(host.id, wanted, (end: SocketEnd) => {
+    const handle = context.runInAsyncScope(() => new SocketHandle(host, end));
+    host.perform('io', context, () => accept(server, handle));
+  });
+  if (port === undefined) {
+    const detail = `: address already in use ${typeof address === 'string' ? address : '::'}:${wanted}`;
+    const error = Object.assign(createSystemError('listen', 'EADDRINUSE', detail), { address, port: wanted });
+    process.nextTick(() => server.emit('error', error));
+    return;
+  }
+  server._handle = new Handle(host, port, () => host.tcp.stopListening(port));
+  if (Reflect.get(server, '_unref') === true) server.unref();
+  prepareHttpServer(server);
+  process.nextTick(() => server.listening && server.emit('listening'));
+}
+
+function accept(server: InnerServer, handle: SocketHandle): void {
+  if (!server.listening || server._connections >= server.maxConnections) {
+    handle.close();
+    return;
+  }
+  const { allowHalfOpen, pauseOnConnect: pauseOnCreate, highWaterMark } = server;
+  const options = { handle, allowHalfOpen, pauseOnCreate, highWaterMark };
+  const socket = Object.assign(new net.Socket(options as object), {
+    server,
+    _server: server,
+  });
+  handle.attach(socket);
+  server._connections++;
+  server.emit('connection', socket);
+}
+
+/** Always a copy, because a driver may reuse its buffer. */
+function joinChunks(chunks: readonly Chunk[]): Buffer {
+  return Buffer.concat(
+    chunks.map(({ chunk, encoding }) => (typeof chunk === 'string' ? Buffer.from(chunk, encoding) : chunk)),
+  );
+}
+
+function setIdleTimeout(host: Host, socket: InnerSocket, ms: number, listener?: () => void): Socket {
+  if (socket.destroyed) return socket;
+  const timer = idleTimers.get(socket) ?? new IdleTimer(host, socket);
+  idleTimers.set(Object.assign(socket, { timeout: ms }), timer);
+  timer.refresh();
+  if (listener === undefined) return socket;
+  return ms > 0 ? socket.once('timeout', listener) : socket.off('timeout', listener);
+}
+
+/** Every read and write moves the deadline. That schedules nothing: an event that comes too early waits again. */
+class IdleTimer {
+  readonly #host: Host;
+  readonly #socket: InnerSocket;
+  #dueMs = Infinity;
+  #event: { readonly dueMs: number; readonly cancel: () => void } | undefined;
+
+  constructor(host: Host, socket: InnerSocket) {
+    this.#host = host;
+    this.#socket = socket;
+  }
+
+  refresh(): void {
+    this.#dueMs = this.#host.monotonic() + (this.#socket.timeout || Infinity);
+    this.#schedule();
+  }
+
+  #schedule(): void {
+    const dueMs = this.#dueMs;
+    if (dueMs >= (this.#event?.dueMs ?? Infinity)) return;
+    this.#event?.cancel();
+    const cancel = this.#host.after(Math.max(0, Math.round(dueMs - this.#host.monotonic())), () => {
+      this.#event = undefined;
+      if (this.#socket.destroyed) return;
+      if (this.#dueMs > dueMs) this.#schedule();
+      else this.#socket._onTimeout();
+    });
+    this.#event = { dueMs, cancel };
+  }
+}

@@ -1,0 +1,342 @@
+/**
+ * A simulated cluster. It runs the same node programs as containers do, in this thread and under virtual time. The seed
+ * determines the network, the disks, crashes and the order of events, so the same seed gives the same run.
+ */
+import assert from 'node:assert';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { HarnessError } from '../base/errors.ts';
+import { asPromise } from '../base/settle.ts';
+import { plural } from '../base/words.ts';
+import { received, type JsonObject } from '../base/json.ts';
+import type { AllParts } from '../cluster/full-cluster.ts';
+import { requireNode, unreachable } from '../cluster/node-group.ts';
+import type { LogEntry } from '../history/checker.ts';
+import type { NodeId, NodeStatus } from '../node/program.ts';
+import { formatDuration, NANOS_PER_MS, type ClusterTime } from '../base/time.ts';
+import {
+  emulated,
+  native,
+  type Abilities,
+  type Ability,
+  type Cluster,
+  type ClusterPlan,
+  type Inspection,
+  type NodeState,
+  type Reply,
+  requireProgram,
+} from '../cluster/cluster.ts';
+import type { SimDisk } from './disk.ts';
+import { loadProgram, type Instantiate } from './instances.ts';
+import { SimNetwork } from './network.ts';
+import { SimNode } from './node.ts';
+import { drawMs, parseSettings, type SimSettings } from './options.ts';
+import type { MomentRandom } from './moment-random.ts';
+import type { SimObserver } from './observer.ts';
+import { EVENT, World } from './world.ts';
+
+const BY_ITSELF = native('the simulator itself');
+
+/** From this share of lost messages on, a protocol of many steps may take seconds. */
+const BAD_LOSS = 0.02;
+
+const ABILITIES: readonly Ability[] = [
+  'kill',
+  'power',
+  'crash-point',
+  'memory',
+  'pause',
+  'cut',
+  'reset',
+  'half-open',
+  'delay',
+  'rate',
+  'loss',
+  'duplicate',
+  'reorder',
+  'corrupt',
+  'slow-close',
+  'names',
+  'clock',
+  'disk-full',
+  'disk-failing',
+  'disk-slow',
+  'bit-flip',
+  'truncate',
+  'swap',
+  'rollback',
+  'slow-node',
+  'descriptors',
+  'upgrade',
+  'spares',
+];
+
+export const SIM_ABILITIES: Abilities = new Map([
+  ...ABILITIES.map((ability) => [ability, BY_ITSELF] as const),
+  // Computing takes no virtual time.
+  ['cpu', emulated('each event takes extra simulated time, as on a slow CPU')],
+]);
+
+/** A cluster of node programs or an application, in the simulator. */
+export interface SimulatedCluster extends Cluster {
+  readonly world: World;
+  /** The entries of the node's log so far. */
+  entries(node: NodeId): LogEntry[];
+}
+
+export function assertSimulated(cluster: Cluster): asserts cluster is SimulatedCluster {
+  assert('world' in cluster, `the runtime ${cluster.runtime} does not simulate`);
+}
+
+export class SimCluster implements SimulatedCluster {
+  readonly runtime = 'sim';
+  readonly nodes: readonly NodeId[];
+  readonly spares: readonly NodeId[];
+  readonly versions: readonly string[];
+  readonly time: ClusterTime;
+  readonly #plan: ClusterPlan;
+  readonly #settings: SimSettings;
+  readonly world: World;
+  readonly #network: SimNetwork;
+  /** Draws how long requests of clients travel. */
+  readonly #random: MomentRandom;
+  readonly #members = new Map<NodeId, SimNode>();
+  readonly #savedDisks: ReadonlyMap<string, Uint8Array>[] = [];
+  readonly #programs = new Map<NodeId, Instantiate>();
+  #stopped = false;
+
+  readonly links: AllParts['links'] = {
+    cut: (links) => asPromise(() => this.#network.cut(links)),
+    heal: (links) => asPromise(() => this.#network.heal(links)),
+    reset: (links) => asPromise(() => this.#network.reset(links)),
+    forget: (links) => asPromise(() => this.#network.forget(links)),
+    shape: (links, shape) => asPromise(() => this.#network.shape(links, shape)),
+  };
+
+  readonly disks: AllParts['disks'] = {
+    break: this.#onNode((node, trouble) => node.breakDisk(trouble)),
+    flip: this.#onNode((node, places) => node.disk.flip(places)),
+    unflip: this.#onNode((node, bits) => node.disk.unflip(bits)),
+    truncate: this.#onNode((node, places) => node.disk.truncate(places)),
+    swap: this.#onNode((node, pairs) => node.disk.swap(pairs)),
+    save: this.#onNode((node) => {
+      const id = this.#savedDisks.push(node.disk.contents()) - 1;
+      return { node: node.id, id };
+    }),
+    load: ({ node, id }) => asPromise(() => this.#diskOfDead(node).load(this.#savedDisks[id] ?? new Map())),
+    wipe: (node) => asPromise(() => this.#diskOfDead(node).load(new Map())),
+  };
+
+  readonly clocks: AllParts['clocks'] = { skew: this.#onNode((node, skew) => node.skew(skew)) };
+
+  readonly processors: AllParts['processors'] = {
+    slow: this.#onNode((node, busyMs) => node.slow(busyMs)),
+    throttle: this.#onNode((node, share) => node.throttle(share)),
+  };
+
+  readonly descriptors: AllParts['descriptors'] = {
+    limit: this.#onNode((node, limited) => node.limitDescriptors(limited)),
+  };
+
+  readonly memory: AllParts['memory'] = {
+    exhaust: async (node) => {
+      await this.#member(node).exhaustMemory();
+    },
+  };
+
+  readonly power: AllParts['power'] = { cut: this.#onNode((node) => node.cutPower()) };
+
+  readonly crashes: AllParts['crashes'] = {
+    arm: this.#onNode((node, crash) => node.armCrash(crash)),
+    ambush: this.#onNode((node, ambush, died) => node.ambush(ambush, died)),
+    callOff: this.#onNode((node, ambush) => node.callOff(ambush)),
+  };
+
+  /** Throws a UsageError if the plan's simulator settings are invalid. */
+  constructor(plan: ClusterPlan) {
+    this.#plan = plan;
+    this.nodes = plan.nodes;
+    this.spares = plan.spares ?? [];
+    this.versions = Object.keys(plan.versions ?? {});
+    const settings = parseSettings(plan.settings);
+    this.#settings = settings;
+    const world = new World(plan.seed);
+    this.world = world;
+    this.time = world.time;
+    this.#random = world.place('clients');
+    const all = [...plan.nodes, ...this.spares];
+    const network = new SimNetwork(world, all, settings);
+    this.#network = network;
+    const rarePaths = plan.rarePaths === undefined ? undefined : { seed: plan.seed, share: plan.rarePaths };
+    const shared = { spares: this.spares, options: plan.options, world, settings, network, rarePaths };
+    for (const id of all) {
+      const peers = all.filter((peer) => peer !== id);
+      const node = new SimNode({ id, peers, ...shared });
+      network.connect(id, node);
+      this.#members.set(id, node);
+    }
+  }
+
+  get hasBadNetwork(): boolean {
+    const { late = [], loss } = this.#settings;
+    return loss >= BAD_LOSS || late.some(({ copies }) => !copies);
+  }
+
+  observe(observer: SimObserver): void {
+    this.world.observer = observer;
+  }
+
+  inspect(look: (seen: Inspection) => void, everyMs?: number): void {
+    const glance = (): void => {
+      const statuses: Record<NodeId, NodeStatus> = {};
+      const failures: Record<NodeId, { readonly name: string }> = {};
+      for (const member of this.#members.values()) {
+        const status = everyMs === undefined ? undefined : member.status();
+        if (status !== undefined) statuses[member.id] = status;
+        if (member.failure !== undefined) failures[member.id] = member.failure;
+      }
+      look({ statuses, failures });
+    };
+    this.world.glance(glance, everyMs ?? Infinity);
+  }
+
+  async start(): Promise<void> {
+    const { versions = {}, nodes, progress } = this.#plan;
+    progress(`simulating ${plural(nodes.length, 'node')}`);
+    const program = await loadProgram(requireProgram(this.#plan));
+    // All versions load now, because virtual time would pass during a later load. A version that fails to load reports
+    // its error when it is used.
+    for (const version of Object.values(versions)) await loadProgram(version).catch(() => undefined);
+    for (const id of this.#members.keys()) this.#programs.set(id, program);
+    try {
+      await Promise.all(nodes.map((id) => this.#start(id)));
+    } finally {
+      this.#requireRepeatable();
+    }
+  }
+
+  endpoint(node: NodeId): string {
+    return `sim://${this.#member(node).id}`;
+  }
+
+  call(node: NodeId, path: string, body: JsonObject, timeoutMs: number): Promise<Reply> {
+    const member = this.#members.get(node);
+    if (member === undefined) {
+      return Promise.resolve(unreachable(`there is no node ${node}`));
+    }
+    const sent = received(body) as JsonObject;
+    return this.world.wait(({ resolve }) => {
+      const late = this.world.after(timeoutMs, EVENT.reply, () => {
+        resolve({ kind: 'lost', error: `no answer within ${timeoutMs} ms` });
+      });
+      const arrive = (): void => {
+        member.visit(path, sent, (reply) => {
+          this.world.cancel(late);
+          resolve(reply);
+        });
+      };
+      const travelMs = drawMs(this.#settings.latencyMs, this.#random.here());
+      this.world.after(travelMs, EVENT.request, arrive, member.subject, { path, body: sent });
+    });
+  }
+
+  state(node: NodeId): Promise<NodeState> {
+    return asPromise(() => {
+      this.#requireRepeatable();
+      return this.#member(node).state;
+    });
+  }
+
+  kill(node: NodeId): Promise<void> {
+    return asPromise(() => this.#member(node).kill());
+  }
+
+  async restart(node: NodeId, version?: string): Promise<void> {
+    if (version !== undefined) this.#programs.set(node, await this.#programOf(version));
+    await this.#start(node);
+  }
+
+  pause(node: NodeId): Promise<void> {
+    return asPromise(() => this.#member(node).pause());
+  }
+
+  resume(node: NodeId): Promise<void> {
+    return asPromise(() => this.#member(node).resume());
+  }
+
+  entries(node: NodeId): LogEntry[] {
+    return [...this.#member(node).entries] as LogEntry[];
+  }
+
+  /** The size of all files of the node. */
+  diskBytes(node: NodeId): number {
+    return [...this.#member(node).disk.contents().values()].reduce((sum, { length }) => sum + length, 0);
+  }
+
+  collect({ disks }: { readonly disks: boolean }): Promise<void> {
+    return asPromise(() => {
+      const { now, events, checksum } = this.world;
+      this.#plan.progress(
+        `simulated ${formatDuration(now / NANOS_PER_MS)} in ${events} events, checksum ${checksum}`,
+      );
+      for (const member of this.#members.values()) {
+        if (!member.wasStarted) continue;
+        const directory = join(this.#plan.directory, 'nodes', member.id);
+        const data = join(directory, 'data');
+        mkdirSync(disks ? data : directory, { recursive: true });
+        writeFileSync(join(directory, 'node.log'), member.log);
+        if (!disks) continue;
+        for (const [name, bytes] of member.disk.contents()) writeFileSync(join(data, name), bytes);
+      }
+    });
+  }
+
+  stop(): Promise<void> {
+    return asPromise(() => {
+      this.#stopped = true;
+      // Detached first, so that the trace does not show messages in transit at the end as lost.
+      this.world.observer = undefined;
+      for (const member of this.#members.values()) member.kill('its cluster was stopped');
+      this.#requireRepeatable();
+    });
+  }
+
+  async #start(node: NodeId): Promise<void> {
+    const instantiate = this.#programs.get(node);
+    if (instantiate === undefined || this.#stopped)
+      throw new HarnessError(
+        `${node} cannot start: its cluster ${this.#stopped ? 'was stopped' : 'was not started'}`,
+      );
+    await this.#member(node).start(instantiate);
+  }
+
+  #programOf(version: string): Promise<Instantiate> {
+    const { versions = {} } = this.#plan;
+    if (Object.hasOwn(versions, version)) return loadProgram(versions[version]);
+    const known = Object.keys(versions).join(', ') || 'none';
+    throw new HarnessError(`There is no version '${version}' of the program; the versions are: ${known}`);
+  }
+
+  #diskOfDead(node: NodeId): SimDisk {
+    const { state, disk } = this.#member(node);
+    if (state === 'down') return disk;
+    throw new HarnessError(`cannot replace the disk of ${node}: the node is ${state}, and must be down`);
+  }
+
+  /** Throws a UsageError if the program did something that makes runs unrepeatable. */
+  #requireRepeatable(): void {
+    const { refusal } = this.world;
+    if (refusal !== undefined) throw refusal;
+  }
+
+  /** Turns a method of `SimNode` into one of the cluster. */
+  #onNode<Parameters extends unknown[], T>(
+    act: (node: SimNode, ...parameters: Parameters) => T,
+  ): (node: NodeId, ...parameters: Parameters) => Promise<T> {
+    return (node, ...parameters) => asPromise(() => act(this.#member(node), ...parameters));
+  }
+
+  #member(node: NodeId): SimNode {
+    return requireNode(this.#members, node);
+  }
+}

@@ -1,0 +1,39 @@
+/**
+ * The functions of a simulated node. A function really runs within one event, under the same guard as the program. Its
+ * outcome arrives after a virtual time that depends only on its steps, and the node goes on meanwhile.
+ */
+import { usedCpuMs } from '../node/clock.ts';
+import { copyOf, FunctionRunner } from '../node/functions/function-runner.ts';
+import type { FunctionOutcome, NodeFunction, NodeFunctions } from '../node/program.ts';
+import { runUnwatched } from './guard/blame.ts';
+import { runOnHost } from './guard/host.ts';
+import { supervisor } from './guard/supervisor.ts';
+
+/** Processor time of a call, and of each of its steps. */
+const COST_MS = { call: 2, step: 0.01 };
+
+/** @param spend calls `then` when the node has had this much processor time; never, if the node dies before */
+export function simulatedFunctions(
+  functions: Readonly<Record<string, NodeFunction>>,
+  spend: (cpuMs: number, then: () => void) => void,
+): NodeFunctions {
+  const steps = new Uint32Array(1);
+  // On a host, the CPU time is always 0.
+  const runner = new FunctionRunner(functions, steps, () => runOnHost(undefined, usedCpuMs));
+  let last: Promise<unknown> = Promise.resolve();
+  return {
+    run(name, given, deadlineMs) {
+      const input = copyOf(given);
+      const call = (settle: (outcome: FunctionOutcome) => void): void => {
+        const within = (ms: number): FunctionOutcome => runner.run({ name, input, deadlineMs: ms });
+        const run = (): FunctionOutcome => supervisor?.call(deadlineMs, within) ?? within(deadlineMs);
+        const outcome = deadlineMs === Infinity ? run() : runUnwatched(run);
+        const cpuMs = outcome.kind === 'timed-out' ? deadlineMs : COST_MS.call + COST_MS.step * steps[0];
+        spend(cpuMs, () => settle(outcome));
+      };
+      const outcome = last.then(() => new Promise(call));
+      last = outcome;
+      return outcome;
+    },
+  };
+}

@@ -1,0 +1,81 @@
+/**
+ * The watchdog thread for nodes that never yield; see run-away.ts. It writes to stderr directly, since the output of a
+ * worker goes through the main thread, which hangs.
+ */
+import { writeSync } from 'node:fs';
+import { Session, type Debugger } from 'node:inspector';
+import { isOfHarness, isOfNode, pathOf } from '../../base/stack.ts';
+import { insideThread } from '../../base/threads/thread.ts';
+import { usedCpuMs } from '../../node/clock.ts';
+import type { PausedFrame, WatchPlan } from './run-away.ts';
+
+const STDERR = 2;
+const TICK_MS = 100;
+/** Time that the main thread gets to stop and report. */
+const END_MS = 10_000;
+/** Maximum debugger steps to get the main thread into the program's code. */
+const STEPS_MAX = 100;
+
+const { pulse, limitMs, suspensions, ended } = insideThread<WatchPlan>().data;
+
+let beat = 0;
+/** Processor time when the current value of the pulse was first seen. */
+let since = 0;
+/** Set while the main thread is being stopped. This timer ends the process unless it exits first. */
+let stopping: NodeJS.Timeout | undefined;
+
+setInterval(() => {
+  const now = Atomics.load(pulse, 0);
+  if (now !== beat || now % 2 === 0 || Atomics.load(suspensions, 0) > 0) {
+    beat = now;
+    since = usedCpuMs(process.cpuUsage());
+  } else if (stopping === undefined && usedCpuMs(process.cpuUsage()) - since >= Atomics.load(limitMs, 0)) {
+    stopping = setTimeout(kill, END_MS);
+    stopMainThread();
+  }
+}, TICK_MS);
+
+/** Ends a process that cannot be stopped by the debugger, such as one in a loop of native code. */
+function kill(): void {
+  writeSync(
+    STDERR,
+    '\nsplitbrain: a simulated node is blocking the event loop, and its stack could not be captured. Look for ' +
+      'an infinite loop.\n',
+  );
+  process.kill(process.pid, 'SIGKILL');
+}
+
+function stopMainThread(): void {
+  const session = new Session();
+  session.connectToMainThread();
+  const files = new Map<string, string>();
+  let steps = 0;
+  session.on('Debugger.scriptParsed', ({ params }) => files.set(params.scriptId, params.url));
+  session.on('Debugger.paused', ({ params }) => {
+    if (params.callFrames.length === 0) return;
+    const stack = params.callFrames.map((frame) => frameOf(frame, files));
+    // Between two microtasks, no code of the program is running.
+    if (!stack.some(isOfProgram) && steps++ < STEPS_MAX) {
+      session.post('Debugger.stepInto');
+      return;
+    }
+    const expression = `globalThis[${JSON.stringify(ended)}](${JSON.stringify(stack)})`;
+    // Not in the paused frame, where `globalThis` is the node's own.
+    session.post('Runtime.evaluate', { expression }, () => {
+      // The call has returned, so it was a false alarm.
+      session.disconnect();
+      clearTimeout(stopping);
+      stopping = undefined;
+    });
+  });
+  session.post('Debugger.enable');
+  session.post('Debugger.pause');
+}
+
+function isOfProgram({ file }: PausedFrame): boolean {
+  return !isOfNode({ file }) && !isOfHarness({ file: pathOf(file) });
+}
+
+function frameOf({ functionName, location }: Debugger.CallFrame, files: Map<string, string>): PausedFrame {
+  return { function: functionName, file: files.get(location.scriptId) ?? '', location };
+}

@@ -1,0 +1,340 @@
+/**
+ * One incarnation of a simulated node, from its start to its death, with everything that the program is given. A
+ * program's code cannot be stopped as a process can: promise continuations of a dead incarnation still run. But all
+ * their actions go through this file, and none has an effect any more: no message leaves, no byte is written, no timer
+ * fires, no answer comes.
+ */
+import { messageOf } from '../base/errors.ts';
+import { received, textBytes, textBytesAtMost, type Json, type JsonObject } from '../base/json.ts';
+import type { RarePaths } from '../node/assertions.ts';
+import { FailPoints } from '../node/fail-points.ts';
+import { REQUEST_BYTES_MAX } from '../node/network/frames.ts';
+import { HeardProbes } from '../node/network/heard-probes.ts';
+import { createEntryLog } from '../node/log.ts';
+import type { Moments } from '../node/moments.ts';
+import {
+  Refusal,
+  type MessageHandler,
+  type NodeClock,
+  type NodeContext,
+  type NodeDisk,
+  type NodeId,
+  type NodeLog,
+  type NodeProgram,
+  type NodeStatus,
+  type RequestHandler,
+  type RunningNode,
+} from '../node/program.ts';
+import { Refused, RequestRouter, encoded, logThrown, mistakeIn } from '../node/request-router.ts';
+import { startProgram, unstartedWords } from '../node/start.ts';
+import type { ArmedCrash } from '../node/fault-state.ts';
+import type { Random } from '../base/random.ts';
+import type { Reply } from '../cluster/cluster.ts';
+import { ProgramHost } from './program-host.ts';
+import type { Instantiate } from './instances.ts';
+import type { DiskAnswer, SimDisk } from './disk.ts';
+import type { Subject } from './event-queue.ts';
+import { simulatedFunctions } from './functions.ts';
+import { supervisor, type TurnCause } from './guard/supervisor.ts';
+import type { Parcel, SimNetwork } from './network.ts';
+import type { MomentRandom } from './moment-random.ts';
+import { drawMs, type SimSettings } from './options.ts';
+import { EVENT, type World } from './world.ts';
+
+/** Most paths are the same in a URL, and this test is cheaper than `encodeURI`. */
+const NEEDS_ESCAPES = /[^\w/.-]/;
+
+export interface SimNodePlan {
+  readonly id: NodeId;
+  readonly peers: readonly NodeId[];
+  readonly spares: readonly NodeId[];
+  readonly options: JsonObject;
+  readonly world: World;
+  readonly settings: SimSettings;
+  readonly network: SimNetwork;
+  readonly rarePaths?: RarePaths | undefined;
+}
+
+export interface IncarnationPlan extends SimNodePlan {
+  readonly subject: Subject;
+  readonly disk: SimDisk;
+  readonly moments: Moments;
+  /** The program's random stream. Each incarnation has its own, or a restarted node would repeat its draws. */
+  readonly random: Random;
+  /** Draws how late the node's timers fire. */
+  readonly lateness: MomentRandom;
+  send(to: NodeId, parcel: Parcel): void;
+  /** Kills the node at this fail point. */
+  die(crash: ArmedCrash): void;
+  processorShare(): number;
+  /** The node's wall clock, in milliseconds since the epoch. */
+  wall(): number;
+  /** Adds an entry to the node's log. */
+  write(entry: JsonObject): void;
+  /** Whether an event of this node is running. If the program acts at any other time, the action is refused. */
+  isInOwnEvent(): boolean;
+  /** Schedules the program's code on the node's event loop: later if the node is paused, never if it is down. */
+  perform(cause: 'timer' | 'io', run: () => void): void;
+}
+
+export class Incarnation {
+  readonly log: NodeLog;
+  readonly host: ProgramHost;
+  readonly #plan: IncarnationPlan;
+  readonly #heard = new HeardProbes();
+  readonly #router: RequestRouter;
+  readonly #clock: NodeClock;
+  readonly #disk: NodeDisk;
+  readonly #points = new FailPoints((crash) => this.#dieAt(crash));
+  #receive: MessageHandler | undefined;
+  #program: NodeProgram | undefined;
+  #running: RunningNode | undefined;
+  #ended = false;
+
+  constructor(plan: IncarnationPlan, number: number) {
+    this.#plan = plan;
+    // As in a real process, monotonic times from before a restart are useless.
+    this.#clock = { wall: () => plan.wall(), monotonic: () => this.host.monotonic() };
+    this.#disk = this.#ownDisk();
+    this.host = this.#createHost();
+    this.log = createEntryLog(plan.id, this.#clock, (entry) => {
+      if (!this.#ended) plan.write(entry);
+    });
+    this.#router = new RequestRouter({
+      id: plan.id,
+      identity: { life: number },
+      network: {
+        probe: (to, nonce) => this.#send(to, { probe: nonce }),
+        heard: (nonce) => this.#heard.find(nonce),
+        connections: () => plan.network.connections(plan.id),
+        hangUp: (to) => plan.network.hangUp(plan.id, to),
+      },
+      clock: this.#clock,
+      disk: this.#disk,
+      own: this.#handlers(),
+    });
+  }
+
+  /** Starts the program; resolves when it is up, and rejects with the error that it threw. */
+  async start(instantiate: Instantiate): Promise<void> {
+    const { moments } = this.#plan;
+    // A needless await would change the order of events, and with it the run of every seed.
+    let program = instantiate(this.host);
+    if (program instanceof Promise) program = await program;
+    // A real node runs its functions in another thread, which loads the modules again.
+    let apart = program.functions === undefined ? program : instantiate(this.host);
+    if (apart instanceof Promise) apart = await apart;
+    this.host.isLoading = false;
+    this.#program = program;
+    const context = moments.watch(this.#context(apart.functions));
+    const running = await this.#turn({ what: 'start' }, startProgram, program, context);
+    moments.started(running);
+    this.#running = running;
+    this.#router.started(running);
+    this.log.info('started');
+  }
+
+  get whyUnstarted(): string {
+    return this.#program === undefined
+      ? 'a top-level await of its modules has not ended'
+      : unstartedWords(this.#program);
+  }
+
+  /** The program's status; undefined until it has started. */
+  get status(): NodeStatus | undefined {
+    return this.#running?.status();
+  }
+
+  /** Makes the program die at a point; undefined disarms. */
+  arm(crash: ArmedCrash | undefined): void {
+    this.#points.arm(crash);
+  }
+
+  /** The program has no effect from now on. */
+  end(): void {
+    this.#ended = true;
+    this.host.end();
+  }
+
+  deliver(from: NodeId, parcel: Parcel): void {
+    if ('probe' in parcel) this.#heard.remember(parcel.probe, from);
+    else if (supervisor === undefined) this.#receive?.(from, parcel.message, parcel.bytes);
+    else if (this.#receive !== undefined) {
+      const { message, bytes } = parcel;
+      this.#turn({ what: 'message', from, message }, this.#receive, from, message, bytes);
+    }
+  }
+
+  /** Calls the program. On hot paths, check `supervisor` first, because describing the cause costs time. */
+  #turn<Given extends unknown[], T>(cause: TurnCause, code: (...given: Given) => T, ...given: Given): T {
+    return supervisor === undefined
+      ? code(...given)
+      : supervisor.turn(this.#plan, cause, () => code(...given));
+  }
+
+  /** Answers a client's request. Never rejects. */
+  async answer(path: string, body: JsonObject): Promise<Reply> {
+    try {
+      const handler = this.#router.find(NEEDS_ESCAPES.test(path) ? encodeURI(path) : path);
+      if (textBytesAtMost(body) > REQUEST_BYTES_MAX && textBytes(body) > REQUEST_BYTES_MAX)
+        throw new Refused(413, `the body exceeds ${REQUEST_BYTES_MAX} bytes`);
+      const answer =
+        supervisor === undefined || this.#router.isOwn(path)
+          ? handler(body)
+          : this.#turn({ what: 'request', path, body }, handler, body);
+      return { kind: 'answer', body: encoded(path, handler, await answer, received) };
+    } catch (error) {
+      return this.#failure(path, error);
+    }
+  }
+
+  #failure(path: string, error: unknown): Reply {
+    const mistake = mistakeIn(error);
+    let reply: Reply;
+    if (error instanceof Refusal)
+      reply = { kind: 'refused', error: error.message, details: received(error.details) as JsonObject };
+    else {
+      logThrown(this.log, path, error);
+      reply = { kind: 'lost', error: messageOf(error) };
+    }
+    return mistake === undefined ? reply : { ...reply, mistake };
+  }
+
+  #createHost(): ProgramHost {
+    const { id, world, random } = this.#plan;
+    const perform = (cause: 'timer' | 'io', run: () => void): void =>
+      this.#plan.perform(cause, () => this.#fire(run));
+    return new ProgramHost({ id, world, wall: () => this.#plan.wall(), perform }, random.fork('host'));
+  }
+
+  #context(functions: NodeProgram['functions']): NodeContext {
+    const { id, peers, spares, options, random } = this.#plan;
+    return {
+      id,
+      peers: [...peers],
+      spares: [...spares],
+      options: received(options) as JsonObject,
+      random,
+      log: this.log,
+      clock: this.#clock,
+      timers: { after: (ms, run) => this.#after(ms, run) },
+      network: {
+        send: (to, message, bytes) => this.#send(to, bytes === undefined ? { message } : { message, bytes }),
+        receive: (handler) => {
+          this.#receive = handler;
+        },
+      },
+      disk: this.#disk,
+      clients: { serve: (handlers) => this.#router.serve(handlers) },
+      ...(functions && {
+        functions: simulatedFunctions(functions, (cpuMs, then) => this.#spend(cpuMs, then)),
+      }),
+      failPoint: (name) => {
+        if (this.#mayAct()) this.#points.pass(name);
+      },
+    };
+  }
+
+  /** The probe handlers that real nodes have too (harness/node/faults.ts). */
+  #handlers(): Readonly<Record<string, RequestHandler>> {
+    return {
+      '_/points': () => this.#points.passes,
+      '_/descriptors': () => this.#openSomething(),
+      '_/processor': ({ cpuMs = 100 }) => this.#burn(Number(cpuMs)),
+    };
+  }
+
+  #openSomething(): Json {
+    const { disk } = this.#plan;
+    return disk.limited ? { opened: false, error: 'EMFILE: too many open files' } : { opened: true };
+  }
+
+  /** Calls `then` after the virtual time that `cpuMs` of computing takes at the node's share of a processor. */
+  #spend(cpuMs: number, then: () => void): void {
+    this.#after(cpuMs / this.#plan.processorShare(), then);
+  }
+
+  #burn(cpuMs: number): Promise<Json> {
+    const begun = this.host.monotonic();
+    return new Promise((resolve) => {
+      this.#spend(cpuMs, () => resolve({ cpuMs, ms: this.host.monotonic() - begun }));
+    });
+  }
+
+  /** Kills the node, and throws to unwind the program's running code. */
+  #dieAt(crash: ArmedCrash): never {
+    this.#plan.die(crash);
+    throw new Error(`the node died at ${crash.name}`);
+  }
+
+  /** Whether the program's actions have an effect now. */
+  #mayAct(): boolean {
+    return !this.#ended && this.#plan.isInOwnEvent();
+  }
+
+  #send(to: NodeId, parcel: Parcel): void {
+    if (this.#mayAct()) this.#plan.send(to, parcel);
+  }
+
+  #after(ms: number, run: () => void): () => void {
+    const { world, subject, settings, lateness } = this.#plan;
+    let wanted = this.#mayAct();
+    if (!wanted) return () => undefined;
+    const fire = (): void => {
+      if (wanted) this.#fire(run);
+    };
+    const due = (): void => {
+      if (!this.#ended) this.#plan.perform('timer', fire);
+    };
+    const event = world.after(
+      Math.max(ms, 0) + drawMs(settings.timerLatenessMs, lateness.here()),
+      EVENT.timer,
+      due,
+      subject,
+    );
+    return () => {
+      wanted = false;
+      world.cancel(event);
+    };
+  }
+
+  #fire(run: () => void): void {
+    const { id, world } = this.#plan;
+    if (world.observer !== undefined) world.note({ time: world.now, what: 'timer', node: id });
+    if (supervisor === undefined) run();
+    else this.#turn({ what: 'timer' }, run);
+  }
+
+  #ownDisk(): NodeDisk {
+    const { disk } = this.#plan;
+    return {
+      read: (name, range) => this.#ask((answer) => disk.file(name).read(answer, range)),
+      append: (name, bytes) => {
+        if (this.#mayAct()) disk.file(name).append(bytes);
+      },
+      sync: async (name) => {
+        await this.#ask((answer) => disk.file(name).sync(answer));
+      },
+      replace: async (name, bytes) => {
+        await this.#ask((answer) => disk.file(name).replace(bytes, answer));
+      },
+      remove: async (name) => {
+        await this.#ask((answer) => disk.file(name).remove(answer));
+      },
+    };
+  }
+
+  /** Starts a disk operation. Its answer is an event of this node, and never reaches a dead incarnation. */
+  #ask(ask: (answer: DiskAnswer) => void): Promise<Uint8Array | undefined> {
+    return new Promise((resolve, reject) => {
+      if (!this.#mayAct()) return;
+      ask((error, bytes) => {
+        const settle = (): void => (error === undefined ? resolve(bytes) : reject(error));
+        this.#plan.perform(
+          'io',
+          supervisor === undefined ? settle : () => this.#turn({ what: 'disk' }, settle),
+        );
+      });
+    });
+  }
+}

@@ -1,0 +1,49 @@
+/**
+ * Loads a node program for the simulator. Each incarnation of a user's program gets modules, packages and globals of
+ * its own (builtins/modules). The built-in targets keep no state there, so all their nodes share one instance.
+ */
+import { fileURLToPath } from 'node:url';
+import { UsageError } from '../base/errors.ts';
+import { ENTRY_POINTS, isSplitbrainFile } from '../base/loading/entry-points.ts';
+import { type Exports, importUserModule, isUserFile, whyNotLoaded } from '../base/loading/loader.ts';
+import { readParam } from '../base/loading/parameters.ts';
+import type { NodeProgram } from '../node/program.ts';
+import { programIn } from '../node/start.ts';
+import { guardedLoad } from './builtins/install.ts';
+import { ModuleRegistry } from './builtins/modules/registry.ts';
+import { resolveImport } from './builtins/modules/resolve.ts';
+import { loadScript } from './builtins/modules/scripts.ts';
+import type { Host } from './guard/host.ts';
+
+/** Makes the program of one incarnation. The result is a promise only if a module has a top-level await. */
+export type Instantiate = (host: Host) => NodeProgram | Promise<NodeProgram>;
+
+/** Rejects with a UsageError if the module cannot be loaded or exports no program. */
+export async function loadProgram(nodeModule: string): Promise<Instantiate> {
+  const notLoaded = (error: unknown): never => {
+    const why = error instanceof UsageError ? error.message : whyNotLoaded(error);
+    throw new UsageError(`The node program ${nodeModule} cannot be loaded: ${why}`, { cause: error });
+  };
+  const pick = (exports: Exports): NodeProgram => programIn(exports, nodeModule);
+  const shared = pick(await guardedLoad(() => importUserModule(nodeModule)).catch(notLoaded));
+  if (isSplitbrainFile(fileURLToPath(nodeModule)) || startsSimulations(nodeModule)) return () => shared;
+  return (host) => {
+    const exports = new ModuleRegistry(host).load(nodeModule);
+    return exports instanceof Promise ? exports.then(pick) : pick(exports);
+  };
+}
+
+/** Whether the user's files import `splitbrain/explore`, as a test does. Each incarnation would run that test again. */
+export function startsSimulations(nodeModule: string): boolean {
+  const entry = fileURLToPath(nodeModule);
+  const urls = new Set([resolveImport(entry, entry)]);
+  // The loop also visits what it adds.
+  for (const url of urls) {
+    const file = url.startsWith('file:') ? fileURLToPath(url) : undefined;
+    if (file === undefined || !isUserFile(file) || isSplitbrainFile(file)) continue;
+    const script = loadScript(file, readParam(nodeModule));
+    if (script.format === 'module')
+      for (const one of script.outline.requests) urls.add(resolveImport(one, file));
+  }
+  return urls.has(ENTRY_POINTS['splitbrain/explore'] ?? '');
+}

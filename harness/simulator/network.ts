@@ -1,0 +1,453 @@
+/**
+ * The network between simulated nodes: a directed link for each pair, which drops, delays, duplicates and reorders
+ * messages according to seed and faults. Messages are copied on their way, since nodes share one memory here and must
+ * not share values. connection.ts has the connections of a link.
+ */
+import { HarnessError } from '../base/errors.ts';
+import { received, textBytes, textBytesAtMost, type Json } from '../base/json.ts';
+import type { NodeId } from '../node/program.ts';
+import type { PeerConnections } from '../node/network/connections.ts';
+import { FRAME_BYTES_MAX, frameSize, requireFitting } from '../node/network/frames.ts';
+import { QUEUE_MAX } from '../node/network/peer-link.ts';
+import { NANOS_PER_MS } from '../base/time.ts';
+import type { Random } from '../base/random.ts';
+import { linkName, type Link, type LinkShape } from '../cluster/cluster.ts';
+import { SimConnection } from './connection.ts';
+import { subjectOf, type Subject } from './event-queue.ts';
+import { LateMessages, type Lateness } from './late.ts';
+import type { MomentRandom } from './moment-random.ts';
+import type { LossReason } from './observer.ts';
+import { drawMs, type SimSettings } from './options.ts';
+import { EVENT, type World } from './world.ts';
+
+/** A message of the program, or a probe of the harness that travels in line with the messages. */
+export type Parcel = { readonly message: Json; readonly bytes?: Uint8Array } | { readonly probe: string };
+
+/** The receiving end of a link. */
+export interface Receiver {
+  /** Delivers a parcel: `take` is called when the node handles it. Returns false if the node is down. */
+  arrive(take: () => void): boolean;
+  deliver(from: NodeId, parcel: Parcel): void;
+}
+
+/** A link as TCP sees it (application/tcp.ts). */
+export interface StreamRoute {
+  readonly subject: Subject;
+  isCut(): boolean;
+  /** The time that the next segment takes. */
+  travelMs(bytes: number): number;
+}
+
+interface Transit {
+  readonly id: number;
+  readonly parcel: Parcel;
+  /** Whether the receiver will find damage and break the connection. */
+  readonly damaged: boolean;
+  lost: boolean;
+  /** Its size on a real link. The exact size is costly, so this is an upper bound until it `isMeasured`. */
+  bytes: number;
+  isMeasured: boolean;
+  /** Its place in `Transits`. */
+  isListed: boolean;
+  older: Transit | undefined;
+  newer: Transit | undefined;
+}
+
+/** The parcels on a link, as a linked list. A Set would hash every parcel, and rebuild its table all the time. */
+class Transits {
+  size = 0;
+  /** The sum of their `bytes`. */
+  bytes = 0;
+  oldest: Transit | undefined;
+  #newest: Transit | undefined;
+
+  add(transit: Transit): void {
+    transit.isListed = true;
+    transit.older = this.#newest;
+    if (this.#newest === undefined) this.oldest = transit;
+    else this.#newest.newer = transit;
+    this.#newest = transit;
+    this.size++;
+    this.bytes += transit.bytes;
+  }
+
+  /** Returns false if the parcel is not on the link. */
+  delete(transit: Transit): boolean {
+    if (!transit.isListed) return false;
+    const { older, newer } = transit;
+    if (older === undefined) this.oldest = newer;
+    else older.newer = newer;
+    if (newer === undefined) this.#newest = older;
+    else newer.older = older;
+    transit.isListed = false;
+    transit.older = transit.newer = undefined;
+    this.size--;
+    this.bytes -= transit.bytes;
+    return true;
+  }
+
+  /** Makes `bytes` exact. */
+  measure(): void {
+    this.bytes = 0;
+    for (let transit = this.oldest; transit !== undefined; transit = transit.newer)
+      this.bytes += measured(transit);
+  }
+}
+
+interface SimLink {
+  readonly from: NodeId;
+  readonly to: NodeId;
+  readonly subject: Subject;
+  cut: boolean;
+  shape: LinkShape;
+  readonly connection: SimConnection;
+  /** The time at which a rate-limited link will have sent its backlog. */
+  busyUntil: number;
+  /** Draws the losses, delays and other faults of the link's messages. */
+  readonly random: MomentRandom;
+  /** Number of messages that the program sent on this link. */
+  sent: number;
+  /** Additional delays in milliseconds, by message number. */
+  readonly delays: ReadonlyMap<number, number>;
+  /** Oldest first; includes parcels that wait at a paused node. */
+  readonly transits: Transits;
+}
+
+export class SimNetwork {
+  readonly #world: World;
+  readonly #settings: SimSettings;
+  readonly #links = new Map<NodeId, Map<NodeId, SimLink>>();
+  readonly #receivers = new Map<NodeId, Receiver>();
+  readonly #up = new Set<NodeId>();
+  /** Nodes without a free descriptor. */
+  readonly #limited = new Set<NodeId>();
+  readonly #late: LateMessages | undefined;
+  #transits = 0;
+
+  constructor(world: World, nodes: readonly NodeId[], settings: SimSettings) {
+    this.#world = world;
+    this.#settings = settings;
+    this.#late = settings.late === undefined ? undefined : new LateMessages(settings.late);
+    for (const from of nodes) {
+      const others = nodes.filter((to) => to !== from);
+      const link = (to: NodeId): SimLink => ({
+        from,
+        to,
+        subject: subjectOf(linkName({ from, to })),
+        cut: false,
+        shape: {},
+        connection: new SimConnection(),
+        busyUntil: 0,
+        random: world.place(`link/${from}>${to}`),
+        sent: 0,
+        delays: delaysOf(settings, from, to),
+        transits: new Transits(),
+      });
+      this.#links.set(from, new Map(others.map((to) => [to, link(to)])));
+    }
+  }
+
+  connect(node: NodeId, receiver: Receiver): void {
+    this.#receivers.set(node, receiver);
+  }
+
+  /** Sends without waiting. Throws an Error when there is no such peer, or the message is too large. */
+  send(from: NodeId, to: NodeId, parcel: Parcel): void {
+    const link = this.#linkOf(from, to);
+    const { loss, duplicates } = this.#settings;
+    const delayMs = 'message' in parcel ? (link.delays.get(link.sent++) ?? 0) : 0;
+    const random = link.random.here();
+    let lost = happens(loss, random);
+    let twice = happens(duplicates, random);
+    // Draws for the link's shape come last, so that the other draws are the same with and without a shape.
+    lost = happens(link.shape.loss ?? 0, random) || lost;
+    twice = happens(link.shape.duplicate ?? 0, random) || twice;
+    const damaged = happens(link.shape.corrupt ?? 0, random);
+    const transit = this.#depart(link, parcel, damaged);
+    const obstacle = this.#obstacle(link) ?? (lost ? 'lost' : undefined);
+    const late =
+      obstacle === undefined && 'message' in parcel
+        ? this.#late?.see(to, parcel.message, this.#nowMs, random)
+        : undefined;
+    if (late !== undefined)
+      this.#holdBack(link, late.isCopy ? this.#depart(link, parcel, damaged) : transit, late);
+    if (obstacle !== undefined) this.#drop(link, transit, obstacle);
+    else if (late?.isCopy !== false) this.#dispatch(link, transit, delayMs);
+    if (twice && obstacle === undefined) this.#dispatch(link, this.#depart(link, parcel, damaged), 0);
+  }
+
+  route(named: Link): StreamRoute {
+    const link = this.#find(named);
+    const travelMs = (bytes: number): number =>
+      this.#travelMs(link, bytes) + (link.delays.get(link.sent++) ?? 0);
+    return { subject: link.subject, isCut: () => link.cut, travelMs };
+  }
+
+  /** Cut links drop everything, including parcels on their way. */
+  cut(links: readonly Link[]): void {
+    for (const link of links.map((named) => this.#find(named))) {
+      link.cut = true;
+      this.#lose(link, 'cut');
+    }
+  }
+
+  heal(links: readonly Link[]): void {
+    for (const link of links.map((named) => this.#find(named))) link.cut = false;
+  }
+
+  /** Breaks connections. Parcels on their way are lost. */
+  reset(links: readonly Link[]): void {
+    for (const link of links.map((named) => this.#find(named))) {
+      this.#lose(link, 'reset');
+      link.connection.break(this.#nowMs);
+    }
+  }
+
+  /**
+   * Receivers forget connections. Parcels on their way are lost, as is everything that is sent until the sender
+   * notices.
+   */
+  forget(links: readonly Link[]): void {
+    for (const link of links.map((named) => this.#find(named))) {
+      this.#lose(link, 'orphaned');
+      link.connection.orphan(this.#nowMs);
+    }
+  }
+
+  shape(links: readonly Link[], shape: LinkShape): void {
+    for (const link of links.map((named) => this.#find(named))) link.shape = shape;
+  }
+
+  /** While `limited`, the node has no descriptor for another connection. */
+  limit(node: NodeId, limited: boolean): void {
+    if (limited) this.#limited.add(node);
+    else this.#limited.delete(node);
+  }
+
+  /** The node is up: it dials all peers, and all peers dial it. */
+  attach(node: NodeId): void {
+    this.#up.add(node);
+    for (const link of this.#around(node)) {
+      if (link.from === node) link.connection.newSender();
+      else link.connection.newReceiver();
+      this.#dial(link);
+    }
+  }
+
+  /** The node died: its connections broke, and parcels on their way to it are lost. */
+  breakOff(node: NodeId): void {
+    this.#up.delete(node);
+    for (const link of this.#around(node)) {
+      const { closeMs = 0 } = link.shape;
+      if (link.from === node) link.connection.hangUp(this.#nowMs, closeMs);
+      else {
+        this.#lose(link, 'down');
+        if (closeMs > 0) link.connection.orphan(this.#nowMs, closeMs);
+        else link.connection.break(this.#nowMs);
+      }
+    }
+  }
+
+  /** Closes the connection gracefully; returns false when there is none. Throws as `send` does. */
+  hangUp(from: NodeId, to: NodeId): boolean {
+    const link = this.#linkOf(from, to);
+    return link.connection.hangUp(this.#nowMs, link.shape.closeMs ?? 0);
+  }
+
+  /** The node's view of its connections with each peer. */
+  connections(node: NodeId): Record<NodeId, PeerConnections> {
+    const nowMs = this.#nowMs;
+    const peers = [...(this.#links.get(node)?.keys() ?? [])];
+    const of = (peer: NodeId): PeerConnections => {
+      const [out, back] = [this.#linkOf(node, peer), this.#linkOf(peer, node)];
+      // Real nodes dial even when they have nothing to send.
+      for (const link of [out, back]) this.#dial(link);
+      return { out: out.connection.out(nowMs), in: back.connection.in(nowMs) };
+    };
+    return Object.fromEntries(peers.map((peer) => [peer, of(peer)]));
+  }
+
+  get #nowMs(): number {
+    return this.#world.now / NANOS_PER_MS;
+  }
+
+  #around(node: NodeId): SimLink[] {
+    const all = [...this.#links.values()].flatMap((links) => [...links.values()]);
+    return all.filter(({ from, to }) => from === node || to === node);
+  }
+
+  /** Why a parcel that is sent on this link now is lost; undefined if it can arrive. */
+  #obstacle(link: SimLink): LossReason | undefined {
+    const nowMs = this.#nowMs;
+    const carries = link.connection.carries(nowMs, link.cut);
+    if (link.cut) return 'cut';
+    if (!carries) return 'orphaned';
+    if (link.connection.isOpen(nowMs)) return undefined;
+    this.#dial(link);
+    return link.connection.isOpen(nowMs) || this.#mayDial(link) ? undefined : 'unconnected';
+  }
+
+  /** Makes a connection if there is none and nothing prevents it. */
+  #dial(link: SimLink): void {
+    const { from, to, shape, cut, connection } = link;
+    const isHeard = this.#up.has(from) && this.#up.has(to) && !cut;
+    if (isHeard && (this.#mayDial(link) || shape.unresolved === true))
+      connection.dial(this.#nowMs, shape.unresolved !== true);
+  }
+
+  #mayDial({ from, to, shape }: SimLink): boolean {
+    return shape.unresolved !== true && !this.#limited.has(from) && !this.#limited.has(to);
+  }
+
+  /** Sends one copy of the parcel. */
+  #depart(link: SimLink, parcel: Parcel, damaged: boolean): Transit {
+    const copy = copyOf(parcel);
+    const transit: Transit = {
+      id: this.#transits++,
+      parcel: copy,
+      damaged,
+      lost: false,
+      bytes: frameSizeOf(copy, textBytesAtMost),
+      isMeasured: false,
+      isListed: false,
+      older: undefined,
+      newer: undefined,
+    };
+    if (transit.bytes > FRAME_BYTES_MAX) requireFitting(measured(transit));
+    if (this.#world.observer !== undefined && 'message' in parcel)
+      this.#world.note({
+        time: this.#world.now,
+        what: 'send',
+        id: transit.id,
+        from: link.from,
+        to: link.to,
+        message: parcel.message,
+      });
+    return transit;
+  }
+
+  #dispatch(link: SimLink, transit: Transit, delayMs: number): void {
+    link.transits.add(transit);
+    // As on real links (harness/node/network/peer-link.ts), the newest messages are kept, since they are most useful.
+    if (link.transits.size > QUEUE_MAX.messages) this.#loseOldest(link, 'overflow');
+    if (link.transits.bytes > QUEUE_MAX.bytes) link.transits.measure();
+    while (link.transits.bytes > QUEUE_MAX.bytes) this.#loseOldest(link, 'overflow');
+    const arrive = (): void => {
+      if (!transit.lost) this.#arrive(link, transit);
+    };
+    const travelMs = this.#travelMs(link, transit.parcel) + delayMs;
+    this.#world.after(travelMs, EVENT.message, arrive, link.subject, transit.parcel);
+  }
+
+  /** A late message waits beyond its link, so that no cut, reset or restart in the meantime loses it. */
+  #holdBack(link: SimLink, transit: Transit, { ms, due }: Lateness): void {
+    const after = (waitMs: number, run: () => void): void =>
+      void this.#world.after(waitMs, EVENT.message, run, link.subject, transit.parcel);
+    const arrive = (): void => {
+      link.transits.add(transit);
+      this.#arrive(link, transit);
+    };
+    after(ms, () => due(() => after(0, arrive)));
+  }
+
+  #arrive(link: SimLink, transit: Transit): void {
+    const { id, parcel } = transit;
+    const { from, to } = link;
+    const receiver = this.#receivers.get(to);
+    // Until the node handles it, the parcel is in transit and may still be lost.
+    const taken = receiver?.arrive(() => {
+      if (!link.transits.delete(transit)) return;
+      if (transit.damaged) {
+        this.#refuse(link, transit);
+        return;
+      }
+      if (this.#world.observer !== undefined && 'message' in parcel)
+        this.#world.note({ time: this.#world.now, what: 'deliver', id, from, to });
+      receiver.deliver(from, parcel);
+    });
+    if (taken !== true && link.transits.delete(transit)) this.#drop(link, transit, 'down');
+  }
+
+  /** The receiver finds damage, and breaks the connection with everything on it. */
+  #refuse(link: SimLink, transit: Transit): void {
+    this.#drop(link, transit, 'damaged');
+    this.#lose(link, 'damaged');
+    link.connection.break(this.#nowMs, true);
+  }
+
+  #travelMs(link: SimLink, load: Parcel | number): number {
+    const { delayMs = 0, jitterMs = 0, rate, reorder } = link.shape;
+    const random = link.random.here();
+    const latency = drawMs(this.#settings.latencyMs, random);
+    // As in `send`, draws for the link's shape come last.
+    const jitter = jitterMs === 0 ? 0 : jitterMs * random.next();
+    const heldBack = reorder !== undefined && happens(reorder.share, random) ? reorder.byMs : 0;
+    const travel = latency + delayMs + jitter + heldBack;
+    if (rate === undefined) return travel;
+    const now = this.#nowMs;
+    link.busyUntil =
+      Math.max(now, link.busyUntil) + (1000 * (typeof load === 'number' ? load : sizeOf(load))) / rate;
+    return travel + link.busyUntil - now;
+  }
+
+  #lose(link: SimLink, why: LossReason): void {
+    while (link.transits.size > 0) this.#loseOldest(link, why);
+  }
+
+  #loseOldest(link: SimLink, why: LossReason): void {
+    const { oldest } = link.transits;
+    if (oldest === undefined) return;
+    link.transits.delete(oldest);
+    this.#drop(link, oldest, why);
+  }
+
+  #drop({ from, to }: SimLink, transit: Transit, why: LossReason): void {
+    transit.lost = true;
+    if (this.#world.observer !== undefined && 'message' in transit.parcel)
+      this.#world.note({ time: this.#world.now, what: 'drop', id: transit.id, from, to, why });
+  }
+
+  #linkOf(from: NodeId, to: NodeId): SimLink {
+    const link = this.#links.get(from)?.get(to);
+    if (link !== undefined) return link;
+    const peers = [...(this.#links.get(from)?.keys() ?? [])];
+    throw new Error(`no peer '${to}'; the peers of ${from} are ${peers.join(', ')}`);
+  }
+
+  #find({ from, to }: Link): SimLink {
+    const link = this.#links.get(from)?.get(to);
+    if (link !== undefined) return link;
+    throw new HarnessError(`No link ${from}>${to} in this cluster of ${[...this.#links.keys()].join(', ')}`);
+  }
+}
+
+function copyOf(parcel: Parcel): Parcel {
+  if ('probe' in parcel) return parcel;
+  const message = received(parcel.message);
+  return parcel.bytes === undefined ? { message } : { message, bytes: new Uint8Array(parcel.bytes) };
+}
+
+function frameSizeOf(parcel: Parcel, measure: (value: Json) => number): number {
+  return 'probe' in parcel ? frameSize(measure(parcel)) : frameSize(measure(parcel.message), parcel.bytes);
+}
+
+function measured(transit: Transit): number {
+  if (!transit.isMeasured) transit.bytes = frameSizeOf(transit.parcel, textBytes);
+  transit.isMeasured = true;
+  return transit.bytes;
+}
+
+/** The size that counts on a link with a limited rate. */
+function sizeOf(parcel: Parcel): number {
+  if ('probe' in parcel) return JSON.stringify(parcel).length;
+  return JSON.stringify({ message: parcel.message }).length + (parcel.bytes?.length ?? 0);
+}
+
+function happens(probability: number, random: Random): boolean {
+  return probability > 0 && random.chance(probability);
+}
+
+function delaysOf({ delays }: SimSettings, from: NodeId, to: NodeId): ReadonlyMap<number, number> {
+  const own = delays.filter((delay) => delay.from === from && delay.to === to);
+  return new Map(own.map(({ nth, ms }) => [nth, ms]));
+}
