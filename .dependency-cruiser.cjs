@@ -18,7 +18,7 @@ const only = (name, comment, from, allowed) => ({
  */
 const LAYERS = {
   harness:
-    'base history node cluster engine runtimes simulator client generator outside store run explore stock plan suite tasks api',
+    'base history node cluster engine programs simulator client generator outside store run explore stock plan suite tasks api',
   'harness/base': 'threads',
   'harness/cli': 'common',
   'harness/engine': 'docker',

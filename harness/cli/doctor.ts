@@ -4,7 +4,7 @@
  */
 import { Command } from 'commander';
 import { EXIT } from '../base/errors.ts';
-import type { Finding } from '../runtimes/docker/diagnose.ts';
+import type { Finding } from '../programs/docker/diagnose.ts';
 import { diagnose, fix, NODE_FINDING } from '../tasks/doctor.ts';
 import { print } from './common/print.ts';
 

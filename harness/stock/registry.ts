@@ -1,7 +1,7 @@
 /** All targets, faults, runtimes and reports by name. */
 import type { Runtime } from '../cluster/cluster.ts';
-import { dockerRuntime } from '../runtimes/docker/runtime.ts';
-import { processRuntime } from '../runtimes/process/runtime.ts';
+import { dockerRuntime } from '../programs/docker/runtime.ts';
+import { processRuntime } from '../programs/process/runtime.ts';
 import { simRuntime } from '../simulator/runtime.ts';
 import { UsageError, didYouMean } from '../base/errors.ts';
 import { runtimeNames, runtimeOfSystem } from '../outside/runtimes.ts';

@@ -2,7 +2,7 @@
 import { statfs } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { messageOf } from '../base/errors.ts';
-import { diagnoseDocker, type Finding } from '../runtimes/docker/diagnose.ts';
+import { diagnoseDocker, type Finding } from '../programs/docker/diagnose.ts';
 import { tryLoopDisk } from '../engine/process/loop-disk.ts';
 import { postgres, redis } from '../outside/app/databases.ts';
 import { findTurnsObstacle } from '../outside/simulated/servers/library.ts';
@@ -11,7 +11,7 @@ import { findStraceObstacle } from '../outside/strace/abilities.ts';
 import { findEngine } from '../engine/docker/engine.ts';
 import { ensureImage, hasImage, imageName } from '../engine/image/image.ts';
 import { reapLeftovers } from '../engine/docker/reap.ts';
-import * as setup from '../runtimes/docker/setup.ts';
+import * as setup from '../programs/docker/setup.ts';
 
 const NODE_MIN: readonly [number, number] = [22, 22];
 const DISK_MIN_GIB = 2;

@@ -1,6 +1,6 @@
 /**
  * Scripts that list and end the open connections between a node and its peers. They run in a shell in the node's
- * network (runtimes/docker/node-network.ts), or in a pod.
+ * network (programs/docker/node-network.ts), or in a pod.
  *
  * `ss --kill` ends connections if the kernel has INET_DIAG_DESTROY. Docker Desktop and WSL2 lack that. There, a packet
  * filter rule answers the node's next packet on the connection with a reset. An idle connection or a frozen node sends

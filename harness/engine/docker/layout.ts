@@ -10,9 +10,9 @@ export const PEER_PORT = 7000;
 export const CLIENT_PORT = 8000;
 /** The node's files. They lie on a volume, so they outlive the process and can be reached while the node is down. */
 export const DATA_DIRECTORY = '/data';
-/** The script that applies the network state before the program starts (runtimes/docker/node-network.ts). */
+/** The script that applies the network state before the program starts (programs/docker/node-network.ts). */
 export const NETWORK_PATH = '/splitbrain/network';
-/** The script of the agent that disturbs messages (runtimes/docker/agent-main.ts). */
+/** The script of the agent that disturbs messages (programs/docker/agent-main.ts). */
 export const AGENT_PATH = '/splitbrain/agent.mjs';
 /** The agent's user id, which no image uses. It distinguishes the agent's connections from the node's. */
 export const AGENT_USER = 7077;

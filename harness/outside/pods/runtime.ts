@@ -3,7 +3,7 @@ import { emulated, native, type Abilities, type Runtime } from '../../cluster/cl
 import { findAddress } from '../../engine/docker/address.ts';
 import type { EngineOptions } from '../../engine/engine-run.ts';
 import { reapMarked } from '../../engine/process/marks.ts';
-import { dockerRuntime } from '../../runtimes/docker/runtime.ts';
+import { dockerRuntime } from '../../programs/docker/runtime.ts';
 import { OutsideCluster } from '../cluster.ts';
 import { withPower } from '../power.ts';
 import { findRole, withRoles } from '../roles.ts';

@@ -15,7 +15,7 @@ import { HAS_PROC } from '../../engine/process-table.ts';
 import { resolveCommand } from '../../engine/process/command.ts';
 import { findLocalUser } from '../../engine/process/user.ts';
 import { DISK_ABILITIES } from '../../engine/disk-faults.ts';
-import { processRuntime } from '../../runtimes/process/runtime.ts';
+import { processRuntime } from '../../programs/process/runtime.ts';
 import { UsageError } from '../../base/errors.ts';
 import { CLOCK_CONDITIONS } from '../probes.ts';
 import { OutsideCluster } from '../cluster.ts';

@@ -1,7 +1,7 @@
 /** The runtime `sim` of an application: ordinary Node programs on the simulator, with real PostgreSQL and Redis. */
 import { UsageError } from '../../base/errors.ts';
 import { type Ability, type ClusterPlan, type Runtime, native } from '../../cluster/cluster.ts';
-import { processRuntime } from '../../runtimes/process/runtime.ts';
+import { processRuntime } from '../../programs/process/runtime.ts';
 import { Simulation, testSimulator } from '../../simulator/application/simulation.ts';
 import { SIM_ABILITIES, type SimulatedCluster } from '../../simulator/cluster.ts';
 import { simRuntime } from '../../simulator/runtime.ts';

@@ -7,7 +7,7 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { JsonObject } from '../../base/json.ts';
 import type { Cluster, ClusterPlan, Runtime } from '../../cluster/cluster.ts';
-import { MEMORY_MIB_MIN } from '../../runtimes/docker/settings.ts';
+import { MEMORY_MIB_MIN } from '../../programs/docker/settings.ts';
 import { ownMark } from '../../engine/owner.ts';
 import { messageOf, UsageError } from '../../base/errors.ts';
 import { clusterNodes, nodeNames, nodesOn } from '../../run/cluster-nodes.ts';

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { DockerEngine, findEngine } from '../../../harness/engine/docker/engine.ts';
 import { LOCAL } from '../../../harness/engine/docker/reach.ts';
 import { choosePort } from '../../../harness/cluster/ports.ts';
-import { dockerRuntime } from '../../../harness/runtimes/docker/runtime.ts';
+import { dockerRuntime } from '../../../harness/programs/docker/runtime.ts';
 import { messageOf } from '../../../harness/base/errors.ts';
 import { requireDocker } from './engine.ts';
 import { notebooks, remainsOf } from './fixture.ts';

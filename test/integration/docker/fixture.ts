@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { DockerCluster } from '../../../harness/runtimes/docker/cluster.ts';
+import { DockerCluster } from '../../../harness/programs/docker/cluster.ts';
 import type { EngineOptions } from '../../../harness/engine/engine-run.ts';
 import type { DockerEngine } from '../../../harness/engine/docker/engine.ts';
 import { linkName, type ClusterPlan, type Link } from '../../../harness/cluster/cluster.ts';

@@ -8,7 +8,7 @@
  */
 import assert from 'node:assert/strict';
 import type { ClusterPlan } from '../../../harness/cluster/cluster.ts';
-import { dockerRuntime } from '../../../harness/runtimes/docker/runtime.ts';
+import { dockerRuntime } from '../../../harness/programs/docker/runtime.ts';
 import { supportedKinds, type FaultFamily, type FaultLedger } from '../../../harness/cluster/fault.ts';
 import { createLedger } from '../../../harness/cluster/ledger.ts';
 import { moduleBeside } from '../../../harness/base/module-url.ts';

@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DockerEngine } from '../../../harness/engine/docker/engine.ts';
 import { imageName } from '../../../harness/engine/image/image.ts';
-import { startDaemon } from '../../../harness/runtimes/docker/setup.ts';
+import { startDaemon } from '../../../harness/programs/docker/setup.ts';
 import { processStart } from '../../../harness/engine/owner.ts';
 import { sleep } from '../../../harness/base/time.ts';
 

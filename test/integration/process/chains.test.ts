@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import type { JsonObject } from '../../../harness/base/json.ts';
 import type { Cluster } from '../../../harness/cluster/cluster.ts';
 import type { Ambush } from '../../../harness/node/fault-state.ts';
-import { processRuntime } from '../../../harness/runtimes/process/runtime.ts';
+import { processRuntime } from '../../../harness/programs/process/runtime.ts';
 import { COUNTING } from '../../support/counting.ts';
 
 /** Lays the ambush, does the work, and returns the moment at which n1 died. */

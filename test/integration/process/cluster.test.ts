@@ -14,7 +14,7 @@ import {
 } from '../../../harness/cluster/cluster.ts';
 import { isPortFree } from '../../../harness/cluster/ports.ts';
 import { probeConnections, probeHealth, probeLinks, silentLinks } from '../../../harness/cluster/probe.ts';
-import { processRuntime } from '../../../harness/runtimes/process/runtime.ts';
+import { processRuntime } from '../../../harness/programs/process/runtime.ts';
 import { HarnessError } from '../../../harness/base/errors.ts';
 import { isJsonObject, type Json, type JsonObject } from '../../../harness/base/json.ts';
 import { moduleBeside } from '../../../harness/base/module-url.ts';

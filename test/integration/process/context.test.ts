@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { processRuntime } from '../../../harness/runtimes/process/runtime.ts';
+import { processRuntime } from '../../../harness/programs/process/runtime.ts';
 import { testAssertions } from '../node-assertions.ts';
 import { CONTEXT_PLAN, testContext } from '../node-context.ts';
 

@@ -5,7 +5,7 @@ import { readFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Cluster } from '../../../harness/cluster/cluster.ts';
-import { processRuntime } from '../../../harness/runtimes/process/runtime.ts';
+import { processRuntime } from '../../../harness/programs/process/runtime.ts';
 import { moduleBeside } from '../../../harness/base/module-url.ts';
 import { FAULTS_PLAN, testNodeFaults } from '../node-faults.ts';
 import { skip } from '../../support/skip.ts';

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Cluster } from '../../../harness/cluster/cluster.ts';
-import { processRuntime } from '../../../harness/runtimes/process/runtime.ts';
+import { processRuntime } from '../../../harness/programs/process/runtime.ts';
 import { moduleBeside } from '../../../harness/base/module-url.ts';
 import { itHurtsLinks, NODES } from '../link-faults.ts';
 

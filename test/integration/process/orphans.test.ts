@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { isAlive } from '../../../harness/engine/owner.ts';
-import { processRuntime } from '../../../harness/runtimes/process/runtime.ts';
+import { processRuntime } from '../../../harness/programs/process/runtime.ts';
 import { sleep } from '../../../harness/base/time.ts';
 
 const HARNESS = fileURLToPath(new URL('../../fixtures/harness-to-kill.ts', import.meta.url));

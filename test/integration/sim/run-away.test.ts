@@ -39,7 +39,7 @@ describe('simulator: a node whose code never returns', function () {
       const summary = `n2 is blocking the event loop: since 1\\.0 s of simulated time .* in ${line}`;
       assert.match(stderr, new RegExp(summary));
       assert.ok(stderr.includes(`    at ${place} (${PROGRAM}:`), stderr);
-      assert.doesNotMatch(stderr, /debugger|harness\/runtimes/);
+      assert.doesNotMatch(stderr, /debugger|harness\/simulator/);
       assert.equal(stdout, 'exit handlers ran\n');
     });
   }

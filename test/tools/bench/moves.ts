@@ -7,7 +7,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { interruption } from '../../../checkers/index.ts';
-import { dockerRuntime } from '../../../harness/runtimes/docker/runtime.ts';
+import { dockerRuntime } from '../../../harness/programs/docker/runtime.ts';
 import type { Verdict } from '../../../harness/history/checker.ts';
 import { loadRun } from '../../../harness/store/load.ts';
 import { splitbrain } from '../mutants/command.ts';

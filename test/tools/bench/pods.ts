@@ -4,7 +4,7 @@
  */
 import { loadavg } from 'node:os';
 import type { Runtime } from '../../../harness/cluster/cluster.ts';
-import { dockerRuntime } from '../../../harness/runtimes/docker/runtime.ts';
+import { dockerRuntime } from '../../../harness/programs/docker/runtime.ts';
 import { moduleBeside } from '../../../harness/base/module-url.ts';
 import { serviceInPods } from '../../../harness/outside/pods/service.ts';
 import { Chatters } from '../../fixtures/outside/chatter.ts';

@@ -4,7 +4,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DockerEngine } from '../../../../../harness/engine/docker/engine.ts';
-import { startDaemon } from '../../../../../harness/runtimes/docker/setup.ts';
+import { startDaemon } from '../../../../../harness/programs/docker/setup.ts';
 
 /** Answers the request for its version like an engine, and writes its process id next to its socket. */
 const DAEMON = `

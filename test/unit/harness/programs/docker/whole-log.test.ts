@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { wholeLog } from '../../../../../harness/runtimes/docker/whole-log.ts';
+import { wholeLog } from '../../../../../harness/programs/docker/whole-log.ts';
 
 const POLLING = { withinMs: 60_000, everyMs: 0 };
 

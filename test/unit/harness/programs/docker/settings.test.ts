@@ -1,6 +1,6 @@
 /** The memory limit of containers, from the plan's settings. */
 import assert from 'node:assert/strict';
-import { memoryMiBOf } from '../../../../../harness/runtimes/docker/settings.ts';
+import { memoryMiBOf } from '../../../../../harness/programs/docker/settings.ts';
 
 describe('settings of the docker runtime', () => {
   it('should give 512 MiB unless a limit is set', () => {

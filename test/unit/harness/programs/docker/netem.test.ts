@@ -3,7 +3,7 @@
  * it must be.
  */
 import assert from 'node:assert/strict';
-import { queuedPart, queuesOf, unqueuedPart } from '../../../../../harness/runtimes/docker/netem.ts';
+import { queuedPart, queuesOf, unqueuedPart } from '../../../../../harness/programs/docker/netem.ts';
 
 const LINK = { ip: '10.0.0.2', position: 1 };
 
