@@ -18,13 +18,13 @@ const only = (name, comment, from, allowed) => ({
  */
 const LAYERS = {
   harness:
-    'base history node cluster engine programs simulator client generator outside store run explore stock plan suite tasks api',
+    'base history node cluster engine programs simulator client generator external store run explore stock plan suite tasks api',
   'harness/base': 'threads',
   'harness/cli': 'common',
   'harness/engine': 'docker',
   'harness/explore': 'coverage evaluate shrink',
   'harness/history/formats': 'entries',
-  'harness/outside': 'statements strace pods app invariants',
+  'harness/external': 'statements strace pods app invariants',
   'harness/simulator/builtins': 'modules',
   'harness/run': 'faults checks application phases',
   'harness/simulator': 'guard builtins',
@@ -85,14 +85,14 @@ module.exports = {
     only(
       'targets-see-contracts',
       'A target knows checkers, nemesis and the contracts of the harness.',
-      '^targets/(?!outside/|[^/]+/(command|report)/)',
+      '^targets/(?!external/|[^/]+/(command|report)/)',
       [
         '^targets/(?![^/]+/(command|report)/)',
         '^checkers/',
         '^nemesis/',
         '^harness/(history|generator)/',
         '^harness/(client/(client|connection)|cluster/(access|cluster|membership))\\.ts',
-        '^harness/(node/(assertions|program)|outside/client|run/(define-workload|search-options|target))\\.ts',
+        '^harness/(node/(assertions|program)|external/client|run/(define-workload|search-options|target))\\.ts',
         '^harness/base/(collections|json|random|fnv|errors|module-url|time|words|searching)\\.ts',
       ],
     ),
@@ -113,7 +113,7 @@ module.exports = {
         '^harness/(cluster/(call|cluster)|node/program|run/load-target|store/directory)\\.ts',
       ],
     ),
-    only('examples-see-the-package', 'Users copy these files, so each stands alone.', '^targets/outside/', [
+    only('examples-see-the-package', 'Users copy these files, so each stands alone.', '^targets/external/', [
       '^(harness|checkers|targets/workloads)/index\\.ts',
     ]),
     only(

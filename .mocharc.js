@@ -50,6 +50,6 @@ export const GROUPS = {
   },
   serial: { jobs: 1, spec: ['test/integration/serial/**/*.test.ts'], ignore: REAL_RUNS },
   // These two take too long for CI, and have their own scripts.
-  outside: { jobs: 1, spec: ['test/tools/outside/*.test.ts'] },
+  external: { jobs: 1, spec: ['test/tools/external/*.test.ts'] },
   schedulers: { jobs: 1, spec: ['test/tools/schedulers/*.test.ts'] },
 };

@@ -122,7 +122,7 @@ export default defineConfig({
     },
     {
       files: ['targets/**/*.ts'],
-      excludeFiles: ['targets/outside/**', 'targets/*/command/**'],
+      excludeFiles: ['targets/external/**', 'targets/*/command/**'],
       rules: {
         'no-restricted-globals': [
           'error',

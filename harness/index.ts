@@ -44,7 +44,7 @@ export { always, rarely, sometimes } from './node/assertions.ts';
 export type { OptionRange } from './run/search-options.ts';
 export type { Access, HttpRequest, HttpResponse, NodeAccess, StreamRequest } from './cluster/access.ts';
 export { hostAndPort, HttpError, NeverSent } from './cluster/access.ts';
-export type { Call, Operations, Perform, Session } from './outside/client.ts';
+export type { Call, Operations, Perform, Session } from './external/client.ts';
 export type {
   Compose,
   Image,
@@ -57,14 +57,14 @@ export type {
   Running,
   Service,
   System,
-} from './outside/system.ts';
-export { compose, kubernetes, maelstrom, running, service } from './outside/system.ts';
-export type { App, InstanceCall, InstanceContext, InstancePlace, UsedService } from './outside/app/app.ts';
-export { app } from './outside/app/app.ts';
-export type { DatabaseOptions, PostgresOptions } from './outside/app/databases.ts';
-export { postgres, redis } from './outside/app/databases.ts';
-export type { DataInvariant } from './outside/invariants/invariant.ts';
-export type { Database } from './outside/invariants/reads.ts';
+} from './external/system.ts';
+export { compose, kubernetes, maelstrom, running, service } from './external/system.ts';
+export type { App, InstanceCall, InstanceContext, InstancePlace, UsedService } from './external/app/app.ts';
+export { app } from './external/app/app.ts';
+export type { DatabaseOptions, PostgresOptions } from './external/app/databases.ts';
+export { postgres, redis } from './external/app/databases.ts';
+export type { DataInvariant } from './external/invariants/invariant.ts';
+export type { Database } from './external/invariants/reads.ts';
 export type { Random } from './base/random.ts';
 export type {
   Background,

@@ -81,7 +81,7 @@ async function bundle(entry, options) {
 }
 
 // The compiler leaves out the C source of simulated servers, which is compiled on the user's machine.
-const TURNS = 'harness/outside/simulated/servers/turns';
+const TURNS = 'harness/external/simulated/servers/turns';
 cpSync(join(DIST, '..', TURNS), join(DIST, TURNS), { recursive: true });
 
 for (const entry of THREADS) await bundle(entry, { format: 'esm' });

@@ -104,7 +104,7 @@ export function hostAndPort(address: string): { host: string; port: number } {
   return { host: match.at(1) ?? match[2], port };
 }
 
-/** The sockets that one client has opened, with whichever driver (outside/sockets.ts). */
+/** The sockets that one client has opened, with whichever driver (external/sockets.ts). */
 export interface ClientSockets {
   /** Aborted when the client's connection closes. */
   readonly closed: AbortController;
@@ -136,14 +136,14 @@ export interface TroubleTally {
   readonly obstacle: string | undefined;
 }
 
-/** The proxies in front of the addresses that clients dial (outside/client-proxies.ts). A trouble is an object. */
+/** The proxies in front of the addresses that clients dial (external/client-proxies.ts). A trouble is an object. */
 export interface ClientTroubles {
   begin(trouble: ClientTrouble): void;
   /** Ends this trouble, and resolves when it holds no connection any more. Calling it twice is safe. */
   end(trouble: ClientTrouble): Promise<TroubleTally>;
 }
 
-/** The part of a cluster that clients of an outside system use (outside/client.ts). */
+/** The part of a cluster that clients of an outside system use (external/client.ts). */
 export interface SystemAccess {
   /** The nodes over which clients are spread. */
   readonly entries: readonly NodeId[];

@@ -1,6 +1,6 @@
 /**
  * The contract of an application: a system in which some nodes, its *instances*, depend on others, its *databases*.
- * Faults and the phases of a run see it through this file. harness/outside/app implements it.
+ * Faults and the phases of a run see it through this file. harness/external/app implements it.
  */
 import type { NodeId } from '../node/program.ts';
 

@@ -1,4 +1,4 @@
-/** What an operator does to an external system, through the functions of its target (outside/operator.ts). */
+/** What an operator does to an external system, through the functions of its target (external/operator.ts). */
 import type { NodeId } from '../node/program.ts';
 
 /** The name under which `Cluster.restart` knows the second version of an external system. */

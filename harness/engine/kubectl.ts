@@ -34,7 +34,7 @@ export class Kubectl {
   readonly namespace: string;
   readonly #option: string;
   /**
-   * Present once calls run outside the terminal's process group, where Ctrl-C does not end them. The first calls do
+   * Present once calls run external the terminal's process group, where Ctrl-C does not end them. The first calls do
    * not, because a login may need the terminal.
    */
   #detached: NodeJS.ProcessEnv | undefined;

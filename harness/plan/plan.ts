@@ -9,7 +9,7 @@ import { type JsonObject, defined } from '../base/json.ts';
 import type { Runtime } from '../cluster/cluster.ts';
 import type { Testbed } from '../run/testbed.ts';
 import type { NodeId } from '../node/program.ts';
-import { listSettings } from '../outside/operator.ts';
+import { listSettings } from '../external/operator.ts';
 import type { Requirement } from '../run/checks/requirements.ts';
 import { nodesOn } from '../run/cluster-nodes.ts';
 import { type Kind, findKind } from '../run/kind.ts';

@@ -11,7 +11,7 @@ import { type SearchSpace, type Strategy, listParts, listRequirements } from '..
 import { createSwarm, drawProgramLoad } from '../explore/swarm.ts';
 import { listCheckers } from '../run/testbed.ts';
 import { WEIGHTS } from '../explore/weights.ts';
-import { listSettings } from '../outside/operator.ts';
+import { listSettings } from '../external/operator.ts';
 import { targetInCommand } from '../run/checkout.ts';
 import { isClaimed } from '../run/checks/claims.ts';
 import { requiredParts } from '../run/checks/requirements.ts';

@@ -5,7 +5,7 @@
 import type { Json, JsonObject } from '../base/json.ts';
 import type { TypeOf } from '../client/signature.ts';
 import type { TagsOf } from '../history/tag.ts';
-import type { Perform } from '../outside/client.ts';
+import type { Perform } from '../external/client.ts';
 
 /** The signatures of each workload, and `undefined` for one without any. Only a list that is written out counts. */
 export type DeclaredBy<Workloads extends readonly unknown[]> = number extends Workloads['length']

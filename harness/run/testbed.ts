@@ -6,7 +6,7 @@ import assert from 'node:assert';
 import { importUserModule } from '../base/loading/loader.ts';
 import { getOrInsert } from '../base/collections.ts';
 import type { Runtime } from '../cluster/cluster.ts';
-import { runtimeOfSystem } from '../outside/runtimes.ts';
+import { runtimeOfSystem } from '../external/runtimes.ts';
 import { simRuntime } from '../simulator/runtime.ts';
 import type { FaultFamily } from '../cluster/fault.ts';
 import type { Checker } from '../history/checker.ts';

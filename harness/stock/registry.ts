@@ -4,7 +4,7 @@ import { dockerRuntime } from '../programs/docker/runtime.ts';
 import { processRuntime } from '../programs/process/runtime.ts';
 import { simRuntime } from '../simulator/runtime.ts';
 import { UsageError, didYouMean } from '../base/errors.ts';
-import { runtimeNames, runtimeOfSystem } from '../outside/runtimes.ts';
+import { runtimeNames, runtimeOfSystem } from '../external/runtimes.ts';
 import { type Target, findSystem } from '../run/target.ts';
 
 export { faults } from '../../nemesis/index.ts';

@@ -11,7 +11,7 @@ import { importUserModule, whyNotLoaded } from '../base/loading/loader.ts';
 import { LIMITS } from '../base/limits.ts';
 import { UsageError, didYouMean } from '../base/errors.ts';
 import { isFatal } from '../explore/evaluate/pool.ts';
-import { only } from '../outside/shape.ts';
+import { only } from '../external/shape.ts';
 import { DURATION, FLAG, type OptionType, choice, isText } from '../plan/option-types.ts';
 import { OPTION_ROWS, type OptionName } from '../plan/options.ts';
 import type { KnownFailure, Profile, SuiteConfig, SuiteTest } from './config.ts';

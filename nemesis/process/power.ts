@@ -2,7 +2,7 @@
  * Cuts the power of nodes while they write. After the restart, a part of those writes may be on the disk, torn. A
  * program that trusts the end of its log without a checksum then reads garbage.
  *
- * An outside system loses what it has not synced, and a canary on its disk confirms that (harness/outside/power.ts).
+ * An outside system loses what it has not synced, and a canary on its disk confirms that (harness/external/power.ts).
  */
 import { z } from 'zod';
 import { plural } from '../../harness/base/words.ts';

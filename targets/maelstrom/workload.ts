@@ -1,6 +1,6 @@
 /**
  * What Maelstrom's workloads share: a pace, options, and a client that turns operations into requests. The cluster
- * (harness/outside/maelstrom) wraps a request into a message, and tells definite errors from indefinite ones.
+ * (harness/external/maelstrom) wraps a request into a message, and tells definite errors from indefinite ones.
  *
  * An answer of the wrong shape leaves the operation's outcome unknown. The checker `answers` then fails the run.
  */

@@ -1,7 +1,7 @@
 /** Compose files in forms that people write. The expected values are those of `docker compose config`. */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
-import { translate } from '../../harness/outside/compose/translate.ts';
+import { translate } from '../../harness/external/compose/translate.ts';
 import { ROOT } from '../support/e2e/cli.ts';
 
 const CASES = join(ROOT, 'test/fixtures/as-saved/compose');

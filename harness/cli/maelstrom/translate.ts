@@ -11,7 +11,7 @@ import { LIMITS, withinLimit } from '../../base/limits.ts';
 import type { Json, JsonObject } from '../../base/json.ts';
 import { findOnPath } from '../../engine/executable.ts';
 import { resolveCommand } from '../../engine/process/command.ts';
-import { anchored, requireNodeNames } from '../../outside/maelstrom/runtime.ts';
+import { anchored, requireNodeNames } from '../../external/maelstrom/runtime.ts';
 import { nodeNames } from '../../run/cluster-nodes.ts';
 import { duration, wholeNumber } from '../../plan/values.ts';
 import type { TestOptions } from '../test.ts';

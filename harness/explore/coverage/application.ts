@@ -10,10 +10,10 @@ import { UsageError, messageOf } from '../../base/errors.ts';
 import { SCRIPT, compileModule } from '../../base/loading/compile.ts';
 import { isSplitbrainFile } from '../../base/loading/entry-points.ts';
 import { isOfPackage } from '../../base/stack.ts';
-import { INSTANCE_PORT } from '../../outside/app/instance-protocol.ts';
-import { launchOf } from '../../outside/launch.ts';
-import { parseNodeCommand } from '../../outside/simulated/command.ts';
-import type { Placement, Role } from '../../outside/system.ts';
+import { INSTANCE_PORT } from '../../external/app/instance-protocol.ts';
+import { launchOf } from '../../external/launch.ts';
+import { parseNodeCommand } from '../../external/simulated/command.ts';
+import type { Placement, Role } from '../../external/system.ts';
 import { AS_NODE_LOADS, leavingOutside } from './bundling.ts';
 import { Bundle, type ProbedPoint } from './syntax.ts';
 

@@ -11,8 +11,8 @@ import { HarnessError } from '../../base/errors.ts';
 import type { Ability, Cluster, ClusterPlan, Runtime } from '../../cluster/cluster.ts';
 import { isClient } from '../../history/operation.ts';
 import { RECOVERY } from '../../history/recovery.ts';
-import { operationsOf } from '../../outside/client.ts';
-import { OutputLog } from '../../outside/output-log.ts';
+import { operationsOf } from '../../external/client.ts';
+import { OutputLog } from '../../external/output-log.ts';
 import { type Target, findSystem } from '../../run/target.ts';
 import type { RunRecord } from '../../store/reporter.ts';
 

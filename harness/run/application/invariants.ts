@@ -16,7 +16,7 @@ import {
   InvariantReader,
   type Look,
   type LookOptions,
-} from '../../outside/invariants/invariant.ts';
+} from '../../external/invariants/invariant.ts';
 
 /** The least pause between two checks. A slow check gets a longer one, so that it takes a fifth of the time at most. */
 const PAUSE = { ms: 200, perMs: 4 };

@@ -10,7 +10,7 @@ import type { FaultLedger } from '../../cluster/fault.ts';
 import type { Generator } from '../../generator/generator.ts';
 import { withHabits } from '../../generator/habits.ts';
 import { rate } from '../../generator/index.ts';
-import { withResultValidation } from '../../outside/client.ts';
+import { withResultValidation } from '../../external/client.ts';
 import { getSignatures } from '../define-workload.ts';
 import type { Kind } from '../kind.ts';
 import { createGenerator } from '../operations.ts';

@@ -13,7 +13,7 @@ import {
 } from '../../cluster/fault.ts';
 import { UsageError, didYouMean } from '../../base/errors.ts';
 import type { NodeId } from '../../node/program.ts';
-import { listMaintenance, listSettings } from '../../outside/operator.ts';
+import { listMaintenance, listSettings } from '../../external/operator.ts';
 import type { Target } from '../target.ts';
 
 /** A family of faults and the kinds to draw from. A kind may name the nodes to strike: `loss@leader`. */

@@ -1,4 +1,4 @@
-/** The contract of a listener on simulated TCP and on instances. See harness/outside/simulated/narration. */
+/** The contract of a listener on simulated TCP and on instances. See harness/external/simulated/narration. */
 import type { Link } from '../../cluster/cluster.ts';
 import type { NodeId } from '../../node/program.ts';
 import type { Segment } from '../builtins/network/stream-end.ts';

@@ -4,14 +4,14 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { tryReadFile } from '../../../harness/base/attempt.ts';
 import { writeRepro } from '../../../harness/run/repro/repro.ts';
-import { COUNT, listedScenario, statementFault } from '../../fixtures/outside/app/scenarios.ts';
+import { COUNT, listedScenario, statementFault } from '../../fixtures/external/app/scenarios.ts';
 import { ROOT, splitbrain, temporaryDirectory } from '../../support/e2e/cli.ts';
 import { Attached, startDebugging } from '../../support/e2e/debugger.ts';
 import { createShop } from '../../support/e2e/shop.ts';
 import { requirePrograms } from '../../support/programs.ts';
 import { until } from '../../support/until.ts';
 
-const FIXTURES = join(ROOT, 'test/fixtures/outside/app');
+const FIXTURES = join(ROOT, 'test/fixtures/external/app');
 const buy = (thread) => ({ at: 0, thread, f: 'buy', key: `op${thread}`, value: { item: 'jam', amount: 1 } });
 
 describe('explaining a simulated application', function () {

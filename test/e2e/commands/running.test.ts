@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
-import { listening, release } from '../../fixtures/outside/loopback.ts';
+import { listening, release } from '../../fixtures/external/loopback.ts';
 import { splitbrain, temporaryDirectory } from '../../support/e2e/cli.ts';
 
 const targetOn = (nodes, operator, hasFaults) => `

@@ -16,7 +16,7 @@ const FILES = {
     ['globals', 'imports', 'properties', 'syntax'].map((kind) => `no-restricted-${kind}`),
   ],
   'targets/a/command/run.ts': [AMBIENT, []],
-  'targets/outside/a.ts': [AMBIENT, []],
+  'targets/external/a.ts': [AMBIENT, []],
   'harness/coverage/a.ts': [CARELESS, ['max-len', 'no-debugger', 'no-explicit-any', 'no-floating-promises']],
   'harness/store/a.js': ['missing(process);', ['no-undef']],
   'test/unit/a.test.ts': [SLEEPY, ['no-restricted-syntax', 'no-restricted-syntax']],

@@ -9,8 +9,8 @@ import { findEngine } from '../../../harness/engine/docker/engine.ts';
 import { runOnce } from '../../../harness/engine/docker/exec.ts';
 import { imageName } from '../../../harness/engine/image/image.ts';
 import { labelsFor } from '../../../harness/engine/docker/labels.ts';
-import { ensureUserImage } from '../../../harness/outside/pods/image.ts';
-import type { Image } from '../../../harness/outside/system.ts';
+import { ensureUserImage } from '../../../harness/external/pods/image.ts';
+import type { Image } from '../../../harness/external/system.ts';
 import { requireDocker } from './engine.ts';
 import { ChangedEngine } from './other-engines.ts';
 

@@ -5,7 +5,7 @@
  * never occur, and the verdict is unknown.
  */
 import assert from 'node:assert/strict';
-import { runApp } from '../../fixtures/outside/app/run.ts';
+import { runApp } from '../../fixtures/external/app/run.ts';
 import { temporaryDirectory } from '../../support/e2e/cli.ts';
 import { requirePrograms } from '../../support/programs.ts';
 

@@ -34,7 +34,7 @@ describe('clean without Docker', () => {
   });
 
   it('should remove the processes and the shared memory of a dead run, and nothing of a living one', async () => {
-    const target = join(ROOT, 'test/fixtures/outside/app/tables.ts');
+    const target = join(ROOT, 'test/fixtures/external/app/tables.ts');
     const args = [
       'test',
       target,

@@ -8,7 +8,7 @@ import { createInterface } from 'node:readline';
 import { Redis } from 'ioredis';
 import { hostAndPort, running } from '../../../harness/index.ts';
 import { temporaryDirectory } from '../../support/e2e/cli.ts';
-import { clientOn, listening, release } from '../../fixtures/outside/loopback.ts';
+import { clientOn, listening, release } from '../../fixtures/external/loopback.ts';
 import { requirePrograms } from '../../support/programs.ts';
 
 describe('a driver that retries by itself', () => {

@@ -4,7 +4,7 @@ import { basename, join } from 'node:path';
 import type { Cluster, Reply } from '../../../harness/cluster/cluster.ts';
 import { probeHealth, probeLinks } from '../../../harness/cluster/probe.ts';
 import type { JsonObject } from '../../../harness/base/json.ts';
-import { maelstromRuntime } from '../../../harness/outside/maelstrom/runtime.ts';
+import { maelstromRuntime } from '../../../harness/external/maelstrom/runtime.ts';
 import { readNodeLogs } from '../../../harness/store/node-logs.ts';
 import { ROOT, temporaryDirectory } from '../../support/e2e/cli.ts';
 

@@ -2,12 +2,12 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
-import { runApp } from '../../fixtures/outside/app/run.ts';
+import { runApp } from '../../fixtures/external/app/run.ts';
 import { ROOT, splitbrain, temporaryDirectory } from '../../support/e2e/cli.ts';
 import { requirePrograms } from '../../support/programs.ts';
 import { skip } from '../../support/skip.ts';
 
-const TARGET = join(ROOT, 'test/fixtures/outside/app/tables.ts');
+const TARGET = join(ROOT, 'test/fixtures/external/app/tables.ts');
 const SHORT = '--nemesis none --time-limit 1s';
 /** Makes the program an ordinary user that can still read this checkout. */
 const AS_USER = ['--map-user=65534', '--map-group=65534'];

@@ -7,11 +7,11 @@ import { mock } from 'node:test';
 import { createRandom } from '../../../harness/base/random.ts';
 import { createLedger } from '../../../harness/cluster/ledger.ts';
 import { DockerEngine } from '../../../harness/engine/docker/engine.ts';
-import { serviceInPods } from '../../../harness/outside/pods/service.ts';
-import { serviceAsProcesses } from '../../../harness/outside/processes/runtime.ts';
+import { serviceInPods } from '../../../harness/external/pods/service.ts';
+import { serviceAsProcesses } from '../../../harness/external/processes/runtime.ts';
 import { power } from '../../../nemesis/process/power.ts';
-import { Chatters } from '../../fixtures/outside/chatter.ts';
-import { loopImages, requireLoopDisks } from '../../fixtures/outside/journal/machine.ts';
+import { Chatters } from '../../fixtures/external/chatter.ts';
+import { loopImages, requireLoopDisks } from '../../fixtures/external/journal/machine.ts';
 import { until } from '../../support/until.ts';
 
 const IDLE = { command: 'sleep', args: [600], ports: ['client'] };

@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { isPortFree, listenOnLoopback, reservePort } from '../../../harness/cluster/ports.ts';
-import { takeCensus } from '../../../harness/outside/processes/census.ts';
-import { ProxyNetwork } from '../../../harness/outside/processes/network.ts';
-import { socketsByLsof, socketsOf } from '../../../harness/outside/processes/socket-table.ts';
+import { takeCensus } from '../../../harness/external/processes/census.ts';
+import { ProxyNetwork } from '../../../harness/external/processes/network.ts';
+import { socketsByLsof, socketsOf } from '../../../harness/external/processes/socket-table.ts';
 import { requirePrograms } from '../../support/programs.ts';
 import { drainLoopback, until } from '../../support/until.ts';
 

@@ -15,8 +15,8 @@ import { allLinks } from '../../../harness/cluster/cluster.ts';
 import { createLedger } from '../../../harness/cluster/ledger.ts';
 import { listenOnLoopback } from '../../../harness/cluster/ports.ts';
 import { hostAndPort } from '../../../harness/cluster/access.ts';
-import { serviceAsProcesses } from '../../../harness/outside/processes/runtime.ts';
-import type { Placement, Service } from '../../../harness/outside/system.ts';
+import { serviceAsProcesses } from '../../../harness/external/processes/runtime.ts';
+import type { Placement, Service } from '../../../harness/external/system.ts';
 import { createRandom } from '../../../harness/base/random.ts';
 import { bitFlip } from '../../../nemesis/storage/bit-flip.ts';
 import { connections } from '../../../nemesis/network/connections.ts';
@@ -26,10 +26,10 @@ import { packets } from '../../../nemesis/network/packets.ts';
 import { partition } from '../../../nemesis/network/partition.ts';
 import { pause } from '../../../nemesis/process/pause.ts';
 import { slowLink } from '../../../nemesis/network/slow-link.ts';
-import { Chatters } from '../../fixtures/outside/chatter.ts';
+import { Chatters } from '../../fixtures/external/chatter.ts';
 import { until } from '../../support/until.ts';
 
-const FIXTURES = join(import.meta.dirname, '../../fixtures/outside');
+const FIXTURES = join(import.meta.dirname, '../../fixtures/external');
 
 /** Nodes of counting-server.ts, each behind a wrapper. */
 class Counters extends Chatters {

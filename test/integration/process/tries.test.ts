@@ -9,7 +9,7 @@ import { madeUp } from '../../unit/harness/explore/scenarios.ts';
 
 describe('tries on a real service', () => {
   it('should share a cluster without seeing old data, until one needs a fresh cluster', async () => {
-    const target = join(ROOT, 'test/fixtures/outside/tally/target.ts');
+    const target = join(ROOT, 'test/fixtures/external/tally/target.ts');
     const testbed = await findTestbed(target);
     const runtime = await resolveRuntime(testbed.target, testbed.modules.targetModule, {});
     const clusters = [];

@@ -1,11 +1,18 @@
 /**
- * Real etcd and Redis, in containers and as processes: short versions of the cases of `npm run outside`. They run side
+ * Real etcd and Redis, in containers and as processes: short versions of the cases of `npm run external`. They run side
  * by side, because most of their time is spent waiting.
  */
 import assert from 'node:assert/strict';
 import { temporaryDirectory } from '../../support/e2e/cli.ts';
 import { requirePrograms } from '../../support/programs.ts';
-import { CASES, type Case, type Run, runCase, scheduleNamed, surpriseIn } from '../../tools/outside/cases.ts';
+import {
+  CASES,
+  type Case,
+  type Run,
+  runCase,
+  scheduleNamed,
+  surpriseIn,
+} from '../../tools/external/cases.ts';
 import { requireDocker } from '../docker/engine.ts';
 
 const SHORT = {

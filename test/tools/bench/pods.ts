@@ -6,8 +6,8 @@ import { loadavg } from 'node:os';
 import type { Runtime } from '../../../harness/cluster/cluster.ts';
 import { dockerRuntime } from '../../../harness/programs/docker/runtime.ts';
 import { moduleBeside } from '../../../harness/base/module-url.ts';
-import { serviceInPods } from '../../../harness/outside/pods/service.ts';
-import { Chatters } from '../../fixtures/outside/chatter.ts';
+import { serviceInPods } from '../../../harness/external/pods/service.ts';
+import { Chatters } from '../../fixtures/external/chatter.ts';
 import { medianOf, type Benchmark } from './benchmark.ts';
 
 const NODES = ['n1', 'n2', 'n3'];

@@ -3,7 +3,7 @@
  * commands write, so a word counts only if its form says that it is the project's:
  *
  * - It begins with the name of one of the project's folders: `test/tools/`, `replicated-log/store.ts`.
- * - It lies in the installed package: `node_modules/splitbrain/targets/outside/etcd.ts`.
+ * - It lies in the installed package: `node_modules/splitbrain/targets/external/etcd.ts`.
  * - It is a source file or a folder, on a page for contributors: `journal.ts`, `replicated-log/`.
  *
  * A page names a user's file as `./likes.ts`. After that, it can also write `likes.ts`.

@@ -2,7 +2,7 @@
 import { attempt } from '../../../base/attempt.ts';
 import { printable } from '../../../base/words.ts';
 import type { Kubectl } from '../../../engine/kubectl.ts';
-import type { ContainerStatus } from '../../../outside/kubernetes/pod.ts';
+import type { ContainerStatus } from '../../../external/kubernetes/pod.ts';
 import { CONTAINER, JOB_LABEL } from './manifest.ts';
 
 const PREFIX = 'batch.kubernetes.io/job-';

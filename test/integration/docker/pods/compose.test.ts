@@ -8,7 +8,7 @@ import { ROOT, splitbrain, temporaryDirectory } from '../../../support/e2e/cli.t
 import { containersOf } from '../../../support/e2e/containers.ts';
 import { requireDocker } from '../engine.ts';
 
-const SHOP = join(ROOT, 'test/fixtures/outside/shop');
+const SHOP = join(ROOT, 'test/fixtures/external/shop');
 
 describe('a compose file in containers', function () {
   this.timeout(120_000);
@@ -54,7 +54,7 @@ describe('a compose file in containers', function () {
   });
 
   async function runRestarting(CRASH_AT: string) {
-    const target = join(ROOT, 'test/fixtures/outside/restarting/target.ts');
+    const target = join(ROOT, 'test/fixtures/external/restarting/target.ts');
     const options = ['--out', store.path, '--nemesis=none', '--seed=1', '--rate=20', '--time-limit=2s'];
     const env = { CRASH_AT, NODE_IMAGE: await imageName(findEngine()) };
     const { code, stdout, stderr } = await splitbrain(['test', target, ...options], { env });

@@ -1,8 +1,8 @@
 /** Faults in the system calls of a container, which has no privileges of its own. */
 import { findEngine } from '../../../../harness/engine/docker/engine.ts';
 import { imageName } from '../../../../harness/engine/image/image.ts';
-import { serviceInPods } from '../../../../harness/outside/pods/service.ts';
-import { SYNCER, Syncers, itDisturbsSystemCalls } from '../../../fixtures/outside/syncer/syncers.ts';
+import { serviceInPods } from '../../../../harness/external/pods/service.ts';
+import { SYNCER, Syncers, itDisturbsSystemCalls } from '../../../fixtures/external/syncer/syncers.ts';
 import { requireDocker } from '../engine.ts';
 
 describe('system calls in containers', function () {

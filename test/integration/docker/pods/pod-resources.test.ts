@@ -3,12 +3,12 @@ import assert from 'node:assert/strict';
 import type { Ability } from '../../../../harness/cluster/cluster.ts';
 import { type FullCluster, withEveryPart } from '../../../../harness/cluster/full-cluster.ts';
 import { probeByte, probeDisk, probeProcessor } from '../../../../harness/cluster/probe.ts';
-import { resourceAbilities } from '../../../../harness/outside/pods/resources/resources.ts';
-import { serviceInPods } from '../../../../harness/outside/pods/service.ts';
-import type { Service } from '../../../../harness/outside/system.ts';
+import { resourceAbilities } from '../../../../harness/external/pods/resources/resources.ts';
+import { serviceInPods } from '../../../../harness/external/pods/service.ts';
+import type { Service } from '../../../../harness/external/system.ts';
 import { eventually } from '../../../../nemesis/common/confirm.ts';
 import { restartOnDamage } from '../../../../nemesis/storage/files.ts';
-import { Chatters, chatterService } from '../../../fixtures/outside/chatter.ts';
+import { Chatters, chatterService } from '../../../fixtures/external/chatter.ts';
 import { requirePrograms } from '../../../support/programs.ts';
 import { requireDocker } from '../engine.ts';
 

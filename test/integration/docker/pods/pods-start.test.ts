@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict';
 import { findEngine } from '../../../../harness/engine/docker/engine.ts';
 import { allLinks } from '../../../../harness/cluster/cluster.ts';
-import { podsRuntime } from '../../../../harness/outside/pods/runtime.ts';
-import { serviceInPods } from '../../../../harness/outside/pods/service.ts';
-import type { ContainerSpec, PodSpec } from '../../../../harness/outside/pods/spec.ts';
-import type { Service } from '../../../../harness/outside/system.ts';
-import { Chatters, chatterImage, chatterService } from '../../../fixtures/outside/chatter.ts';
+import { podsRuntime } from '../../../../harness/external/pods/runtime.ts';
+import { serviceInPods } from '../../../../harness/external/pods/service.ts';
+import type { ContainerSpec, PodSpec } from '../../../../harness/external/pods/spec.ts';
+import type { Service } from '../../../../harness/external/system.ts';
+import { Chatters, chatterImage, chatterService } from '../../../fixtures/external/chatter.ts';
 import { requirePrograms } from '../../../support/programs.ts';
 import { requireDocker } from '../engine.ts';
 import { remainsOf } from '../fixture.ts';

@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { UsageError } from '../../../../harness/base/errors.ts';
 import { LOOPBACK, choosePort } from '../../../../harness/cluster/ports.ts';
-import { postgres, redis } from '../../../../harness/outside/app/databases.ts';
-import { withPostgres, withRedis } from '../../../../harness/outside/app/queries.ts';
-import { InvariantReader } from '../../../../harness/outside/invariants/invariant.ts';
+import { postgres, redis } from '../../../../harness/external/app/databases.ts';
+import { withPostgres, withRedis } from '../../../../harness/external/app/queries.ts';
+import { InvariantReader } from '../../../../harness/external/invariants/invariant.ts';
 import { FakeClock } from '../../../support/clock.ts';
 import { requirePrograms } from '../../../support/programs.ts';
 import { startServer } from '../statements/conversation.ts';

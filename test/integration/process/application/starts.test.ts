@@ -1,8 +1,8 @@
 /** Starts that fail on processes. test/unit/harness/run/start.test.ts has the rules that judge them. */
 import assert from 'node:assert/strict';
-import { serviceAsProcesses } from '../../../../harness/outside/processes/runtime.ts';
-import { runApp } from '../../../fixtures/outside/app/run.ts';
-import { Chatters } from '../../../fixtures/outside/chatter.ts';
+import { serviceAsProcesses } from '../../../../harness/external/processes/runtime.ts';
+import { runApp } from '../../../fixtures/external/app/run.ts';
+import { Chatters } from '../../../fixtures/external/chatter.ts';
 import { temporaryDirectory } from '../../../support/e2e/cli.ts';
 import { requirePrograms } from '../../../support/programs.ts';
 

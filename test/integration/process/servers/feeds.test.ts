@@ -5,7 +5,7 @@ import { temporaryDirectory } from '../../../support/e2e/cli.ts';
 import { requirePrograms } from '../../../support/programs.ts';
 import { splitbrain } from '../../../tools/mutants/command.ts';
 
-const TARGET = join(import.meta.dirname, '../../../fixtures/outside/redis-streams.ts');
+const TARGET = join(import.meta.dirname, '../../../fixtures/external/redis-streams.ts');
 
 describe('change feeds and leases on Redis', function () {
   this.timeout(120_000);

@@ -1,15 +1,15 @@
 /** Faults in the system calls of local processes. */
 import assert from 'node:assert/strict';
-import { serviceAsProcesses } from '../../../../harness/outside/processes/runtime.ts';
-import { findStraceObstacle } from '../../../../harness/outside/strace/abilities.ts';
+import { serviceAsProcesses } from '../../../../harness/external/processes/runtime.ts';
+import { findStraceObstacle } from '../../../../harness/external/strace/abilities.ts';
 import { crashPoint, disk, power } from '../../../../nemesis/index.ts';
-import { requireLoopDisks } from '../../../fixtures/outside/journal/machine.ts';
+import { requireLoopDisks } from '../../../fixtures/external/journal/machine.ts';
 import {
   SYNCER,
   Syncers,
   itDisturbsSystemCalls,
   untilConfirmed,
-} from '../../../fixtures/outside/syncer/syncers.ts';
+} from '../../../fixtures/external/syncer/syncers.ts';
 import { skip } from '../../../support/skip.ts';
 import { until } from '../../../support/until.ts';
 

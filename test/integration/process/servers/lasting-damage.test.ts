@@ -1,8 +1,8 @@
 /** Flipped bits stay on a minority of an external system, unless a node cannot run with them. */
 import assert from 'node:assert/strict';
-import { serviceAsProcesses } from '../../../../harness/outside/processes/runtime.ts';
+import { serviceAsProcesses } from '../../../../harness/external/processes/runtime.ts';
 import { bitFlip } from '../../../../nemesis/index.ts';
-import { SYNCER, Syncers } from '../../../fixtures/outside/syncer/syncers.ts';
+import { SYNCER, Syncers } from '../../../fixtures/external/syncer/syncers.ts';
 import { until } from '../../../support/until.ts';
 
 const NODES = ['n1', 'n2', 'n3'];

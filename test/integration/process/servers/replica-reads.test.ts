@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { splitbrain, temporaryDirectory } from '../../../support/e2e/cli.ts';
 
-const TARGET = join(import.meta.dirname, '../../../fixtures/outside/forgetful-replica.ts');
+const TARGET = join(import.meta.dirname, '../../../fixtures/external/forgetful-replica.ts');
 const OPTIONS = ['--nemesis=none', '--concurrency=1', '--time-limit=1s', '--no-shrink'];
 
 describe('final reads of an external system', function () {

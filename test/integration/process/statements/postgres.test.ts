@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
-import { postgres } from '../../../../harness/outside/app/databases.ts';
-import { withPostgres } from '../../../../harness/outside/app/queries.ts';
-import { PostgresFraming } from '../../../../harness/outside/statements/postgres.ts';
+import { postgres } from '../../../../harness/external/app/databases.ts';
+import { withPostgres } from '../../../../harness/external/app/queries.ts';
+import { PostgresFraming } from '../../../../harness/external/statements/postgres.ts';
 import { requirePrograms } from '../../../support/programs.ts';
 import { converse, judge, startServer } from './conversation.ts';
 

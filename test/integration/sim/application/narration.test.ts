@@ -4,16 +4,16 @@ import { withParam } from '../../../../harness/base/loading/parameters.ts';
 import { evaluatorHere } from '../../../../harness/explore/evaluate/evaluate.ts';
 import { Journal } from '../../../../harness/explore/evaluate/journal.ts';
 import { simulate } from '../../../../harness/explore/evaluate/simulate.ts';
-import { Dialogue } from '../../../../harness/outside/simulated/narration/words.ts';
-import { COUNT, listedScenario, statementFault } from '../../../fixtures/outside/app/scenarios.ts';
-import { runApp } from '../../../fixtures/outside/app/run.ts';
+import { Dialogue } from '../../../../harness/external/simulated/narration/words.ts';
+import { COUNT, listedScenario, statementFault } from '../../../fixtures/external/app/scenarios.ts';
+import { runApp } from '../../../fixtures/external/app/run.ts';
 import { readStoredRun } from '../../../../harness/explore/replay.ts';
 import { temporaryDirectory } from '../../../support/e2e/cli.ts';
 import { requirePrograms } from '../../../support/programs.ts';
 import { testbedOf } from '../../../support/simulate.ts';
 
 const load = (name, param) =>
-  testbedOf(withParam(import.meta.resolve(`../../../fixtures/outside/app/${name}.ts`), param));
+  testbedOf(withParam(import.meta.resolve(`../../../fixtures/external/app/${name}.ts`), param));
 const counting = (...faults) => listedScenario('server', [COUNT], faults);
 
 /** Each entry about a message also has the message's fields. */

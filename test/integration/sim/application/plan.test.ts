@@ -12,7 +12,7 @@ import { ROOT } from '../../../support/e2e/cli.ts';
 import { requirePrograms } from '../../../support/programs.ts';
 
 const load = (options, name = 'jobs') =>
-  loadSubject(join(ROOT, `test/fixtures/outside/app/${name}.ts`), options);
+  loadSubject(join(ROOT, `test/fixtures/external/app/${name}.ts`), options);
 const listFamilies = (runs) => new Set(runs.flatMap(({ faults }) => faults.map(({ plan }) => plan.family)));
 
 async function runInPool(param) {

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
-import { runApp } from '../../../fixtures/outside/app/run.ts';
+import { runApp } from '../../../fixtures/external/app/run.ts';
 import { splitbrain, temporaryDirectory } from '../../../support/e2e/cli.ts';
 import { shareCommandProcess } from '../../../support/e2e/command-lines.ts';
 import { requirePrograms } from '../../../support/programs.ts';
@@ -13,7 +13,7 @@ describe('a simulated application', () => {
   const run = (line, code) => runApp(`${line} --runtime sim --no-shrink`, store.path, code);
   async function refused(param, env = {}) {
     const flags = ['--runtime', 'sim', '--param', param, '--out', store.path];
-    const cwd = join(import.meta.dirname, '../../../fixtures/outside/app');
+    const cwd = join(import.meta.dirname, '../../../fixtures/external/app');
     const { code, stderr } = await splitbrain(['test', './asks.ts', ...flags], { cwd, env });
     assert.equal(code, 254, stderr);
     assert.doesNotMatch(stderr, /^ +at /m);

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { regressionRequirements } from '../../../../harness/explore/regression/regression.ts';
 import { readRepro } from '../../../../harness/run/repro/repro.ts';
-import { runApp } from '../../../fixtures/outside/app/run.ts';
+import { runApp } from '../../../fixtures/external/app/run.ts';
 import { temporaryDirectory } from '../../../support/e2e/cli.ts';
 import { shareCommandProcess } from '../../../support/e2e/command-lines.ts';
 import { requirePrograms } from '../../../support/programs.ts';

@@ -7,7 +7,7 @@ import { Checklist } from '../../../../harness/run/checks/requirements.ts';
 import { requirePrograms } from '../../../support/programs.ts';
 import { planShortTest } from '../../../tools/determinism/transcript.ts';
 
-const FIXTURES = join(import.meta.dirname, '../../../fixtures/outside/app');
+const FIXTURES = join(import.meta.dirname, '../../../fixtures/external/app');
 const CHECK_MS = 60_000;
 const BREAKS = { nemesis: 'statements:commit', timeLimit: '2s', recoveryLimit: '8s' };
 

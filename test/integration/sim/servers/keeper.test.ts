@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { existsSync, globSync, mkdirSync, mkdtempSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { listProcesses } from '../../../../harness/engine/process-table.ts';
-import { Keeper } from '../../../../harness/outside/simulated/servers/keeper.ts';
+import { Keeper } from '../../../../harness/external/simulated/servers/keeper.ts';
 import { diagnoseSimulatedServers } from '../../../../harness/tasks/doctor.ts';
 import { temporaryDirectory } from '../../../support/e2e/cli.ts';
 import { until } from '../../../support/until.ts';

@@ -1,9 +1,9 @@
 /** A simulated server in a world of its own, with clients whose messages take a millisecond each way. */
 import { Duplex } from 'node:stream';
 import pg from 'pg';
-import { postgres, redis } from '../../../../harness/outside/app/databases.ts';
-import { Keeper } from '../../../../harness/outside/simulated/servers/keeper.ts';
-import { SimulatedServer } from '../../../../harness/outside/simulated/servers/server.ts';
+import { postgres, redis } from '../../../../harness/external/app/databases.ts';
+import { Keeper } from '../../../../harness/external/simulated/servers/keeper.ts';
+import { SimulatedServer } from '../../../../harness/external/simulated/servers/server.ts';
 import { EVENT, World } from '../../../../harness/simulator/world.ts';
 import { requirePrograms } from '../../../support/programs.ts';
 

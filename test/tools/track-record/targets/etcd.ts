@@ -3,7 +3,7 @@
  * files. Snapshots are frequent and compactions have small batches, as in etcd's own robustness tests.
  */
 import { defineTarget, service } from 'splitbrain';
-import stock from '../../../../targets/outside/etcd.ts';
+import stock from '../../../../targets/external/etcd.ts';
 
 const { command, ports, args, ready, leads, maintenance, members } = stock.system;
 

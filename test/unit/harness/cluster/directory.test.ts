@@ -27,8 +27,8 @@ describe('a directory that is damaged', () => {
   afterEach(() => rmSync(root, { recursive: true }));
 
   it('should not follow links', () => {
-    writeFileSync(at('../outside'), 'a');
-    symlinkSync(at('../outside'), at('file'));
+    writeFileSync(at('../external'), 'a');
+    symlinkSync(at('../external'), at('file'));
     symlinkSync(root, at('folder'));
     assert.deepEqual(directory.flip([0]), []);
     writeFileSync(at('deep/log'), 'a');

@@ -43,7 +43,7 @@ describe('the plan of a search', () => {
   });
 
   it('should cut the power of a server, also in a scenario, only if it claims to survive that', async () => {
-    const { testbed, runtime, reference } = await loadSubject('./test/fixtures/outside/tally/target.ts', {});
+    const { testbed, runtime, reference } = await loadSubject('./test/fixtures/external/tally/target.ts', {});
     const abilities = new Map([...runtime.abilities, ['power', {}]]);
     const cutsPower = (under) => {
       const target = { ...testbed.target, claims: [{ property: 'p', checker: 'linearizable', under }] };
@@ -61,7 +61,7 @@ describe('the plan of a search', () => {
   });
 
   it('should give a server at least as long to recover as to start', async () => {
-    const subject = await loadSubject('./test/fixtures/outside/tally/target.ts', {});
+    const subject = await loadSubject('./test/fixtures/external/tally/target.ts', {});
     const planLimit = (readyTimeoutMs) => {
       const { testbed } = subject;
       const target = { ...testbed.target, system: { ...testbed.target.system, readyTimeoutMs } };

@@ -13,8 +13,8 @@ import { register } from '../../../../targets/workloads/index.ts';
 const define = (system) => defineTarget({ name: 'db', system, client: {}, workloads: [register] });
 const SERVER = define(service({ image: 'db', ports: { client: 1 } }));
 
-const TALLY = './test/fixtures/outside/tally/target.ts';
-const COMPOSED = ['./test/fixtures/outside/app/server.ts', { param: 'composed=true' }];
+const TALLY = './test/fixtures/external/tally/target.ts';
+const COMPOSED = ['./test/fixtures/external/app/server.ts', { param: 'composed=true' }];
 
 // The compose file only needs a value.
 before(() => (process.env.IMAGE = 'app'));

@@ -19,7 +19,7 @@ describe('the groups of tests', () => {
   it('should each be run once by test:all, and once by test and test:rest together', () => {
     const { scripts } = JSON.parse(readFileSync('package.json', 'utf8'));
     const parseGroups = (script) => scripts[script].split('groups/run.ts ')[1].split(' ');
-    const expected = Object.keys(GROUPS).filter((name) => !['outside', 'schedulers'].includes(name));
+    const expected = Object.keys(GROUPS).filter((name) => !['external', 'schedulers'].includes(name));
     assert.deepEqual(parseGroups('test:all'), expected);
     assert.deepEqual(['test', 'test:rest'].flatMap(parseGroups), expected);
   });

@@ -5,7 +5,7 @@ import { staleQuotes } from '../../../tools/links/quotes.ts';
 import * as rules from '../../../tools/links/rules.ts';
 
 const FILES = {
-  'package.json': JSON.stringify({ files: ['dist', 'docs', 'targets/outside'], scripts: { bench: '' } }),
+  'package.json': JSON.stringify({ files: ['dist', 'docs', 'targets/external'], scripts: { bench: '' } }),
   'README.md': '',
   'harness/store/list.ts': '',
   'harness/sim/node/main.ts': '',
@@ -13,7 +13,7 @@ const FILES = {
   'targets/log/store.ts': '',
   'targets/raft/cut.json': '',
   'targets/raft/node/main.ts': '',
-  'targets/outside/etcd.ts': '',
+  'targets/external/etcd.ts': '',
   'test/unit/targets/log/store.ts': '',
 };
 
@@ -174,7 +174,7 @@ describe('the rule for the package', () => {
   });
 
   it('should accept packed files, and a source that is only mentioned', () => {
-    const page = '[a](../README.md) `cp node_modules/splitbrain/targets/outside/etcd.ts .` `lib/journal.ts`';
+    const page = '[a](../README.md) `cp node_modules/splitbrain/targets/external/etcd.ts .` `lib/journal.ts`';
     assert.deepEqual(check(rules.unpackedFiles, { 'docs/a.md': page }), []);
   });
 });

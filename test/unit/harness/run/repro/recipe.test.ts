@@ -36,7 +36,7 @@ describe('a recipe', () => {
   it('should keep its load in every run of a regression', async () => {
     const home = temporaryDirectory();
     try {
-      const target = join(ROOT, 'test/fixtures/outside/tally/target.ts');
+      const target = join(ROOT, 'test/fixtures/external/tally/target.ts');
       const scenario = { ...RECIPE, target, workload: 'counter', nodes: ['n1'] };
       const shrunk = {
         operations: 9000,

@@ -9,7 +9,7 @@ import { ROOT, temporaryDirectory } from '../../../../support/e2e/cli.ts';
 import { Checklist } from '../../../../../harness/run/checks/requirements.ts';
 import { listMissing } from '../../../../../harness/tasks/search/real.ts';
 
-const TALLY = join(ROOT, 'test/fixtures/outside/tally/target.ts');
+const TALLY = join(ROOT, 'test/fixtures/external/tally/target.ts');
 
 describe('a search on real clusters', () => {
   const scratch = temporaryDirectory();

@@ -1,0 +1,163 @@
+import assert from 'node:assert/strict';
+import fc from 'fast-check';
+import { ByteFraming } from '../../../../../harness/external/statements/framing.ts';
+import { PostgresFraming } from '../../../../../harness/external/statements/postgres.ts';
+import { RedisFraming } from '../../../../../harness/external/statements/redis.ts';
+
+/** Feeds each turn's request and response in chunks of these sizes. Returns a line for each statement. */
+function converse(framing, turns, sizes = [Infinity]) {
+  let chunks = 0;
+  const feed = (method, text) => {
+    const results = [];
+    for (let bytes = Buffer.from(text, 'latin1'); bytes.length > 0; chunks++) {
+      results.push(...framing[method](bytes.subarray(0, sizes[chunks % sizes.length])));
+      bytes = bytes.subarray(sizes[chunks % sizes.length]);
+    }
+    return results;
+  };
+  return turns.flatMap(([request, response]) => {
+    const [texts, replies] = [feed('sent', request), feed('received', response)];
+    assert.equal(replies.length, texts.length);
+    const state = framing.isInTransaction ? ' [inside]' : '';
+    return replies.map(
+      ({ outcome, isCommit }, at) => `${texts[at]} → ${outcome}${isCommit ? ' [commit]' : state}`,
+    );
+  });
+}
+
+function assertAnyChunks(Framing, turns, expected) {
+  assert.deepEqual(converse(new Framing(), turns), expected);
+  const sizes = fc.array(fc.integer({ min: 1, max: 40 }), { minLength: 1 });
+  fc.assert(
+    fc.property(sizes, (given) => assert.deepEqual(converse(new Framing(), turns, given), expected)),
+    { seed: 1, numRuns: 50 },
+  );
+}
+
+describe("the framing of PostgreSQL's protocol", () => {
+  const int = (value, bytes) =>
+    Buffer.from(value.toString(16).padStart(2 * bytes, '0'), 'hex').toString('latin1');
+  const message = (type, body = '') => `${type}${int(body.length + 4, 4)}${body}`;
+  const values = (...all) => int(all.length, 2) + all.map((one) => int(one.length, 4) + one).join('');
+  const done = (tag, state) => message('C', `${tag}\0`) + message('Z', state);
+  const extended = (sql, ...all) =>
+    message('P', `\0${sql}\0\0\0`) +
+    message('B', `\0\0\0\0${values(...all)}\0\0`) +
+    message('E', '\0\0\0\0\0') +
+    message('S');
+  const BOUND = message('1') + message('2');
+  const LOGIN = [
+    [message('', int(80_877_103, 4)), 'N'],
+    [message('', `${int(196_608, 4)}user\0ann\0\0`), message('R', int(3, 4))],
+    [message('p', 'hunter2\0'), message('R', int(0, 4)) + message('Z', 'I')],
+  ];
+
+  it('should find statements, transactions and commits in chunks of any size', () => {
+    const turns = [
+      ...LOGIN,
+      [message('Q', 'BEGIN\0'), done('BEGIN', 'T')],
+      [
+        extended('SELECT n\n FROM t WHERE k = $1', 'tea'),
+        BOUND + message('D', values('7')) + done('SELECT 1', 'T'),
+      ],
+      [extended('UPDATE t SET n = $1', '6'), BOUND + done('UPDATE 1', 'T')],
+      [message('Q', 'COMMIT\0'), done('COMMIT', 'I')],
+      [message('Q', 'DELETE FROM t\0'), done('DELETE 2', 'I')],
+      [message('Q', 'SELECT big\0'), message('D', values('x'.repeat(9000))) + done('SELECT 1', 'I')],
+      [message('Q', 'DELETE FROM u\0'), message('E', 'SERROR\0Mno u\0\0') + message('Z', 'I')],
+    ];
+    assertAnyChunks(PostgresFraming, turns, [
+      'BEGIN → BEGIN [inside]',
+      'SELECT n FROM t WHERE k = $1 -- tea → SELECT 1: 7 [inside]',
+      'UPDATE t SET n = $1 -- 6 → UPDATE 1 [inside]',
+      'COMMIT → COMMIT [commit]',
+      'DELETE FROM t → DELETE 2 [commit]',
+      'SELECT big → SELECT 1',
+      'DELETE FROM u → error: no u',
+    ]);
+  });
+
+  it('should keep no password of a login, a statement, a value or a row', () => {
+    const turns = [
+      ...LOGIN,
+      [message('Q', "ALTER ROLE ann PASSWORD 'hunter2'\0"), done('ALTER ROLE', 'I')],
+      [extended('UPDATE users SET password = $1', 'hunter2'), BOUND + done('UPDATE 0', 'I')],
+      [message('Q', 'SELECT * FROM users\0'), message('D', values('hunter2')) + done('SELECT 1', 'I')],
+    ];
+    assert.deepEqual(converse(new PostgresFraming(), turns), [
+      "ALTER ROLE ann PASSWORD '***' → ALTER ROLE",
+      'UPDATE users SET password = $1 -- *** → UPDATE 0',
+      'SELECT * FROM users → SELECT 1',
+    ]);
+  });
+
+  it('should hide only the secret values of a statement, also in its error', () => {
+    const insert = extended('INSERT INTO s (id, token, note) VALUES ($1, $2, $3)', 's1', 'hunter2', 'hi');
+    const failure = (value) => message('E', `Minvalid uuid: "${value}"\0\0`) + message('Z', 'I');
+    const turns = [...LOGIN, [insert, failure('hunter2')], [insert, failure('s1')]];
+    assert.deepEqual(converse(new PostgresFraming(), turns), [
+      'INSERT INTO s (id, token, note) VALUES ($1, $2, $3) -- s1, ***, hi → error: invalid uuid: "***"',
+      'INSERT INTO s (id, token, note) VALUES ($1, $2, $3) -- s1, ***, hi → error: invalid uuid: "s1"',
+    ]);
+  });
+
+  it('should give up on an encrypted connection', () => {
+    assert.throws(() => converse(new PostgresFraming(), [[LOGIN[0][0], 'S']]), /encrypted/);
+  });
+});
+
+describe("the framing of Redis's protocol", () => {
+  const command = (...words) =>
+    `*${words.length}\r\n${words.map((word) => `$${word.length}\r\n${word}\r\n`).join('')}`;
+
+  it('should find commands, transactions and commits in chunks of any size', () => {
+    const turns = [
+      [command('auth', 'hunter2'), '+OK\r\n'],
+      [command('set', 'a', '1') + command('get', 'b'), '+OK\r\n$-1\r\n'],
+      [command('watch', 'a'), '+OK\r\n'],
+      [command('get', 'big'), `$300\r\n${'\r\n'.repeat(150)}\r\n`],
+      [command('multi') + command('incr', 'a'), '+OK\r\n+QUEUED\r\n'],
+      [command('exec'), '*1\r\n:2\r\n'],
+      [command('hgetall', 'h'), `>3\r\n+message\r\n+news\r\n+hi\r\n%1\r\n+k\r\n*0\r\n`],
+      [command('incr', 'h'), '-WRONGTYPE no\r\n'],
+    ];
+    assertAnyChunks(RedisFraming, turns, [
+      'AUTH *** → OK',
+      'SET a 1 → OK [commit]',
+      'GET b → nil',
+      'WATCH a → OK [inside]',
+      'GET big → … [inside]',
+      'MULTI → OK [inside]',
+      'INCR a → QUEUED [inside]',
+      'EXEC → 2 [commit]',
+      'HGETALL h → …',
+      'INCR h → error: WRONGTYPE no',
+    ]);
+  });
+
+  it('should hide only the secret words of a command', () => {
+    for (const text of [
+      'HSET user:1 name ann password hunter2 city Rome',
+      'SET user:1:password hunter2',
+      'GET token:hunter2',
+      'SET session {"token":"hunter2"} EX 10',
+      'SET lock:token 17',
+      'SET user:1 ann',
+    ]) {
+      const sent = new RedisFraming().sent(Buffer.from(command(...text.split(' '))));
+      assert.deepEqual(sent, [text.replace('hunter2', '***')]);
+    }
+  });
+
+  it('should give up on another protocol', () => {
+    assert.throws(() => new RedisFraming().sent(Buffer.from('\x16\x03\x01')), /RESP/);
+  });
+});
+
+describe('the framing of an unknown protocol', () => {
+  it('should take each turn for a write, and keep none of its content', () => {
+    assert.deepEqual(converse(new ByteFraming(), [['login hunter2', 'ok']], [5]), [
+      'a request of 5 bytes → 2 bytes [commit]',
+    ]);
+  });
+});
