@@ -18,10 +18,10 @@ const only = (name, comment, from, allowed) => ({
  */
 const LAYERS = {
   harness:
-    'base history node cluster engine programs simulator client generator external store run explore stock plan suite tasks api',
+    'base history node cluster platform programs simulator client generator external store run explore stock plan suite tasks api',
   'harness/base': 'threads',
   'harness/cli': 'common',
-  'harness/engine': 'docker',
+  'harness/platform': 'docker',
   'harness/explore': 'coverage evaluate shrink',
   'harness/history/formats': 'entries',
   'harness/external': 'statements strace pods app invariants',

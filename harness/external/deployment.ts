@@ -7,7 +7,7 @@ import type { Cluster, Parts } from '../cluster/cluster.ts';
 import type { JsonObject, Json } from '../base/json.ts';
 import type { NodeId } from '../node/program.ts';
 import type { Access, NodeAddresses } from '../cluster/access.ts';
-import type { Remote } from '../engine/agents/agent.ts';
+import type { Remote } from '../platform/agents/agent.ts';
 import type { Simulation } from '../simulator/application/simulation.ts';
 import type { Stage } from './launch.ts';
 import type { OutputLog } from './output-log.ts';

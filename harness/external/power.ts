@@ -1,6 +1,6 @@
 /**
  * Power loss for the nodes of an outside system, as processes or in containers. In a test that needs it, each data
- * directory lies on a disk of its own (engine/process/loop-disk.ts), which the harness mounts on its machine.
+ * directory lies on a disk of its own (platform/process/loop-disk.ts), which the harness mounts on its machine.
  *
  * A program that acknowledges a write while its sync is still under way is exposed for a millisecond, which a cut
  * hardly ever hits. So the node's syncs are held back for a moment first, as on a disk that is busy.
@@ -11,9 +11,9 @@ import { oneAtATime, settleAll } from '../base/settle.ts';
 import { sleep } from '../base/time.ts';
 import { emulated, type DiskTrouble, type Parts, type Runtime } from '../cluster/cluster.ts';
 import type { Interception } from '../cluster/file-calls.ts';
-import type { DiskFaults } from '../engine/disk-faults.ts';
-import { LOOP_MIB_MIN, LoopDisk, loopDiskObstacle, whyUnmade } from '../engine/process/loop-disk.ts';
-import type { RunMarks } from '../engine/process/marks.ts';
+import type { DiskFaults } from '../platform/disk-faults.ts';
+import { LOOP_MIB_MIN, LoopDisk, loopDiskObstacle, whyUnmade } from '../platform/process/loop-disk.ts';
+import type { RunMarks } from '../platform/process/marks.ts';
 import type { NodeId } from '../node/program.ts';
 import type { Site } from './deployment.ts';
 

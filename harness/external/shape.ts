@@ -8,7 +8,7 @@ import { attempt } from '../base/attempt.ts';
 import { didYouMean } from '../base/errors.ts';
 import { LIMITS, atMost } from '../base/limits.ts';
 import { hostAndPort } from '../cluster/access.ts';
-import { NAMESPACE } from '../engine/kubectl.ts';
+import { NAMESPACE } from '../platform/kubectl.ts';
 
 /** An object with these fields and no others. */
 export function only<Fields extends z.ZodRawShape>(fields: Fields): z.ZodObject<Fields, z.core.$strict> {

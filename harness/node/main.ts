@@ -1,5 +1,5 @@
 /**
- * Runs a node program as its own process. harness/engine/bundle.ts bundles this file with every program, for
+ * Runs a node program as its own process. harness/platform/bundle.ts bundles this file with every program, for
  * containers and for local processes. If the program crashes, the node logs the error and exits. A node that
  * continued after an unexpected error would be a fault that the harness did not inject.
  */

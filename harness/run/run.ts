@@ -14,7 +14,7 @@
 import { randomInt } from 'node:crypto';
 import { join, resolve } from 'node:path';
 import type { ClusterPlan, Runtime } from '../cluster/cluster.ts';
-import { ownMark } from '../engine/owner.ts';
+import { ownMark } from '../platform/owner.ts';
 import { HarnessError, messageOf } from '../base/errors.ts';
 import { loadRunRepro } from './repro/run-repro.ts';
 import { type Recorder, openRecorder } from '../history/recorder.ts';

@@ -4,7 +4,7 @@
  */
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { isAlive } from '../engine/owner.ts';
+import { isAlive } from '../platform/owner.ts';
 import { UsageError } from '../base/errors.ts';
 import { readHistory, type ReadHistory } from '../history/formats/read.ts';
 import { HistorySource } from '../history/formats/source.ts';

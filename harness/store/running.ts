@@ -14,7 +14,7 @@ import { RUN_FILES } from './directory.ts';
 
 /** One line of `running.jsonl`, or all of them together. Later lines override earlier ones. */
 export interface RunFacts {
-  /** The mark of the harness process (engine/owner.ts). */
+  /** The mark of the harness process (platform/owner.ts). */
   readonly owner?: string;
   readonly startedMs?: number;
   readonly watched?: readonly string[];

@@ -1,8 +1,8 @@
 /** Removes the images that splitbrain has built, and what dead runs have left in Docker and on this machine. */
-import { EngineError, findEngine } from '../engine/docker/engine.ts';
-import { findLeftovers, reapLeftovers } from '../engine/docker/reap.ts';
-import { type BuiltImage, builtImages, removeImage } from '../engine/image/remove.ts';
-import { listDeadRuns, reapMarked } from '../engine/process/marks.ts';
+import { EngineError, findEngine } from '../platform/docker/engine.ts';
+import { findLeftovers, reapLeftovers } from '../platform/docker/reap.ts';
+import { type BuiltImage, builtImages, removeImage } from '../platform/image/remove.ts';
+import { listDeadRuns, reapMarked } from '../platform/process/marks.ts';
 
 /** An image of several gigabytes takes long to remove. */
 const REMOVE_MS = 120_000;

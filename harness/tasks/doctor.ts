@@ -3,14 +3,14 @@ import { statfs } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { messageOf } from '../base/errors.ts';
 import { diagnoseDocker, type Finding } from '../programs/docker/diagnose.ts';
-import { tryLoopDisk } from '../engine/process/loop-disk.ts';
+import { tryLoopDisk } from '../platform/process/loop-disk.ts';
 import { postgres, redis } from '../external/app/databases.ts';
 import { findTurnsObstacle } from '../external/simulated/servers/library.ts';
 import type { Service } from '../external/system.ts';
 import { findStraceObstacle } from '../external/strace/abilities.ts';
-import { findEngine } from '../engine/docker/engine.ts';
-import { ensureImage, hasImage, imageName } from '../engine/image/image.ts';
-import { reapLeftovers } from '../engine/docker/reap.ts';
+import { findEngine } from '../platform/docker/engine.ts';
+import { ensureImage, hasImage, imageName } from '../platform/image/image.ts';
+import { reapLeftovers } from '../platform/docker/reap.ts';
 import * as setup from '../programs/docker/setup.ts';
 
 const NODE_MIN: readonly [number, number] = [22, 22];

@@ -1,6 +1,6 @@
 /**
  * Cron expressions in UTC: `minute hour day month weekday`, with an optional field for seconds in front. It uses no
- * library, because the bundle of a node leaves out splitbrain's packages (harness/engine/bundle.ts).
+ * library, because the bundle of a node leaves out splitbrain's packages (harness/platform/bundle.ts).
  */
 import { Refusal } from '../../harness/node/program.ts';
 

@@ -10,7 +10,7 @@ import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
-import { processorMsOf } from '../../engine/process-table.ts';
+import { processorMsOf } from '../../platform/process-table.ts';
 import { HarnessError, UsageError } from '../../base/errors.ts';
 import { moduleBeside } from '../../base/module-url.ts';
 import { MIB, OUT_OF_MEMORY, memoryLimit, isOutOfMemory } from '../../base/threads/memory.ts';

@@ -14,7 +14,7 @@ import type {
   StatementTally,
   StatementTrouble,
 } from '../../cluster/application.ts';
-import type { Remote } from '../../engine/agents/agent.ts';
+import type { Remote } from '../../platform/agents/agent.ts';
 import { STATEMENTS_FILE } from '../../history/external/statement.ts';
 import type { NodeId } from '../../node/program.ts';
 import type { StatementProxy } from '../statements/proxy.ts';

@@ -3,7 +3,7 @@
  * file's own subnet. Without a fixed address, the run chooses a free subnet, and can run beside the user's stack.
  */
 import { isIPv4 } from 'node:net';
-import { type Subnet, contains } from '../../engine/docker/network.ts';
+import { type Subnet, contains } from '../../platform/docker/network.ts';
 import type { PodSpec } from '../pods/spec.ts';
 import type { Field } from './field.ts';
 import { attachmentsOf } from './network.ts';

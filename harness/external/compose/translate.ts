@@ -1,5 +1,5 @@
 /** Translates a compose file into pods. It starts nothing, so each mistake in the file shows before the test begins. */
-import type { Subnet } from '../../engine/docker/network.ts';
+import type { Subnet } from '../../platform/docker/network.ts';
 import type { NodeId } from '../../node/program.ts';
 import { isFile } from '../pods/copy.ts';
 import type { Mount, PodSpec, PodsSpec } from '../pods/spec.ts';

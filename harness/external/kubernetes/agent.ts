@@ -10,7 +10,7 @@ import { isIPv6 } from 'node:net';
 import { HarnessError, messageOf } from '../../base/errors.ts';
 import { oneAtATime, within } from '../../base/settle.ts';
 import { printable } from '../../base/words.ts';
-import type { Kubectl } from '../../engine/kubectl.ts';
+import type { Kubectl } from '../../platform/kubectl.ts';
 
 /** The shell gives up after this much silence. */
 export const SILENCE_MS = 30_000;

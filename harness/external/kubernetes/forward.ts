@@ -8,7 +8,7 @@ import { sleep } from '../../base/time.ts';
 import type { Addresses } from '../../cluster/access.ts';
 import { ProxyConnection, TcpProxy } from '../../cluster/links/tcp-proxy.ts';
 import { LOOPBACK } from '../../cluster/ports.ts';
-import type { Kubectl } from '../../engine/kubectl.ts';
+import type { Kubectl } from '../../platform/kubectl.ts';
 
 /** The least time between two starts of kubectl for one node. */
 const RETRY_MS = 500;

@@ -7,7 +7,7 @@ import { tryParseJson } from '../../base/attempt.ts';
 import { HarnessError, messageOf } from '../../base/errors.ts';
 import type { JsonObject } from '../../base/json.ts';
 import { sleep, startTimer } from '../../base/time.ts';
-import type { Answer, Kubectl } from '../../engine/kubectl.ts';
+import type { Answer, Kubectl } from '../../platform/kubectl.ts';
 import type { Pod } from './pod.ts';
 
 const RETRY_MS = 1000;

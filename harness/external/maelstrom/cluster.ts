@@ -5,7 +5,7 @@
  */
 import type { Cluster, ClusterPlan, Parts, Reply } from '../../cluster/cluster.ts';
 import { NodeGroup, unreachable } from '../../cluster/node-group.ts';
-import { RunMarks } from '../../engine/process/marks.ts';
+import { RunMarks } from '../../platform/process/marks.ts';
 import { settleAll } from '../../base/settle.ts';
 import { HarnessError, UsageError } from '../../base/errors.ts';
 import { isJsonObject, type JsonObject } from '../../base/json.ts';

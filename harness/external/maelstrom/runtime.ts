@@ -5,7 +5,7 @@
 import { existsSync, statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { emulated, native, type Ability, type Runtime, type Way } from '../../cluster/cluster.ts';
-import { resolveCommand } from '../../engine/process/command.ts';
+import { resolveCommand } from '../../platform/process/command.ts';
 import { processRuntime } from '../../programs/process/runtime.ts';
 import { UsageError } from '../../base/errors.ts';
 import type { Maelstrom } from '../system.ts';

@@ -1,11 +1,11 @@
 /**
- * The agent (engine/agents/agent.ts) in the holder of a pod. It answers link probes on behalf of the user's program,
+ * The agent (platform/agents/agent.ts) in the holder of a pod. It answers link probes on behalf of the user's program,
  * and disturbs the packets that leave the pod. Beside a database, it also runs the statement proxy.
  */
 import type { Socket } from 'node:net';
 import type { LinkShape } from '../../cluster/cluster.ts';
 import type { Wire } from '../../cluster/application.ts';
-import { invoke, serve } from '../../engine/agents/agent.ts';
+import { invoke, serve } from '../../platform/agents/agent.ts';
 import type { NodeId } from '../../node/program.ts';
 import { createRandom } from '../../base/random.ts';
 import { StatementProxy } from '../statements/proxy.ts';

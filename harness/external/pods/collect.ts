@@ -4,10 +4,10 @@
  */
 import { mkdir } from 'node:fs/promises';
 import { text } from 'node:stream/consumers';
-import { unpack } from '../../engine/docker/archive.ts';
-import type { Container } from '../../engine/docker/container.ts';
-import { outputsOf } from '../../engine/docker/exec.ts';
-import { DATA_DIRECTORY } from '../../engine/docker/layout.ts';
+import { unpack } from '../../platform/docker/archive.ts';
+import type { Container } from '../../platform/docker/container.ts';
+import { outputsOf } from '../../platform/docker/exec.ts';
+import { DATA_DIRECTORY } from '../../platform/docker/layout.ts';
 import { settleAll } from '../../base/settle.ts';
 import { HarnessError } from '../../base/errors.ts';
 

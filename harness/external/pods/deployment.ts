@@ -4,8 +4,8 @@
  */
 import { join } from 'node:path';
 import { forEachEnd, requireNode } from '../../cluster/node-group.ts';
-import type { Remote } from '../../engine/agents/agent.ts';
-import { bundleScript } from '../../engine/bundle.ts';
+import type { Remote } from '../../platform/agents/agent.ts';
+import { bundleScript } from '../../platform/bundle.ts';
 import {
   linkName,
   type Ability,
@@ -14,10 +14,10 @@ import {
   type NodeState,
   type Parts,
 } from '../../cluster/cluster.ts';
-import { EngineRun, type EngineOptions, type Infrastructure } from '../../engine/engine-run.ts';
-import { nodeAddress } from '../../engine/docker/network.ts';
-import { createVolumeAt } from '../../engine/docker/volumes.ts';
-import { RunMarks } from '../../engine/process/marks.ts';
+import { EngineRun, type EngineOptions, type Infrastructure } from '../../platform/engine-run.ts';
+import { nodeAddress } from '../../platform/docker/network.ts';
+import { createVolumeAt } from '../../platform/docker/volumes.ts';
+import { RunMarks } from '../../platform/process/marks.ts';
 import { allOrAbort, oneAtATime, settleAll, within } from '../../base/settle.ts';
 import { UsageError, messageOf } from '../../base/errors.ts';
 import type { JsonObject, Json } from '../../base/json.ts';

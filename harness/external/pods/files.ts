@@ -3,9 +3,9 @@ import type { IncomingMessage } from 'node:http';
 import { posix } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { Parser } from 'tar';
-import { tarOfEntries, type TarEntry } from '../../engine/docker/archive.ts';
-import type { Container } from '../../engine/docker/container.ts';
-import { ifMissing } from '../../engine/docker/engine.ts';
+import { tarOfEntries, type TarEntry } from '../../platform/docker/archive.ts';
+import type { Container } from '../../platform/docker/container.ts';
+import { ifMissing } from '../../platform/docker/engine.ts';
 import type { ContainerSpec } from './spec.ts';
 
 interface Owner {

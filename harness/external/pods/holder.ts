@@ -4,16 +4,16 @@
  * user's container, which needs no tool and no capability of its own.
  */
 import type Docker from 'dockerode';
-import { Agent } from '../../engine/agents/agent.ts';
-import { connectionsIn, endConnections } from '../../engine/docker/connections.ts';
-import { Container } from '../../engine/docker/container.ts';
-import type { Infrastructure } from '../../engine/engine-run.ts';
-import { labelsFor } from '../../engine/docker/labels.ts';
-import { AGENT_PATH, CAPABILITIES, DATA_DIRECTORY } from '../../engine/docker/layout.ts';
-import { isPortConflict, onFreePorts } from '../../engine/docker/reach.ts';
-import { RESTORE } from '../../engine/docker/rules.ts';
-import { Shell } from '../../engine/docker/shell.ts';
-import { volumeMount } from '../../engine/docker/volumes.ts';
+import { Agent } from '../../platform/agents/agent.ts';
+import { connectionsIn, endConnections } from '../../platform/docker/connections.ts';
+import { Container } from '../../platform/docker/container.ts';
+import type { Infrastructure } from '../../platform/engine-run.ts';
+import { labelsFor } from '../../platform/docker/labels.ts';
+import { AGENT_PATH, CAPABILITIES, DATA_DIRECTORY } from '../../platform/docker/layout.ts';
+import { isPortConflict, onFreePorts } from '../../platform/docker/reach.ts';
+import { RESTORE } from '../../platform/docker/rules.ts';
+import { Shell } from '../../platform/docker/shell.ts';
+import { volumeMount } from '../../platform/docker/volumes.ts';
 import { oneAtATime } from '../../base/settle.ts';
 import { HarnessError, UsageError, messageOf } from '../../base/errors.ts';
 import type { NodeAddresses } from '../../cluster/access.ts';

@@ -9,8 +9,8 @@ import { networkInterfaces, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { UsageError } from '../../base/errors.ts';
 import { tryListen } from '../../cluster/ports.ts';
-import type { BuildWatch } from '../../engine/image/build.ts';
-import { takeLock } from '../../engine/image/lock.ts';
+import type { BuildWatch } from '../../platform/image/build.ts';
+import { takeLock } from '../../platform/image/lock.ts';
 import { UNTRACK_DETOUR } from './detour.ts';
 import type { HostPort } from './spec.ts';
 

@@ -15,10 +15,10 @@ import {
   hashOf,
   withBuildLock,
   withProgress,
-} from '../../engine/image/build.ts';
-import { type DockerEngine, EngineError, isRefusal } from '../../engine/docker/engine.ts';
-import { LABEL } from '../../engine/docker/labels.ts';
-import { ensureImage, hasImage } from '../../engine/image/image.ts';
+} from '../../platform/image/build.ts';
+import { type DockerEngine, EngineError, isRefusal } from '../../platform/docker/engine.ts';
+import { LABEL } from '../../platform/docker/labels.ts';
+import { ensureImage, hasImage } from '../../platform/image/image.ts';
 import { HarnessError, UsageError } from '../../base/errors.ts';
 import type { Image } from '../system.ts';
 import { readContext } from './image-context.ts';

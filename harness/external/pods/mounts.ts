@@ -1,7 +1,7 @@
 /** The mounts of a pod in the engine's terms. Every volume carries the run's label, and is removed with the run. */
 import type Docker from 'dockerode';
-import { labelsFor } from '../../engine/docker/labels.ts';
-import { volumeMount, volumeOf, type Volume } from '../../engine/docker/volumes.ts';
+import { labelsFor } from '../../platform/docker/labels.ts';
+import { volumeMount, volumeOf, type Volume } from '../../platform/docker/volumes.ts';
 import { isFile } from './copy.ts';
 import type { Mount, PodSpec } from './spec.ts';
 

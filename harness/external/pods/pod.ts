@@ -1,11 +1,11 @@
 /** A pod: the user's container, made from its unchanged image, in the network of its holder (holder.ts). */
 import { posix } from 'node:path';
 import type Docker from 'dockerode';
-import { Container } from '../../engine/docker/container.ts';
-import type { Infrastructure } from '../../engine/engine-run.ts';
-import { EngineError } from '../../engine/docker/engine.ts';
-import { assignments, execIn } from '../../engine/docker/exec.ts';
-import { labelsFor } from '../../engine/docker/labels.ts';
+import { Container } from '../../platform/docker/container.ts';
+import type { Infrastructure } from '../../platform/engine-run.ts';
+import { EngineError } from '../../platform/docker/engine.ts';
+import { assignments, execIn } from '../../platform/docker/exec.ts';
+import { labelsFor } from '../../platform/docker/labels.ts';
 import { UsageError, messageOf } from '../../base/errors.ts';
 import { NANOS_PER_MS, sleep } from '../../base/time.ts';
 import { copyData } from './collect.ts';

@@ -1,8 +1,8 @@
 /** The runtime `docker` for outside systems: which faults reach a program in a pod, and by which means. */
 import { emulated, native, type Abilities, type Runtime } from '../../cluster/cluster.ts';
-import { findAddress } from '../../engine/docker/address.ts';
-import type { EngineOptions } from '../../engine/engine-run.ts';
-import { reapMarked } from '../../engine/process/marks.ts';
+import { findAddress } from '../../platform/docker/address.ts';
+import type { EngineOptions } from '../../platform/engine-run.ts';
+import { reapMarked } from '../../platform/process/marks.ts';
 import { dockerRuntime } from '../../programs/docker/runtime.ts';
 import { OutsideCluster } from '../cluster.ts';
 import { withPower } from '../power.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { posix, resolve } from 'node:path';
 import type { Runtime } from '../../cluster/cluster.ts';
 import { requireNode } from '../../cluster/node-group.ts';
-import type { EngineOptions } from '../../engine/engine-run.ts';
+import type { EngineOptions } from '../../platform/engine-run.ts';
 import type { NodeId } from '../../node/program.ts';
 import { FIRST_STAGE, atStage, launchOf, portNames } from '../launch.ts';
 import {

@@ -3,7 +3,7 @@
  * in a process outside all nodes. One that was not found stays unknown, so a failed lookup never lets it through a cut.
  */
 import type { Link } from '../../cluster/cluster.ts';
-import { listProcesses, type ProcessEntry } from '../../engine/process-table.ts';
+import { listProcesses, type ProcessEntry } from '../../platform/process-table.ts';
 import type { NodeId } from '../../node/program.ts';
 import { socketsOf } from './socket-table.ts';
 

@@ -5,12 +5,12 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { isPortFree } from '../../cluster/ports.ts';
-import type { ProcessEntry } from '../../engine/process-table.ts';
-import { LocalNode } from '../../engine/process/local-node.ts';
-import type { RunMarks } from '../../engine/process/marks.ts';
-import { NodeDirectory } from '../../engine/process/node-disk.ts';
-import { NodeProcess, requireDown } from '../../engine/process/node-process.ts';
-import { type LocalUser, handOver } from '../../engine/process/user.ts';
+import type { ProcessEntry } from '../../platform/process-table.ts';
+import { LocalNode } from '../../platform/process/local-node.ts';
+import type { RunMarks } from '../../platform/process/marks.ts';
+import { NodeDirectory } from '../../platform/process/node-disk.ts';
+import { NodeProcess, requireDown } from '../../platform/process/node-process.ts';
+import { type LocalUser, handOver } from '../../platform/process/user.ts';
 import { HarnessError, UsageError } from '../../base/errors.ts';
 import { eventually } from '../../base/polling.ts';
 import type { NodeId } from '../../node/program.ts';

@@ -10,11 +10,11 @@ import {
   type Runtime,
   type Way,
 } from '../../cluster/cluster.ts';
-import { findOnPath } from '../../engine/executable.ts';
-import { HAS_PROC } from '../../engine/process-table.ts';
-import { resolveCommand } from '../../engine/process/command.ts';
-import { findLocalUser } from '../../engine/process/user.ts';
-import { DISK_ABILITIES } from '../../engine/disk-faults.ts';
+import { findOnPath } from '../../platform/executable.ts';
+import { HAS_PROC } from '../../platform/process-table.ts';
+import { resolveCommand } from '../../platform/process/command.ts';
+import { findLocalUser } from '../../platform/process/user.ts';
+import { DISK_ABILITIES } from '../../platform/disk-faults.ts';
 import { processRuntime } from '../../programs/process/runtime.ts';
 import { UsageError } from '../../base/errors.ts';
 import { CLOCK_CONDITIONS } from '../probes.ts';

@@ -7,7 +7,7 @@ import { basename, dirname, join, resolve } from 'node:path';
 import { parseEnv } from 'node:util';
 import { tryParseJson, tryReadFile } from '../../base/attempt.ts';
 import { UsageError } from '../../base/errors.ts';
-import { resolveCommand } from '../../engine/process/command.ts';
+import { resolveCommand } from '../../platform/process/command.ts';
 
 export interface NodeCommand {
   readonly script: string;

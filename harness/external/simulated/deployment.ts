@@ -10,7 +10,7 @@ import type { Addresses, NodeAddresses } from '../../cluster/access.ts';
 import { type ClusterPlan, type NodeState, type Parts, linkName } from '../../cluster/cluster.ts';
 import { NodeGroup, requireNode } from '../../cluster/node-group.ts';
 import { LOOPBACK } from '../../cluster/ports.ts';
-import { type Remote, invoke } from '../../engine/agents/agent.ts';
+import { type Remote, invoke } from '../../platform/agents/agent.ts';
 import type { NodeId } from '../../node/program.ts';
 import { SimInstance } from '../../simulator/application/instance.ts';
 import type { Simulation } from '../../simulator/application/simulation.ts';

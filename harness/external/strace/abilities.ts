@@ -2,8 +2,8 @@
 import { spawnSync } from 'node:child_process';
 import { tryReadFile } from '../../base/attempt.ts';
 import { type Abilities, type Runtime, emulated } from '../../cluster/cluster.ts';
-import { findOnPath } from '../../engine/executable.ts';
-import { hasCapability } from '../../engine/process-table.ts';
+import { findOnPath } from '../../platform/executable.ts';
+import { hasCapability } from '../../platform/process-table.ts';
 
 const ABILITIES: Abilities = new Map([
   ['sync-delay', emulated('strace delays the system calls')],

@@ -6,7 +6,7 @@ import { eventually } from '../../base/polling.ts';
 import { settledWithin } from '../../base/settle.ts';
 import { sleep } from '../../base/time.ts';
 import type { FileCall } from '../../cluster/file-calls.ts';
-import { findProcess, isExiting } from '../../engine/process-table.ts';
+import { findProcess, isExiting } from '../../platform/process-table.ts';
 import { SYSTEM_CALLS, StraceOutput, type TracedCall } from './output.ts';
 
 const POLLING = { withinMs: 3000, everyMs: 2 };

@@ -1,7 +1,7 @@
 /** Serves the tracer of one node, in a helper container that sees the processes of all containers. */
 import { tryReadFile } from '../../base/attempt.ts';
-import { serve } from '../../engine/agents/agent.ts';
-import { listProcesses } from '../../engine/process-table.ts';
+import { serve } from '../../platform/agents/agent.ts';
+import { listProcesses } from '../../platform/process-table.ts';
 import { Tracer } from './tracer.ts';
 
 const data = process.argv[4];

@@ -17,7 +17,7 @@ import {
   type Trap,
   filePattern,
 } from '../../cluster/file-calls.ts';
-import { isExiting } from '../../engine/process-table.ts';
+import { isExiting } from '../../platform/process-table.ts';
 import type { TracedCall } from './output.ts';
 import { type Injections, Strace } from './strace.ts';
 

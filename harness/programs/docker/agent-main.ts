@@ -1,9 +1,9 @@
 /**
  * The agent disturbs messages in a node's container if the kernel cannot. It runs next to the node with its own user,
  * as a link proxy (harness/cluster/links) for each disturbed link of the node. Packet filter rules redirect the node's
- * connections to it (engine/docker/rules.ts).
+ * connections to it (platform/docker/rules.ts).
  */
-import { serve } from '../../engine/agents/agent.ts';
+import { serve } from '../../platform/agents/agent.ts';
 import type { Address } from '../../node/config.ts';
 import { createRandom } from '../../base/random.ts';
 import type { LinkShape } from '../../cluster/cluster.ts';

@@ -1,5 +1,5 @@
 /**
- * Skews the wall clocks of nodes. libfaketime changes the system clock that a node sees (engine/image/faketime.ts), and
+ * Skews the wall clocks of nodes. libfaketime changes the system clock that a node sees (platform/image/faketime.ts), and
  * the node itself adds the rest of the skew (harness/node/fault-state.ts).
  *
  * libfaketime reads the time from a file that it opens. In a node that cannot open files, libfaketime has no effect, so
@@ -10,7 +10,7 @@ import type { NodeId } from '../../node/program.ts';
 import type { ClockFault } from '../../node/fault-state.ts';
 import type { ClockSkew } from '../../cluster/cluster.ts';
 import type { NodeFaultInjector } from '../../cluster/node-faults.ts';
-import { clockText } from '../../engine/image/faketime.ts';
+import { clockText } from '../../platform/image/faketime.ts';
 
 export interface ClocksOptions {
   /** Writes the text to the file that libfaketime reads. */

@@ -9,14 +9,14 @@ import { join } from 'node:path';
 import { HarnessError } from '../../base/errors.ts';
 import type { NodeConfig } from '../../node/config.ts';
 import type { NodeId } from '../../node/program.ts';
-import { bundleNode } from '../../engine/bundle.ts';
+import { bundleNode } from '../../platform/bundle.ts';
 import { type Cluster, type ClusterPlan, type Parts, requireProgram } from '../../cluster/cluster.ts';
 import { probeHealth } from '../../cluster/probe.ts';
 import { RealCluster } from '../../cluster/real-cluster.ts';
 import { allOrAbort, settleAll, settledWithin } from '../../base/settle.ts';
 import { Clocks } from './clocks.ts';
-import { Disks } from '../../engine/agents/disks.ts';
-import { EngineRun, type EngineOptions } from '../../engine/engine-run.ts';
+import { Disks } from '../../platform/agents/disks.ts';
+import { EngineRun, type EngineOptions } from '../../platform/engine-run.ts';
 import {
   CLIENT_PORT,
   CLOCK_PATH,
@@ -26,9 +26,9 @@ import {
   PROGRAM_PATH,
   START_PATH,
   FAULT_STATE_PATH,
-} from '../../engine/docker/layout.ts';
+} from '../../platform/docker/layout.ts';
 import { DockerLinks } from './links.ts';
-import { nodeAddress } from '../../engine/docker/network.ts';
+import { nodeAddress } from '../../platform/docker/network.ts';
 import { DockerNode } from './node.ts';
 import { memoryMiBOf } from './settings.ts';
 import { startScript } from './start.ts';

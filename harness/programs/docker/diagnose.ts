@@ -3,17 +3,17 @@
  * It changes nothing; short-lived containers show what the kernel allows.
  */
 import { messageOf } from '../../base/errors.ts';
-import { EngineError, findEngine, type DockerEngine } from '../../engine/docker/engine.ts';
-import { runOnce } from '../../engine/docker/exec.ts';
-import { FAKETIME_TRIAL } from '../../engine/image/faketime.ts';
-import { hasImage, imageName } from '../../engine/image/image.ts';
-import { labelsFor } from '../../engine/docker/labels.ts';
+import { EngineError, findEngine, type DockerEngine } from '../../platform/docker/engine.ts';
+import { runOnce } from '../../platform/docker/exec.ts';
+import { FAKETIME_TRIAL } from '../../platform/image/faketime.ts';
+import { hasImage, imageName } from '../../platform/image/image.ts';
+import { labelsFor } from '../../platform/docker/labels.ts';
 import { NETEM_TRIAL } from './netem.ts';
-import { createNetwork } from '../../engine/docker/network.ts';
+import { createNetwork } from '../../platform/docker/network.ts';
 import { PORT_RANGE } from '../../cluster/ports.ts';
-import { findPublishedPorts, obstacleTo, PortsUnreachable } from '../../engine/docker/reach.ts';
-import { findLeftovers, removeRun } from '../../engine/docker/reap.ts';
-import { RESTORE, rulesOf } from '../../engine/docker/rules.ts';
+import { findPublishedPorts, obstacleTo, PortsUnreachable } from '../../platform/docker/reach.ts';
+import { findLeftovers, removeRun } from '../../platform/docker/reap.ts';
+import { RESTORE, rulesOf } from '../../platform/docker/rules.ts';
 import { remedyFor } from './runtime.ts';
 import { setupObstacle } from './setup.ts';
 

@@ -8,7 +8,7 @@ import { linkName, type Link, type LinkShape } from '../../cluster/cluster.ts';
 import { settleAll } from '../../base/settle.ts';
 import type { NetworkState, NodeNetwork } from './node-network.ts';
 import { noteNetem, queuedPart } from './netem.ts';
-import type { HalfOpen } from '../../engine/docker/rules.ts';
+import type { HalfOpen } from '../../platform/docker/rules.ts';
 
 /**
  * How long a sender is kept from learning that its receiver has dropped a connection: several times the sender's

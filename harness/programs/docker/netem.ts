@@ -7,7 +7,7 @@
  */
 import { defined } from '../../base/json.ts';
 import { emulated, native, type LinkShape, type Way } from '../../cluster/cluster.ts';
-import { PEER_PORT } from '../../engine/docker/layout.ts';
+import { PEER_PORT } from '../../platform/docker/layout.ts';
 
 /** The network interface of a container with one network. */
 const DEVICE = 'eth0';

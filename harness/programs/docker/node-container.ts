@@ -2,18 +2,18 @@
  * One node as a container. testcontainers creates and starts it. Its builder has no methods for a fixed address, a port
  * on one address only or a labelled volume, so these are set in the options that it passes on to the engine.
  *
- * The container is started through the harness's own connection to the engine (engine/docker/engine.ts), with the
+ * The container is started through the harness's own connection to the engine (platform/docker/engine.ts), with the
  * client that the library would create for it.
  *
  * Import this module late: the library takes a while to load, and most commands do not need it.
  */
 import { GenericContainer, type WaitStrategy } from 'testcontainers';
 import { DockerContainerClient } from 'testcontainers/build/container-runtime/clients/container/docker-container-client.js';
-import type { DockerEngine } from '../../engine/docker/engine.ts';
-import { labelsFor } from '../../engine/docker/labels.ts';
-import { CAPABILITIES, CLIENT_PORT, DATA_DIRECTORY, START_PATH } from '../../engine/docker/layout.ts';
-import { volumeMount, volumeOf } from '../../engine/docker/volumes.ts';
-import type { Infrastructure } from '../../engine/engine-run.ts';
+import type { DockerEngine } from '../../platform/docker/engine.ts';
+import { labelsFor } from '../../platform/docker/labels.ts';
+import { CAPABILITIES, CLIENT_PORT, DATA_DIRECTORY, START_PATH } from '../../platform/docker/layout.ts';
+import { volumeMount, volumeOf } from '../../platform/docker/volumes.ts';
+import type { Infrastructure } from '../../platform/engine-run.ts';
 import type { NodeId } from '../../node/program.ts';
 
 const START_TIMEOUT_MS = 60_000;

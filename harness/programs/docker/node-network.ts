@@ -10,21 +10,21 @@ import { randomUUID } from 'node:crypto';
 import { HarnessError } from '../../base/errors.ts';
 import { moduleBeside } from '../../base/module-url.ts';
 import { requireNode } from '../../cluster/node-group.ts';
-import type { Container } from '../../engine/docker/container.ts';
-import { labelsFor } from '../../engine/docker/labels.ts';
-import type { Infrastructure } from '../../engine/engine-run.ts';
+import type { Container } from '../../platform/docker/container.ts';
+import { labelsFor } from '../../platform/docker/labels.ts';
+import type { Infrastructure } from '../../platform/engine-run.ts';
 import type { NodeId } from '../../node/program.ts';
-import { bundleScript } from '../../engine/bundle.ts';
+import { bundleScript } from '../../platform/bundle.ts';
 import type { Link, LinkShape, NodeState } from '../../cluster/cluster.ts';
 import type { AgentLink, LinkAgent } from './agent-main.ts';
-import { Agent } from '../../engine/agents/agent.ts';
-import { connectionsIn, endConnections, listOf, type Side } from '../../engine/docker/connections.ts';
-import { runOnce, type ExecResult } from '../../engine/docker/exec.ts';
-import { stateAfterFailure } from '../../engine/docker/container-state.ts';
-import { AGENT_PATH, AGENT_PORT, AGENT_USER, PEER_PORT } from '../../engine/docker/layout.ts';
+import { Agent } from '../../platform/agents/agent.ts';
+import { connectionsIn, endConnections, listOf, type Side } from '../../platform/docker/connections.ts';
+import { runOnce, type ExecResult } from '../../platform/docker/exec.ts';
+import { stateAfterFailure } from '../../platform/docker/container-state.ts';
+import { AGENT_PATH, AGENT_PORT, AGENT_USER, PEER_PORT } from '../../platform/docker/layout.ts';
 import { NETEM_TRIAL, queuedPart, queuesOf, unqueuedPart } from './netem.ts';
-import { redirectsOf, RESTORE, rulesOf, type Addresses, type HalfOpen } from '../../engine/docker/rules.ts';
-import { Shell } from '../../engine/docker/shell.ts';
+import { redirectsOf, RESTORE, rulesOf, type Addresses, type HalfOpen } from '../../platform/docker/rules.ts';
+import { Shell } from '../../platform/docker/shell.ts';
 
 /** The sum of all faults in force for one node's network. */
 export interface NetworkState {

@@ -10,21 +10,21 @@ import type { NodeState } from '../../cluster/cluster.ts';
 import { mistakeInLog, lastLines } from '../../cluster/not-started.ts';
 import { silentExitLine } from '../../cluster/silent-exit.ts';
 import { oneAtATime, settledWithin } from '../../base/settle.ts';
-import { unpackLive } from '../../engine/docker/archive.ts';
-import { Container } from '../../engine/docker/container.ts';
-import { DESCRIPTOR_SCRIPTS } from '../../engine/descriptors.ts';
-import { execIn } from '../../engine/docker/exec.ts';
-import { diedOfMemory, endWords, stateAfterFailure } from '../../engine/docker/container-state.ts';
+import { unpackLive } from '../../platform/docker/archive.ts';
+import { Container } from '../../platform/docker/container.ts';
+import { DESCRIPTOR_SCRIPTS } from '../../platform/descriptors.ts';
+import { execIn } from '../../platform/docker/exec.ts';
+import { diedOfMemory, endWords, stateAfterFailure } from '../../platform/docker/container-state.ts';
 import {
   CLIENT_PORT,
   DATA_DIRECTORY,
   NETWORK_PATH,
   FAULT_STATE_PATH,
   PID_PATH,
-} from '../../engine/docker/layout.ts';
+} from '../../platform/docker/layout.ts';
 import type { NetworkWork } from './links.ts';
-import { quotaOf, setLimits } from '../../engine/docker/quota.ts';
-import { isPortConflict, onFreePorts } from '../../engine/docker/reach.ts';
+import { quotaOf, setLimits } from '../../platform/docker/quota.ts';
+import { isPortConflict, onFreePorts } from '../../platform/docker/reach.ts';
 import { NodeNetwork, type NodeNetworkOptions } from './node-network.ts';
 import { wholeLog } from './whole-log.ts';
 

@@ -13,12 +13,12 @@ import {
   type Runtime,
   type Way,
 } from '../../cluster/cluster.ts';
-import { remedyForNamed } from '../../engine/docker/address.ts';
-import { DISK_ABILITIES } from '../../engine/disk-faults.ts';
+import { remedyForNamed } from '../../platform/docker/address.ts';
+import { DISK_ABILITIES } from '../../platform/disk-faults.ts';
 import { DockerCluster } from './cluster.ts';
-import { EngineError, findEngine } from '../../engine/docker/engine.ts';
+import { EngineError, findEngine } from '../../platform/docker/engine.ts';
 import { queueingWay } from './netem.ts';
-import { reapLeftovers } from '../../engine/docker/reap.ts';
+import { reapLeftovers } from '../../platform/docker/reap.ts';
 
 /** On a busy machine, Podman takes seconds to report its version. A missing socket fails at once. */
 const PROBE_TIMEOUT_MS = 15_000;

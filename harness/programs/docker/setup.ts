@@ -7,11 +7,11 @@ import { closeSync, existsSync, openSync, readFileSync } from 'node:fs';
 import { HarnessError, messageOf } from '../../base/errors.ts';
 import { poll } from '../../base/polling.ts';
 import { lastLines } from '../../cluster/not-started.ts';
-import { remedyForNamed } from '../../engine/docker/address.ts';
-import { findOnPath } from '../../engine/executable.ts';
-import { runCommand } from '../../engine/run-command.ts';
-import { findEngine, type DockerEngine } from '../../engine/docker/engine.ts';
-import { osRelease } from '../../engine/image/recipes.ts';
+import { remedyForNamed } from '../../platform/docker/address.ts';
+import { findOnPath } from '../../platform/executable.ts';
+import { runCommand } from '../../platform/run-command.ts';
+import { findEngine, type DockerEngine } from '../../platform/docker/engine.ts';
+import { osRelease } from '../../platform/image/recipes.ts';
 
 export const ENGINE_LOG = '/var/log/splitbrain-dockerd.log';
 

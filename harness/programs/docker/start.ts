@@ -4,8 +4,8 @@
  * crash points and power failures, are ignored (pid_namespaces(7)).
  */
 import { NODE_CONFIG_VARIABLE } from '../../node/config.ts';
-import { FAKED_CLOCK } from '../../engine/image/faketime.ts';
-import { CONFIG_PATH, PID_PATH, PROGRAM_PATH, NETWORK_PATH } from '../../engine/docker/layout.ts';
+import { FAKED_CLOCK } from '../../platform/image/faketime.ts';
+import { CONFIG_PATH, PID_PATH, PROGRAM_PATH, NETWORK_PATH } from '../../platform/docker/layout.ts';
 
 /**
  * The network rules apply before the program starts, so that a restarted node cannot send a packet over a cut link.

@@ -4,11 +4,11 @@
  */
 import { mkdirSync, rmSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { findOnPath } from '../../engine/executable.ts';
-import { HAS_PROC } from '../../engine/process-table.ts';
+import { findOnPath } from '../../platform/executable.ts';
+import { HAS_PROC } from '../../platform/process-table.ts';
 import type { NodeId } from '../../node/program.ts';
 import { writeRunFile } from '../../base/files/run-file.ts';
-import { bundleNode } from '../../engine/bundle.ts';
+import { bundleNode } from '../../platform/bundle.ts';
 import {
   emulated,
   native,
@@ -23,9 +23,9 @@ import {
 import { RealCluster } from '../../cluster/real-cluster.ts';
 import { settleAll } from '../../base/settle.ts';
 import { NODE_ABILITIES } from '../../cluster/node-faults.ts';
-import { DISK_ABILITIES, createLocalDiskFaults } from '../../engine/disk-faults.ts';
+import { DISK_ABILITIES, createLocalDiskFaults } from '../../platform/disk-faults.ts';
 import { ProcessLinks } from './links.ts';
-import { RunMarks } from '../../engine/process/marks.ts';
+import { RunMarks } from '../../platform/process/marks.ts';
 import { ProcessNode } from './node.ts';
 
 export const PROCESS_ABILITIES: Abilities = new Map<Ability, Way>([

@@ -5,10 +5,10 @@ import { join } from 'node:path';
 import { HarnessError } from '../../base/errors.ts';
 import { eventually } from '../../base/polling.ts';
 import { writeRunFile } from '../../base/files/run-file.ts';
-import { DESCRIPTOR_SCRIPTS } from '../../engine/descriptors.ts';
-import { runCommand } from '../../engine/run-command.ts';
-import { LocalNode } from '../../engine/process/local-node.ts';
-import { withFile } from '../../engine/process/with-file.ts';
+import { DESCRIPTOR_SCRIPTS } from '../../platform/descriptors.ts';
+import { runCommand } from '../../platform/run-command.ts';
+import { LocalNode } from '../../platform/process/local-node.ts';
+import { withFile } from '../../platform/process/with-file.ts';
 import { EXIT_PORT_TAKEN, NODE_CONFIG_VARIABLE, type NodeConfig } from '../../node/config.ts';
 import { isJsonObject } from '../../base/json.ts';
 import type { NodeId } from '../../node/program.ts';
@@ -17,9 +17,9 @@ import { callNode } from '../../cluster/call.ts';
 import type { ClusterPlan } from '../../cluster/cluster.ts';
 import { notStarted } from '../../cluster/not-started.ts';
 import { silentExitLine } from '../../cluster/silent-exit.ts';
-import type { RunMarks } from '../../engine/process/marks.ts';
-import { NodeDirectory } from '../../engine/process/node-disk.ts';
-import { NodeProcess, requireDown } from '../../engine/process/node-process.ts';
+import type { RunMarks } from '../../platform/process/marks.ts';
+import { NodeDirectory } from '../../platform/process/node-disk.ts';
+import { NodeProcess, requireDown } from '../../platform/process/node-process.ts';
 import { LOOPBACK } from '../../cluster/ports.ts';
 
 /** Timeout for a node to answer after its start. */

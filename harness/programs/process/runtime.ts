@@ -1,7 +1,7 @@
 /** The runtime `process`: a cluster of processes on this machine, for machines without Docker. */
 import type { Availability, Runtime } from '../../cluster/cluster.ts';
 import { PROCESS_ABILITIES, ProcessCluster } from './cluster.ts';
-import { reapMarked } from '../../engine/process/marks.ts';
+import { reapMarked } from '../../platform/process/marks.ts';
 
 /** Runs every node as a process of its own, with a proxy on every link between two of them. */
 export const processRuntime: Runtime = {

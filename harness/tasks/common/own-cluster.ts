@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import type { JsonObject } from '../../base/json.ts';
 import type { Cluster, ClusterPlan, Runtime } from '../../cluster/cluster.ts';
 import { MEMORY_MIB_MIN } from '../../programs/docker/settings.ts';
-import { ownMark } from '../../engine/owner.ts';
+import { ownMark } from '../../platform/owner.ts';
 import { messageOf, UsageError } from '../../base/errors.ts';
 import { clusterNodes, nodeNames, nodesOn } from '../../run/cluster-nodes.ts';
 import type { Target } from '../../run/target.ts';

@@ -9,7 +9,7 @@ import { printableLines } from '../../base/words.ts';
 import { placeLines } from '../../history/code-place.ts';
 import { placeAt } from '../../run/checks/places.ts';
 import { formatAnnotations } from './annotations.ts';
-import { isAlive, markOf } from '../../engine/owner.ts';
+import { isAlive, markOf } from '../../platform/owner.ts';
 import { onRunAway } from '../../simulator/guard/run-away.ts';
 import { RUN_AWAY } from '../../explore/evaluate/pool.ts';
 import { isRunning } from '../../store/load.ts';

@@ -7,7 +7,7 @@ import { randomBytes } from 'node:crypto';
 import { rmSync } from 'node:fs';
 import { isAbsolute, join, relative, sep } from 'node:path';
 import { UsageError } from '../../base/errors.ts';
-import { Kubectl, NAMESPACE } from '../../engine/kubectl.ts';
+import { Kubectl, NAMESPACE } from '../../platform/kubectl.ts';
 import { commitWords } from '../../suite/attempts.ts';
 import type { Header } from '../../suite/journal.ts';
 import { readDurations } from '../../suite/shards.ts';

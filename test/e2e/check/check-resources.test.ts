@@ -13,7 +13,7 @@ require('node:module').registerHooks({
   },
 });`;
 const HEAVY =
-  /\/node_modules\/(?!commander\/)|\/(targets|nemesis|reports)\/|\/harness\/(engine|programs|simulator|run|store)\//;
+  /\/node_modules\/(?!commander\/)|\/(targets|nemesis|reports)\/|\/harness\/(platform|programs|simulator|run|store)\//;
 
 const historyOf = (value: unknown): string =>
   ['write', 'read']

@@ -20,7 +20,7 @@ import { list } from 'tar';
 import { serveCommand } from '../../../harness/cli/serve.ts';
 import { checkRequest } from '../../../harness/tasks/serve/guard.ts';
 import { writeSuite } from '../../../harness/tasks/pages/suite-page.ts';
-import { ownMark } from '../../../harness/engine/owner.ts';
+import { ownMark } from '../../../harness/platform/owner.ts';
 import { noteFacts } from '../../../harness/store/running.ts';
 import { seriousFindings } from '../../support/e2e/accessibility.ts';
 import { useBrowser } from '../../support/browser.ts';

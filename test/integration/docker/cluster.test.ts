@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { findEngine } from '../../../harness/engine/docker/engine.ts';
+import { findEngine } from '../../../harness/platform/docker/engine.ts';
 import { requireDocker } from './engine.ts';
 import { fixtureOf, notebooks, remainsOf, type Fixture } from './fixture.ts';
 

@@ -1,8 +1,8 @@
 /** Both answers of every check that `splitbrain doctor` makes of the engine. */
 import assert from 'node:assert/strict';
 import { diagnoseDocker } from '../../../harness/programs/docker/diagnose.ts';
-import { findEngine } from '../../../harness/engine/docker/engine.ts';
-import { LABEL } from '../../../harness/engine/docker/labels.ts';
+import { findEngine } from '../../../harness/platform/docker/engine.ts';
+import { LABEL } from '../../../harness/platform/docker/labels.ts';
 import { requireDocker } from './engine.ts';
 import { ChangedEngine } from './other-engines.ts';
 

@@ -3,8 +3,8 @@
  * SPLITBRAIN_REQUIRE_DOCKER=1 they fail instead, so that a build machine never skips them.
  */
 import { messageOf } from '../../../harness/base/errors.ts';
-import { findEngine } from '../../../harness/engine/docker/engine.ts';
-import { ensureImage } from '../../../harness/engine/image/image.ts';
+import { findEngine } from '../../../harness/platform/docker/engine.ts';
+import { ensureImage } from '../../../harness/platform/image/image.ts';
 import { skip } from '../../support/skip.ts';
 
 const IMAGE_TIMEOUT_MS = 300_000;

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { findEngine } from '../../../harness/engine/docker/engine.ts';
+import { findEngine } from '../../../harness/platform/docker/engine.ts';
 import { dockerRuntime } from '../../../harness/programs/docker/runtime.ts';
 import { probeDisk } from '../../../harness/cluster/probe.ts';
 import { ANSWER_MS, FAULTS_PLAN, testNodeFaults } from '../node-faults.ts';

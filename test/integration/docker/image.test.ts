@@ -1,9 +1,14 @@
 /** The base image is built once, and an incomplete image is never used. */
 import assert from 'node:assert/strict';
-import { findEngine } from '../../../harness/engine/docker/engine.ts';
-import { ensureImage, hasImage, imageName, type ImageOptions } from '../../../harness/engine/image/image.ts';
-import { RECIPES, type BuildOrder, type Recipe } from '../../../harness/engine/image/recipes.ts';
-import { labelsFor } from '../../../harness/engine/docker/labels.ts';
+import { findEngine } from '../../../harness/platform/docker/engine.ts';
+import {
+  ensureImage,
+  hasImage,
+  imageName,
+  type ImageOptions,
+} from '../../../harness/platform/image/image.ts';
+import { RECIPES, type BuildOrder, type Recipe } from '../../../harness/platform/image/recipes.ts';
+import { labelsFor } from '../../../harness/platform/docker/labels.ts';
 import { requireDocker } from './engine.ts';
 import { until } from '../../support/until.ts';
 

@@ -1,5 +1,5 @@
 /** Every disturbance of links between real containers, also on a kernel that cannot end connections. */
-import { findEngine } from '../../../harness/engine/docker/engine.ts';
+import { findEngine } from '../../../harness/platform/docker/engine.ts';
 import { itHurtsLinks, NODES } from '../link-faults.ts';
 import { requireDocker } from './engine.ts';
 import { notebooks, type Fixture } from './fixture.ts';

@@ -1,7 +1,7 @@
 /** Nodes that are paused, down or out of memory, on engines that report this differently. */
 import assert from 'node:assert/strict';
 import { linkName, type Link } from '../../../harness/cluster/cluster.ts';
-import { findEngine } from '../../../harness/engine/docker/engine.ts';
+import { findEngine } from '../../../harness/platform/docker/engine.ts';
 import { probeClock, probeDescriptors, silentLinks } from '../../../harness/cluster/probe.ts';
 import { requireDocker } from './engine.ts';
 import { notebooks, type Fixture } from './fixture.ts';

@@ -1,7 +1,7 @@
 /** Makes this machine's engine behave like other engines. */
 import { PassThrough } from 'node:stream';
 import type Docker from 'dockerode';
-import { DockerEngine, findEngine } from '../../../harness/engine/docker/engine.ts';
+import { DockerEngine, findEngine } from '../../../harness/platform/docker/engine.ts';
 
 /** An engine with some answers replaced. */
 export class ChangedEngine extends DockerEngine {

@@ -3,11 +3,11 @@
  * engine.
  */
 import assert from 'node:assert/strict';
-import { demultiplex } from '../../../harness/engine/docker/archive.ts';
-import { findEngine } from '../../../harness/engine/docker/engine.ts';
-import { imageName } from '../../../harness/engine/image/image.ts';
-import { labelsFor } from '../../../harness/engine/docker/labels.ts';
-import { findOnPath } from '../../../harness/engine/executable.ts';
+import { demultiplex } from '../../../harness/platform/docker/archive.ts';
+import { findEngine } from '../../../harness/platform/docker/engine.ts';
+import { imageName } from '../../../harness/platform/image/image.ts';
+import { labelsFor } from '../../../harness/platform/docker/labels.ts';
+import { findOnPath } from '../../../harness/platform/executable.ts';
 import { ROOT, splitbrain, temporaryDirectory, type CliResult } from '../../support/e2e/cli.ts';
 import { requireDocker } from './engine.ts';
 import { startSecondEngine, type SecondEngine } from './second-engine.ts';

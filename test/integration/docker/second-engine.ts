@@ -6,10 +6,10 @@ import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { DockerEngine } from '../../../harness/engine/docker/engine.ts';
-import { imageName } from '../../../harness/engine/image/image.ts';
+import { DockerEngine } from '../../../harness/platform/docker/engine.ts';
+import { imageName } from '../../../harness/platform/image/image.ts';
 import { startDaemon } from '../../../harness/programs/docker/setup.ts';
-import { processStart } from '../../../harness/engine/owner.ts';
+import { processStart } from '../../../harness/platform/owner.ts';
 import { sleep } from '../../../harness/base/time.ts';
 
 const LOAD_TIMEOUT_MS = 120_000;

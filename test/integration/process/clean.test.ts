@@ -4,7 +4,7 @@ import { spawnSync } from 'node:child_process';
 import { chmodSync, existsSync, globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { tryReadFile } from '../../../harness/base/attempt.ts';
-import { isAlive } from '../../../harness/engine/owner.ts';
+import { isAlive } from '../../../harness/platform/owner.ts';
 import { ROOT, splitbrain, temporaryDirectory } from '../../support/e2e/cli.ts';
 import { requirePrograms } from '../../support/programs.ts';
 import { until } from '../../support/until.ts';

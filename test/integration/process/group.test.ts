@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
-import { isAlive, markOf } from '../../../harness/engine/owner.ts';
-import { findProcess, listByPs } from '../../../harness/engine/process-table.ts';
-import { membersOf } from '../../../harness/engine/process/group.ts';
-import { reapMarked, RunMarks } from '../../../harness/engine/process/marks.ts';
-import { NodeProcess } from '../../../harness/engine/process/node-process.ts';
+import { isAlive, markOf } from '../../../harness/platform/owner.ts';
+import { findProcess, listByPs } from '../../../harness/platform/process-table.ts';
+import { membersOf } from '../../../harness/platform/process/group.ts';
+import { reapMarked, RunMarks } from '../../../harness/platform/process/marks.ts';
+import { NodeProcess } from '../../../harness/platform/process/node-process.ts';
 import { requirePrograms } from '../../support/programs.ts';
 import { until } from '../../support/until.ts';
 

@@ -6,7 +6,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'no
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { isAlive } from '../../../harness/engine/owner.ts';
+import { isAlive } from '../../../harness/platform/owner.ts';
 import { processRuntime } from '../../../harness/programs/process/runtime.ts';
 import { sleep } from '../../../harness/base/time.ts';
 

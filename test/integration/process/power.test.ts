@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { mock } from 'node:test';
 import { createRandom } from '../../../harness/base/random.ts';
 import { createLedger } from '../../../harness/cluster/ledger.ts';
-import { DockerEngine } from '../../../harness/engine/docker/engine.ts';
+import { DockerEngine } from '../../../harness/platform/docker/engine.ts';
 import { serviceInPods } from '../../../harness/external/pods/service.ts';
 import { serviceAsProcesses } from '../../../harness/external/processes/runtime.ts';
 import { power } from '../../../nemesis/process/power.ts';
@@ -15,7 +15,7 @@ import { loopImages, requireLoopDisks } from '../../fixtures/external/journal/ma
 import { until } from '../../support/until.ts';
 
 const IDLE = { command: 'sleep', args: [600], ports: ['client'] };
-const ENGINE = join(import.meta.dirname, '../../../harness/engine/process');
+const ENGINE = join(import.meta.dirname, '../../../harness/platform/process');
 
 /** One node whose program does nothing. The test writes in its place. */
 class Idler extends Chatters {

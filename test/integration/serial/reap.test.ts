@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { hostname } from 'node:os';
 import { prepareRuntime } from '../../../harness/tasks/common/cluster-steps.ts';
-import { findEngine } from '../../../harness/engine/docker/engine.ts';
-import { imageName } from '../../../harness/engine/image/image.ts';
+import { findEngine } from '../../../harness/platform/docker/engine.ts';
+import { imageName } from '../../../harness/platform/image/image.ts';
 import { dockerRuntime } from '../../../harness/programs/docker/runtime.ts';
-import { markOf, ownMark } from '../../../harness/engine/owner.ts';
+import { markOf, ownMark } from '../../../harness/platform/owner.ts';
 import { requireDocker } from '../docker/engine.ts';
 import { remainsOf } from '../docker/fixture.ts';
 

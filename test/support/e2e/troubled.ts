@@ -6,7 +6,7 @@ import { FORGETFUL_NODE } from './forgetful.ts';
 
 const TARGET = `
 import { clients, limit } from 'splitbrain';
-import { send } from '${ROOT}harness/engine/process/group.ts';
+import { send } from '${ROOT}harness/platform/process/group.ts';
 import { outsideHost } from '${ROOT}harness/simulator/builtins/modules/resolve.ts';
 import { limitEvents } from '${ROOT}harness/simulator/guard/run-away.ts';
 ${FORGETFUL_NODE.replace('serve({', 'serve({ spin() { limitEvents(500); for (;;); }, die: () => die(),')}

@@ -10,7 +10,7 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import Docker from 'dockerode';
 import { findRuntime } from '../../../harness/stock/registry.ts';
-import { processStart } from '../../../harness/engine/owner.ts';
+import { processStart } from '../../../harness/platform/owner.ts';
 import { isJsonObject } from '../../../harness/base/json.ts';
 import { sleep } from '../../../harness/base/time.ts';
 

@@ -5,8 +5,8 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { listenOnLoopback, reservePort } from '../../../harness/cluster/ports.ts';
-import { findEngine } from '../../../harness/engine/docker/engine.ts';
-import { imageName } from '../../../harness/engine/image/image.ts';
+import { findEngine } from '../../../harness/platform/docker/engine.ts';
+import { imageName } from '../../../harness/platform/image/image.ts';
 import { requireDocker } from '../../integration/docker/engine.ts';
 import { ROOT, splitbrain, temporaryDirectory } from '../../support/e2e/cli.ts';
 

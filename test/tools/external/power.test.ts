@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { findEngine } from '../../../harness/engine/docker/engine.ts';
-import { imageName } from '../../../harness/engine/image/image.ts';
+import { findEngine } from '../../../harness/platform/docker/engine.ts';
+import { imageName } from '../../../harness/platform/image/image.ts';
 import { serviceInPods } from '../../../harness/external/pods/service.ts';
 import { Chatters, chatterService } from '../../fixtures/external/chatter.ts';
 import { loopImages, requireLoopDisks } from '../../fixtures/external/journal/machine.ts';

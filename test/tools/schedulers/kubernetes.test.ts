@@ -17,7 +17,7 @@ import {
   parseJournalLines,
 } from '../../../harness/tasks/suite/kubernetes/frames.ts';
 import { createKubectl } from '../../../harness/tasks/suite/submit.ts';
-import type { Kubectl } from '../../../harness/engine/kubectl.ts';
+import type { Kubectl } from '../../../harness/platform/kubectl.ts';
 import type { Gate } from '../../../harness/suite/gate.ts';
 import { findJournals, readJournal } from '../../../harness/suite/journal.ts';
 import { sleep } from '../../../harness/base/time.ts';

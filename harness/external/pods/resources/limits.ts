@@ -7,10 +7,10 @@
  * container the first victims of the kernel's OOM killer.
  */
 import type Docker from 'dockerode';
-import type { Container } from '../../../engine/docker/container.ts';
-import type { DockerEngine } from '../../../engine/docker/engine.ts';
-import { diedOfMemory, stateAfterFailure } from '../../../engine/docker/container-state.ts';
-import { quotaOf, setLimits } from '../../../engine/docker/quota.ts';
+import type { Container } from '../../../platform/docker/container.ts';
+import type { DockerEngine } from '../../../platform/docker/engine.ts';
+import { diedOfMemory, stateAfterFailure } from '../../../platform/docker/container-state.ts';
+import { quotaOf, setLimits } from '../../../platform/docker/quota.ts';
 import { HarnessError, messageOf } from '../../../base/errors.ts';
 import type { NodeId } from '../../../node/program.ts';
 import { runBeside } from './tools.ts';

@@ -13,10 +13,10 @@ import {
   type Way,
   native,
 } from '../../../cluster/cluster.ts';
-import type { Container } from '../../../engine/docker/container.ts';
-import { Disks } from '../../../engine/agents/disks.ts';
-import type { DockerEngine } from '../../../engine/docker/engine.ts';
-import type { Volume } from '../../../engine/docker/volumes.ts';
+import type { Container } from '../../../platform/docker/container.ts';
+import { Disks } from '../../../platform/agents/disks.ts';
+import type { DockerEngine } from '../../../platform/docker/engine.ts';
+import type { Volume } from '../../../platform/docker/volumes.ts';
 import { settleAll } from '../../../base/settle.ts';
 import { UsageError } from '../../../base/errors.ts';
 import type { JsonObject } from '../../../base/json.ts';

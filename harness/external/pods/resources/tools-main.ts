@@ -6,8 +6,8 @@ import { execFileSync } from 'node:child_process';
 import { copyFileSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import type { ClockSkew } from '../../../cluster/cluster.ts';
-import { serve } from '../../../engine/agents/agent.ts';
-import { FAKETIME_LIBRARY, clockText } from '../../../engine/image/faketime.ts';
+import { serve } from '../../../platform/agents/agent.ts';
+import { FAKETIME_LIBRARY, clockText } from '../../../platform/image/faketime.ts';
 import { aheadMs } from '../../../node/clock.ts';
 
 const TICK_MS = 2;

@@ -14,7 +14,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { getOrInsert } from '../../../base/collections.ts';
-import type { LocalUser } from '../../../engine/process/user.ts';
+import type { LocalUser } from '../../../platform/process/user.ts';
 
 /** The files and directories in a directory, by name. */
 export type Snapshot = ReadonlyMap<string, Buffer | Snapshot>;

@@ -11,7 +11,7 @@ import { closeSync, ftruncateSync, openSync, readSync, rmSync, writeSync } from 
 import { join } from 'node:path';
 import { attempt } from '../../../base/attempt.ts';
 import { HarnessError } from '../../../base/errors.ts';
-import { RunMarks } from '../../../engine/process/marks.ts';
+import { RunMarks } from '../../../platform/process/marks.ts';
 import type { ServerProgram } from '../../system.ts';
 import { ENVIRONMENT, assertPreloadable, writeLibrary } from './library.ts';
 import { type Installation, install } from './program.ts';

@@ -10,8 +10,8 @@ import { fileURLToPath } from 'node:url';
 import { tryReadFile } from '../../../base/attempt.ts';
 import { UsageError } from '../../../base/errors.ts';
 import { readCached, writeCached } from '../../../base/loading/cache.ts';
-import { findOnPath } from '../../../engine/executable.ts';
-import { withFile } from '../../../engine/process/with-file.ts';
+import { findOnPath } from '../../../platform/executable.ts';
+import { withFile } from '../../../platform/process/with-file.ts';
 
 const SOURCES = fileURLToPath(new URL('turns/', import.meta.url));
 const FLAGS = ['-std=gnu11', '-O1', '-shared', '-fPIC', '-pthread', '-U_FORTIFY_SOURCE', '-Wl,-z,now'];

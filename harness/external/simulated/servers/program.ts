@@ -4,7 +4,7 @@ import { closeSync, openSync, realpathSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { deserialize, serialize } from 'node:v8';
 import { UsageError } from '../../../base/errors.ts';
-import { findLocalUser } from '../../../engine/process/user.ts';
+import { findLocalUser } from '../../../platform/process/user.ts';
 import { INITDB_FLAGS } from '../../app/databases.ts';
 import type { ServerProgram } from '../../system.ts';
 import { DataDirectory, type Snapshot } from './data-directory.ts';

@@ -6,7 +6,7 @@
 import { printable } from '../../../base/words.ts';
 import { EXIT } from '../../../base/errors.ts';
 import { FRAME_MARK } from './frames.ts';
-import type { Kubectl } from '../../../engine/kubectl.ts';
+import type { Kubectl } from '../../../platform/kubectl.ts';
 import { CONTAINER, DISRUPTED } from './manifest.ts';
 import { Receiver } from './receiver.ts';
 import type { PodState } from './status.ts';

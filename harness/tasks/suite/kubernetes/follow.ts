@@ -9,7 +9,7 @@ import { quoted } from '../../../base/shell.ts';
 import { formatDuration, sleep } from '../../../base/time.ts';
 import { Attempt } from './attempt.ts';
 import type { JournalLine } from './frames.ts';
-import type { Kubectl } from '../../../engine/kubectl.ts';
+import type { Kubectl } from '../../../platform/kubectl.ts';
 import { GRACE_SECONDS, REPLACEMENTS_MAX } from './manifest.ts';
 import { type JobState, fetchJobState, fetchLastWarning } from './status.ts';
 

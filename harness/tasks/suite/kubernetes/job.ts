@@ -5,7 +5,7 @@ import { findJournals, readJournal, writeJournal } from '../../../suite/journal.
 import type { TerminalObserver } from '../../common/terminal.ts';
 import type { Attempt } from './attempt.ts';
 import { type FollowOptions, Follower } from './follow.ts';
-import type { Kubectl } from '../../../engine/kubectl.ts';
+import type { Kubectl } from '../../../platform/kubectl.ts';
 import { type JobRequest, jobManifest } from './manifest.ts';
 
 const IMAGE_REMEDY =

@@ -8,7 +8,7 @@
  */
 import { existsSync, fstatSync, readFileSync, readSync, readdirSync, statSync } from 'node:fs';
 import { join, relative } from 'node:path';
-import { withFile } from '../../../engine/process/with-file.ts';
+import { withFile } from '../../../platform/process/with-file.ts';
 import {
   BODY_BYTES_MAX,
   type Head,

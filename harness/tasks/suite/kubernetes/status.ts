@@ -1,7 +1,7 @@
 /** Asks the cluster about a job and its pods, and keeps the few fields of its answers that the submitter needs. */
 import { attempt } from '../../../base/attempt.ts';
 import { printable } from '../../../base/words.ts';
-import type { Kubectl } from '../../../engine/kubectl.ts';
+import type { Kubectl } from '../../../platform/kubectl.ts';
 import type { ContainerStatus } from '../../../external/kubernetes/pod.ts';
 import { CONTAINER, JOB_LABEL } from './manifest.ts';
 

@@ -1,6 +1,6 @@
 /** The services of a compose file as an application: the proxy runs in the database's pod. */
 import assert from 'node:assert/strict';
-import { findEngine } from '../../../../harness/engine/docker/engine.ts';
+import { findEngine } from '../../../../harness/platform/docker/engine.ts';
 import { ensureUserImage } from '../../../../harness/external/pods/image.ts';
 import { runApp } from '../../../fixtures/external/app/run.ts';
 import { temporaryDirectory } from '../../../support/e2e/cli.ts';

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { readFileSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { findEngine } from '../../../../harness/engine/docker/engine.ts';
-import { imageName } from '../../../../harness/engine/image/image.ts';
+import { findEngine } from '../../../../harness/platform/docker/engine.ts';
+import { imageName } from '../../../../harness/platform/image/image.ts';
 import { ROOT, splitbrain, temporaryDirectory } from '../../../support/e2e/cli.ts';
 import { containersOf } from '../../../support/e2e/containers.ts';
 import { requireDocker } from '../engine.ts';

@@ -1,6 +1,6 @@
 /** Faults in the system calls of a container, which has no privileges of its own. */
-import { findEngine } from '../../../../harness/engine/docker/engine.ts';
-import { imageName } from '../../../../harness/engine/image/image.ts';
+import { findEngine } from '../../../../harness/platform/docker/engine.ts';
+import { imageName } from '../../../../harness/platform/image/image.ts';
 import { serviceInPods } from '../../../../harness/external/pods/service.ts';
 import { SYNCER, Syncers, itDisturbsSystemCalls } from '../../../fixtures/external/syncer/syncers.ts';
 import { requireDocker } from '../engine.ts';

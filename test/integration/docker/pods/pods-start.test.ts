@@ -1,6 +1,6 @@
 /** How the programs of pods start: in order, again after their end, or not at all. */
 import assert from 'node:assert/strict';
-import { findEngine } from '../../../../harness/engine/docker/engine.ts';
+import { findEngine } from '../../../../harness/platform/docker/engine.ts';
 import { allLinks } from '../../../../harness/cluster/cluster.ts';
 import { podsRuntime } from '../../../../harness/external/pods/runtime.ts';
 import { serviceInPods } from '../../../../harness/external/pods/service.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { allLinks } from '../../../../harness/cluster/cluster.ts';
-import { findEngine } from '../../../../harness/engine/docker/engine.ts';
+import { findEngine } from '../../../../harness/platform/docker/engine.ts';
 import { supportedKinds } from '../../../../harness/cluster/fault.ts';
 import { createLedger } from '../../../../harness/cluster/ledger.ts';
 import { probeLinks } from '../../../../harness/cluster/probe.ts';

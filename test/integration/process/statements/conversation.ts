@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { chmodSync } from 'node:fs';
 import { connect } from 'node:net';
 import { LOOPBACK, choosePort } from '../../../../harness/cluster/ports.ts';
-import { findLocalUser } from '../../../../harness/engine/process/user.ts';
+import { findLocalUser } from '../../../../harness/platform/process/user.ts';
 import { readCatalog } from '../../../../harness/external/app/catalog.ts';
 import { temporaryDirectory } from '../../../support/e2e/cli.ts';
 import { until } from '../../../support/until.ts';

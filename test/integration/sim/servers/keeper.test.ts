@@ -4,7 +4,7 @@ import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, globSync, mkdirSync, mkdtempSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { listProcesses } from '../../../../harness/engine/process-table.ts';
+import { listProcesses } from '../../../../harness/platform/process-table.ts';
 import { Keeper } from '../../../../harness/external/simulated/servers/keeper.ts';
 import { diagnoseSimulatedServers } from '../../../../harness/tasks/doctor.ts';
 import { temporaryDirectory } from '../../../support/e2e/cli.ts';

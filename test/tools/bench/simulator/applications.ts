@@ -9,7 +9,7 @@ import { setImmediate } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { tryReadFile } from '../../../../harness/base/attempt.ts';
-import { listProcesses } from '../../../../harness/engine/process-table.ts';
+import { listProcesses } from '../../../../harness/platform/process-table.ts';
 import { simulate } from '../../../../harness/explore/evaluate/simulate.ts';
 import { writeRun } from '../../../../harness/run/write-run.ts';
 import { temporaryDirectory } from '../../../support/e2e/cli.ts';

@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { findTestbed } from '../../../../harness/stock/testbed.ts';
 import type { prepareExploration } from '../../../../harness/tasks/search/plan.ts';
-import { processorMsOf } from '../../../../harness/engine/process-table.ts';
+import { processorMsOf } from '../../../../harness/platform/process-table.ts';
 import type { Evaluator, Extras, Outcome } from '../../../../harness/explore/evaluate/evaluate.ts';
 import type { poolEvaluator, WorkerRequest } from '../../../../harness/explore/evaluate/pool.ts';
 import type { drawScenario } from '../../../../harness/explore/swarm.ts';

@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { rmSync, statSync } from 'node:fs';
 import { homedir, userInfo } from 'node:os';
-import { findAddress } from '../../../../harness/engine/docker/address.ts';
-import { DockerEngine } from '../../../../harness/engine/docker/engine.ts';
-import { reapMarked } from '../../../../harness/engine/process/marks.ts';
+import { findAddress } from '../../../../harness/platform/docker/address.ts';
+import { DockerEngine } from '../../../../harness/platform/docker/engine.ts';
+import { reapMarked } from '../../../../harness/platform/process/marks.ts';
 import { attempt } from '../../../../harness/base/attempt.ts';
 import { ensureHome } from '../../../../harness/base/home.ts';
 import { skip } from '../../../support/skip.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { appendFileSync, readFileSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { ownMark } from '../../../../harness/engine/owner.ts';
+import { ownMark } from '../../../../harness/platform/owner.ts';
 import { writeRunFile } from '../../../../harness/base/files/run-file.ts';
 import { writeRunJson } from '../../../../harness/store/directory.ts';
 import { withRepro } from '../../../../harness/run/repro/run-repro.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { DockerEngine } from '../../../../../harness/engine/docker/engine.ts';
+import { DockerEngine } from '../../../../../harness/platform/docker/engine.ts';
 import { startDaemon } from '../../../../../harness/programs/docker/setup.ts';
 
 /** Answers the request for its version like an engine, and writes its process id next to its socket. */

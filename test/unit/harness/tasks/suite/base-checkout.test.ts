@@ -9,7 +9,7 @@ import { Project } from '../../../../support/e2e/gate-project.ts';
 /** Stands in for the command: loads the app as a target or as a node program, and prints whose `wal` it got. */
 const LAUNCHER = `
 const app = new URL('app/index.js', import.meta.url).href;
-const { bundleNode } = await import('${ROOT}harness/engine/bundle.ts');
+const { bundleNode } = await import('${ROOT}harness/platform/bundle.ts');
 const { importUserModule } = await import('${ROOT}harness/base/loading/loader.ts');
 if (process.argv[2] === 'bundle') await bundleNode(app);
 else console.error('splitbrain:', await importUserModule(app).then(({ node }) => node, String));`;

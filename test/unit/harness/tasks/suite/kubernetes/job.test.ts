@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { type Job, runJob } from '../../../../../../harness/tasks/suite/kubernetes/job.ts';
-import { Kubectl } from '../../../../../../harness/engine/kubectl.ts';
+import { Kubectl } from '../../../../../../harness/platform/kubectl.ts';
 import { terminalObserver } from '../../../../../../harness/tasks/common/terminal.ts';
 import { joinAttempts } from '../../../../../../harness/suite/attempts.ts';
 import { findJournals, readJournal } from '../../../../../../harness/suite/journal.ts';

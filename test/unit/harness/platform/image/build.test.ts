@@ -4,8 +4,8 @@ import { createServer } from 'node:http';
 import { connect, type ClientHttp2Session } from 'node:http2';
 import { buffer } from 'node:stream/consumers';
 import { listenOnLoopback } from '../../../../../harness/cluster/ports.ts';
-import { DockerEngine } from '../../../../../harness/engine/docker/engine.ts';
-import { BUILDKIT, buildImage, contextOf } from '../../../../../harness/engine/image/build.ts';
+import { DockerEngine } from '../../../../../harness/platform/docker/engine.ts';
+import { BUILDKIT, buildImage, contextOf } from '../../../../../harness/platform/image/build.ts';
 
 /** The status of a gRPC call, and the length of its answer. */
 async function call(session: ClientHttp2Session, path: string): Promise<[string, number]> {

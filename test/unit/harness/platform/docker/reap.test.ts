@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { removeRun } from '../../../../../harness/engine/docker/reap.ts';
+import { removeRun } from '../../../../../harness/platform/docker/reap.ts';
 
 describe('removing a run from Podman', () => {
   /** The container `node` shares the network of `pod`. Only the given ones belong to the run. */

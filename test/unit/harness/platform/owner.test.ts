@@ -1,6 +1,6 @@
 /** The start time of a process must be the same text in every environment of a harness. */
 import assert from 'node:assert/strict';
-import { listByPs } from '../../../../harness/engine/process-table.ts';
+import { listByPs } from '../../../../harness/platform/process-table.ts';
 
 const startByPs = (pid: number): string | undefined => listByPs(pid).at(0)?.start;
 

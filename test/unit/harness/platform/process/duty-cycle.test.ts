@@ -1,7 +1,7 @@
 /** Limits the processor share of a process, in virtual time and without a real process to signal. */
 import assert from 'node:assert/strict';
 import { mock } from 'node:test';
-import { DutyCycle } from '../../../../../harness/engine/process/duty-cycle.ts';
+import { DutyCycle } from '../../../../../harness/platform/process/duty-cycle.ts';
 
 const RUN_MS = 5000;
 

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { createNetwork, nodeAddress } from '../../../../../harness/engine/docker/network.ts';
+import { createNetwork, nodeAddress } from '../../../../../harness/platform/docker/network.ts';
 
 describe('a network on a demanded subnet', () => {
   const subnet = {

@@ -1,7 +1,7 @@
 /** Packet filter rules, derived from the present state of the links. */
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
-import { redirectsOf, rulesOf } from '../../../../../harness/engine/docker/rules.ts';
+import { redirectsOf, rulesOf } from '../../../../../harness/platform/docker/rules.ts';
 
 const ADDRESSES = new Map([
   ['n1', '10.213.7.11'],

@@ -3,7 +3,7 @@
  * test/integration/docker/links.test.ts checks in containers that they do.
  */
 import assert from 'node:assert/strict';
-import { connectionsIn, nameOf, resetOf } from '../../../../../harness/engine/docker/connections.ts';
+import { connectionsIn, nameOf, resetOf } from '../../../../../harness/platform/docker/connections.ts';
 
 const LIST = [
   '0      0      10.213.7.11:40123  10.213.7.12:7000 ',

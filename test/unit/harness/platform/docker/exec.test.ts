@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { Readable } from 'node:stream';
 import type Docker from 'dockerode';
-import type { DockerEngine } from '../../../../../harness/engine/docker/engine.ts';
-import { execIn } from '../../../../../harness/engine/docker/exec.ts';
+import type { DockerEngine } from '../../../../../harness/platform/docker/engine.ts';
+import { execIn } from '../../../../../harness/platform/docker/exec.ts';
 
 type End = Pick<Docker.ExecInspectInfo, 'ExitCode' | 'Running'>;
 

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { transform } from 'esbuild';
-import { bundleNode } from '../../../../harness/engine/bundle.ts';
+import { bundleNode } from '../../../../harness/platform/bundle.ts';
 import { UsageError } from '../../../../harness/base/errors.ts';
 
 describe('bundleNode', () => {

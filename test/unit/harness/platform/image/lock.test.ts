@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { withLock } from '../../../../../harness/engine/image/lock.ts';
-import { markOf, ownMark } from '../../../../../harness/engine/owner.ts';
+import { withLock } from '../../../../../harness/platform/image/lock.ts';
+import { markOf, ownMark } from '../../../../../harness/platform/owner.ts';
 import { until } from '../../../../support/until.ts';
 import { FakeClock } from '../../../../support/clock.ts';
 

@@ -7,8 +7,8 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { findAddress, remedyForNamed } from '../../../../../harness/engine/docker/address.ts';
-import { findEngine } from '../../../../../harness/engine/docker/engine.ts';
+import { findAddress, remedyForNamed } from '../../../../../harness/platform/docker/address.ts';
+import { findEngine } from '../../../../../harness/platform/docker/engine.ts';
 import { requirePrograms } from '../../../../support/programs.ts';
 
 describe('address of the docker engine', () => {

@@ -1,7 +1,7 @@
 /**
  * Records the processes of each run in a small file, so that the next harness can end those that a dead one left
  * behind. Node programs end by themselves when their harness dies, but paused nodes and other programs do not. The file
- * identifies the harness and each node by mark (harness/engine/owner.ts), and nodes also by tag (group.ts).
+ * identifies the harness and each node by mark (harness/platform/owner.ts), and nodes also by tag (group.ts).
  */
 import { spawnSync } from 'node:child_process';
 import {

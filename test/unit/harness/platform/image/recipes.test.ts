@@ -5,8 +5,8 @@ import { createServer, type Server, type ServerResponse } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { DockerEngine } from '../../../../../harness/engine/docker/engine.ts';
-import { RECIPES } from '../../../../../harness/engine/image/recipes.ts';
+import { DockerEngine } from '../../../../../harness/platform/docker/engine.ts';
+import { RECIPES } from '../../../../../harness/platform/image/recipes.ts';
 
 const PREFIX = 'TESTCONTAINERS_HUB_IMAGE_NAME_PREFIX';
 

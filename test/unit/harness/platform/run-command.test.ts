@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { lastLines } from '../../../../harness/cluster/not-started.ts';
-import { runCommand } from '../../../../harness/engine/run-command.ts';
+import { runCommand } from '../../../../harness/platform/run-command.ts';
 import { until } from '../../../support/until.ts';
 import { FakeClock } from '../../../support/clock.ts';
 import { temporaryDirectory } from '../../../support/e2e/cli.ts';

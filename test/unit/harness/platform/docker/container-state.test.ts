@@ -5,7 +5,7 @@ import {
   diedOfMemory,
   endWords,
   stateAfterFailure,
-} from '../../../../../harness/engine/docker/container-state.ts';
+} from '../../../../../harness/platform/docker/container-state.ts';
 
 /** Milliseconds after which no more news is expected. */
 const SOON_MS = 100;

@@ -9,9 +9,9 @@ import {
   EngineError,
   findEngine,
   isRefusal,
-} from '../../../../../harness/engine/docker/engine.ts';
-import { buildImage, contextOf } from '../../../../../harness/engine/image/build.ts';
-import { builtImages, removeImage } from '../../../../../harness/engine/image/remove.ts';
+} from '../../../../../harness/platform/docker/engine.ts';
+import { buildImage, contextOf } from '../../../../../harness/platform/image/build.ts';
+import { builtImages, removeImage } from '../../../../../harness/platform/image/remove.ts';
 
 describe('docker engine', () => {
   let directory: string;

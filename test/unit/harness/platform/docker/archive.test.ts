@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import fc from 'fast-check';
-import { demultiplex, tarOf, unpack, unpackLive } from '../../../../../harness/engine/docker/archive.ts';
+import { demultiplex, tarOf, unpack, unpackLive } from '../../../../../harness/platform/docker/archive.ts';
 
 function frame(stream: 1 | 2, payload: string): Buffer {
   const bytes = Buffer.from(payload);
