@@ -85,7 +85,7 @@ module.exports = {
     only(
       'targets-see-contracts',
       'A target knows checkers, nemesis and the contracts of the harness.',
-      '^targets/(?!external/|[^/]+/(command|report)/)',
+      '^targets/(?!external/|outside/|[^/]+/(command|report)/)',
       [
         '^targets/(?![^/]+/(command|report)/)',
         '^checkers/',

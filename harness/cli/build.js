@@ -84,6 +84,9 @@ async function bundle(entry, options) {
 const TURNS = 'harness/external/simulated/servers/turns';
 cpSync(join(DIST, '..', TURNS), join(DIST, TURNS), { recursive: true });
 
+// Earlier manuals tell users to copy the examples from this folder of the package, and npm packs no links.
+cpSync(join(DIST, '../targets/external'), join(DIST, '../targets/outside'), { recursive: true });
+
 for (const entry of THREADS) await bundle(entry, { format: 'esm' });
 // The command is a function, which bundled.ts calls. Code from its cache cannot use import().
 await bundle(MAIN, {

@@ -6,7 +6,7 @@ import { existsSync, realpathSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve, sep } from 'node:path';
 import { UsageError } from '../base/errors.ts';
 import { git } from '../base/files/git.ts';
-import { isPath } from './load-target.ts';
+import { followMove, isPath } from './load-target.ts';
 import type { TestPlan } from '../store/results.ts';
 
 const GIT_LIMIT_MS = 2000;
@@ -43,7 +43,7 @@ export function locateTarget({ target, cwd }: TestPlan, directory: string): stri
   if (!isPath(target)) return target;
   const beside = dirname(realpathSync(directory));
   const elsewhere = cwd === undefined ? [] : [targetFrom(cwd, target), resolve(cwd, target)];
-  const found = [target, ...elsewhere, join(beside, basename(target))].find((path) => existsSync(path));
+  const found = [target, ...elsewhere, join(beside, basename(target))].map(followMove).find(existsSync);
   if (found !== undefined) return found;
   throw new UsageError(
     `the run's target file ${resolve(cwd ?? '', target)} does not exist; restore it, or copy it into ${beside}`,

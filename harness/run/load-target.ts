@@ -29,6 +29,12 @@ export function isPath(name: string): boolean {
   return /[/\\]|\.[cm]?[jt]s$/.test(name);
 }
 
+/** Commands and stored runs of earlier releases name the examples of real servers by their old folder. */
+export function followMove(path: string): string {
+  const moved = path.replace(/\btargets([/\\])outside(?=[/\\])/, 'targets$1external');
+  return existsSync(path) || !existsSync(moved) ? path : moved;
+}
+
 /** The URL of the target's module, by its registered name or its path. */
 export function targetModuleOf(reference: string, registered: Readonly<Record<string, string>>): string {
   const known = Object.hasOwn(registered, reference) ? registered[reference] : undefined;
@@ -40,7 +46,7 @@ export function targetModuleOf(reference: string, registered: Readonly<Record<st
         'or give the path of your own target, such as ./my-target.ts',
     );
   }
-  const path = resolve(reference);
+  const path = followMove(resolve(reference));
   if (!existsSync(path))
     throw new UsageError(`there is no file ${path}; a target is a registered name or the path of a module`);
   return pathToFileURL(path).href;
