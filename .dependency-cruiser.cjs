@@ -18,7 +18,8 @@ const only = (name, comment, from, allowed) => ({
  */
 const LAYERS = {
   harness:
-    'base history node cluster platform programs simulator client generator external store run explore stock plan suite tasks api',
+    'base history node cluster platform programs simulator client generator external ' +
+    'store run explore stock plan suite tasks api',
   'harness/base': 'threads',
   'harness/cli': 'common',
   'harness/platform': 'docker',

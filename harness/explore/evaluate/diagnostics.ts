@@ -33,7 +33,7 @@ const application: Diagnostics = {
   causes: [
     '"harness>harness" is the hop between a database and its proxy, or a query of the harness itself.',
     'Each start of an instance gets its own modules, globals, time and randomness. Each run gets fresh databases.',
-    "So look for state outside them: data kept on one of Node's own objects, a real file that changes between the runs,",
+    "So look for state outside them: data kept on one of Node's own objects, a real file that changes between runs,",
     'or a module-level variable that a workload, an invariant, `setup` or `env` uses. A query can also read the real',
     "machine, as PostgreSQL's file functions do.",
   ],

@@ -1,6 +1,6 @@
 /**
- * Skews the wall clocks of nodes. libfaketime changes the system clock that a node sees (platform/image/faketime.ts), and
- * the node itself adds the rest of the skew (harness/node/fault-state.ts).
+ * Skews the wall clocks of nodes. libfaketime changes the system clock that a node sees (platform/image/faketime.ts),
+ * and the node itself adds the rest of the skew (harness/node/fault-state.ts).
  *
  * libfaketime reads the time from a file that it opens. In a node that cannot open files, libfaketime has no effect, so
  * the node adds the whole skew.
