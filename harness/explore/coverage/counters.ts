@@ -15,7 +15,7 @@ import { realPath } from '../../base/loading/parameters.ts';
 import { pathOf } from '../../base/stack.ts';
 import { hasSimulatedTwin } from '../../simulator/builtins/modules/scripts.ts';
 import { loadProgram, startsSimulations } from '../../simulator/instances.ts';
-import { type Counted, scanPoints } from './program.ts';
+import { type Counted, type ScannedProgram, scanApplication, scanProgram } from './program.ts';
 import { Bundle, type ProbedPoint } from './syntax.ts';
 import { keyOf, packed } from './tally.ts';
 
@@ -56,9 +56,8 @@ export class Counters {
   }
 
   async #prepare(counted: Counted): Promise<Prepared> {
-    const { what, isOfClients } = await loadCode(counted);
+    const { what, program, isOfClients } = await loadCode(counted);
     this.#loads.push(...(await this.#take()));
-    const program = await scanPoints(counted);
     if (program.counted.digest !== counted.digest)
       throw new UsageError(
         `The ${what} ${counted.nodeModule} has changed during the search; restart the search`,
@@ -82,26 +81,26 @@ export class Counters {
   }
 }
 
-type IsOfClients = (url: string) => boolean;
+interface LoadedCode {
+  readonly what: string;
+  readonly program: ScannedProgram;
+  readonly isOfClients: (url: string) => boolean;
+}
 
 /** What clients run does not count. But the file with an application's `start` also has the points of its clients. */
-async function loadCode({
-  nodeModule,
-  entries,
-}: Counted): Promise<{ what: string; isOfClients: IsOfClients }> {
+async function loadCode({ nodeModule, entries }: Counted): Promise<LoadedCode> {
   if (entries !== undefined) {
     const target = realPath(nodeModule);
-    return { what: 'application of', isOfClients: (url) => hasSimulatedTwin(url) && pathOf(url) !== target };
+    const isOfClients = (url: string): boolean => hasSimulatedTwin(url) && pathOf(url) !== target;
+    return { what: 'application of', program: await scanApplication(nodeModule, entries), isOfClients };
   }
   await loadProgram(nodeModule);
-  return {
-    what: 'node program',
-    isOfClients: startsSimulations(nodeModule) ? () => false : hasSimulatedTwin,
-  };
+  const isOfClients = startsSimulations(nodeModule) ? () => false : hasSimulatedTwin;
+  return { what: 'node program', program: await scanProgram(nodeModule, true), isOfClients };
 }
 
 /** A script is located when it first runs, since a program may load it late. */
-function locateProbes(points: readonly ProbedPoint[], isOfClients: IsOfClients): Probes {
+function locateProbes(points: readonly ProbedPoint[], isOfClients: LoadedCode['isOfClients']): Probes {
   const byFile = Map.groupBy(points.entries(), ([, { probe }]) => probe.file);
   const byUrl = new Map<string, ReturnType<Probes>>();
   const locate: Probes = (url) => {

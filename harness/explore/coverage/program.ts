@@ -75,15 +75,14 @@ export async function scanTarget(
   const system = findSystem(target, variant);
   if (system?.kind !== 'roles' || !withPoints) return scanProgram(findProgram(target, variant), withPoints);
   const { findEntries } = await import('./application.ts');
-  return scanPoints({
-    nodeModule: modules.targetModule,
-    entries: findEntries(system.roles, modules.targetModule),
-  });
+  return scanApplication(modules.targetModule, findEntries(system.roles, modules.targetModule));
 }
 
 /** Rejects with a UsageError if the program cannot be read. */
-export async function scanPoints({ nodeModule, entries }: Omit<Counted, 'digest'>): Promise<ScannedProgram> {
-  if (entries === undefined) return scanProgram(nodeModule, true);
+export async function scanApplication(
+  nodeModule: string,
+  entries: readonly string[],
+): Promise<ScannedProgram> {
   const { findPoints } = await import('./application.ts');
   return { ...NOTHING, ...arrangePoints(await findPoints(entries), { nodeModule, entries }) };
 }

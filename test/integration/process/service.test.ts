@@ -210,7 +210,7 @@ describe('options of a service as local processes', () => {
 
   const MISTAKES: Record<string, [Partial<Service>, RegExp]> = {
     'a missing program': [{ command: 'no-such-program' }, /UsageError.*no program "no-such-program" on PATH/],
-    'a missing file': [{ command: './nothing' }, /UsageError.*outside\/nothing does not exist/],
+    'a missing file': [{ command: './nothing' }, /UsageError.*external\/nothing does not exist/],
     'a file without ./': [{ command: 'chatter.c' }, /UsageError.*write \.\/chatter\.c/],
     'a file that is not executable': [{ command: './chatter.c' }, /UsageError.*chmod \+x/],
     'a directory': [{ command: './' }, /UsageError.*is not a file/],
