@@ -61,7 +61,7 @@ export const WEIGHTS = {
     covering: 0.5,
     /** One simulated run in `every` has the pair of workload and family whose turn it is, and `others` main ones. */
     focus: { every: 4, others: [0, 1, 1, 2] },
-    /** An application's runs (draw-application.ts). One without a long fault is shorter. */
+    /** An application's runs (application-turns.ts). One without a long fault is shorter. */
     application: {
       turns: [{ faults: 'first' }, { faults: 'deaths' }, { faults: 'any' }, { faults: 'short' }],
       simulatedTurns: [
