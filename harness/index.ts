@@ -61,8 +61,10 @@ export type {
 export { compose, kubernetes, maelstrom, running, service } from './external/system.ts';
 export type { App, InstanceCall, InstanceContext, InstancePlace, UsedService } from './external/app/app.ts';
 export { app } from './external/app/app.ts';
-export type { DatabaseOptions, PostgresOptions } from './external/app/databases.ts';
-export { postgres, redis } from './external/app/databases.ts';
+export type { DatabaseOptions } from './external/app/databases/options.ts';
+export type { PostgresOptions } from './external/app/databases/postgres.ts';
+export { postgres } from './external/app/databases/postgres.ts';
+export { redis } from './external/app/databases/redis.ts';
 export type { DataInvariant } from './external/invariants/invariant.ts';
 export type { Database } from './external/invariants/reads.ts';
 export type { Random } from './base/random.ts';

@@ -5,7 +5,7 @@ import { dirname, join } from 'node:path';
 import { deserialize, serialize } from 'node:v8';
 import { UsageError } from '../../../base/errors.ts';
 import { findLocalUser } from '../../../platform/process/user.ts';
-import { INITDB_FLAGS } from '../../app/databases.ts';
+import { INITDB_FLAGS } from '../../app/databases/postgres.ts';
 import type { ServerProgram } from '../../system.ts';
 import { DataDirectory, type Snapshot } from './data-directory.ts';
 import { DATA_PATH, ENVIRONMENT, buildOnce, writeLibrary } from './library.ts';

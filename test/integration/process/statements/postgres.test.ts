@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
-import { postgres } from '../../../../harness/external/app/databases.ts';
+import { postgres } from '../../../../harness/external/app/databases/postgres.ts';
 import { withPostgres } from '../../../../harness/external/app/queries.ts';
 import { PostgresFraming } from '../../../../harness/external/statements/postgres.ts';
 import { requirePrograms } from '../../../support/programs.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
-import { redis } from '../../../../harness/external/app/databases.ts';
+import { redis } from '../../../../harness/external/app/databases/redis.ts';
 import { withRedis } from '../../../../harness/external/app/queries.ts';
 import { RedisFraming } from '../../../../harness/external/statements/redis.ts';
 import { requirePrograms } from '../../../support/programs.ts';
