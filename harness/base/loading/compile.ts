@@ -10,8 +10,8 @@ import { createRequire } from 'node:module';
 import { dirname } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type * as Esbuild from 'esbuild';
-import { attempt } from '../attempt.ts';
 import { readCached, writeCached } from './cache.ts';
+import { compileWithMetadata } from './decorator-metadata.ts';
 import { isSplitbrainFile } from './entry-points.ts';
 import { readTsconfig } from './tsconfig.ts';
 
@@ -36,6 +36,8 @@ export const REQUIRE_BANNER =
 
 /** esbuild ends a file with this line if it had to wrap CommonJS code. */
 const WRAPPED_COMMONJS = /^export default require_\w+\(\);$/m;
+/** esbuild declares this helper in a file with experimental decorators. */
+const DECORATED = /^var __decorateClass\d* = /m;
 const USES_LOCATION = /__dirname|__filename|import\.meta|require\.main/;
 
 const load = createRequire(import.meta.url);
@@ -59,24 +61,42 @@ export function compileAsModule(file: string, text: string): string {
   });
 }
 
-/** Lets each file in a bundle keep its own `__dirname` and `import.meta.url`. */
+/** Lets each file in a bundle keep its own `__dirname`, `import.meta.url` and decorators' metadata. */
 export const keepLocations: Esbuild.Plugin = {
   name: 'keep-locations',
   setup(bundler) {
     bundler.onLoad({ filter: SCRIPT, namespace: 'file' }, ({ path }) => {
       const text = isSplitbrainFile(path) ? '' : readFileSync(path, 'utf8');
-      if (!USES_LOCATION.test(text)) return undefined;
+      const mayNeedMetadata =
+        text.includes('@') && TYPESCRIPT.test(path) && readTsconfig(path).metadataProject;
+      if (!USES_LOCATION.test(text) && !mayNeedMetadata) return undefined;
       const { keepNames = false } = bundler.initialOptions;
-      // After a syntax error, the bundler reads the file itself and reports the error.
-      const code = attempt(() => compile(path, text, { keepNames }));
-      // Only in TypeScript does the bundler accept a re-exported type.
-      return code && { contents: code.source, loader: TYPESCRIPT.test(path) ? 'ts' : 'js' };
+      try {
+        // Only in TypeScript does the bundler accept a re-exported type.
+        return {
+          contents: compile(path, text, { keepNames }).source,
+          loader: TYPESCRIPT.test(path) ? 'ts' : 'js',
+        };
+      } catch (error) {
+        // The bundler reads the file itself and reports the error.
+        if (error instanceof SyntaxError) return undefined;
+        throw error;
+      }
     });
   },
 };
 
 function compile(file: string, text: string, extra: Esbuild.TransformOptions): Compiled {
   const options = { ...compileOptions(file), ...extra };
+  const compiled = compileInOwnFormat(file, text, options);
+  const { metadataProject } = readTsconfig(file);
+  if (metadataProject === undefined || !DECORATED.test(compiled.source)) return compiled;
+  const loader = file.endsWith('x') ? 'jsx' : 'js';
+  // esbuild reads the source map of its input, so the result leads to the user's lines.
+  return compileInOwnFormat(file, compileWithMetadata(file, text, metadataProject), { ...options, loader });
+}
+
+function compileInOwnFormat(file: string, text: string, options: Esbuild.TransformOptions): Compiled {
   if (!/\.c[jt]s$/.test(file)) {
     const source = transform(file, text, { ...options, format: 'esm' });
     if (!WRAPPED_COMMONJS.test(source)) return { format: 'module', source };

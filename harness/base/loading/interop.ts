@@ -7,13 +7,10 @@
  */
 import { readFileSync } from 'node:fs';
 import type { ResolveFnOutput } from 'node:module';
-import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { tryParseJson, tryReadFile } from '../attempt.ts';
 import { getOrInsert } from '../collections.ts';
-import { isJsonObject } from '../json.ts';
 import { type Compiled, ESM_SYNTAX, TYPESCRIPT } from './compile.ts';
-import { resolveSource } from './resolve.ts';
+import { isDeclaredEsm, resolveSource } from './resolve.ts';
 
 export interface Import {
   readonly specifier: string;
@@ -126,14 +123,4 @@ function findMembers(source: string, namespace: string): Binding[] {
 /** For a file whose package.json has no `type`. */
 function detectFormat(file: string): Compiled['format'] {
   return ESM_SYNTAX.test(readFileSync(file, 'utf8')) ? 'module' : 'commonjs';
-}
-
-/** Whether the extension or the nearest package.json calls the file an ES module. */
-export function isDeclaredEsm(path: string): boolean {
-  if (/\.m[jt]s$/.test(path)) return true;
-  const directory = dirname(path);
-  const manifest = tryParseJson(tryReadFile(join(directory, 'package.json')).trim());
-  return isJsonObject(manifest)
-    ? manifest['type'] === 'module'
-    : directory !== path && isDeclaredEsm(directory);
 }

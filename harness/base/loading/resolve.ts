@@ -5,6 +5,7 @@
 import { existsSync, statSync } from 'node:fs';
 import { dirname, isAbsolute, join, resolve } from 'node:path';
 import { tryParseJson, tryReadFile } from '../attempt.ts';
+import { isJsonObject } from '../json.ts';
 import { readTsconfig } from './tsconfig.ts';
 
 const EXTENSIONS = ['.tsx', '.ts', '.jsx', '.js', '.json'];
@@ -39,4 +40,14 @@ function findIndex(directory: string): string | undefined {
 
 function isFile(path: string): boolean {
   return existsSync(path) && statSync(path).isFile();
+}
+
+/** Whether the extension or the nearest package.json calls the file an ES module. */
+export function isDeclaredEsm(path: string): boolean {
+  if (/\.m[jt]s$/.test(path)) return true;
+  const directory = dirname(path);
+  const manifest = tryParseJson(tryReadFile(join(directory, 'package.json')).trim());
+  return isJsonObject(manifest)
+    ? manifest['type'] === 'module'
+    : directory !== path && isDeclaredEsm(directory);
 }

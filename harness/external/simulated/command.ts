@@ -1,12 +1,14 @@
 /**
  * Finds the script behind an application's `command`, since the simulator starts no process for it. It follows `node`
- * with its flags, `tsx`, an executable script for Node, and a package's script that is one of those.
+ * with its flags, `tsx`, `ts-node`, `nest start`, an executable script for Node, and a package's script that is one of
+ * those.
  */
 import { existsSync, realpathSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { parseEnv } from 'node:util';
 import { tryParseJson, tryReadFile } from '../../base/attempt.ts';
 import { UsageError } from '../../base/errors.ts';
+import { findSource } from '../../base/loading/resolve.ts';
 import { resolveCommand } from '../../platform/process/command.ts';
 
 export interface NodeCommand {
@@ -23,7 +25,9 @@ type Place = Pick<NodeCommand, 'env' | 'cwd'>;
 
 const NODE = /^(?:node|nodejs|tsx|ts-node)$/;
 /** The simulator's own loader compiles TypeScript. */
-const COMPILER = /^(?:tsx|ts-node)(?:\/|$)/;
+const COMPILER = /^(?:tsx|ts-node|tsconfig-paths)(?:\/|$)/;
+/** Flags of `ts-node` that only change which types it checks. */
+const CHECKS = /^(?:-T|--transpile-only|--files|--swc)$/;
 const TAKES_VALUE = /^(?:-r|--require|--import|--env-file(?:-if-exists)?|--disable-warning)$/;
 /** These change nothing that a simulated program could notice. */
 const HARMLESS =
@@ -34,6 +38,7 @@ const SHELL_SYNTAX = /[&|;<>$`"'*\\()]/;
 export function parseNodeCommand([command = '', ...args]: readonly string[], place: Place): NodeCommand {
   const name = basename(command);
   if (NODE.test(name)) return parseNodeArguments(args, place);
+  if (name === 'nest') return parseNodeArguments([findNestEntry(args, place.cwd)], place);
   if (name === 'npx')
     return parseLocalCommand(
       args.filter((word, at) => at > 0 || !word.startsWith('-')),
@@ -53,6 +58,7 @@ function parseNodeArguments(given: readonly string[], { env, cwd }: Place): Node
   const fromFiles = {};
   while (words.at(0)?.startsWith('-') === true) {
     const [flag, ...rest] = words.splice(0, 1)[0].split('=');
+    if (CHECKS.test(flag)) continue;
     if (HARMLESS.test(flag) && (rest.length > 0 || !TAKES_VALUE.test(flag))) continue;
     if (!TAKES_VALUE.test(flag)) throw cannotSimulate(`Node's flag ${flag} is not simulated`);
     const value = rest.length > 0 ? rest.join('=') : (words.shift() ?? '');
@@ -71,6 +77,33 @@ function parseNodeArguments(given: readonly string[], { env, cwd }: Place): Node
     env: { ...fromFiles, ...env },
     cwd,
   };
+}
+
+interface NestConfig {
+  readonly sourceRoot?: string;
+  readonly entryFile?: string;
+  readonly compilerOptions?: { readonly plugins?: readonly (string | { readonly name: string })[] };
+}
+
+/** `nest start` compiles the project and runs the result. The simulator runs the sources, as it does for `tsx`. */
+function findNestEntry(args: readonly string[], cwd: string): string {
+  const remedy = "run nest build, and write command: 'node', args: ['dist/main']";
+  if (args.join(' ') !== 'start')
+    throw cannotSimulate(`"nest ${args.join(' ')}" is not simulated, but only "nest start"`, remedy);
+  const file = join(cwd, 'nest-cli.json');
+  const config = (existsSync(file) ? tryParseJson(tryReadFile(file).trim()) : {}) as NestConfig | undefined;
+  if (!config) throw cannotSimulate(`${file} is not JSON`, remedy);
+  const { sourceRoot = 'src', entryFile = 'main', compilerOptions } = config;
+  const plugins = (compilerOptions?.plugins ?? []).map((each) =>
+    typeof each === 'string' ? each : each.name,
+  );
+  // Swagger's only adds documentation. Others, such as GraphQL's, add code that the application needs.
+  const needed = plugins.find((plugin) => !plugin.startsWith('@nestjs/swagger'));
+  if (needed !== undefined) throw cannotSimulate(`${file} has the compiler plugin ${needed}`, remedy);
+  const entry = findSource(resolve(cwd, sourceRoot, entryFile));
+  if (entry === undefined)
+    throw cannotSimulate(`there is no file ${resolve(cwd, sourceRoot, entryFile)}.ts`, remedy);
+  return entry;
 }
 
 function parsePackageScript(given: readonly string[], place: Place): NodeCommand {
@@ -109,8 +142,6 @@ function splitWords(text: string): string[] {
   return text.split(/\s+/).filter(Boolean);
 }
 
-function cannotSimulate(why: string): UsageError {
-  return new UsageError(
-    `--runtime sim: ${why}; write command: 'node' with the script in args, or use --runtime process`,
-  );
+function cannotSimulate(why: string, remedy = "write command: 'node' with the script in args"): UsageError {
+  return new UsageError(`--runtime sim: ${why}; ${remedy}, or use --runtime process`);
 }
