@@ -42,7 +42,16 @@ export type {
 export { Refusal } from './node/program.ts';
 export { always, rarely, sometimes } from './node/assertions.ts';
 export type { OptionRange } from './run/search-options.ts';
-export type { Access, HttpRequest, HttpResponse, NodeAccess, StreamRequest } from './cluster/access.ts';
+export type {
+  Access,
+  HttpRequest,
+  HttpResponse,
+  NodeAccess,
+  StreamRequest,
+  UserRequest,
+  UserResponse,
+  UserSession,
+} from './cluster/access.ts';
 export { hostAndPort, HttpError, NeverSent } from './cluster/access.ts';
 export type { Call, Operations, Perform, Session } from './external/client.ts';
 export type {

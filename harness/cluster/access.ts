@@ -69,12 +69,62 @@ export interface NodeAccess<Port extends string = string> extends NodeAddresses<
   readonly id: NodeId;
 }
 
+// oxlint-disable-next-line typescript/no-explicit-any -- users read their own data without declaring its type
+type Untyped = any;
+
+/** Options of a request that a `UserSession` sends. */
+export interface UserRequest {
+  /** They replace the session's headers of the same name. Undefined leaves a header out. */
+  readonly headers?: Readonly<Record<string, string | undefined>>;
+  /** The name of the port. Default: the node's first port. */
+  readonly port?: string;
+}
+
+/** The whole response to a request of a `UserSession`. */
+export interface UserResponse<Body = Untyped> extends HttpResponse {
+  /** The text as JSON. Any other text stays a string, and an empty one is null. */
+  readonly body: Body;
+}
+
+type Send = <Body = Untyped>(path: string, body?: unknown, options?: UserRequest) => Promise<Body>;
+
+/**
+ * One user, with the same cookies and headers for a whole run. Each request goes to the node of the operation that
+ * makes it. Plain data is sent as JSON; text, bytes, `URLSearchParams` and `FormData` are sent as they are. A status
+ * from 400 to 499 throws a `Refusal`, and one from 500 on an `HttpError`. Both have `status` and `text`.
+ */
+export interface UserSession {
+  /** Sent with each request of this user. Change them at any time: `ann.headers.authorization = …`. */
+  headers: Record<string, string | undefined>;
+  /** The user's cookies by name, for example to read a CSRF token. */
+  readonly cookies: Readonly<Record<string, string | undefined>>;
+  /** Sends a GET request, with the body as its query. Resolves to the parsed body of the response. */
+  readonly get: Send;
+  /** Sends a POST request. Resolves to the parsed body of the response. */
+  readonly post: Send;
+  /** Sends a PUT request. Resolves to the parsed body of the response. */
+  readonly put: Send;
+  /** Sends a PATCH request. Resolves to the parsed body of the response. */
+  readonly patch: Send;
+  /** Sends a DELETE request. Resolves to the parsed body of the response. */
+  readonly delete: Send;
+  /** Sends any request, by default a GET. Resolves to the response whatever its status, and follows no redirect. */
+  readonly request: <Body = Untyped>(
+    path: string,
+    request?: UserRequest & { readonly method?: string; readonly body?: unknown },
+  ) => Promise<UserResponse<Body>>;
+}
+
 /** Access to one node, and to the rest of its cluster. */
 export interface Access<Port extends string = string> extends NodeAccess<Port> {
   /** All nodes, including this one. Services of a compose file are listed even if faults never target them. */
   readonly nodes: readonly NodeAccess<Port>[];
   /** Milliseconds after which the harness stops waiting. */
   readonly timeoutMs: number;
+  /** The user with this name, who keeps cookies and headers from `setup` to the end of the run. */
+  readonly session: (name: Json) => UserSession;
+  /** An object that `setup` and all operations of one run share, for example for ids. It is empty at first. */
+  readonly state: Record<string, Untyped>;
 }
 
 /** The node responded with an HTTP error status. It may still have carried out the request. */
@@ -110,8 +160,8 @@ export interface ClientSockets {
   readonly closed: AbortController;
   /** Runs a step of the client. Sockets that the step opens, now or later, belong to the client. */
   during<T>(step: string, work: () => Promise<T>): Promise<T>;
-  /** Whether the client has written a byte to a connection since its latest step began. */
-  hasSent(): boolean;
+  /** Whether the client has written a byte to a connection since its latest step began, `beyond` some requests. */
+  hasSent(beyond?: number): boolean;
   /** Ends the sockets that the client left open. */
   destroy(): void;
 }
@@ -143,6 +193,12 @@ export interface ClientTroubles {
   end(trouble: ClientTrouble): Promise<TroubleTally>;
 }
 
+/** The users of one run (external/http/users.ts). */
+export interface SystemUsers extends Pick<Access, 'session'> {
+  /** Whether the target is known to call `session`. */
+  areUsed: boolean;
+}
+
 /** The part of a cluster that clients of an outside system use (external/client.ts). */
 export interface SystemAccess {
   /** The nodes over which clients are spread. */
@@ -150,6 +206,7 @@ export interface SystemAccess {
   /** Precedes every key. Empty, unless the cluster may hold data from before this run. */
   readonly keyPrefix: string;
   access(node: NodeId, timeoutMs: number): Access;
+  readonly users: SystemUsers;
   /** Whether the harness has killed the node, and has not started it again. */
   isKilled(node: NodeId): boolean;
   /** The nodes that are restarted whenever they exit. */

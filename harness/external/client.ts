@@ -4,6 +4,7 @@
  *
  * - the function returns: `ok`;
  * - it throws a `Refusal`, the system's own word that nothing happened: `fail`;
+ * - a request of a `session` gets a status from 400 to 499, and no other request may have written: `fail`;
  * - `connect` throws, or the function throws `NeverSent` before any of its bytes has left: `fail`;
  * - anything else: `info`. The next process opens a new connection, unless the target keeps them (kept-connections.ts).
  */
@@ -17,6 +18,8 @@ import { type Json, equal, received } from '../base/json.ts';
 import { isProgrammingError } from '../base/mistake.ts';
 import { Refusal } from '../node/program.ts';
 import { type Access, NeverSent } from '../cluster/access.ts';
+import { withSession } from './http/callable-name.ts';
+import { HttpRefusal, type Visit, duringVisit } from './http/users.ts';
 import { type ConnectionLife, type Slot, borrowSlot } from './kept-connections.ts';
 
 /** The argument of `connect`: access to the client's node, and the client's name, clock and random number generator. */
@@ -146,6 +149,7 @@ class OperationsClient implements Client {
         `the client has no function "${f}", only ${Object.keys(this.#operations).join(', ')}`,
       );
     const { sockets } = this.#slot;
+    const access = system.access(context.node, timeoutMs);
     // One object with the spread at its end: V8 takes microseconds to add a field after a spread.
     const call = {
       key: system.keyPrefix + keyText(key),
@@ -154,24 +158,38 @@ class OperationsClient implements Client {
       run: system,
       signal: sockets.closed.signal,
       process: context.process,
-      session: context.session,
       random: context.random,
       now: () => context.now(),
       sleep: (ms: number) => context.sleep(ms),
-      ...system.access(context.node, timeoutMs),
-    };
+      ...access,
+    } as Call & { connection: unknown };
     if (call.connection === undefined && this.#driver.connect !== undefined) {
       const { key: _key, value: _value, connection: _connection, ...session } = call;
       call.connection = this.#connection = await this.#connected(session);
     }
+    const visit: Visit = { access, harmless: 0 };
     try {
-      return await sockets.during(f, () => Promise.resolve(perform(call)));
+      return await sockets.during(f, () => this.#call(perform, call, visit));
     } catch (error) {
+      if (!(error instanceof NeverSent || error instanceof HttpRefusal)) throw error;
       // On a shared connection, nothing tells whose bytes have left.
-      const mayHaveSent = sockets.hasSent() || this.#driver.connections === 'shared';
-      if (!(error instanceof NeverSent && mayHaveSent)) throw error;
-      throw new Error(`${error.message}, after a part of the operation was sent`, { cause: error });
+      if (sockets.hasSent(visit.harmless) || this.#driver.connections === 'shared')
+        throw new Error(`${error.message}, after a part of the operation was sent`, { cause: error });
+      visit.isOver = true;
+      throw error;
     }
+  }
+
+  /** Calls a function of the target, with `session` in its argument. */
+  #call<Argument extends Session>(
+    code: (argument: Argument) => unknown,
+    argument: Argument,
+    visit: Visit,
+  ): Promise<unknown> {
+    const hasSent = (): boolean => this.#slot.sockets.hasSent();
+    return withSession(this.#outside.system.users, this.#context.session, hasSent, (session) =>
+      duringVisit(visit, () => code(Object.assign(argument, { session }))),
+    );
   }
 
   /** Connects within the operation's timeout, so that a failure can be reported as `NeverSent`. */
@@ -181,7 +199,10 @@ class OperationsClient implements Client {
     if (connect === undefined || slot.isConnected) return slot.connection;
     if (slot.connection === undefined) {
       if (this.#outside.system.isKilled(session.id)) throw new NeverSent(`${session.id} is down`);
-      slot.connection = slot.sockets.during('connect', async () => guarded(await connect(session)));
+      const visit = { access: session, harmless: 0 };
+      slot.connection = slot.sockets.during('connect', async () =>
+        guarded(await this.#call(connect, session, visit)),
+      );
       // A slot that outlives its client must not keep a failure.
       const forget = (): void => {
         if ((this.#driver.connections ?? 'replaced') !== 'replaced') slot.connection = undefined;

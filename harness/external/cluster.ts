@@ -33,6 +33,7 @@ import { Supervisor } from './app/supervisor.ts';
 import { ClientProxies } from './client-proxies.ts';
 import type { Deployment, Site, Unready } from './deployment.ts';
 import { HttpClient } from './http/client.ts';
+import { Users, duringVisit } from './http/users.ts';
 import { strictly } from './launch.ts';
 import { SystemOperator } from './operator.ts';
 import { OutputLog } from './output-log.ts';
@@ -70,6 +71,8 @@ export class OutsideCluster implements Cluster {
   readonly #application: ApplicationControl | undefined;
   /** Created on first use, because a simulation loads the target's settings anew as it starts. */
   #http: HttpClient | undefined;
+  readonly #users = new Users(() => this.#access(this.system.entries[0], READY_MS));
+  readonly #state = {};
   readonly #watch = new ClientWatch((error) => this.#report({ f: UNCAUGHT, value: describeUncaught(error) }));
   readonly #proxies: ClientProxies | undefined;
   readonly #logs = new Map<NodeId, OutputLog>();
@@ -147,6 +150,7 @@ export class OutsideCluster implements Cluster {
       entries: deployment.entries ?? plan.nodes,
       keyPrefix: deployment.isBorrowed === true ? `${plan.runId}-` : '',
       access: (node, timeoutMs) => this.#access(node, timeoutMs, true),
+      users: this.#users,
       isKilled: (node) => this.#killed.has(node),
       supervised,
       sockets: () => new WatchedSockets(this.#watch),
@@ -402,7 +406,10 @@ export class OutsideCluster implements Cluster {
       ({ nodes, spec }) => nodes.includes(node) && Object.values(spec).includes(question),
     );
     const nodes = access.nodes.filter(({ id }) => role?.nodes.includes(id) ?? true);
-    return within(timeoutMs, question({ ...access, nodes }));
+    return within(
+      timeoutMs,
+      duringVisit({ access, harmless: 0 }, () => question({ ...access, nodes })),
+    );
   }
 
   /** The nodes that must be ready. */
@@ -429,8 +436,9 @@ export class OutsideCluster implements Cluster {
       return { id, reach, advertised: strictly(addresses.advertised), ...http };
     };
     const nodes = this.#everyone.map(accessOf);
+    const own = nodes.find(({ id }) => id === node) ?? accessOf(node);
     // Every operation comes here, and V8 is slow to add fields after a spread.
-    return { nodes, timeoutMs, ...(nodes.find(({ id }) => id === node) ?? accessOf(node)) };
+    return { nodes, timeoutMs, session: this.#users.session, state: this.#state, ...own };
   }
 
   #log(node: NodeId): OutputLog {

@@ -115,8 +115,8 @@ export class WatchedSockets implements ClientSockets {
     return [...this.#open].some(({ localPort }) => localPort === port);
   }
 
-  hasSent(): boolean {
-    return this.step.requests > 0;
+  hasSent(beyond = 0): boolean {
+    return this.step.requests > beyond;
   }
 
   add(socket: Socket): void {

@@ -127,7 +127,7 @@ function jsonOf(response: HttpResponse): Json {
 }
 
 /** An answer that is not JSON stays a string, and an empty one is null. */
-function parseBody(text: string): Json {
+export function parseBody(text: string): Json {
   const json = text === '' ? null : tryParseJson(text);
   return json === undefined ? text : json;
 }

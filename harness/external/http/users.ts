@@ -1,0 +1,226 @@
+/**
+ * `session(name)`: the users of one run. A user has only cookies and headers. The node and the deadline of a request
+ * come from the *visit* in which it is made: one call of `setup`, of a client function, or of the like. So a user can be
+ * kept in one call and used in any later one.
+ */
+import { AsyncLocalStorage } from 'node:async_hooks';
+import { getOrInsert } from '../../base/collections.ts';
+import { describeValue } from '../../base/mistake.ts';
+import { HIDDEN } from '../../base/passwords.ts';
+import {
+  type Access,
+  HttpError,
+  type HttpResponse,
+  NeverSent,
+  type SystemUsers,
+  type UserRequest,
+  type UserResponse,
+  type UserSession,
+  hostAndPort,
+} from '../../cluster/access.ts';
+import { Refusal } from '../../node/program.ts';
+import { type Content, encodeBody, encodeQuery } from './bodies.ts';
+import { parseBody } from './client.ts';
+import { CookieJar } from './cookies.ts';
+
+const REDIRECTS_MAX = 10;
+const ACCEPT = 'application/json, text/plain, */*';
+/** Only for parsing paths. */
+const ORIGIN = 'http://localhost';
+/** Shorter cookies and words of headers are settings, such as a language. */
+const SECRET_MIN = 8;
+
+export interface Visit {
+  readonly access: Access;
+  /** The requests that are known to have had no effect: reads, and those that were refused. */
+  harmless: number;
+  /** Set when the operation was recorded as having no effect. It must then send nothing more. */
+  isOver?: boolean;
+}
+
+const visits = new AsyncLocalStorage<Visit>();
+
+/** Runs `work`, and lets its users send their requests to the visit's node. */
+export function duringVisit<T>(visit: Visit, work: () => T): T {
+  return visits.run(visit, work);
+}
+
+/** A status from 400 to 499. Unlike a `Refusal` that a client function throws, it speaks only for its own request. */
+export class HttpRefusal extends Refusal {
+  readonly status: number;
+  readonly text: string;
+
+  constructor({ message, status, text }: HttpError) {
+    super(message);
+    this.status = status;
+    this.text = text;
+  }
+}
+
+export class Users implements SystemUsers {
+  readonly #users = new Map<string, User>();
+  readonly #findAccess: () => Access;
+  areUsed = false;
+
+  /** @param findAccess for requests outside any visit, such as those of an invariant */
+  constructor(findAccess: () => Access) {
+    this.#findAccess = findAccess;
+  }
+
+  readonly session = (name: unknown): UserSession => {
+    this.areUsed = true;
+    if (typeof name !== 'string' && typeof name !== 'number')
+      throw new TypeError(`session: expected the name of a user, such as 'ann', got ${describeValue(name)}`);
+    return getOrInsert(this.#users, String(name), () => new User(this.#findAccess));
+  };
+}
+
+/** One request on its way, also through redirects. */
+interface Outgoing extends UserRequest {
+  readonly method: string;
+  readonly url: URL;
+  readonly content: Content | undefined;
+}
+
+class User implements UserSession {
+  headers: UserSession['headers'] = {};
+  readonly #jar = new CookieJar();
+  readonly #findAccess: () => Access;
+
+  constructor(findAccess: () => Access) {
+    this.#findAccess = findAccess;
+  }
+
+  readonly get = this.#helperFor('GET');
+  readonly post = this.#helperFor('POST');
+  readonly put = this.#helperFor('PUT');
+  readonly patch = this.#helperFor('PATCH');
+  readonly delete = this.#helperFor('DELETE');
+
+  readonly request: UserSession['request'] = async (path, { method = 'GET', body, ...options } = {}) => {
+    const response = await this.#send(await prepare(method.toUpperCase(), path, body, options));
+    return { ...response, body: parseBody(response.text) } as UserResponse<never>;
+  };
+
+  get cookies(): Record<string, string> {
+    return Object.fromEntries(this.#jar.list().map(({ name, value }) => [name, value]));
+  }
+
+  /** An operation may return its user, and the history must not get the headers. */
+  toJSON(): string {
+    return 'a session';
+  }
+
+  #helperFor(method: string): UserSession['post'] {
+    return async (path, body, options = {}) => {
+      const outgoing = await prepare(method, path, body, options);
+      const response = await this.#follow(outgoing);
+      const { status, text } = response;
+      if ((status >= 200 && status < 300) || isRedirectAfterWrite(method, status))
+        return parseBody(text) as never;
+      const error = new HttpError({ ...response, text: this.#hideCredentials(text, outgoing) });
+      throw isRefusing(status) ? new HttpRefusal(error) : error;
+    };
+  }
+
+  /** The first response that is not a redirect to follow. */
+  async #follow(first: Outgoing): Promise<HttpResponse> {
+    for (let [outgoing, count] = [first, 0]; ; count++) {
+      const response = await this.#send(outgoing);
+      const { status, headers } = response;
+      if (![301, 302, 303, 307, 308].includes(status) || isRedirectAfterWrite(first.method, status))
+        return response;
+      const { location } = headers;
+      const url = typeof location === 'string' ? URL.parse(location, outgoing.url.href) : null;
+      if (url === null) return response;
+      if (!this.#isOwnHost(url, outgoing))
+        throw new HttpError({ ...response, text: `a redirect to ${url.host}, which is not under test` });
+      if (count === REDIRECTS_MAX) throw new HttpError({ ...response, text: 'too many redirects' });
+      outgoing = { ...outgoing, url };
+    }
+  }
+
+  /** Any port will do, because an application knows itself by the address of a load balancer or of another instance. */
+  #isOwnHost({ hostname }: URL, outgoing: Outgoing): boolean {
+    const { nodes } = this.#findVisit().access;
+    const addresses = nodes.flatMap(({ reach, advertised }) => [reach, advertised].flatMap(Object.values));
+    const { host, origin } = this.#mergeHeaders(outgoing) as UserSession['headers'];
+    const named = [origin ?? '', `http://${host ?? ''}`].map((url) => URL.parse(url)?.hostname);
+    const hosts = (addresses as string[]).map((address) => hostAndPort(address).host);
+    return ['localhost', '127.0.0.1', ...named, ...hosts].includes(hostname);
+  }
+
+  async #send(outgoing: Outgoing): Promise<HttpResponse> {
+    const visit = this.#findVisit();
+    if (visit.isOver === true) throw new NeverSent('the operation was over');
+    const { method, url, content, port = Object.keys(visit.access.reach)[0] } = outgoing;
+    const request = { method, headers: this.#mergeHeaders(outgoing), body: content?.body ?? '' };
+    const response = await visit.access.request(port, url.pathname + url.search, request);
+    const { status, headers } = response;
+    for (const header of [headers['set-cookie'] ?? []].flat()) this.#jar.store(header, url.pathname);
+    if (isRead(method) || isRefusing(status) || [301, 307, 308].includes(status)) visit.harmless++;
+    return response;
+  }
+
+  #findVisit(): Visit {
+    return visits.getStore() ?? { access: this.#findAccess(), harmless: 0 };
+  }
+
+  #mergeHeaders({ url, content, headers }: Outgoing): Record<string, string> {
+    const merged = new Map<string, string | undefined>(
+      [{ accept: ACCEPT, 'content-type': content?.type }, this.headers, headers]
+        .flatMap((each) => Object.entries({ ...each }))
+        .map(([name, value]) => [name.toLowerCase(), value]),
+    );
+    const stored = this.#jar.list(url.pathname).map(({ name, value }) => `${name}=${value}`);
+    merged.set('cookie', [merged.get('cookie'), ...stored].filter(Boolean).join('; ') || undefined);
+    return Object.fromEntries(
+      [...merged].flatMap(([name, value]) => (value === undefined ? [] : [[name, value]])),
+    );
+  }
+
+  /** A server may quote a credential in its error, and without a name by which reports could hide it. */
+  #hideCredentials(text: string, outgoing: Outgoing): string {
+    const values = Object.entries(this.#mergeHeaders(outgoing))
+      .filter(([name]) => /auth|cookie|token|key|secret|session|[cx]srf/.test(name))
+      .flatMap(([name, value]) =>
+        value.replaceAll(name === 'cookie' ? /(?:^|;)[^=;]*=/g : /^\w+ /g, ' ').split(' '),
+      );
+    // A signed cookie is often quoted without its signature.
+    const secrets = values.flatMap((value) => [value, ...value.split(/%[\dA-F]{2}|[.:|]/)]);
+    return secrets.reduce(
+      (shown, word) => (word.length < SECRET_MIN ? shown : shown.replaceAll(word, HIDDEN)),
+      text,
+    );
+  }
+}
+
+async function prepare(
+  method: string,
+  path: unknown,
+  body: unknown,
+  options: UserRequest,
+): Promise<Outgoing> {
+  if (typeof path !== 'string' || !path.startsWith('/'))
+    throw new TypeError(`session: expected a path such as '/orders' first, got ${describeValue(path)}`);
+  const unknown = Object.keys(options).find((name) => name !== 'headers' && name !== 'port');
+  if (unknown !== undefined)
+    throw new TypeError(`session: there is no option "${unknown}"; the options are headers and port`);
+  const url = new URL(ORIGIN + path);
+  if (!isRead(method)) return { ...options, method, url, content: await encodeBody(body) };
+  url.search = [url.search, encodeQuery(body)].filter(Boolean).join('&');
+  return { ...options, method, url, content: undefined };
+}
+
+function isRead(method: string): boolean {
+  return method === 'GET' || method === 'HEAD';
+}
+
+function isRefusing(status: number): boolean {
+  return status >= 400 && status < 500;
+}
+
+/** How a form says that it is done. The page that it leads to may not even exist, so it must not decide the outcome. */
+function isRedirectAfterWrite(method: string, status: number): boolean {
+  return !isRead(method) && (status === 302 || status === 303);
+}
