@@ -61,6 +61,8 @@ export type {
 export { compose, kubernetes, maelstrom, running, service } from './external/system.ts';
 export type { App, InstanceCall, InstanceContext, InstancePlace, UsedService } from './external/app/app.ts';
 export { app } from './external/app/app.ts';
+export type { MysqlOptions } from './external/app/databases/mysql.ts';
+export { mysql } from './external/app/databases/mysql.ts';
 export type { DatabaseOptions } from './external/app/databases/options.ts';
 export type { PostgresOptions } from './external/app/databases/postgres.ts';
 export { postgres } from './external/app/databases/postgres.ts';

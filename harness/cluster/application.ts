@@ -5,7 +5,7 @@
 import type { NodeId } from '../node/program.ts';
 
 /** What a database speaks. `bytes` is any other protocol: the proxy then knows requests and replies, but no more. */
-export type Wire = 'postgres' | 'redis' | 'bytes';
+export type Wire = 'postgres' | 'mysql' | 'redis' | 'bytes';
 
 /** A database as the harness reaches it, without faults. */
 export interface DatabaseAddress {
@@ -29,7 +29,10 @@ export interface StatementTrouble {
   readonly doubtful?: boolean;
 }
 
-/** What a server says about its commands (Redis) or functions (PostgreSQL), in lower case. The rest is in doubt. */
+/**
+ * What a server says about its commands (Redis) or functions (PostgreSQL), in lower case. The rest is in doubt.
+ * MySQL lists its stored functions as `writes`, and only those are in doubt.
+ */
 export interface Catalog {
   readonly reads: readonly string[];
   readonly writes: readonly string[];

@@ -53,7 +53,7 @@ const PROTOCOL = z
   })
   .partial().shape;
 
-const WIRE = z.enum(['postgres', 'redis', 'bytes']);
+const WIRE = z.enum(['postgres', 'mysql', 'redis', 'bytes']);
 
 export const IMAGE = z.union(
   [

@@ -143,6 +143,7 @@ export function describeService(addresses: readonly string[], wire: Role['protoc
   const [first] = addresses;
   const urls = {
     postgres: `postgres://postgres@${first}/postgres`,
+    mysql: `mysql://root@${first}/app`,
     redis: `redis://${first}`,
     bytes: `http://${first}`,
   };

@@ -158,9 +158,11 @@ export class InvariantReader {
     succeeded: readonly Operation[],
   ): Promise<unknown> {
     if (typeof this.#check !== 'string') return await this.#check(databases, succeeded);
-    const first = this.#databases.find(({ wire }) => wire === 'postgres');
+    const first = this.#databases.find(({ wire }) => wire === 'postgres' || wire === 'mysql');
     if (first === undefined)
-      throw new UsageError('an SQL query needs a postgres() in the system; write a function instead');
+      throw new UsageError(
+        'an SQL query needs a postgres() or mysql() in the system; write a function instead',
+      );
     return databases[first.name].query(this.#check);
   }
 }

@@ -60,7 +60,10 @@ type Open<Client> = (
   work: (client: Client) => Promise<unknown>,
 ) => Promise<unknown>;
 
-function connect<Client>(open: Open<Client>, { address, timeoutMs, done }: ReaderOptions): Promise<Client> {
+export function connect<Client>(
+  open: Open<Client>,
+  { address, timeoutMs, done }: ReaderOptions,
+): Promise<Client> {
   return new Promise((resolve, reject) => {
     open(address, timeoutMs, (client) => {
       resolve(client);

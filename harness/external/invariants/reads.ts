@@ -6,17 +6,24 @@ import { hash } from 'node:crypto';
 import { inspect } from 'node:util';
 import { UsageError } from '../../base/errors.ts';
 import type { Json } from '../../base/json.ts';
-import type { DatabaseAddress } from '../../cluster/application.ts';
+import type { DatabaseAddress, Wire } from '../../cluster/application.ts';
 import { type UsedService, describeService } from '../app/app.ts';
+import { MysqlReader } from './mysql-reader.ts';
 import { PostgresReader, type ReaderOptions, RedisReader, Unreachable } from './readers.ts';
 
 /** A database, as an invariant gets it. Its addresses lead past the faults between instances and databases. */
 export interface Database extends UsedService {
-  /** PostgreSQL: runs a read-only query and returns its rows. All queries of one check see the same snapshot. */
+  /** PostgreSQL and MySQL: runs a read-only query and returns its rows. The queries of a check share a snapshot. */
   readonly query: <Row = Record<string, Json>>(sql: string, values?: readonly unknown[]) => Promise<Row[]>;
   /** Redis: sends a command and returns its reply. A violation counts only if all replies are of one moment. */
   readonly command: <Reply = Json>(name: string, ...words: readonly (string | number)[]) => Promise<Reply>;
 }
+
+type SqlReader = PostgresReader | MysqlReader;
+const SQL_READERS: Readonly<Partial<Record<Wire, new (options: ReaderOptions) => SqlReader>>> = {
+  postgres: PostgresReader,
+  mysql: MysqlReader,
+};
 
 /** These only change the connection, so the invariant need not wait for their results. */
 const SETTING = { query: /^\s*SET\s/i, command: /^SELECT$/i };
@@ -38,7 +45,7 @@ class Result<T> extends Promise<T> {
 /** The reads of one call of the function. */
 export class Reads {
   readonly databases: Record<string, Database> = {};
-  readonly readers: (PostgresReader | RedisReader)[] = [];
+  readonly readers: (SqlReader | RedisReader)[] = [];
   /** The first read that a database did not serve. */
   failure: Unreachable | undefined;
   /** Whether the function has returned or thrown. */
@@ -47,9 +54,9 @@ export class Reads {
   #hasUnreadable = false;
 
   add({ name, wire, address }: DatabaseAddress, options: ReaderOptions, onAddress: () => void): void {
-    const postgres = wire === 'postgres' ? new PostgresReader(options) : undefined;
+    const sqlReader = SQL_READERS[wire] && new SQL_READERS[wire](options);
     const redis = wire === 'redis' ? new RedisReader(options) : undefined;
-    const reader = postgres ?? redis;
+    const reader = sqlReader ?? redis;
     if (reader === undefined) this.#hasUnreadable = true;
     else this.readers.push(reader);
     const refuse = (method: string, needed: string): never => {
@@ -59,7 +66,7 @@ export class Reads {
       ...describeService([address], wire),
       query: (sql, values) =>
         this.#follow(
-          postgres?.query(sql, [...(values ?? [])]) ?? refuse('query', 'postgres'),
+          sqlReader?.query(sql, [...(values ?? [])]) ?? refuse('query', 'postgres() or mysql'),
           SETTING.query.test(sql),
         ),
       command: (command, ...words) =>
@@ -105,15 +112,15 @@ export class Reads {
   }
 
   async hasReplacedTable(): Promise<boolean> {
-    return (await Promise.all(this.#postgres.map((reader) => reader.hasReplacedTable()))).includes(true);
+    return (await Promise.all(this.#sqlReaders.map((reader) => reader.hasReplacedTable()))).includes(true);
   }
 
   async listEmptyTables(): Promise<string[]> {
-    return (await Promise.all(this.#postgres.map((reader) => reader.listEmptyTables()))).flat();
+    return (await Promise.all(this.#sqlReaders.map((reader) => reader.listEmptyTables()))).flat();
   }
 
-  get #postgres(): PostgresReader[] {
-    return this.readers.filter((reader) => reader instanceof PostgresReader);
+  get #sqlReaders(): SqlReader[] {
+    return this.readers.filter((reader) => reader instanceof PostgresReader || reader instanceof MysqlReader);
   }
 
   #follow<T>(reading: Promise<unknown>, isSetting: boolean): Promise<T> {

@@ -11,11 +11,13 @@ import { Relay, type Route } from '../../cluster/links/relay.ts';
 import { type Statement, describeDelay } from '../../history/external/statement.ts';
 import type { NodeId } from '../../node/program.ts';
 import { ByteFraming, type Framing, type GetEffects } from './framing.ts';
+import { MysqlFraming } from './mysql.ts';
 import { PostgresFraming } from './postgres.ts';
 import { RedisFraming } from './redis.ts';
 
 export const FRAMINGS: Readonly<Record<Wire, new (getEffects?: GetEffects) => Framing>> = {
   postgres: PostgresFraming,
+  mysql: MysqlFraming,
   redis: RedisFraming,
   bytes: ByteFraming,
 };
