@@ -1,18 +1,18 @@
 /** Registers in PostgreSQL. */
 import 'reflect-metadata';
-import { Body, Controller, Get, Inject, Module, Param, Put } from '@nestjs/common';
+import { Body, Controller, Get, Module, Param, Put } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import { Column, DataSource, Entity, PrimaryColumn } from 'typeorm';
 
 @Entity()
 class Item {
-  @PrimaryColumn('text') key: string;
-  @Column('int') value: number;
+  @PrimaryColumn() key: string;
+  @Column() value: number;
 }
 
 @Controller('items')
 class Items {
-  @Inject(DataSource) source: DataSource;
+  constructor(private readonly source: DataSource) {}
 
   @Get(':key')
   async read(@Param('key') key: string) {

@@ -10,7 +10,7 @@ describe('the command of a simulated application', () => {
 
   before(() => {
     cwd = realpathSync(mkdtempSync(join(tmpdir(), 'splitbrain-command-')));
-    const scripts = { start: 'MODE=live serve --port', both: 'tsc && node main.js' };
+    const scripts = { start: 'MODE=live serve --port', both: 'tsc && node main.js', nest: 'nest start' };
     writeFileSync(join(cwd, 'package.json'), `\uFEFF${JSON.stringify({ scripts })}\r\n`);
     writeFileSync(join(cwd, 'main.js'), '#!/usr/bin/env node\n', { mode: 0o755 });
     writeFileSync(join(cwd, 'main.sh'), '#!/bin/sh\n', { mode: 0o755 });
@@ -26,6 +26,7 @@ describe('the command of a simulated application', () => {
     './main.js --port 1',
     'npx --no-install serve --port 1',
     'npx tsx main.js --port 1',
+    'npx ts-node -T -r tsconfig-paths/register main.js --port 1',
     'npm start -- 1',
   ])
     it(`should find the script of: ${line}`, () => {
@@ -40,6 +41,35 @@ describe('the command of a simulated application', () => {
     });
     assert.deepEqual([preloads, env.A, env.B], [['a', 'b'], 'given', 'file']);
     assert.deepEqual(parse('npm run start').env, { MODE: 'live' });
+  });
+
+  describe('nest start', () => {
+    const configure = (text) => writeFileSync(join(cwd, 'nest-cli.json'), text);
+    const withPlugins = (...plugins) => JSON.stringify({ compilerOptions: { plugins } });
+    before(() => {
+      mkdirSync(join(cwd, 'src'));
+      for (const name of ['main.ts', 'worker.ts']) writeFileSync(join(cwd, 'src', name), '');
+    });
+    afterEach(() => rmSync(join(cwd, 'nest-cli.json'), { force: true }));
+
+    it('should run the source of the entry file', () => {
+      assert.equal(parse('npm run nest').script, join(cwd, 'src/main.ts'));
+      configure('\uFEFF{ "sourceRoot": ".", "entryFile": "src/worker" }\r\n');
+      assert.equal(parse('npx nest start').script, join(cwd, 'src/worker.ts'));
+      configure(withPlugins('@nestjs/swagger/plugin'));
+      assert.equal(parse('nest start').script, join(cwd, 'src/main.ts'));
+    });
+
+    for (const [line, config, why] of [
+      ['nest start --watch', '{}', '"nest start --watch" is not simulated'],
+      ['nest start', '{', 'nest-cli.json is not JSON'],
+      ['nest start', '{ "entryFile": "none" }', 'src/none.ts'],
+      ['nest start', withPlugins({ name: '@nestjs/graphql' }), 'compiler plugin @nestjs/graphql'],
+    ])
+      it(`should say what to write instead: ${why}`, () => {
+        configure(config);
+        assert.throws(() => parse(line), { message: new RegExp(`${why}.* nest build, .*dist/main`) });
+      });
   });
 
   for (const [line, message] of [
