@@ -1,7 +1,7 @@
 /**
  * `session(name)`: the users of one run. A user has only cookies and headers. The node and the deadline of a request
- * come from the *visit* in which it is made: one call of `setup`, of a client function, or of the like. So a user can be
- * kept in one call and used in any later one.
+ * come from the *visit* in which it is made: one call of a function of the target, such as `setup` or an operation. So
+ * a user can be kept in one call and used in any later one.
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { getOrInsert } from '../../base/collections.ts';
@@ -99,7 +99,10 @@ class User implements UserSession {
 
   readonly request: UserSession['request'] = async (path, { method = 'GET', body, ...options } = {}) => {
     const response = await this.#send(await prepare(method.toUpperCase(), path, body, options));
-    return { ...response, body: parseBody(response.text) } as UserResponse<never>;
+    const headers = { ...response.headers };
+    // An operation may return the response, and reports show what the history gets.
+    if ('set-cookie' in headers) Object.defineProperty(headers, 'set-cookie', { enumerable: false });
+    return { ...response, headers, body: parseBody(response.text) } as UserResponse<never>;
   };
 
   get cookies(): Record<string, string> {
@@ -143,10 +146,13 @@ class User implements UserSession {
   /** Any port will do, because an application knows itself by the address of a load balancer or of another instance. */
   #isOwnHost({ hostname }: URL, outgoing: Outgoing): boolean {
     const { nodes } = this.#findVisit().access;
-    const addresses = nodes.flatMap(({ reach, advertised }) => [reach, advertised].flatMap(Object.values));
+    const addresses = nodes.flatMap(({ reach, advertised }) => [
+      ...Object.values(reach),
+      ...Object.values(advertised),
+    ]);
     const { host, origin } = this.#mergeHeaders(outgoing) as UserSession['headers'];
     const named = [origin ?? '', `http://${host ?? ''}`].map((url) => URL.parse(url)?.hostname);
-    const hosts = (addresses as string[]).map((address) => hostAndPort(address).host);
+    const hosts = addresses.map((address) => hostAndPort(address).host);
     return ['localhost', '127.0.0.1', ...named, ...hosts].includes(hostname);
   }
 

@@ -2,7 +2,9 @@
  * Notes change no verdict, but a reader of a pass must see them: what a run could not test, and what it has excused.
  * They follow from the record of the run, so a simulation in memory has them too. A search and a suite add them up.
  */
-import { plural } from '../../base/words.ts';
+import { formatDuration } from '../../base/time.ts';
+import { formatCount, plural } from '../../base/words.ts';
+import { isTimeout } from '../../history/errors.ts';
 import {
   RESTARTED,
   SERVICES,
@@ -10,30 +12,67 @@ import {
   backgroundEntries,
 } from '../../history/external/background.ts';
 import type { CheckContext, Validity } from '../../history/checker.ts';
+import { pairCalls } from '../../history/operation.ts';
 import type { TestPlan } from '../../store/results.ts';
-import type { Happenings } from '../target.ts';
+import { MILD_FAULTS } from '../application/instances.ts';
+import type { Happenings, Target } from '../target.ts';
 
 const NO_INNER_RACES = 'Races inside a statement were not tested: use --runtime process.';
 /** The most kinds of notes that are kept for many runs. */
 const KINDS_MAX = 20;
 const NOTE_MAX = 400;
+/** Fewer timeouts of one operation may be a system that is still warming up. */
+const TIMEOUTS_MIN = 3;
 
-interface NotedRun extends Omit<Happenings, 'faults'> {
-  readonly plan: Pick<TestPlan, 'runtime' | 'known'>;
+interface NotedRun extends Happenings {
+  readonly plan: Pick<TestPlan, 'runtime' | 'known' | 'operationTimeoutMs'>;
+  readonly target: Pick<Target, 'system'>;
 }
 
-export function listNotes({ plan, history, logs, checks }: NotedRun, valid: Validity): string[] {
+export function listNotes(run: NotedRun, valid: Validity): string[] {
+  const { plan, history, logs, checks } = run;
   const services = backgroundEntries<ServiceUse>(history, SERVICES).at(0)?.value;
   // A known failure may end in a pass too.
   const mayPass = valid === true || plan.known !== undefined;
   const unused = Object.entries(services ?? {}).filter(([, wasUsed]) => valid === true && !wasUsed);
   return [
+    // The simulator loses the messages of node programs without any fault.
+    ...(run.target.system === undefined ? [] : describeTimeouts(run)),
     ...(mayPass && services !== undefined && plan.runtime === 'sim' ? [NO_INNER_RACES] : []),
     ...describeRestarts(logs),
     ...checks.flatMap(({ notes = [] }) => notes),
     ...unused.map(
       ([name]) => `No instance connected to the service "${name}" at the address that it was given.`,
     ),
+  ];
+}
+
+/**
+ * One note for the operations that are too slow for their timeout. It counts only the calls before the first fault,
+ * because a system that hangs after a fault has a bug. Delays begin at once, so they do not count as a fault.
+ */
+function describeTimeouts({ plan, history, faults }: NotedRun): string[] {
+  if (!history.some(isTimeout)) return [];
+  const firstNs =
+    faults.find(({ family, kind }) => !MILD_FAULTS.includes(`${family}:${kind}`))?.start ?? Infinity;
+  const working = new Set(history.filter(({ type }) => type === 'ok').map(({ f }) => f));
+  // The first fault may come sooner than the first timeout. It is not to blame if the operation has never worked.
+  const calm = pairCalls(history).flatMap(({ invoke, completion }) =>
+    completion !== undefined && (working.has(invoke.f) ? completion : invoke).time < firstNs
+      ? completion
+      : [],
+  );
+  const slow = [...Map.groupBy(calm, ({ f }) => f)].filter(([, own]) => {
+    const { length } = own.filter(isTimeout);
+    return 2 * length > own.length && (length >= TIMEOUTS_MIN || working.size === 0);
+  });
+  if (slow.length === 0) return [];
+  const names = slow.map(([f]) => `"${f}"`).sort();
+  const calls = slow.flatMap(([, own]) => own);
+  return [
+    `Most operations ${names.join(', ')} timed out without a fault: raise --operation-timeout, or operationTimeout ` +
+      `in a suite. ${formatCount(calls.filter(isTimeout).length)} of ${formatCount(calls.length)} took more than ` +
+      `${formatDuration(plan.operationTimeoutMs)}.`,
   ];
 }
 
