@@ -59,8 +59,11 @@ export type {
   System,
 } from './external/system.ts';
 export { compose, kubernetes, maelstrom, running, service } from './external/system.ts';
-export type { App, InstanceCall, InstanceContext, InstancePlace, UsedService } from './external/app/app.ts';
+export type { App, AppProgram, AppWorker, InstanceCall, InstanceContext } from './external/app/app.ts';
 export { app } from './external/app/app.ts';
+export type { InstancePlace, UsedService } from './external/app/place.ts';
+export type { ReceivedRequest } from './external/app/http-mock.ts';
+export { httpMock } from './external/app/http-mock.ts';
 export type { DatabaseOptions } from './external/app/databases/options.ts';
 export type { PostgresOptions } from './external/app/databases/postgres.ts';
 export { postgres } from './external/app/databases/postgres.ts';

@@ -83,6 +83,7 @@ function explainViolation(
       'they ran after it last held, and resemble the violation most.',
     operations: suspects.map(({ invoke }) => invoke.index),
     window,
+    clues: listScalars(rows[0]).map(([, text]) => text),
   };
 }
 

@@ -5,7 +5,7 @@
 import type { NodeId } from '../node/program.ts';
 
 /** What a database speaks. `bytes` is any other protocol: the proxy then knows requests and replies, but no more. */
-export type Wire = 'postgres' | 'redis' | 'bytes';
+export type Wire = 'postgres' | 'redis' | 'http' | 'bytes';
 
 /** A database as the harness reaches it, without faults. */
 export interface DatabaseAddress {
@@ -14,6 +14,8 @@ export interface DatabaseAddress {
   readonly wire: Wire;
   /** `host:port`. */
   readonly address: string;
+  /** Whether it is an `httpMock`, which keeps the requests that it receives. */
+  readonly isMock?: boolean;
 }
 
 /** A fault between instances and databases. nemesis/application/statements.ts describes the kinds. */
@@ -47,14 +49,18 @@ export interface StatementTally {
 }
 
 export interface Application {
+  /** With the workers. */
   readonly instances: readonly NodeId[];
+  /** The services that are nodes. */
   readonly databases: readonly NodeId[];
+  /** The databases and the mocks. Each has a proxy. */
+  readonly services: readonly NodeId[];
   /** Starts the trouble at every database. The returned function ends it, and is safe to repeat. */
   disturb(trouble: StatementTrouble): Promise<() => Promise<StatementTally>>;
   /** Whether a transaction is open whose type has not yet lost a reply to the active `commit` trouble. */
   awaitsCommit(): Promise<boolean>;
-  /** The databases to which an instance has connected through their proxies. */
-  listUsedDatabases(): Promise<NodeId[]>;
+  /** The services to which an instance has connected through their proxies. */
+  listUsedServices(): Promise<NodeId[]>;
   /** Resets the instance's connections to all databases, and gives its drivers time to reconnect. Returns how many. */
   resetConnections(instance: NodeId): Promise<number>;
   /** Whether the code of any instance has called `step()` yet. */

@@ -215,7 +215,10 @@ export interface ClusterPlan {
   readonly directory: string;
   /** Reports progress to the user, a line at a time: "building the base image". */
   readonly progress: (line: string) => void;
-  /** Present if the cluster only shows whether the system can start. With `alone`, that node's replicas stay down. */
+  /**
+   * Present if the cluster only shows whether the system can start. With `alone`, that node's replicas stay down, and so
+   * do the roles that come after it.
+   */
   readonly trial?: { readonly alone?: NodeId | undefined };
 }
 
@@ -399,6 +402,10 @@ export type Availability =
   | { readonly available: false; readonly detail: string; readonly remedy: string };
 
 /** A way to run clusters. */
+export interface Preparation extends Pick<ClusterPlan, 'progress'> {
+  readonly signal?: AbortSignal | undefined;
+}
+
 export interface Runtime {
   readonly name: string;
   /** One sentence for `splitbrain list`. */
@@ -422,6 +429,8 @@ export interface Runtime {
   readonly simulates?: boolean;
   /** Checks the machine within a few seconds, without changing anything. */
   probe(): Promise<Availability>;
+  /** Does the work that all clusters share, such as an application's migration. Await it before `create`. */
+  prepare?(watch: Preparation): Promise<void>;
   create(plan: ClusterPlan): Cluster;
   /** Removes what runs of dead harnesses left behind. Returns a line for each thing removed. */
   reap(): Promise<string[]>;

@@ -9,6 +9,7 @@ import { atPlace } from '../base/mistake.ts';
 import type { StartFailure } from '../history/external/startup.ts';
 import type { NodeId } from '../node/program.ts';
 import { userPlaceIn } from '../base/stack.ts';
+import type { Cluster } from './cluster.ts';
 
 const LINES_SHOWN = 5;
 
@@ -72,4 +73,23 @@ function programWords(line: string): string | undefined {
 /** The last lines of a text, for an error message. */
 export function lastLines(text: string, count: number): string {
   return text.trim().split('\n').slice(-count).join('\n');
+}
+
+/** An interruption does not wait until the cluster has started. */
+export async function startUnlessAborted(
+  cluster: Pick<Cluster, 'start'>,
+  signal?: AbortSignal,
+): Promise<void> {
+  if (signal === undefined) return cluster.start();
+  if (signal.aborted) throw new HarnessError('interrupted before the cluster was started');
+  const settled = new AbortController();
+  const interrupted = new Promise<never>((_, reject) => {
+    const onAbort = (): void => reject(new HarnessError('interrupted while the cluster was starting'));
+    signal.addEventListener('abort', onAbort, { once: true, signal: settled.signal });
+  });
+  try {
+    await Promise.race([cluster.start(), interrupted]);
+  } finally {
+    settled.abort();
+  }
 }

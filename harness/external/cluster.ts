@@ -29,7 +29,10 @@ import type { DatabaseAddress } from '../cluster/application.ts';
 import { type BackgroundEvent, RESTARTED, UNCAUGHT } from '../history/external/background.ts';
 import type { LogEntry } from '../history/checker.ts';
 import { ApplicationControl } from './app/control.ts';
+import { CONTROL_PORT } from './app/instance-protocol.ts';
+import { awaitMigration } from './app/migration-job.ts';
 import { Supervisor } from './app/supervisor.ts';
+import { Workers } from './app/workers.ts';
 import { ClientProxies } from './client-proxies.ts';
 import type { Deployment, Site, Unready } from './deployment.ts';
 import { HttpClient } from './http/client.ts';
@@ -38,7 +41,7 @@ import { SystemOperator } from './operator.ts';
 import { OutputLog } from './output-log.ts';
 import { Probes, notUnderFaketime } from './probes.ts';
 import { POLL_MS, Readiness } from './readiness.ts';
-import { type SystemSpec, findRole, splitApplication } from './roles.ts';
+import { type SystemSpec, findRole, isMock, splitApplication } from './roles.ts';
 import { ClientWatch, WatchedSockets } from './sockets.ts';
 import { Startup } from './startup.ts';
 import type { Protocol } from './system.ts';
@@ -68,6 +71,7 @@ export class OutsideCluster implements Cluster {
   readonly #startup: Startup;
   readonly #supervisor: Supervisor;
   readonly #application: ApplicationControl | undefined;
+  readonly #workers: Workers | undefined;
   /** Created on first use, because a simulation loads the target's settings anew as it starts. */
   #http: HttpClient | undefined;
   readonly #watch = new ClientWatch((error) => this.#report({ f: UNCAUGHT, value: describeUncaught(error) }));
@@ -99,8 +103,9 @@ export class OutsideCluster implements Cluster {
     this.#startup = new Startup(
       spec,
       async (role) => {
+        if (role.spec.runs === 'once') return this.#requireSuccess(role.nodes[0]);
         await this.#requireReady(role.nodes);
-        await this.#setUp(role.spec.setup, role.nodes[0]);
+        if (role.spec.initialData === undefined) await this.#setUp(role.spec.setup, role.nodes[0]);
       },
       plan.trial?.alone,
     );
@@ -130,6 +135,7 @@ export class OutsideCluster implements Cluster {
     this.#probes = new Probes(this, system, this.#usesFaketime);
     this.#operator = new SystemOperator(system);
     this.#application = this.#createApplication();
+    this.#workers = this.#application && new Workers(spec.roles, this.#application);
     this.runtime = deployment.runtime;
     for (const part of Object.keys(PARTS) as (keyof Parts)[])
       Object.assign(this, { [part]: deployment[part] });
@@ -164,8 +170,8 @@ export class OutsideCluster implements Cluster {
   }
 
   get notes(): readonly string[] {
-    const parts = [this.#deployment, this.#watch, this.#probes];
-    return parts.flatMap(({ notes = [] }) => notes).concat(this.#unawaitedNote ?? []);
+    const parts = [this.#deployment, this.#watch, this.#probes, this.#workers];
+    return parts.flatMap((part) => part?.notes ?? []).concat(this.#unawaitedNote ?? []);
   }
 
   start(): Promise<void> {
@@ -179,6 +185,7 @@ export class OutsideCluster implements Cluster {
     await this.#requireReady(this.#serving);
     this.#wasReady = true;
     if (this.#plan.trial?.alone !== undefined) return;
+    await this.#workers?.awaitConnections(() => this.#requireUp());
     await this.#probes.tryOut();
     for (const { spec, nodes } of this.#startup.unprepared) await this.#setUp(spec.setup, nodes[0]);
     await this.#setUp(this.#spec.protocol.setup, this.system.entries[0]);
@@ -188,9 +195,15 @@ export class OutsideCluster implements Cluster {
     this.#hasStarted = true;
     if (this.#spec.roles.length < 2 && !this.nodes.some((node) => this.#supervisor.covers(node))) return;
     const { signal } = this.#stopping;
-    const watching = this.#supervisor.watch(this.#deployment, (node) => this.#killed.has(node), signal);
+    const watching = this.#supervisor.watch(
+      this.#deployment,
+      this.#readiness,
+      (node) => this.#killed.has(node),
+      signal,
+    );
     const saving = this.#application?.keepSaving(signal);
-    this.#beforeStop.push(() => Promise.all([watching, saving]));
+    const connecting = this.#workers?.watch(signal);
+    this.#beforeStop.push(() => Promise.all([watching, saving, connecting]));
   }
 
   async awaitReady(signal = this.#stopping.signal): Promise<string | undefined> {
@@ -198,7 +211,8 @@ export class OutsideCluster implements Cluster {
   }
 
   endpoint(node: NodeId): string {
-    return Object.values(this.#deployment.addresses(node).reach).at(0) ?? '-';
+    const ports = Object.entries(this.#deployment.addresses(node).reach);
+    return ports.find(([name]) => name !== CONTROL_PORT)?.[1] ?? '-';
   }
 
   /** The entries of the node's log, in a run without a directory. */
@@ -240,7 +254,7 @@ export class OutsideCluster implements Cluster {
     else this.#supervisor.cover(node);
     await this.#deployment.restart(node).finally(() => isCovered && this.#killed.delete(node));
     const deadline = performance.now() + LISTEN_MS;
-    while (performance.now() < deadline && !(await this.#deployment.isListening(node))) {
+    while (performance.now() < deadline && !(await this.#readiness.isListening(node))) {
       if (this.#killed.has(node) || this.#stopping.signal.aborted) return;
       if ((await this.state(node)) === 'down') {
         if (isCovered) return;
@@ -298,6 +312,7 @@ export class OutsideCluster implements Cluster {
         findRole(this.#spec.roles, node)?.spec.ready ??
         (this.system.entries.includes(node) ? this.#spec.protocol.ready : undefined),
       ask: (check, node, timeoutMs) => this.#ask(check, node, timeoutMs),
+      needsPort: (node) => findRole(this.#spec.roles, node)?.spec.runs !== 'background',
       log: (node) => this.#log(node),
       hasStarted: () => this.#hasStarted,
       comesBack: async (node) => {
@@ -331,8 +346,10 @@ export class OutsideCluster implements Cluster {
   }
 
   #listDatabases(): DatabaseAddress[] {
-    return this.#spec.roles.flatMap(({ name, nodes: [first], spec: { protocol: wire } }) =>
-      wire === undefined ? [] : { name: name || 'db', wire, address: this.endpoint(first) },
+    return this.#spec.roles.flatMap(({ name, nodes: [first], spec }) =>
+      spec.protocol === undefined
+        ? []
+        : { name: name || 'db', wire: spec.protocol, address: this.endpoint(first), isMock: isMock(spec) },
     );
   }
 
@@ -340,6 +357,17 @@ export class OutsideCluster implements Cluster {
     const starting = nodes.filter((node) => this.#startup.starts(node));
     const unready = await this.#readiness.awaitAll(starting, this.#stopping.signal);
     if (unready !== undefined) throw this.#explain(unready);
+  }
+
+  #requireSuccess(job: NodeId): Promise<void> {
+    return awaitMigration(job, {
+      spec: this.#spec,
+      deployment: this.#deployment,
+      application: this.#application,
+      log: this.#log(job),
+      progress: this.#plan.progress,
+      stopped: this.#stopping.signal,
+    });
   }
 
   /** A program may listen first, and exit later in its start. */
@@ -365,7 +393,7 @@ export class OutsideCluster implements Cluster {
   /** @param isUnderTest false if what failed is not the system under test */
   #explain(
     { node, isLate, message }: Unready,
-    isUnderTest = splitApplication(this.#spec.roles)?.databases.includes(node) !== true,
+    isUnderTest = splitApplication(this.#spec.roles)?.services.includes(node) !== true,
   ): Error {
     const { isBorrowed = false, isExclusive = false, simulation } = this.#deployment;
     const { signal } = this.#stopping;
@@ -437,10 +465,11 @@ export class OutsideCluster implements Cluster {
     const countsErrors = (): boolean => this.#hasStarted && !this.#supervisor.covers(node);
     const report = (event: BackgroundEvent): void => this.#report({ ...event, node });
     const isInstance = splitApplication(this.#spec.roles)?.instances.includes(node) === true;
+    const hasEvents = isInstance || isMock(findRole(this.#spec.roles, node)?.spec ?? {});
     return getOrInsert(
       this.#logs,
       node,
-      () => new OutputLog(this.#plan.directory, node, countsErrors, isInstance ? report : undefined),
+      () => new OutputLog(this.#plan.directory, node, countsErrors, hasEvents ? report : undefined),
     );
   }
 }

@@ -76,6 +76,8 @@ export interface Deployment
   hint?(node: NodeId): Promise<string | undefined>;
   /** Describes how the program of a node that is down exited: `exit code 1`. Its output is in its log by then. */
   ending(node: NodeId): Promise<string>;
+  /** Whether the program of a node that is down has ended with exit code 0. Migrations need this method. */
+  hasSucceeded?(node: NodeId): Promise<boolean>;
   /**
    * Answers a probe of cluster/probe.ts in the node's place: `ping`, `heard`, `connections`, `disk` and so on. The
    * cluster itself answers `health` and `status`. Throws or rejects if the node would not respond.

@@ -63,7 +63,7 @@ export class Probes {
   async #health(node: NodeId, timeoutMs: number): Promise<JsonObject> {
     const { deployment, readiness, ask } = this.#options;
     const isRunning = (await deployment.state(node)) === 'running';
-    if (!isRunning || !(await deployment.isListening(node))) {
+    if (!isRunning || !(await readiness.isListening(node))) {
       const reason = await readiness.whyUnready(node, Math.max(timeoutMs, this.#silenceMs));
       if (reason !== undefined) throw new Error(reason);
     }

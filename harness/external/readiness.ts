@@ -18,6 +18,8 @@ export interface ReadinessOptions extends Pick<Site, 'log'> {
   /** The user's check of this node. Without one, a node is ready when it listens. */
   readonly findCheck: (node: NodeId) => Protocol['ready'];
   readonly ask: (check: Protocol['ready'], node: NodeId, timeoutMs: number) => Promise<unknown>;
+  /** False for a worker. */
+  readonly needsPort: (node: NodeId) => boolean;
   readonly hasStarted: () => boolean;
   /** Whether this node, which is down, is restarted. During the first start, this function does that. */
   readonly comesBack: (node: NodeId) => Promise<boolean>;
@@ -63,12 +65,19 @@ export class Readiness {
     return { node: waiting[0], isLate: false, message: 'the cluster was stopped before it was ready' };
   }
 
+  /** Whether the node listens on its first port. A node that needs no port only has to run. */
+  async isListening(node: NodeId): Promise<boolean> {
+    const { deployment, needsPort } = this.#options;
+    return needsPort(node) ? deployment.isListening(node) : (await deployment.state(node)) === 'running';
+  }
+
   async whyUnready(node: NodeId, timeoutMs: number): Promise<string | undefined> {
-    const { deployment, findCheck, ask, hasStarted } = this.#options;
+    const { deployment, findCheck, ask, needsPort, hasStarted } = this.#options;
     const ready = findCheck(node);
     if (ready === undefined) {
-      const listens = (await deployment.state(node)) === 'running' && (await deployment.isListening(node));
-      return listens ? undefined : 'it does not listen on its first port';
+      const listens = (await deployment.state(node)) === 'running' && (await this.isListening(node));
+      if (listens) return undefined;
+      return needsPort(node) ? 'it does not listen on its first port' : 'it is not running';
     }
     try {
       return (await ask(ready, node, timeoutMs)) === false ? '`ready` returned false' : undefined;

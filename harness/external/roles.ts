@@ -6,13 +6,15 @@
  * A node's name begins with its role. So faults aim at roles, and reports name them, without knowing this file.
  */
 import { defined } from '../base/json.ts';
+import type { Application } from '../cluster/application.ts';
 import { type Ability, type Runtime, type Way, emulated } from '../cluster/cluster.ts';
 import type { NodeId } from '../node/program.ts';
 import type { Placement, Protocol, Role, Roles, Service } from './system.ts';
 
 /** What a cluster knows of a role. */
 export type Behaviour = Protocol &
-  Pick<Role, 'after' | 'clients' | 'supervised' | 'protocol' | 'start' | 'members' | 'upgrade'>;
+  Pick<Role, 'after' | 'clients' | 'supervised' | 'protocol' | 'start' | 'members' | 'upgrade'> &
+  Pick<Role, 'main' | 'runs' | 'initialData'>;
 
 export interface PlacedRole<Spec extends Behaviour = Behaviour> {
   /** Empty for a plain service. */
@@ -41,9 +43,12 @@ export function placeRoles(system: Service | Roles, nodes: readonly NodeId[] = [
 }
 
 /** The same system with other settings for each role. */
-export function mapRoles(system: Service | Roles, change: (role: Role) => Role): Service | Roles {
-  if (!('roles' in system)) return change(system);
-  const roles = Object.entries(system.roles).map(([name, role]) => [name, change(role)] as const);
+export function mapRoles(
+  system: Service | Roles,
+  change: (role: Role, name: string) => Role,
+): Service | Roles {
+  if (!('roles' in system)) return change(system, '');
+  const roles = Object.entries(system.roles).map(([name, role]) => [name, change(role, name)] as const);
   return { roles: Object.fromEntries(roles) };
 }
 
@@ -61,7 +66,7 @@ export function findRole<Found extends PlacedRole>(roles: readonly Found[], node
 }
 
 export function listClientNodes(roles: readonly PlacedRole[]): NodeId[] {
-  return roles.flatMap(({ nodes, spec }) => (spec.clients === true ? nodes : []));
+  return listNodes(roles, ({ clients }) => clients === true);
 }
 
 /** The fields of a node's placement that list nodes. `reach` gives the addresses at which it reaches another node. */
@@ -78,13 +83,33 @@ export function listPeers(
   return { ...own, nodes, roles: Object.fromEntries(groups.filter(([name]) => name !== '')) };
 }
 
-/** The nodes that make a system an application. Undefined unless it has both kinds. */
-export function splitApplication(
-  roles: readonly PlacedRole[],
-): { readonly instances: NodeId[]; readonly databases: NodeId[] } | undefined {
-  const databases = roles.flatMap(({ nodes, spec }) => (spec.protocol === undefined ? [] : nodes));
-  const instances = roles.flatMap(({ nodes, spec }) => (spec.protocol === undefined ? nodes : []));
-  return databases.length > 0 && instances.length > 0 ? { instances, databases } : undefined;
+export function isMock({ main, protocol }: Behaviour): boolean {
+  return main !== undefined && protocol !== undefined;
+}
+
+/** Mocks and migrations are not nodes, so no fault of nodes or links affects them. */
+export function isBystander(role: Behaviour): boolean {
+  return isMock(role) || role.runs === 'once';
+}
+
+export function listNodes(roles: readonly PlacedRole[], isWanted: (role: Behaviour) => boolean): NodeId[] {
+  return roles.flatMap(({ nodes, spec }) => (isWanted(spec) ? nodes : []));
+}
+
+export interface ApplicationNodes extends Pick<Application, 'instances' | 'databases' | 'services'> {
+  /** All that reach the services through the proxies: the instances, and a migration. */
+  readonly callers: readonly NodeId[];
+}
+
+/** The nodes that make a system an application. Undefined unless it has both instances and services. */
+export function splitApplication(roles: readonly PlacedRole[]): ApplicationNodes | undefined {
+  const nodes = {
+    instances: listNodes(roles, (role) => role.protocol === undefined && !isBystander(role)),
+    databases: listNodes(roles, (role) => role.protocol !== undefined && !isBystander(role)),
+    services: listNodes(roles, (role) => role.protocol !== undefined),
+    callers: listNodes(roles, (role) => role.protocol === undefined),
+  };
+  return nodes.services.length > 0 && nodes.instances.length > 0 ? nodes : undefined;
 }
 
 const LACKS = {
@@ -96,18 +121,22 @@ const LACKS = {
 export function withRoles(plain: Runtime, roles: readonly PlacedRole[]): Runtime {
   const runtime = { ...plain, lacks: { ...plain.lacks, ...LACKS } };
   if (roles.every(({ name }) => name === '')) return runtime;
-  const named = { ...runtime, nodes: roles.flatMap(({ nodes }) => nodes) };
-  if (splitApplication(roles) === undefined) return named;
+  const named = { ...runtime, nodes: listNodes(roles, (role) => !isBystander(role)) };
+  const application = splitApplication(roles);
+  if (application === undefined) return named;
   const hasSteps = roles.some(({ spec }) => spec.start !== undefined);
   const abilities = new Map<Ability, Way>(runtime.abilities);
   abilities.set('statements', emulated('a proxy between the instances and each database'));
   if (hasSteps) abilities.set('steps', emulated('the instance waits in step() for the harness'));
   const instances = roles
-    .filter(({ spec }) => spec.protocol === undefined)
+    .filter(({ spec }) => spec.protocol === undefined && !isBystander(spec))
     .flatMap(({ name, nodes }) => (nodes.length > 1 ? `one-of-${name}` : nodes))
     .join('+');
-  const others = `kill:${instances},terminate:${instances},pause:one,partition:one,outage`;
-  // Another service may be used through a port without a proxy, or only by other services.
-  const services = roles.flatMap(({ name, spec }) => ((spec.protocol ?? 'bytes') === 'bytes' ? [] : name));
+  const ofDatabases = application.databases.length > 0 ? ',partition:one,outage' : '';
+  const others = `kill:${instances},terminate:${instances},pause:one${ofDatabases}`;
+  // Another service may be used through a port without a proxy, only by other services, or only by rare requests.
+  const services = roles.flatMap(({ name, spec: { protocol = 'bytes' } }) =>
+    protocol === 'bytes' || protocol === 'http' ? [] : name,
+  );
   return { ...named, abilities, services, nemesis: `statements,${hasSteps ? 'steps,' : ''}${others}` };
 }

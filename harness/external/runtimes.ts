@@ -8,6 +8,7 @@ import type { Runtime } from '../cluster/cluster.ts';
 import { UsageError } from '../base/errors.ts';
 import { isInstanceRole } from './app/app.ts';
 import { withInstancePrograms } from './app/instance-program.ts';
+import { nameMigration, withMigration } from './app/migration.ts';
 import { withClientProxies } from './client-proxies.ts';
 import { withOperator } from './operator.ts';
 import { placeRoles } from './roles.ts';
@@ -19,21 +20,42 @@ type Maker = (
   target: { readonly targetModule: string; readonly variant: string },
 ) => Promise<Runtime>;
 
+type ServiceMaker = (system: Service | Roles, ...place: Parameters<Maker>) => Promise<Runtime>;
+
+const makeProcesses: ServiceMaker = async (system, base, target) =>
+  (await import('./processes/runtime.ts')).serviceAsProcesses(
+    withInstancePrograms(system, target, 'process'),
+    base,
+  );
+
+/** @param where the runtime on which a migration runs, and which `makeReal` makes */
+function migrating(
+  system: Service | Roles,
+  where: 'process' | 'docker',
+  make: ServiceMaker,
+  makeReal?: ServiceMaker,
+): Maker {
+  return (base, target) =>
+    withMigration(system, {
+      name: nameMigration(where, target.targetModule, target.variant),
+      make: (own) => make(own, base, target),
+      makeReal: makeReal && ((own) => makeReal(own, base, target)),
+    });
+}
+
 function listServiceMakers(system: Service | Roles): Partial<Record<string, Maker>> {
   const roles = placeRoles(system).map(({ spec }) => spec);
-  const inPods: Maker = async (base, target) =>
-    (await import('./pods/service.ts')).serviceInPods(withInstancePrograms(system, target, 'docker'), base);
-  const asProcesses: Maker = async (base, target) =>
-    (await import('./processes/runtime.ts')).serviceAsProcesses(
-      withInstancePrograms(system, target, 'process'),
-      base,
-    );
+  const inPods = migrating(system, 'docker', async (own, base, target) =>
+    (await import('./pods/service.ts')).serviceInPods(withInstancePrograms(own, target, 'docker'), base),
+  );
+  const asProcesses = migrating(system, 'process', makeProcesses);
   const docker = roles.every(({ image, start }) => (image ?? start) !== undefined) && { docker: inPods };
   const process = roles.every(({ command, start }) => (command ?? start) !== undefined) && {
     process: asProcesses,
   };
-  const simulated: Maker = async (_base, target) =>
-    (await import('./simulated/runtime.ts')).simulateApplication(system, target);
+  const simulate: ServiceMaker = async (own, _base, target) =>
+    (await import('./simulated/runtime.ts')).simulateApplication(own, target);
+  const simulated = migrating(system, 'process', simulate, makeProcesses);
   const instances = 'roles' in system ? Object.values(system.roles).find(isInstanceRole) : undefined;
   const sim = (instances?.command ?? instances?.start) !== undefined && { sim: simulated };
   // Processes start faster, and are the default wherever splitbrain itself finds the programs.

@@ -10,9 +10,11 @@ import { LIMITS, atMost } from '../base/limits.ts';
 import { hostAndPort } from '../cluster/access.ts';
 import { NAMESPACE } from '../platform/kubectl.ts';
 
+const INTERNAL = ['kind', 'locate', 'findServer', 'main', 'runs'];
+
 /** An object with these fields and no others. */
 export function only<Fields extends z.ZodRawShape>(fields: Fields): z.ZodObject<Fields, z.core.$strict> {
-  const names = Object.keys(fields).filter((name) => !['kind', 'locate', 'findServer'].includes(name));
+  const names = Object.keys(fields).filter((name) => !INTERNAL.includes(name));
   return z.strictObject(fields, {
     error: (issue) =>
       issue.code === 'unrecognized_keys'
@@ -53,7 +55,7 @@ const PROTOCOL = z
   })
   .partial().shape;
 
-const WIRE = z.enum(['postgres', 'redis', 'bytes']);
+const WIRE = z.enum(['postgres', 'redis', 'http', 'bytes']);
 
 export const IMAGE = z.union(
   [
@@ -108,14 +110,14 @@ const SERVICE_FIELDS = {
   protocol: WIRE.optional(),
   locate: FUNCTION.optional(),
   findServer: FUNCTION.optional(),
+  main: FUNCTION.optional(),
   ...PROTOCOL,
 };
 const NO_PROGRAM = 'expected an image, a command, or both';
 
-const SERVICE = only({ kind: z.literal('service'), ...SERVICE_FIELDS }).refine(
-  ({ image, command }) => (image ?? command) !== undefined,
-  NO_PROGRAM,
-);
+const SERVICE = only({ kind: z.literal('service'), ...SERVICE_FIELDS })
+  .refine(({ image, command }) => (image ?? command) !== undefined, NO_PROGRAM)
+  .refine(({ main }) => main === undefined, 'httpMock(…) belongs in the `uses` of an app(…)');
 
 const ROLE = only({
   // The result of `service` or `postgres` can be a role as it is.
@@ -125,6 +127,7 @@ const ROLE = only({
   clients: z.boolean().optional(),
   supervised: z.boolean().optional(),
   start: FUNCTION.optional(),
+  runs: z.enum(['background', 'once']).optional(),
 }).refine(({ image, command, start }) => (image ?? command ?? start) !== undefined, NO_PROGRAM);
 
 const ROLES = only({

@@ -7,6 +7,8 @@ import { getOrInsert } from '../base/collections.ts';
 import type { NodeId } from '../node/program.ts';
 import { type PlacedRole, type SystemSpec, findRole, splitApplication } from './roles.ts';
 
+const noop = (): undefined => undefined;
+
 export class Startup {
   readonly #system: Pick<SystemSpec, 'roles'>;
   readonly #prepare: (role: PlacedRole) => Promise<void>;
@@ -16,7 +18,7 @@ export class Startup {
 
   /**
    * @param prepare waits until the role's nodes, which have been started, are ready, and runs its `setup`
-   * @param alone the only node of its role that starts
+   * @param alone the only node of its role that starts. The roles that come after it stay down too.
    */
   constructor(
     system: Pick<SystemSpec, 'roles'>,
@@ -25,8 +27,11 @@ export class Startup {
   ) {
     this.#system = system;
     this.#prepare = prepare;
-    const replicas = alone === undefined ? [] : (findRole(system.roles, alone)?.nodes ?? []);
-    this.#leftOut = replicas.filter((node) => node !== alone);
+    const own = alone === undefined ? undefined : findRole(system.roles, alone);
+    const left = system.roles.filter(
+      (role) => role === own || role.spec.after?.includes(own?.name ?? '') === true,
+    );
+    this.#leftOut = left.flatMap(({ nodes }) => nodes).filter((node) => node !== alone);
   }
 
   starts(node: NodeId): boolean {
@@ -43,10 +48,9 @@ export class Startup {
     const { after = [] } = findRole(this.#system.roles, node)?.spec ?? {};
     const earlier = this.#system.roles.filter(({ name }) => after.includes(name));
     const { promise, resolve } = this.#launchOf(node);
+    const awaited = earlier.filter((role) => this.starts(node) || role.spec.runs === 'once');
     resolve(
-      this.starts(node)
-        ? Promise.all(earlier.map((role) => this.#awaitPrepared(role))).then(start)
-        : undefined,
+      Promise.all(awaited.map((role) => this.#awaitPrepared(role))).then(this.starts(node) ? start : noop),
     );
     return promise;
   }

@@ -16,6 +16,8 @@ export interface ServerProgram {
   readonly executable: string;
   /** The user's, on top of the defaults that all runtimes share. */
   readonly settings: Readonly<Record<string, string | number>>;
+  /** See `Role.initialData`. */
+  readonly initialData?: string | undefined;
 }
 
 /** How the harness talks to the nodes. Each function gets one node, and may be asynchronous. */
@@ -84,6 +86,13 @@ export interface Placement<Port extends string = string> {
   readonly rejoins?: boolean;
 }
 
+/** Internal: a placement as plain data, for another process. `roles` has the first address of each node. */
+export interface Place extends Pick<Placement, 'id' | 'data' | 'config'> {
+  readonly host: string;
+  readonly port: number;
+  readonly roles: Readonly<Record<string, readonly string[]>>;
+}
+
 /** How nodes leave and join, for the `membership` fault. Each function gets a node that stays a member. */
 export interface Members<Port extends string = string> {
   /** Returns the names of the current members, such as `['n1', 'n3']`. */
@@ -142,6 +151,8 @@ export interface Service<Port extends string = string> extends Protocol<Port> {
   locate?(this: void): Partial<Service<Port>>;
   /** Internal: finds the database server that the simulator runs. Throws like `locate`. */
   findServer?(this: void): ServerProgram;
+  /** Internal: splitbrain runs this function in place of the command, in a process that has loaded the target. */
+  main?(this: void, place: Place, process: NodeJS.Process): Promise<void>;
   /** Containers: the memory limit in MiB. Default: none. */
   readonly memoryMiB?: number;
   /** The size of the data directory in tests that fill it (containers) or cut its power. */
@@ -164,6 +175,10 @@ export interface Role extends Service {
   readonly supervised?: boolean;
   /** Internal: the `start` of `app`, which splitbrain runs in place of a command. */
   start?(this: void, context: never): unknown;
+  /** Internal: a worker runs in the `background`, and need not listen. A migration runs `once`, and must succeed. */
+  readonly runs?: 'background' | 'once';
+  /** Internal: a directory of this machine, with which `data` begins. It replaces `setup`. */
+  readonly initialData?: string;
 }
 
 /** Options of `service` for a system whose nodes differ. */

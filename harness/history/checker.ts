@@ -51,6 +51,8 @@ export interface Problem {
   readonly nodes?: readonly string[];
   /** Diagrams of the evidence, most important first. Default: a timeline of up to five of `operations`. */
   readonly figures?: readonly Figure[];
+  /** For an application: values that identify the problem. Reports show background statements that mention them. */
+  readonly clues?: readonly string[];
   /** Set by splitbrain for an application: the statements that `operations` sent to the databases. */
   readonly statements?: Figure;
   /** For a linearizability violation: the data for the report's diagram of the attempted order. */

@@ -220,6 +220,7 @@ async function withCluster(
     directory,
     progress: (line) => log.phase(line, findKind(request.target).warnsAtStart ? undefined : 'routine'),
   };
+  await runtime.prepare?.({ progress: (line) => log.phase(line), signal });
   const cluster = runtime.create(clusterPlan);
   let isDown = false;
   const takeDown = async (): Promise<void> => {

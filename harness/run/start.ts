@@ -8,7 +8,7 @@
  */
 import { HarnessError } from '../base/errors.ts';
 import type { Cluster, ClusterPlan, Runtime } from '../cluster/cluster.ts';
-import { NotStarted } from '../cluster/not-started.ts';
+import { NotStarted, startUnlessAborted } from '../cluster/not-started.ts';
 import type { Recorder } from '../history/recorder.ts';
 import { STARTUP, type StartFailure } from '../history/external/startup.ts';
 import type { DriveOutcome } from './drive/request.ts';
@@ -122,26 +122,11 @@ async function tryStart(
   { runtime, plan, signal }: StartRequest,
 ): Promise<NotStarted | undefined> {
   try {
-    await (signal === undefined ? cluster.start() : startUnlessAborted(cluster, signal));
+    await startUnlessAborted(cluster, signal);
   } catch (error) {
     if (error instanceof NotStarted) return error;
     throw error;
   }
   started.set(runtime, (started.get(runtime) ?? new Set<string>()).add(plan.nodes.join()));
   return undefined;
-}
-
-/** An interruption does not wait until the cluster has started. */
-async function startUnlessAborted(cluster: Cluster, signal: AbortSignal): Promise<void> {
-  if (signal.aborted) throw new HarnessError('interrupted before the cluster was started');
-  const settled = new AbortController();
-  const interrupted = new Promise<never>((_, reject) => {
-    const onAbort = (): void => reject(new HarnessError('interrupted while the cluster was starting'));
-    signal.addEventListener('abort', onAbort, { once: true, signal: settled.signal });
-  });
-  try {
-    await Promise.race([cluster.start(), interrupted]);
-  } finally {
-    settled.abort();
-  }
 }

@@ -436,8 +436,14 @@ function withClient<Own extends Partial<OutsideParts<unknown, string>>>(
   parts: Own,
   target: OutsideTarget,
 ): Omit<Own, 'client'> & Pick<Target, 'client'> {
-  const { client = findInstanceClient({ ...target, ...parts }) ?? target.client, ...rest } = parts;
+  const { client: own, ...rest } = parts;
+  // A `start` beside a `client` runs a server, and so does that of a variant.
+  const hasServer = target.client !== undefined && findInstanceClient(target) !== undefined;
+  const forwarding =
+    own === undefined && !hasServer ? findInstanceClient({ ...target, ...parts }) : undefined;
+  const client = own ?? forwarding ?? target.client;
   if (typeof client !== 'object') return { ...rest, ...(client && { client }) };
   const inherited = typeof target.client === 'object' ? target.client : {};
-  return { ...rest, client: clientOf({ ...inherited, ...client }, { ...target, ...parts }) };
+  const factory = clientOf({ ...inherited, ...client }, { ...target, ...parts });
+  return { ...rest, client: Object.assign(factory, forwarding && { forwards: true }) };
 }

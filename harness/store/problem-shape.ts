@@ -68,6 +68,7 @@ const problem = z
     mismatch: z.object({ expected: z.string(), got: z.string() }),
     nodes: texts,
     figures: z.array(figure),
+    clues: texts,
     statements: figure,
     linearization: z.object({
       order: z.array(index),

@@ -20,7 +20,7 @@ import { Bundle, type ProbedPoint } from './syntax.ts';
 /** The files at which the instances start. Throws a UsageError if their command does not start Node. */
 export function findEntries(roles: Readonly<Record<string, Role>>, targetModule: string): string[] {
   const target = fileURLToPath(targetModule);
-  const own = Object.entries(roles).filter(([, role]) => role.clients === true);
+  const own = Object.entries(roles).filter(([, role]) => role.clients === true || role.runs === 'background');
   const entries = own.flatMap(([name, role]) => {
     if (role.start !== undefined) return [target];
     return inventPlacements(roles, name).flatMap((placement) => {

@@ -20,6 +20,7 @@ onUserExit((why) => send({ kind: 'exited', why }));
 shortenOwnImports();
 // Static imports would be resolved before the shortcut is there. Messages wait until they have a listener.
 const { evaluatorHere } = await import('./evaluate.ts');
+const { adoptMigrated, nameMigration } = await import('../../external/app/migration.ts');
 const { findKind } = await import('../../run/kind.ts');
 const { loadTestbed } = await import('../../run/testbed.ts');
 
@@ -47,7 +48,9 @@ async function handleRequest(request: WorkerRequest): Promise<WorkerResponse> {
     return { kind: 'loaded' };
   }
   try {
-    const { scenario, extras } = request;
+    const { scenario, extras, modules, migrated } = request;
+    if (migrated !== undefined)
+      adoptMigrated(nameMigration('process', modules.targetModule, scenario.variant), migrated);
     const evaluator = await createEvaluator(await testbed, extras);
     const run = (): Promise<Outcome> => evaluator.evaluate(scenario, extras);
     const outcome = await (counters && extras.counted ? counters.during(extras.counted, run) : run());

@@ -18,6 +18,7 @@ import { Pool, PoolWorker } from '../../base/threads/pool.ts';
 import type { Channel } from '../../base/threads/thread.ts';
 import { timerMs, formatDuration } from '../../base/time.ts';
 import type { Evaluator, Failure, Outcome, Extras } from './evaluate.ts';
+import { findMigrated, nameMigration } from '../../external/app/migration.ts';
 import type { TestbedModules } from '../../run/testbed.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 
@@ -72,6 +73,8 @@ export type WorkerRequest =
       readonly modules: TestbedModules;
       readonly scenario: Scenario;
       readonly extras: Extras;
+      /** The directory with the result of the application's migration. */
+      readonly migrated: string | undefined;
     };
 
 export type WorkerResponse =
@@ -130,7 +133,9 @@ class SimulatorProcess extends PoolWorker<WorkerRequest, Outcome | Death> {
   }
 
   async evaluate(modules: TestbedModules, scenario: Scenario, extras: Extras): Promise<Outcome> {
-    const request = { kind: 'evaluate', modules, scenario, extras } as const;
+    const migrating = findMigrated(nameMigration('process', modules.targetModule, scenario.variant));
+    const migrated = migrating && (await migrating);
+    const request = { kind: 'evaluate', modules, scenario, extras, migrated } as const;
     this.#limitMs = this.#settings.stallMs + scenario.timeLimitMs;
     let result = await this.run(request);
     // The process may have died for another reason, so a crash counts when it happens twice. But a directory holds one

@@ -75,6 +75,7 @@ export async function simulate(
     directory: '',
     progress: () => undefined,
   };
+  await runtime.prepare?.(clusterPlan);
   const cluster = runtime.create(clusterPlan);
   assertSimulated(cluster);
   const { observer, journal, future } = options;

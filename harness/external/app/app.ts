@@ -1,47 +1,28 @@
 /**
- * `app`: an application with the services that it uses. It only writes down roles (roles.ts): one for each service, and
- * one for the instances, which start last and serve the clients.
+ * `app`: an application with the services that it uses. It only writes down roles (roles.ts): one for each service, one
+ * for the migration, one for the instances, which serve the clients, and one for each worker.
  */
 import { UsageError, didYouMean } from '../../base/errors.ts';
 import type { Json } from '../../base/json.ts';
-import { hostAndPort } from '../../cluster/access.ts';
-import type { NodeId } from '../../node/program.ts';
-import type { Placement, Role, System } from '../system.ts';
-import { INSTANCE_PORT } from './instance-protocol.ts';
+import type { Image, Place, Placement, Role, System } from '../system.ts';
+import { CONTROL_PORT, INSTANCE_PORT } from './instance-protocol.ts';
+import { type InstancePlace, type Wires, describePlace, withServices } from './place.ts';
 
 const ROLE = 'app';
+const MIGRATION = 'migrate';
 const INSTANCES = 2;
 /** A service cannot have one of these names, because `start` or `env` gets something else by it. */
 const RESERVED = [ROLE, 'id', 'host', 'port', 'ran', 'step'];
 // prettier-ignore
 const OPTIONS: readonly (keyof App)[] = [
-  'uses', 'instances', 'start', 'command', 'image', 'args', 'env', 'supervised', 'ready', 'readyTimeoutMs', 'setup',
-  'http', 'volumes', 'user', 'memoryMiB', 'stopSignal',
+  'uses', 'instances', 'start', 'command', 'image', 'args', 'env', 'files', 'migrate', 'workers', 'supervised', 'ready',
+  'readyTimeoutMs', 'setup', 'http', 'volumes', 'user', 'memoryMiB', 'stopSignal',
 ];
+const PROGRAM_OPTIONS: readonly (keyof AppProgram)[] = ['command', 'args', 'image', 'env'];
+/** Package managers look there first too. */
+const LOCAL_PROGRAMS = 'PATH="$PWD/node_modules/.bin:$PATH"';
 
 const instanceRoles = new WeakSet<Role>();
-
-/** Where an instance reaches a service that it uses. */
-export interface UsedService {
-  /** Such as `postgres://postgres@127.0.0.1:5432/postgres` or `redis://…`. For any other service, `http://…`. */
-  readonly url: string;
-  /** The host of the service's first node. */
-  readonly host: string;
-  /** The first port of that node. */
-  readonly port: number;
-  /** `host:port` of each node, for a service with a `count`. */
-  readonly addresses: readonly string[];
-}
-
-/** The argument of an application's `env` and `args`: the instance, and each service by its name in `uses`. */
-export type InstancePlace<Names extends string = string> = Readonly<Record<Names, UsedService>> & {
-  /** The instance's name, such as `app-1`. */
-  readonly id: NodeId;
-  /** The address on which a server must listen. */
-  readonly host: string;
-  /** The port on which a server must listen. Clients know it as `http`. */
-  readonly port: number;
-};
 
 /** The argument of an application's `start`. */
 export type InstanceContext<Names extends string = string> = InstancePlace<Names> & {
@@ -70,6 +51,25 @@ export type InstanceOperations = Readonly<
 >;
 
 type PerInstance<T, Names extends string> = T | ((instance: InstancePlace<Names>) => T);
+type Variables = Readonly<Record<string, string | number>>;
+
+/** A program of an application besides its instances. It has their `env`, `files`, `user` and `volumes`. */
+export interface AppProgram<Names extends string = string> {
+  /** The program. Default: the application's `command`, or the entry point of the image. */
+  readonly command?: string;
+  /** Its command-line arguments. */
+  readonly args?: PerInstance<readonly (string | number)[], Names>;
+  /** Default: the application's `image`. */
+  readonly image?: Image;
+  /** Environment variables in addition to the application's. */
+  readonly env?: PerInstance<Variables, Names>;
+}
+
+/** A process that works in the background, such as the consumer of a queue. It need not listen on a port. */
+export interface AppWorker<Names extends string = string> extends AppProgram<Names> {
+  /** The number of processes. Default: 1. */
+  readonly instances?: number;
+}
 
 /** Options of `app`. Give it either `start`, or a `command` or an `image`. */
 export interface App<Names extends string = string> extends Pick<
@@ -86,43 +86,79 @@ export interface App<Names extends string = string> extends Pick<
   | 'memoryMiB'
   | 'stopSignal'
 > {
-  /** The services that the application depends on, by name: `postgres()`, `redis()`, or any `service(…)`. */
+  /**
+   * The services that the application depends on, by name: `postgres()`, `mysql()`, `redis()`, `httpMock(…)`, or any
+   * `service(…)`.
+   */
   readonly uses: Readonly<Record<Names, System>>;
   /** The number of processes that run the application. Default: 2. */
   readonly instances?: number;
-  /** Runs once in each process. It creates the drivers and workers, and returns a function for each operation. */
-  start?(this: void, instance: InstanceContext<Names>): InstanceOperations | Promise<InstanceOperations>;
+  /**
+   * Runs once in each process. It creates the drivers and workers, and returns a function for each operation. If the
+   * target has a `client`, it listens on `port` instead.
+   */
+  start?(this: void, instance: InstanceContext<Names>): StartResult | Promise<StartResult>;
   /** The command-line arguments of `command`. */
   readonly args?: PerInstance<readonly (string | number)[], NoInfer<Names>>;
-  /** The environment variables of each instance. */
-  readonly env?: PerInstance<Readonly<Record<string, string | number>>, NoInfer<Names>>;
+  /** The environment variables of each instance and worker, and of `migrate`. */
+  readonly env?: PerInstance<Variables, NoInfer<Names>>;
+  /** File contents by path, written before the first start. Relative paths start at `config`. */
+  readonly files?: PerInstance<Readonly<Record<string, string | Uint8Array>>, NoInfer<Names>>;
+  /**
+   * Prepares the databases before the instances start: a shell command, a program, or a function of the services. It
+   * runs once without faults, and all runs of a command begin with the data that it has left.
+   */
+  readonly migrate?:
+    | string
+    | AppProgram<NoInfer<Names>>
+    | ((services: InstancePlace<NoInfer<Names>>) => unknown);
+  /** The workers by name. Faults can aim at a name, as in `kill:mailer`. */
+  readonly workers?: Readonly<Record<string, AppWorker<NoInfer<Names>>>>;
 }
+
+// oxlint-disable-next-line typescript/no-invalid-void-type -- a function without `return` has this type
+type StartResult = InstanceOperations | void;
 
 /**
  * Defines a system that consists of an application and its databases. Each instance keeps its drivers, and faults
  * affect its connections to the databases. It runs as a process, in a container, or in the simulator.
  */
-export function app<Names extends string>(options: App<Names>): System<typeof INSTANCE_PORT> {
+export function app<Names extends string>(given: App<Names>): System<typeof INSTANCE_PORT> {
+  const options = given as unknown as App;
   assertOptions(options);
-  const { uses, instances = INSTANCES, args, env, ...rest } = options;
-  const used = Object.entries<System>(uses).map(([name, system]) => [name, toRole(name, system)] as const);
-  const wires = Object.fromEntries(used.map(([name, { protocol }]) => [name, protocol]));
-  const perInstance = <T>(given: PerInstance<T, Names>): T | ((node: Placement) => T) =>
-    given instanceof Function
-      ? (node) => given(withUrls(describePlace(node), wires) as InstancePlace<Names>)
-      : given;
+  const {
+    uses,
+    instances = INSTANCES,
+    migrate,
+    workers = {},
+    start,
+    ready,
+    setup,
+    http,
+    ...shared
+  } = options;
+  const services = Object.entries(uses).map(([name, system]) => [name, toRole(name, system)] as const);
+  const wires: Wires = Object.fromEntries(services.map(([name, { protocol }]) => [name, protocol]));
+  const after = [...Object.keys(uses), ...(migrate === undefined ? [] : [MIGRATION])];
   const own: Role = {
-    ...rest,
-    ...(args !== undefined && { args: perInstance(args) }),
-    ...(env !== undefined && { env: perInstance(env) }),
-    ...(rest.start && { start: (context: InstanceContext<Names>) => rest.start?.(withUrls(context, wires)) }),
-    ports: [INSTANCE_PORT],
+    ...describeProgram(shared, shared, wires),
+    ...(start && { start: (context: Place) => start(withServices(context, wires) as InstanceContext) }),
+    ...(ready && { ready }),
+    ...(setup && { setup }),
+    ...(http && { http }),
+    ports: start === undefined ? [INSTANCE_PORT] : [CONTROL_PORT, INSTANCE_PORT],
     count: instances,
-    after: Object.keys(uses),
+    after,
     clients: true,
   };
   instanceRoles.add(own);
-  return { kind: 'roles', roles: { ...Object.fromEntries(used), [ROLE]: own } };
+  const background = Object.entries(workers).map(([name, { instances: count = 1, ...program }]) => {
+    const role: Role = { ...describeProgram(program, shared, wires), count, after, runs: 'background' };
+    return [name, role] as const;
+  });
+  const migration = migrate && { [MIGRATION]: describeMigration(migrate, shared, wires) };
+  const roles = { ...Object.fromEntries(services), ...migration, [ROLE]: own };
+  return { kind: 'roles', roles: { ...roles, ...Object.fromEntries(background) } };
 }
 
 /** Whether `app` has made this role for its instances. */
@@ -130,55 +166,95 @@ export function isInstanceRole(role: Role): boolean {
   return instanceRoles.has(role);
 }
 
-/** The data of an `InstancePlace`, with a list of addresses in place of each service. */
-export function describePlace({ id, listen, roles }: Placement): { id: NodeId; host: string; port: number } {
-  const { [ROLE]: _own, ...services } = roles;
-  const addresses = Object.entries(services).map(
-    ([name, nodes]) => [name, nodes.map(({ reach }) => Object.values(reach)[0])] as const,
-  );
-  return { ...Object.fromEntries(addresses), id, ...hostAndPort(listen[INSTANCE_PORT]) };
-}
+type Shared = Omit<App, 'uses' | 'instances' | 'migrate' | 'workers' | 'start' | 'ready' | 'setup' | 'http'>;
 
-export function describeService(addresses: readonly string[], wire: Role['protocol']): UsedService {
-  const [first] = addresses;
-  const urls = {
-    postgres: `postgres://postgres@${first}/postgres`,
-    redis: `redis://${first}`,
-    bytes: `http://${first}`,
+/** Every program gets a port, because the application's `env` asks for one. */
+function describeProgram({ args, env, ...program }: AppProgram, shared: Shared, wires: Wires): Role {
+  const { args: _args, env: sharedEnv, files, ...rest } = shared;
+  const resolve = <T>(given: PerInstance<T, string>, node: Placement): T =>
+    given instanceof Function ? given(withServices(describePlace(node), wires)) : given;
+  const resolveEnv = (node: Placement): Variables =>
+    env === undefined || env === sharedEnv
+      ? resolve(sharedEnv ?? {}, node)
+      : { ...resolve(sharedEnv ?? {}, node), ...resolve(env, node) };
+  return {
+    ...rest,
+    ...program,
+    ...(args !== undefined && { args: (node: Placement) => resolve(args, node) }),
+    ...(files !== undefined && { files: (node: Placement) => resolve(files, node) }),
+    env: resolveEnv,
+    ports: [INSTANCE_PORT],
   };
-  return { url: urls[wire ?? 'bytes'], ...hostAndPort(first), addresses };
 }
 
-/** Turns the lists of addresses that `describePlace` has made into services. */
-function withUrls<Place extends object>(
-  place: Place,
-  wires: Readonly<Record<string, Role['protocol']>>,
-): Place {
-  const services = Object.entries(wires).map(
-    ([name, wire]) => [name, describeService(Reflect.get(place, name) as string[], wire)] as const,
-  );
-  return { ...place, ...Object.fromEntries(services) };
+function describeMigration(migrate: NonNullable<App['migrate']>, shared: Shared, wires: Wires): Role {
+  const { supervised: _supervised, ...own } = shared;
+  const job = { after: Object.keys(wires), runs: 'once' } as const;
+  if (typeof migrate === 'object') return { ...describeProgram(migrate, own, wires), ...job };
+  if (typeof migrate === 'string') {
+    const program = { command: 'sh', args: ['-ec', `${LOCAL_PROGRAMS}\n${migrate}`] };
+    return { ...describeProgram(program, own, wires), ...job };
+  }
+  // The function needs Node and the target's packages, which the application's image may lack.
+  const program = { command: 'node', image: { debian: [] } };
+  return {
+    ...describeProgram(program, own, wires),
+    ...job,
+    async main(place, process) {
+      await migrate(withServices(place, wires));
+      // A pool that the function has left open would keep the process alive.
+      process.exit(0);
+    },
+  };
 }
 
 function toRole(name: string, system: System | undefined): Role {
   if (RESERVED.includes(name))
     throw new UsageError(`app: uses.${name}: this name is taken; choose another one`);
   if (system?.kind !== 'service')
-    throw new UsageError(`app: uses.${name}: expected postgres(), redis(), or a service(…) without roles`);
+    throw new UsageError(
+      `app: uses.${name}: expected postgres(), mysql(), redis(), httpMock(…), or a service(…) without roles`,
+    );
   const { kind: _kind, protocol = 'bytes', ...service } = system;
   return { ...service, protocol };
 }
 
 /** Targets run without a type check. shape.ts checks the values, once they are roles. */
 function assertOptions(options: Partial<App>): void {
-  const unknown = Object.keys(options).find((name) => !(OPTIONS as string[]).includes(name));
-  if (unknown !== undefined)
-    throw new UsageError(
-      `app: there is no option "${unknown}"${didYouMean(unknown, OPTIONS)}; the options are ${OPTIONS.join(', ')}`,
-    );
-  const { uses = {}, start, command, image, args } = options;
+  assertKnown('app', options, OPTIONS);
+  const { uses = {}, start, command, image, args, migrate, workers = {} } = options;
   if (Object.keys(uses).length === 0)
     throw new UsageError('app: uses: expected the databases by name, such as { db: postgres() }');
   if (start === undefined ? (command ?? image) === undefined : (command ?? args) !== undefined)
     throw new UsageError('app: expected either a start function, or a command or an image with their args');
+  const assertProgram = (field: string, program: unknown, known: readonly string[]): void => {
+    const { command: own, args: ownArgs, image: ownImage, env } = Object(program) as AppProgram;
+    const differs = (own ?? ownArgs ?? ownImage ?? env) !== undefined;
+    if (typeof program === 'object' && !Array.isArray(program)) assertKnown(`app: ${field}`, program, known);
+    if (typeof program !== 'object' || !differs || (own ?? ownImage ?? command ?? image) === undefined)
+      throw new UsageError(
+        `app: ${field}: expected a program, such as { command: 'node', args: ['job.js'] }`,
+      );
+  };
+  const taken = [ROLE, ...(migrate === undefined ? [] : [MIGRATION])];
+  for (const [name, worker] of Object.entries(workers)) {
+    if ([...taken, ...Object.keys(uses)].includes(name))
+      throw new UsageError(`app: workers.${name}: this name is taken; choose another one`);
+    assertProgram(`workers.${name}`, worker, [...PROGRAM_OPTIONS, 'instances']);
+  }
+  if (migrate === undefined) return;
+  if (MIGRATION in uses)
+    throw new UsageError(`app: uses.${MIGRATION}: this name is taken; choose another one`);
+  const isCommand = typeof migrate === 'string' && migrate.trim() !== '';
+  if (typeof migrate === 'object') assertProgram(MIGRATION, migrate, PROGRAM_OPTIONS);
+  else if (!isCommand && typeof migrate !== 'function')
+    throw new UsageError("app: migrate: expected a command, such as 'npm run migrate', or a function");
+}
+
+function assertKnown(where: string, options: object | null, known: readonly string[]): void {
+  const unknown = Object.keys({ ...options }).find((name) => !known.includes(name));
+  if (unknown !== undefined)
+    throw new UsageError(
+      `${where}: there is no option "${unknown}"${didYouMean(unknown, known)}; the options are ${known.join(', ')}`,
+    );
 }

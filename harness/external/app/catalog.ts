@@ -15,7 +15,7 @@ export async function readCatalog(
   { wire, address }: Pick<DatabaseAddress, 'wire' | 'address'>,
   timeoutMs: number,
 ): Promise<Catalog | undefined> {
-  if (wire === 'bytes') return undefined;
+  if (wire === 'bytes' || wire === 'http') return undefined;
   if (wire === 'redis')
     return classify((await withRedis(address, timeoutMs, (client) => client.call('COMMAND'))) as Command[]);
   const { rows } = await withPostgres(address, timeoutMs, (client) =>

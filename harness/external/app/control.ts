@@ -19,7 +19,7 @@ import { STATEMENTS_FILE } from '../../history/external/statement.ts';
 import type { NodeId } from '../../node/program.ts';
 import type { StatementProxy } from '../statements/proxy.ts';
 import { readCatalog } from './catalog.ts';
-import { CONTROL, INSTANCE_PORT, type InstanceInfo } from './instance-protocol.ts';
+import { CONTROL, CONTROL_PORT, type InstanceInfo } from './instance-protocol.ts';
 
 const SAVE_MS = 500;
 /** Statements are only evidence for reports, so a long run at full speed must not fill the disk with them. */
@@ -28,7 +28,7 @@ const SAVED_BYTES_MAX = 200 * 2 ** 20;
 const RECONNECT = { withinMs: 400, everyMs: 10 };
 const ANSWER_MS = 1000;
 
-export interface ControlOptions extends Pick<Application, 'instances' | 'databases'> {
+export interface ControlOptions extends Pick<Application, 'instances' | 'databases' | 'services'> {
   readonly proxy: (database: NodeId) => Remote<StatementProxy>;
   /** Where the harness reaches the database. */
   readonly locate: (database: NodeId) => Pick<DatabaseAddress, 'wire' | 'address'>;
@@ -42,6 +42,7 @@ export interface ControlOptions extends Pick<Application, 'instances' | 'databas
 export class ApplicationControl implements Application {
   readonly instances: readonly NodeId[];
   readonly databases: readonly NodeId[];
+  readonly services: readonly NodeId[];
   readonly #options: ControlOptions;
   /** The databases whose proxies have their catalogs. */
   readonly #known = new Set<NodeId>();
@@ -52,6 +53,7 @@ export class ApplicationControl implements Application {
   constructor(options: ControlOptions) {
     this.instances = options.instances;
     this.databases = options.databases;
+    this.services = options.services;
     this.#options = options;
   }
 
@@ -74,9 +76,19 @@ export class ApplicationControl implements Application {
     return (await this.#atEachProxy((proxy) => proxy('awaitsCommit'))).includes(true);
   }
 
-  async listUsedDatabases(): Promise<NodeId[]> {
+  async listUsedServices(): Promise<NodeId[]> {
     const used = await this.#atEachProxy((proxy) => proxy('wasUsed'));
-    return this.databases.filter((_, at) => used[at]);
+    return this.services.filter((_, at) => used[at]);
+  }
+
+  /** Those who have connected to a service through its proxy. */
+  async listCallers(): Promise<NodeId[]> {
+    return (await this.#atEachProxy((proxy) => proxy('listCallers'))).flat();
+  }
+
+  /** Call after a migration, whose connections say nothing about those of the instances. */
+  async forgetCallers(): Promise<void> {
+    await this.#atEachProxy((proxy) => proxy('forgetCallers'));
   }
 
   async resetConnections(instance: NodeId): Promise<number> {
@@ -90,7 +102,7 @@ export class ApplicationControl implements Application {
   async hasSteps(): Promise<boolean> {
     const { stepping, access } = this.#options;
     const ask = (node: NodeId): Promise<InstanceInfo> =>
-      access(node, ANSWER_MS).get(INSTANCE_PORT, CONTROL.info);
+      access(node, ANSWER_MS).get(CONTROL_PORT, CONTROL.info);
     this.#hasSteps ||= (await Promise.allSettled(stepping.map(ask))).some(
       (info) => info.status === 'fulfilled' && info.value.hasSteps,
     );
@@ -105,7 +117,7 @@ export class ApplicationControl implements Application {
     const post = (path: string, body: Record<string, number>): Promise<number | null> =>
       this.#options
         .access(instance, waitMs + ANSWER_MS)
-        .post<number | null>(INSTANCE_PORT, path, body)
+        .post<number | null>(CONTROL_PORT, path, body)
         .catch(() => null);
     const id = await post(CONTROL.hold, { waitMs, holdMs });
     if (id === null) return undefined;
@@ -131,7 +143,7 @@ export class ApplicationControl implements Application {
   async saveStatements(isLast: boolean): Promise<void> {
     const taken = await this.#atEachProxy((proxy) => proxy('takeStatements', isLast));
     if (this.#options.directory === '' || this.#savedBytes > SAVED_BYTES_MAX) return;
-    const text = this.databases
+    const text = this.services
       .flatMap((to, at) => taken[at].map((statement) => `${JSON.stringify({ ...statement, to })}\n`))
       .join('');
     this.#savedBytes += text.length;
@@ -148,6 +160,6 @@ export class ApplicationControl implements Application {
   }
 
   #atEachProxy<T>(work: (proxy: Remote<StatementProxy>) => Promise<T>): Promise<T[]> {
-    return Promise.all(this.databases.map((database) => work(this.#options.proxy(database))));
+    return Promise.all(this.services.map((service) => work(this.#options.proxy(service))));
   }
 }

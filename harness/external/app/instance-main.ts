@@ -1,7 +1,7 @@
 /**
  * The program of an instance whose application has a `start` function. It loads the target as the harness does, calls
  * `start` once, and serves the functions that this returns. The process is the application's own: its drivers live as
- * long as it does, and an error that nothing catches ends it.
+ * long as it does, and an error that nothing catches ends it. A mock or a migration runs its `main` in the same way.
  */
 import { shortenOwnImports } from '../../base/loading/own-imports.ts';
 import { CONFIG_VARIABLE, type InstanceConfig } from './instance-protocol.ts';

@@ -1,5 +1,5 @@
 /**
- * Turns the `start` function of an application into a command. The instance loads the user's files and packages where
+ * Turns a function of an application, such as `start`, into a command. Its process loads the user's files and packages where
  * they are, so a container gets them as read-only mounts at the same paths. A bundle would miss what drivers load by
  * computed names, and its stack traces would not lead to the libraries' sources.
  */
@@ -9,42 +9,58 @@ import { fileURLToPath } from 'node:url';
 import { UsageError } from '../../base/errors.ts';
 import { defined } from '../../base/json.ts';
 import { moduleBeside } from '../../base/module-url.ts';
+import { hostAndPort } from '../../cluster/access.ts';
 import { mapRoles } from '../roles.ts';
-import type { Role, Roles, Service } from '../system.ts';
-import { describePlace } from './app.ts';
-import { CONFIG_VARIABLE, type InstanceConfig } from './instance-protocol.ts';
+import type { Placement, Role, Roles, Service } from '../system.ts';
+import { CONFIG_VARIABLE, CONTROL_PORT, type InstanceConfig } from './instance-protocol.ts';
+import { describePlace } from './place.ts';
 
 const MAIN = fileURLToPath(moduleBeside(import.meta.url, './instance-main'));
 /** A container keeps its files when it restarts. Without a cache, each restart would take three times as long. */
 const CONTAINER_CACHE = '/tmp/splitbrain-compile-cache';
 
+export type TargetSource = Pick<InstanceConfig, 'targetModule' | 'variant'>;
+
+/** Whether splitbrain runs a function of the target in place of the role's command. */
+export function loadsTarget({ start, main }: Role): boolean {
+  return (start ?? main) !== undefined;
+}
+
+export function describeInstance(target: TargetSource, role: string, node: Placement): InstanceConfig {
+  const control = CONTROL_PORT in node.listen && { controlPort: hostAndPort(node.listen[CONTROL_PORT]).port };
+  return { ...target, role, place: describePlace(node), ...control };
+}
+
 export function withInstancePrograms(
   system: Service | Roles,
-  target: Pick<InstanceConfig, 'targetModule' | 'variant'>,
+  target: TargetSource,
   runtime: 'process' | 'docker',
 ): Service | Roles {
-  return mapRoles(system, (role): Role => {
-    if (role.start === undefined) return role;
+  return mapRoles(system, (role, name): Role => {
+    if (!loadsTarget(role)) return role;
     const { env = {} } = role;
     const cache = runtime === 'process' ? process.env['NODE_COMPILE_CACHE'] : CONTAINER_CACHE;
     return {
       ...role,
-      ...(runtime === 'process' ? { command: process.execPath } : inContainer(role, target.targetModule)),
+      ...(runtime === 'process'
+        ? { command: process.execPath }
+        : inContainer(role, name, target.targetModule)),
       args: [MAIN],
       env: (node) => ({
         ...defined({ NODE_COMPILE_CACHE: cache }),
         ...(typeof env === 'function' ? env(node) : env),
-        [CONFIG_VARIABLE]: JSON.stringify({ ...target, place: describePlace(node) } satisfies InstanceConfig),
+        [CONFIG_VARIABLE]: JSON.stringify(describeInstance(target, name, node)),
       }),
     };
   });
 }
 
-function inContainer({ image = { debian: [] }, volumes }: Role, targetModule: string): Partial<Role> {
+function inContainer(role: Role, name: string, targetModule: string): Partial<Role> {
+  const { image = { debian: [] }, volumes, start } = role;
   if (process.platform !== 'linux')
     throw new UsageError(
-      "system.start: a container cannot load this machine's packages, which were installed for " +
-        `${process.platform}; install the databases and use --runtime process, or replace start by an image`,
+      `${start === undefined ? name : 'system.start'}: a container cannot load this machine's packages, which were ` +
+        `installed for ${process.platform}; use --runtime process, or replace the function by an image`,
     );
   const all = [fileURLToPath(targetModule), MAIN].flatMap((file) =>
     listProjects(dirname(realpathSync(file))),

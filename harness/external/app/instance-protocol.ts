@@ -1,7 +1,11 @@
 /** What the harness and an instance (instance-main.ts) agree on. Requests are JSON over HTTP. */
 import type { Json } from '../../base/json.ts';
+import type { Place } from '../system.ts';
 
+/** The port of the application's own server. */
 export const INSTANCE_PORT = 'http';
+/** The port of the requests below. Only an instance with `start` has it. */
+export const CONTROL_PORT = 'splitbrain';
 /** The environment variable that holds the instance's `InstanceConfig`. */
 export const CONFIG_VARIABLE = 'SPLITBRAIN_INSTANCE';
 
@@ -19,8 +23,16 @@ export const CONTROL = {
 export interface InstanceConfig {
   readonly targetModule: string;
   readonly variant: string;
-  /** The fields of `start`'s argument that are data. */
-  readonly place: { readonly id: string; readonly host: string; readonly port: number };
+  /** The role whose `start` or `main` runs. */
+  readonly role: string;
+  readonly place: Place;
+  /** Present for `start`. */
+  readonly controlPort?: number;
+}
+
+/** A line of output that becomes an event in the history (output-log.ts). */
+export function formatEvent(event: string, value: Json | undefined): string {
+  return `@splitbrain ${event} ${JSON.stringify(value ?? null)}\n`;
 }
 
 export interface InstanceInfo {

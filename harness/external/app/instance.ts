@@ -15,7 +15,7 @@ import { Bell, sleep } from '../../base/time.ts';
 import { HOLDING, type Holding, RAN, UNCAUGHT } from '../../history/external/background.ts';
 import { STARTUP } from '../../history/external/startup.ts';
 import { Refusal } from '../../node/program.ts';
-import type { System } from '../system.ts';
+import type { Role, System } from '../system.ts';
 import { describeUncaught } from '../uncaught.ts';
 import type { InstanceCall, InstanceOperations } from './app.ts';
 import {
@@ -24,6 +24,7 @@ import {
   type InstanceInfo,
   type Outcome,
   type Request,
+  formatEvent,
 } from './instance-protocol.ts';
 
 // An `import` would also load the code behind `fetch`, at each start of an instance.
@@ -37,14 +38,24 @@ const PAUSE_MS = 500;
 const TERMINATED = 143;
 const START_FAILED = "the application's start failed:";
 
-/** What an instance reads of the target, which the harness has validated. */
-export interface LoadedTarget {
+/** A target or a variant. */
+interface Parts {
   readonly system?: System;
-  readonly variants?: Readonly<Partial<Record<string, { readonly system?: System }>>>;
+  readonly client?: { readonly forwards?: true };
+}
+
+/** What an instance reads of the target, which the harness has validated. */
+export interface LoadedTarget extends Parts {
+  readonly variants?: Readonly<Partial<Record<string, Parts>>>;
   readonly workloads: readonly {
     readonly name: string;
     readonly operations: Readonly<Record<string, string>>;
   }[];
+}
+
+/** Whether the functions that `start` returns perform the operations. Otherwise the target has a client. */
+export function forwardsOperations(target: LoadedTarget, variant: string): boolean {
+  return (target.variants?.[variant]?.client ?? target.client)?.forwards === true;
 }
 
 type Report = (event: string, value: Json | undefined) => void;
@@ -54,14 +65,13 @@ type Report = (event: string, value: Json | undefined) => void;
  * search for a cause, it may spare the steps from faults.
  */
 export async function runInstance(
-  { targetModule, variant, place }: InstanceConfig,
+  { targetModule, variant, role, place, controlPort }: InstanceConfig,
   process = globalThis.process,
   load = (url: string) => loadWithParameters(url, () => importUserModule(url)),
   isSpared = (): boolean => false,
 ): Promise<void> {
   // Standard output is synchronous for pipes, so an event that was reported survives a kill.
-  const report: Report = (event, value) =>
-    process.stdout.write(`@splitbrain ${event} ${JSON.stringify(value ?? null)}\n`);
+  const report: Report = (event, value) => process.stdout.write(formatEvent(event, value));
   const instance = new Instance(report, process.stderr);
   const server = createServer((request, response) => {
     const body = request.method === 'GET' ? Promise.resolve(undefined) : json(request);
@@ -73,19 +83,22 @@ export async function runInstance(
   // A socket that the server closes could meet a request on its way, whose outcome would then be unknown.
   server.keepAliveTimeout = 0;
   process.chdir(dirname(fileURLToPath(targetModule)));
-  handleEnd(server, process, report);
+  if (controlPort !== undefined) handleEnd(server, process, report);
   const module = await load(targetModule);
   const target = module['default'] as LoadedTarget;
   const system = target.variants?.[variant]?.system ?? target.system;
-  const start = Object.values(system?.kind === 'roles' ? system.roles : {}).find((role) => role.start)?.start;
+  const { start, main }: Partial<Role> = system?.kind === 'roles' ? system.roles[role] : {};
+  if (main !== undefined) return main(place, process);
   const operations = await start?.({
     ...place,
     ran: (job: Json) => report(RAN, job),
     step: () => (isSpared() ? Promise.resolve() : instance.step()),
   } as never);
-  assertOperations(operations, target);
-  instance.operations = operations;
-  await once(server.listen(place.port, place.host), 'listening');
+  if (forwardsOperations(target, variant)) {
+    assertOperations(operations, target);
+    instance.operations = operations;
+  }
+  await once(server.listen(controlPort, place.host), 'listening');
 }
 
 function assertOperations(
@@ -94,7 +107,7 @@ function assertOperations(
 ): asserts returned is InstanceOperations {
   if (typeof returned !== 'object' || returned === null)
     throw new UsageError(
-      `it returned ${describeValue(returned)}; return an object with a function for each operation`,
+      `it returned ${describeValue(returned)}; return an object with a function for each operation, or give the target a client`,
     );
   for (const { name, operations } of workloads)
     for (const [f, does] of Object.entries(operations))

@@ -8,6 +8,7 @@
 import { sleep } from '../../base/time.ts';
 import type { NodeId } from '../../node/program.ts';
 import type { Deployment } from '../deployment.ts';
+import type { Readiness } from '../readiness.ts';
 
 const POLL_MS = 250;
 /** The longest wait before another try of a first start. */
@@ -53,12 +54,13 @@ export class Supervisor {
   /** Watches until the signal aborts. Never rejects: a node that stays down shows when the run ends. */
   async watch(
     deployment: Deployment,
+    readiness: Pick<Readiness, 'isListening'>,
     isKilled: (node: NodeId) => boolean,
     stopped: AbortSignal,
   ): Promise<void> {
     const look = async (node: NodeId): Promise<void> => {
       if ((await deployment.state(node)) !== 'down') {
-        if (this.#starting.has(node) && (await deployment.isListening(node))) this.release(node);
+        if (this.#starting.has(node) && (await readiness.isListening(node))) this.release(node);
         return;
       }
       if (isKilled(node) || stopped.aborted) return;

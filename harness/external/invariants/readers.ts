@@ -8,6 +8,7 @@ import type pg from 'pg';
 import { getOrInsert } from '../../base/collections.ts';
 import { UsageError, messageOf } from '../../base/errors.ts';
 import { oneAtATime } from '../../base/settle.ts';
+import type { ReceivedRequest } from '../app/http-mock.ts';
 import { type PostgresSessions, withRedis } from '../app/queries.ts';
 
 const USER_TABLES = 'SELECT schemaname, relname FROM pg_stat_user_tables ORDER BY 1, 2';
@@ -42,6 +43,8 @@ export interface Lessons {
   tables?: readonly string[];
   /** Redis: the commands that the invariant is likely to send again. */
   commands?: readonly RedisCommand[];
+  /** A mock: the requests that have been fetched. */
+  received?: readonly ReceivedRequest[];
 }
 
 export interface ReaderOptions {

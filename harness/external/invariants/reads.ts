@@ -7,7 +7,9 @@ import { inspect } from 'node:util';
 import { UsageError } from '../../base/errors.ts';
 import type { Json } from '../../base/json.ts';
 import type { DatabaseAddress } from '../../cluster/application.ts';
-import { type UsedService, describeService } from '../app/app.ts';
+import type { ReceivedRequest } from '../app/http-mock.ts';
+import { type UsedService, describeService } from '../app/place.ts';
+import { MockReader } from './mock-reader.ts';
 import { PostgresReader, type ReaderOptions, RedisReader, Unreachable } from './readers.ts';
 
 /** A database, as an invariant gets it. Its addresses lead past the faults between instances and databases. */
@@ -16,6 +18,8 @@ export interface Database extends UsedService {
   readonly query: <Row = Record<string, Json>>(sql: string, values?: readonly unknown[]) => Promise<Row[]>;
   /** Redis: sends a command and returns its reply. A violation counts only if all replies are of one moment. */
   readonly command: <Reply = Json>(name: string, ...words: readonly (string | number)[]) => Promise<Reply>;
+  /** `httpMock`: returns the requests that it has received so far, the oldest first. */
+  readonly received: <Body = Record<string, Json>>() => Promise<ReceivedRequest<Body>[]>;
 }
 
 /** These only change the connection, so the invariant need not wait for their results. */
@@ -38,7 +42,7 @@ class Result<T> extends Promise<T> {
 /** The reads of one call of the function. */
 export class Reads {
   readonly databases: Record<string, Database> = {};
-  readonly readers: (PostgresReader | RedisReader)[] = [];
+  readonly readers: (PostgresReader | RedisReader | MockReader)[] = [];
   /** The first read that a database did not serve. */
   failure: Unreachable | undefined;
   /** Whether the function has returned or thrown. */
@@ -46,10 +50,11 @@ export class Reads {
   readonly #reads: { readonly result: Result<unknown>; isPending: boolean; reply?: unknown }[] = [];
   #hasUnreadable = false;
 
-  add({ name, wire, address }: DatabaseAddress, options: ReaderOptions, onAddress: () => void): void {
+  add({ name, wire, address, isMock }: DatabaseAddress, options: ReaderOptions, onAddress: () => void): void {
     const postgres = wire === 'postgres' ? new PostgresReader(options) : undefined;
     const redis = wire === 'redis' ? new RedisReader(options) : undefined;
-    const reader = postgres ?? redis;
+    const mock = isMock === true ? new MockReader(options) : undefined;
+    const reader = postgres ?? redis ?? mock;
     if (reader === undefined) this.#hasUnreadable = true;
     else this.readers.push(reader);
     const refuse = (method: string, needed: string): never => {
@@ -67,10 +72,11 @@ export class Reads {
           redis?.command([command, ...words]) ?? refuse('command', 'redis'),
           SETTING.command.test(command),
         ),
+      received: () => this.#follow(mock?.list() ?? refuse('received', 'httpMock'), false),
     };
     this.databases[name] = new Proxy(database, {
       get(_, field: keyof Database) {
-        if (field !== 'query' && field !== 'command') onAddress();
+        if (typeof database[field] !== 'function') onAddress();
         return database[field];
       },
     });

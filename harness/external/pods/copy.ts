@@ -7,25 +7,33 @@ import { basename, dirname } from 'node:path';
 import { Readable } from 'node:stream';
 import { finished } from 'node:stream/promises';
 import type Docker from 'dockerode';
-import { create } from 'tar';
+import { type WriteEntry, create } from 'tar';
 import { HarnessError, messageOf } from '../../base/errors.ts';
 
 export function isFile(path: string): boolean {
   return existsSync(path) && statSync(path).isFile();
 }
 
-/** A missing source leaves the target empty. */
+/**
+ * A missing source leaves the target empty.
+ *
+ * @param owner takes a directory's files over, and others lose their access: PostgreSQL insists on that
+ */
 export async function copyInto(
   container: Docker.Container,
   { source, target }: { readonly source: string; readonly target: string },
+  owner?: { readonly uid: number; readonly gid: number },
 ): Promise<void> {
   if (!existsSync(source)) return;
   const real = realpathSync(source);
   const name = target.slice(1);
+  const handOver = ({ stat }: WriteEntry): void => {
+    if (owner !== undefined && stat !== undefined) Object.assign(stat, owner, { mode: stat.mode & ~0o077 });
+  };
   const archive = Readable.from(
     isFile(real)
       ? create({ cwd: dirname(real), onWriteEntry: (entry) => (entry.path = name) }, [`./${basename(real)}`])
-      : create({ cwd: real, prefix: name }, ['.']),
+      : create({ cwd: real, prefix: name, onWriteEntry: handOver }, ['.']),
   );
   try {
     // Unpacks at the root. Unpacking at the target would lose the mode and owner of the directory itself.

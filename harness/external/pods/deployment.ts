@@ -237,6 +237,10 @@ export class Pods implements Deployment {
     return this.#pod(node).program.ending();
   }
 
+  async hasSucceeded(node: NodeId): Promise<boolean> {
+    return (await this.#pod(node).program.container.inspect()).ExitCode === 0;
+  }
+
   isListening(node: NodeId): Promise<boolean> {
     return this.#pod(node).isListening();
   }
@@ -347,15 +351,18 @@ export class Pods implements Deployment {
         signal.throwIfAborted();
         this.#pods.set(id, await Pod.make(plan, filled));
       });
-      await settleAll(isNode ? [made, holder.startAgent(script, this.#createAgentConfig(id, ips))] : [made]);
+      const hasAgent = isNode || findRole(this.#roles, id)?.spec.protocol !== undefined;
+      await settleAll(
+        hasAgent ? [made, holder.startAgent(script, this.#createAgentConfig(id, ips))] : [made],
+      );
     });
   }
 
   async #proxyStatements(): Promise<void> {
-    const { instances = [], databases = [] } = splitApplication(this.#roles) ?? {};
-    const peers = instances.map((node) => requireNode(this.#holders, node).ip);
+    const { callers = [], services = [] } = splitApplication(this.#roles) ?? {};
+    const peers = callers.map((node) => requireNode(this.#holders, node).ip);
     const port = this.#findFreePort(this.#findFreePort(AGENT_PORT) - 1);
-    for (const node of databases) {
+    for (const node of services) {
       const wire = findRole(this.#roles, node)?.spec.protocol ?? 'bytes';
       await requireNode(this.#holders, node).proxyStatements(wire, peers, port);
     }

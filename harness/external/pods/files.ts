@@ -6,6 +6,7 @@ import { Parser } from 'tar';
 import { tarOfEntries, type TarEntry } from '../../platform/docker/archive.ts';
 import type { Container } from '../../platform/docker/container.ts';
 import { ifMissing } from '../../platform/docker/engine.ts';
+import { copyInto } from './copy.ts';
 import type { ContainerSpec } from './spec.ts';
 
 interface Owner {
@@ -15,15 +16,21 @@ interface Owner {
 
 /**
  * Writes the files. The container's user becomes their owner unless `permissions` name one, and the owner of any new
- * parent directories and of the data directory. Other directories of the image stay as they are.
+ * parent directories and of the data directory with its `initialData`.
+ * Other directories of the image stay as they are.
  */
 export async function furnish(
   container: Container,
   { files = {}, permissions }: ContainerSpec,
   data?: string,
+  initialData?: string,
 ): Promise<void> {
   const { Config, HostConfig } = await container.ask('inspect', (made) => made.inspect());
   const owner = await ownerOf(container, Config.User);
+  if (data !== undefined && initialData !== undefined)
+    await container.askPatiently('write the data of', (made) =>
+      copyInto(made, { source: initialData, target: data }, owner),
+    );
   const entries: TarEntry[] = [];
   // Keep the image's owner for root: it can write anywhere, and its entry point may switch to that owner.
   if (data !== undefined && owner.uid !== 0 && HostConfig.ReadonlyRootfs !== true)

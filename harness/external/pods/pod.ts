@@ -48,7 +48,7 @@ export class Pod {
         if (!isFile(mount.source)) filled.add(mount.name);
         await container.askPatiently(`copy ${mount.source} into`, (made) => copyInto(made, mount));
       }
-      await furnish(container, inside, spec.data);
+      await furnish(container, inside, spec.data, spec.initialData);
       return new Pod(plan, container);
     } catch (error) {
       throw explained(error, plan);

@@ -9,7 +9,9 @@ import { FIRST_STAGE, atStage, launchOf, portNames } from '../launch.ts';
 import {
   type PlacedRole,
   findRole,
+  isBystander,
   listClientNodes,
+  listNodes,
   listPeers,
   mergeProtocols,
   placeRoles,
@@ -28,7 +30,12 @@ const FIRST_PORT = 7001;
 export function serviceInPods(system: Service | Roles, base: string, options?: EngineOptions): Runtime {
   const runtimeOf = (roles: readonly PlacedRole<Role>[]): Runtime => {
     const pods = roles.flatMap(({ nodes, spec }) => nodes.map((id) => podOf(spec, base, id, roles)));
-    return podsRuntime({ pods, roles, entries: listClientNodes(roles) }, mergeProtocols(roles), options);
+    const nodes = listNodes(roles, (role) => !isBystander(role));
+    return podsRuntime(
+      { pods, nodes, roles, entries: listClientNodes(roles) },
+      mergeProtocols(roles),
+      options,
+    );
   };
   // The nodes of a plain service are alike, so one of them determines the abilities.
   return {
@@ -37,8 +44,8 @@ export function serviceInPods(system: Service | Roles, base: string, options?: E
   };
 }
 
-function podOf(service: Service, base: string, id: NodeId, roles: readonly PlacedRole<Role>[]): PodSpec {
-  const { image, upgrade, diskMiB, volumes = {} } = service;
+function podOf(service: Role, base: string, id: NodeId, roles: readonly PlacedRole<Role>[]): PodSpec {
+  const { image, upgrade, diskMiB, initialData, runs, volumes = {} } = service;
   assert(image !== undefined, 'the service needs an `image` to run in Docker');
   const data = posix.resolve('/', service.data ?? DATA);
   const ports = portsOf(service);
@@ -49,6 +56,8 @@ function podOf(service: Service, base: string, id: NodeId, roles: readonly Place
     ports,
     data,
     diskMiB,
+    initialData,
+    isJob: runs === 'once',
     mounts: Object.entries(volumes).map(([target, source]) => ({
       type: 'bind',
       source: resolve(base, source),

@@ -89,6 +89,8 @@ export interface PodSpec {
    */
   readonly data?: string | undefined;
   readonly diskMiB?: number | undefined;
+  /** A directory of this machine, with whose files `data` begins. */
+  readonly initialData?: string | undefined;
   /** A bystander that runs once. The test begins after its end. */
   readonly isJob?: boolean;
   /** Advice to add to the message if the program exits with code 0: the node may really be a job. */

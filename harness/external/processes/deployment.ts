@@ -18,7 +18,14 @@ import type { Addresses, NodeAddresses } from '../../cluster/access.ts';
 import type { Deployment, Site } from '../deployment.ts';
 import { FIRST_STAGE, type Stage, atStage, launchOf, portNames } from '../launch.ts';
 import { Power } from '../power.ts';
-import { type PlacedRole, listClientNodes, listPeers, splitApplication } from '../roles.ts';
+import {
+  type PlacedRole,
+  isBystander,
+  listClientNodes,
+  listNodes,
+  listPeers,
+  splitApplication,
+} from '../roles.ts';
 import { type Entrance, StatementProxy } from '../statements/proxy.ts';
 import { findStraceObstacle } from '../strace/abilities.ts';
 import { type FileCalls, traceProcesses } from '../strace/file-calls.ts';
@@ -44,6 +51,7 @@ export class ProcessDeployment extends NodeGroup<ServiceNode> implements Deploym
   readonly fileCalls: FileCalls;
   readonly power: Power;
   readonly entries: readonly NodeId[];
+  readonly bystanders: readonly NodeId[];
   readonly shutdowns: Parts['shutdowns'] = {
     terminate: (node, graceMs) => this.member(node).terminate(graceMs),
   };
@@ -62,6 +70,7 @@ export class ProcessDeployment extends NodeGroup<ServiceNode> implements Deploym
     super();
     this.#roles = roles;
     this.entries = listClientNodes(roles);
+    this.bystanders = listNodes(roles, isBystander);
     this.#plan = plan;
     this.#site = site;
     this.#marks = new RunMarks(plan.runId);
@@ -119,6 +128,10 @@ export class ProcessDeployment extends NodeGroup<ServiceNode> implements Deploym
     return this.member(node).ending();
   }
 
+  async hasSucceeded(node: NodeId): Promise<boolean> {
+    return this.member(node).hasSucceeded();
+  }
+
   async restart(node: NodeId): Promise<void> {
     await this.power.inTurn(node, () => this.member(node).start());
     await this.fileCalls.restarted(node);
@@ -171,11 +184,12 @@ export class ProcessDeployment extends NodeGroup<ServiceNode> implements Deploym
 
   async #add(id: NodeId, { spec, program }: LocalRole): Promise<void> {
     const data =
-      this.#plan.abilities?.has('power') === true
+      this.#plan.abilities?.has('power') === true && !isBystander(spec)
         ? this.power.mount(id, this.#marks, spec.diskMiB)
         : this.#marks.privateDirectory(id, 'data');
     const node = new ServiceNode(id, program, this.#marks, this.#site, data);
     this.members.set(id, node);
+    if (spec.initialData !== undefined) node.disk.copyFrom(spec.initialData);
     await node.reservePorts(portNames(spec));
     const reach = Object.fromEntries(
       [...node.ports].map(([name, { port }]) => [name, `${LOOPBACK}:${port}`]),
@@ -196,7 +210,7 @@ export class ProcessDeployment extends NodeGroup<ServiceNode> implements Deploym
     const application = splitApplication(this.#roles);
     if (application === undefined || protocol === undefined) return;
     const entrances: Entrance[] = [];
-    for (const from of application.instances) {
+    for (const from of application.callers) {
       const reserved = await reservePort();
       this.#entrances.set(linkName({ from, to }), reserved);
       entrances.push({

@@ -159,7 +159,8 @@ export class ProxyNetwork {
   }
 
   #route(diallers: readonly NodeId[], node: NodeId): Route {
-    const peers = diallers.filter((peer) => peer !== node);
+    // A bystander has no links.
+    const peers = diallers.filter((peer) => this.#gates.has(linkName({ from: peer, to: node })));
     return {
       forth: peers.map((peer) => this.#gate({ from: peer, to: node })),
       back: peers.map((peer) => this.#gate({ from: node, to: peer })),

@@ -130,6 +130,11 @@ export class ServiceNode extends LocalNode {
     return describeExit(incarnation);
   }
 
+  async hasSucceeded(): Promise<boolean> {
+    await this.incarnation.ended;
+    return this.incarnation.exitCode === 0;
+  }
+
   /** Leaves out the target's own `files`, which may hold secrets. */
   storeData(directory: string): Promise<void> {
     const files = Object.keys(this.#launch?.files ?? {}).map((path) => resolve(this.config, path));

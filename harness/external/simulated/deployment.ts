@@ -3,6 +3,7 @@
  * (servers/). The layout is that of local processes: each instance reaches a database through its own port of the
  * statement proxy. Those ports lie at the database's node, so the faults of links apply in front of the proxy.
  */
+import assert from 'node:assert';
 import { join } from 'node:path';
 import type { JsonObject } from '../../base/json.ts';
 import { asPromise, settleAll } from '../../base/settle.ts';
@@ -19,12 +20,19 @@ import { supervisor } from '../../simulator/guard/supervisor.ts';
 import { loadDriver } from '../app/queries.ts';
 import type { Deployment, Site } from '../deployment.ts';
 import { portNames } from '../launch.ts';
-import { listClientNodes, listPeers } from '../roles.ts';
+import {
+  type PlacedRole,
+  isBystander,
+  listClientNodes,
+  listNodes,
+  listPeers,
+  splitApplication,
+} from '../roles.ts';
 import { StatementProxy } from '../statements/proxy.ts';
 import type { Role, ServerProgram } from '../system.ts';
 import { Narrator } from './narration/narrator.ts';
 import { type ProgramHooks, SimulatedNode } from './node.ts';
-import { createInstanceProgram } from './program.ts';
+import { DIRECTORIES, createInstanceProgram } from './program.ts';
 import { SimulatedServer } from './servers/server.ts';
 import type { TargetCopy } from './target-copy.ts';
 
@@ -38,6 +46,7 @@ export class SimulatedDeployment extends NodeGroup<SimulatedNode> implements Dep
   readonly runtime = 'sim';
   readonly simulation: Simulation;
   readonly entries: readonly NodeId[];
+  readonly bystanders: readonly NodeId[];
   readonly links: Parts['links'];
   readonly clocks: Parts['clocks'] = { skew: (node, skew) => asPromise(() => this.member(node).skew(skew)) };
   readonly shutdowns: Parts['shutdowns'] = {
@@ -46,6 +55,8 @@ export class SimulatedDeployment extends NodeGroup<SimulatedNode> implements Dep
   readonly #options: SimulatedOptions;
   readonly #site: Site;
   readonly #ports = new Map<NodeId, { readonly name: string; readonly port: number }>();
+  /** The addresses of the ports after the first. */
+  readonly #further = new Map<NodeId, Addresses>();
   /** The ports of the statement proxies, by link. */
   readonly #entrances = new Map<string, number>();
   readonly #proxies = new Map<NodeId, StatementProxy>();
@@ -60,7 +71,9 @@ export class SimulatedDeployment extends NodeGroup<SimulatedNode> implements Dep
     this.#site = site;
     this.simulation = simulation;
     this.links = simulation.links;
+    assert(!roles.some(({ spec }) => spec.runs === 'once'), 'the runtime was not prepared');
     this.entries = listClientNodes(roles);
+    this.bystanders = listNodes(roles, isBystander);
     for (const { nodes, spec, server } of roles)
       for (const id of nodes) {
         // Only the proxy and the harness's own queries dial a server, and no link lies in between.
@@ -68,15 +81,24 @@ export class SimulatedDeployment extends NodeGroup<SimulatedNode> implements Dep
         this.#ports.set(id, { name: portNames(spec)[0], port });
         if (spec.protocol !== undefined) this.#addProxy(id, spec.protocol, port);
       }
+    // These come last, because the histories of stored runs have the numbers of the others.
+    for (const { nodes, spec } of roles)
+      for (const id of nodes) {
+        const names = portNames(spec).slice(1);
+        this.#further.set(
+          id,
+          Object.fromEntries(names.map((name) => [name, `${LOOPBACK}:${simulation.tcp.declare(id)}`])),
+        );
+      }
   }
 
   async start(): Promise<void> {
     this.#narrateIfFollowed();
     await this.#options.copy.load(this.simulation.harness);
-    for (const { nodes, spec, server } of this.#options.copy.roles)
-      for (const id of nodes) {
+    for (const { server, ...role } of this.#options.copy.roles)
+      for (const id of role.nodes) {
         const create = (hooks: ProgramHooks): SimInstance | SimulatedServer =>
-          server === undefined ? this.#createInstance(hooks, spec) : this.#createServer(hooks, server);
+          server === undefined ? this.#createInstance(hooks, role) : this.#createServer(hooks, server);
         this.members.set(id, new SimulatedNode(id, this.simulation, this.#site.log(id), create));
       }
     await this.simulation.harness.awaitReal(async () => {
@@ -175,7 +197,8 @@ export class SimulatedDeployment extends NodeGroup<SimulatedNode> implements Dep
   }
 
   #addProxy(to: NodeId, wire: NonNullable<Role['protocol']>, port: number): void {
-    const entrances = this.entries.map((from) => {
+    const { callers = [] } = splitApplication(this.#options.copy.roles) ?? {};
+    const entrances = callers.map((from) => {
       const entrance = this.simulation.tcp.declare(to);
       this.#entrances.set(linkName({ from, to }), entrance);
       return { host: LOOPBACK, port: entrance, identify: () => from };
@@ -192,17 +215,19 @@ export class SimulatedDeployment extends NodeGroup<SimulatedNode> implements Dep
     return server;
   }
 
-  #createInstance(hooks: ProgramHooks, role: Role): SimInstance {
+  #createInstance(hooks: ProgramHooks, role: PlacedRole<Role>): SimInstance {
     const { copy, simulation } = this.#options;
     const peers = listPeers(copy.roles, hooks.id, (peer) => this.#reach(hooks.id, peer));
-    // `app` passes neither directory on to the user.
-    const placement = { ...peers, listen: peers.reach, data: '', config: '' };
+    const placement = { ...peers, listen: peers.reach, ...DIRECTORIES };
     const program = createInstanceProgram(role, placement, copy.source, () => simulation.world.isSparing);
     return new SimInstance({ ...hooks, simulation, program });
   }
 
   #reach(from: NodeId, to: NodeId): Addresses {
     const { name, port } = requireNode(this.#ports, to);
-    return { [name]: `${LOOPBACK}:${this.#entrances.get(linkName({ from, to })) ?? port}` };
+    return {
+      [name]: `${LOOPBACK}:${this.#entrances.get(linkName({ from, to })) ?? port}`,
+      ...this.#further.get(to),
+    };
   }
 }

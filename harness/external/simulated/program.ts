@@ -1,19 +1,21 @@
 /** What a simulated instance runs: the script of its `command`, or its `start` function as a real instance would. */
-import { dirname } from 'node:path';
+import fs from 'node:fs';
+import { dirname, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { InstanceProgram } from '../../simulator/application/instance.ts';
-import { describePlace } from '../app/app.ts';
-import type { InstanceConfig } from '../app/instance-protocol.ts';
+import { type TargetSource, describeInstance, loadsTarget } from '../app/instance-program.ts';
 import { runInstance } from '../app/instance.ts';
-import { inheritVariables, launchOf } from '../launch.ts';
+import { type Launch, inheritVariables, launchOf } from '../launch.ts';
+import type { PlacedRole } from '../roles.ts';
 import type { Placement, Role } from '../system.ts';
 import { parseNodeCommand } from './command.ts';
 
-export type TargetSource = Pick<InstanceConfig, 'targetModule' | 'variant'>;
+/** Each instance has a disk of its own, so all can have the same paths. */
+export const DIRECTORIES = { data: '/splitbrain/data', config: '/splitbrain/config' };
 
 /** Throws a UsageError if the role's command does not start Node. */
 export function createInstanceProgram(
-  role: Role,
+  { name, spec: role }: PlacedRole<Role>,
   placement: Placement,
   target: TargetSource,
   isSpared: () => boolean,
@@ -22,13 +24,35 @@ export function createInstanceProgram(
   const launch = launchOf(role, placement);
   const file = fileURLToPath(target.targetModule);
   const place = { env: { ...inheritVariables(), ...launch.env }, cwd: dirname(file) };
-  if (role.start !== undefined) {
-    const config = { ...target, place: describePlace(placement) };
-    const main: InstanceProgram['main'] = (modules, own) =>
-      runInstance(config, own, (url) => modules.import(url), isSpared);
+  if (loadsTarget(role)) {
+    const config = describeInstance(target, name, placement);
+    const main = withFiles(launch, (modules, own) =>
+      runInstance(config, own, (url) => modules.import(url), isSpared),
+    );
     return { ...place, stopSignal, argv: [process.execPath, 'splitbrain'], execArgv: [], main };
   }
   const { script, args, preloads, ...rest } = parseNodeCommand([command, ...(launch.args ?? [])], place);
   const argv = [process.execPath, script, ...args];
-  return { ...rest, stopSignal, argv, main: (modules) => modules.runMain(script, preloads) };
+  return {
+    ...rest,
+    stopSignal,
+    argv,
+    main: withFiles(launch, (modules) => modules.runMain(script, preloads)),
+  };
+}
+
+/** The first start writes the files. It runs on the instance's host, where `fs` reaches only the simulated disk. */
+function withFiles({ files }: Launch, main: InstanceProgram['main']): InstanceProgram['main'] {
+  let isFirst = true;
+  return (...args) => {
+    if (isFirst) {
+      for (const directory of Object.values(DIRECTORIES)) fs.mkdirSync(directory, { recursive: true });
+      for (const [path, content] of Object.entries(files)) {
+        fs.mkdirSync(dirname(resolve(DIRECTORIES.config, path)), { recursive: true });
+        fs.writeFileSync(resolve(DIRECTORIES.config, path), content);
+      }
+    }
+    isFirst = false;
+    return main(...args);
+  };
 }

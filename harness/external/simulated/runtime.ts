@@ -1,16 +1,18 @@
 /** The runtime `sim` of an application: ordinary Node programs on the simulator, with real PostgreSQL and Redis. */
 import { UsageError } from '../../base/errors.ts';
+import { importUserModule } from '../../base/loading/loader.ts';
 import { type Ability, type ClusterPlan, type Runtime, native } from '../../cluster/cluster.ts';
 import { processRuntime } from '../../programs/process/runtime.ts';
 import { Simulation, testSimulator } from '../../simulator/application/simulation.ts';
 import { SIM_ABILITIES, type SimulatedCluster } from '../../simulator/cluster.ts';
 import { simRuntime } from '../../simulator/runtime.ts';
 import type { World } from '../../simulator/world.ts';
+import type { TargetSource } from '../app/instance-program.ts';
+import { type LoadedTarget, forwardsOperations } from '../app/instance.ts';
 import { OutsideCluster } from '../cluster.ts';
-import { type PlacedRole, placeRoles, withRoles } from '../roles.ts';
+import { type PlacedRole, isBystander, listNodes, placeRoles, withRoles } from '../roles.ts';
 import type { Role, Roles, Service } from '../system.ts';
 import { SimulatedDeployment } from './deployment.ts';
-import type { TargetSource } from './program.ts';
 import { findTurnsObstacle } from './servers/library.ts';
 import { type SimulatedRole, TargetCopy } from './target-copy.ts';
 
@@ -31,6 +33,8 @@ export async function simulateApplication(system: Service | Roles, target: Targe
   const obstacle = findTurnsObstacle() ?? (await testSimulator());
   if (obstacle !== undefined) throw new UsageError(`--runtime sim: ${obstacle}; or ${USE_PROCESSES}`);
   const roles = placeRoles(system).map((role) => ({ ...role, server: findServer(role) }));
+  const { default: loaded } = await importUserModule(target.targetModule);
+  const hasClient = !forwardsOperations(loaded as LoadedTarget, target.variant);
   const runtime: Runtime = {
     ...simRuntime,
     abilities: new Map(ABILITIES.map((ability) => [ability, native('the simulator itself')])),
@@ -40,7 +44,7 @@ export async function simulateApplication(system: Service | Roles, target: Targe
         `it is not simulated for applications; ${USE_PROCESSES} or docker`,
       ]),
     ),
-    create: (plan) => new SimulatedApplication(plan, new TargetCopy(target, roles)),
+    create: (plan) => new SimulatedApplication(plan, new TargetCopy(target, roles, hasClient)),
     reap: () => processRuntime.reap(),
   };
   return withRoles(runtime, roles);
@@ -52,7 +56,10 @@ class SimulatedApplication extends OutsideCluster implements SimulatedCluster {
   readonly #copy: TargetCopy;
 
   constructor(plan: ClusterPlan, copy: TargetCopy) {
-    const simulation = new Simulation(plan);
+    const simulation = new Simulation({
+      ...plan,
+      nodes: [...plan.nodes, ...listNodes(copy.roles, isBystander)],
+    });
     super(plan, copy, (site) => new SimulatedDeployment({ simulation, copy, plan }, site));
     this.world = simulation.world;
     this.#simulation = simulation;
@@ -69,10 +76,11 @@ class SimulatedApplication extends OutsideCluster implements SimulatedCluster {
 }
 
 function findServer({ name, spec }: PlacedRole<Role>): SimulatedRole['server'] {
-  if (spec.protocol === undefined) return undefined;
+  if (spec.protocol === undefined || isBystander(spec)) return undefined;
   try {
-    if (spec.findServer === undefined) throw new UsageError('only postgres() and redis() can be simulated');
-    return spec.findServer();
+    if (spec.findServer === undefined)
+      throw new UsageError('only postgres(), redis() and httpMock(…) can be simulated');
+    return { ...spec.findServer(), initialData: spec.initialData };
   } catch (error) {
     if (!(error instanceof UsageError)) throw error;
     const message = `--runtime sim: uses.${name}: ${error.message}; ${USE_PROCESSES} or docker`;

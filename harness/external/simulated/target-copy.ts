@@ -3,12 +3,13 @@
  * loads the target anew. All its functions then come from that copy, since `setup` may leave a login for the client.
  */
 import assert from 'node:assert';
+import { defined } from '../../base/json.ts';
 import type { SimHost } from '../../simulator/application/host.ts';
 import { ModuleRegistry } from '../../simulator/builtins/modules/registry.ts';
+import type { TargetSource } from '../app/instance-program.ts';
 import type { LoadedTarget } from '../app/instance.ts';
 import { type PlacedRole, type SystemSpec, mergeProtocols, placeRoles } from '../roles.ts';
 import type { Protocol, Role, ServerProgram } from '../system.ts';
-import type { TargetSource } from './program.ts';
 
 export interface SimulatedRole extends PlacedRole<Role> {
   /** Present for a database. */
@@ -19,10 +20,12 @@ export interface SimulatedRole extends PlacedRole<Role> {
 export class TargetCopy implements SystemSpec {
   readonly source: TargetSource;
   roles: readonly SimulatedRole[];
-  /** Undefined if the instances load the target themselves, for their `start` function. */
+  /** Undefined if the instances perform the operations, so that no client of the user's runs in the harness. */
   target: LoadedTarget | undefined;
+  readonly #hasClient: boolean;
 
-  constructor(source: TargetSource, planned: readonly SimulatedRole[]) {
+  constructor(source: TargetSource, planned: readonly SimulatedRole[], hasClient: boolean) {
+    this.#hasClient = hasClient;
     this.source = source;
     this.roles = planned;
   }
@@ -32,13 +35,20 @@ export class TargetCopy implements SystemSpec {
   }
 
   async load(harness: SimHost): Promise<void> {
-    if (this.roles.some(({ spec }) => spec.start !== undefined)) return;
+    if (!this.#hasClient) return;
     const module = await new ModuleRegistry(harness).import(this.source.targetModule);
     const target = module['default'] as LoadedTarget;
     const system = target.variants?.[this.source.variant]?.system ?? target.system;
     assert(system?.kind === 'roles', 'the copy of an application has roles');
-    const loaded = placeRoles(system);
-    this.roles = this.roles.map((role, at) => ({ ...role, spec: loaded[at].spec }));
+    const loaded = new Map(placeRoles(system).map(({ name, spec }) => [name, spec]));
+    this.roles = this.roles.map((role) => {
+      // The copy knows nothing of the migration that has run.
+      const { after, initialData } = role.spec;
+      return {
+        ...role,
+        spec: { ...role.spec, ...loaded.get(role.name), ...defined({ after, initialData }) },
+      };
+    });
     this.target = target;
   }
 }

@@ -11,12 +11,14 @@ import { Relay, type Route } from '../../cluster/links/relay.ts';
 import { type Statement, describeDelay } from '../../history/external/statement.ts';
 import type { NodeId } from '../../node/program.ts';
 import { ByteFraming, type Framing, type GetEffects } from './framing.ts';
+import { HttpFraming } from './http.ts';
 import { PostgresFraming } from './postgres.ts';
 import { RedisFraming } from './redis.ts';
 
 export const FRAMINGS: Readonly<Record<Wire, new (getEffects?: GetEffects) => Framing>> = {
   postgres: PostgresFraming,
   redis: RedisFraming,
+  http: HttpFraming,
   bytes: ByteFraming,
 };
 /** The pause between a part of a reply and the end. If both arrive together, the driver may never read the part. */

@@ -58,6 +58,7 @@ export class StatementProxy {
   readonly #proxy = new TcpProxy<DatabaseConnection>();
   readonly #active = new Map<number, Active>();
   readonly #statements: Statement[] = [];
+  readonly #callers = new Set<NodeId>();
   #effects: Effects | undefined;
   #hasWrites = false;
   #connections = 0;
@@ -122,7 +123,15 @@ export class StatementProxy {
   }
 
   wasUsed(): boolean {
-    return this.#connections > 0;
+    return this.#callers.size > 0;
+  }
+
+  listCallers(): NodeId[] {
+    return [...this.#callers];
+  }
+
+  forgetCallers(): void {
+    this.#callers.clear();
   }
 
   /** Breaks all connections of the instance, and returns their number. */
@@ -157,6 +166,7 @@ export class StatementProxy {
     { identify, route = { forth: [], back: [] }, accepted }: Entrance,
   ): DatabaseConnection {
     const from = identify(inbound);
+    this.#callers.add(from);
     const connection = new DatabaseConnection(inbound, {
       from,
       number: ++this.#connections,

@@ -36,6 +36,11 @@ export class NodeDirectory extends Directory {
     copy(this.path, directory, except);
   }
 
+  /** Adds the files of this directory. */
+  copyFrom(directory: string): void {
+    copy(directory, this.path, []);
+  }
+
   save(id: number): void {
     this.copyTo(join(this.#copies, String(id)));
   }

@@ -132,9 +132,9 @@ export class BackgroundWork {
   async finish(signal: AbortSignal): Promise<void> {
     const { system, record } = this.#options;
     await Promise.all(this.#invariants.map((invariant) => invariant.finish(signal)));
-    const used = await system.application?.listUsedDatabases().catch((): NodeId[] => []);
+    const used = await system.application?.listUsedServices().catch((): NodeId[] => []);
     if (used === undefined) return;
-    const byRole = Map.groupBy(system.application?.databases ?? [], roleOf);
+    const byRole = Map.groupBy(system.application?.services ?? [], roleOf);
     const value = [...byRole].map(
       ([role, nodes]) => [role, nodes.some((node) => used.includes(node))] as const,
     );

@@ -3,6 +3,9 @@
  *
  * A proxy sees connections and not requests, and the application may be in any language. So each transaction, or single
  * statement, goes to the operation that its instance was working on at that time, and whose values it mentions.
+ *
+ * A worker has no operations. Its transactions get a column of their own if they mention the problem's values, and so
+ * do other writes to HTTP services. Such a write comes with its earlier copies, because a retry often is the bug.
  */
 import { createReadStream, existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -13,13 +16,18 @@ import { isJsonObject, listScalars } from '../../base/json.ts';
 import { NANOS_PER_MS } from '../../base/time.ts';
 import type { Problem } from '../../history/checker.ts';
 import type { Cell, TableFigure } from '../../history/figure.ts';
-import { type Call, type History, callsAt, pairCalls } from '../../history/operation.ts';
+import { type Call, type History, callsAt, isClient, pairCalls } from '../../history/operation.ts';
 import { findFailedStart } from '../../history/external/startup.ts';
-import { STATEMENTS_FILE, type SavedStatement, wasBroken } from '../../history/external/statement.ts';
+import {
+  STATEMENTS_FILE,
+  type SavedStatement,
+  isHttpWrite,
+  wasBroken,
+} from '../../history/external/statement.ts';
 import { callWords, keyText, nodeOf } from '../../history/words.ts';
 import type { CheckResult } from '../../store/results.ts';
 
-const SHOWN = { problems: 3, operations: 4, rows: 40, characters: 140 };
+const SHOWN = { problems: 3, operations: 4, rows: 40, background: 8, characters: 140 };
 /** The proxies' clock and the history's are aligned to about a millisecond. */
 const SLACK_NS = 2 * NANOS_PER_MS;
 /** An instance may go on with an operation that its client has given up. */
@@ -53,16 +61,51 @@ export async function withStatements(
 ): Promise<Problem> {
   const isStart = findFailedStart(history) !== undefined;
   const calls = chooseCalls(problem, history);
-  if (!isStart && calls.length === 0) return problem;
+  if (!isStart && calls.length === 0 && problem.window === undefined) return problem;
+  const [from, to] = findSpan(problem, calls);
+  const serving = new Set(history.flatMap((entry) => (isClient(entry) ? (entry.node ?? []) : [])));
   const found: Timed[] = [];
+  const others: Timed[] = [];
   for await (const statement of all) {
     const time = Math.round((statement.atMs - startedMs) * NANOS_PER_MS);
     const mayHaveSent = (call: Call): boolean => nodeOf(call) === statement.from && isAtWork(call, time);
-    if (isStart || calls.some(mayHaveSent)) found.push({ ...statement, time });
+    const timed = { ...statement, time };
+    if (isStart || calls.some(mayHaveSent)) found.push(timed);
+    if (time <= to && (isHttpWrite(statement) || (time >= from && !serving.has(statement.from))))
+      others.push(timed);
   }
-  found.sort((a, b) => a.time - b.time);
-  const statements = isStart ? tabulateStart(found) : compare(calls, found, history);
+  for (const list of [found, others]) list.sort((a, b) => a.time - b.time);
+  const statements = isStart
+    ? tabulateStart(found)
+    : compare(calls, assign(calls, found, history), chooseBackground(problem, calls, others, from));
   return statements.rows.length === 0 ? problem : { ...problem, statements };
+}
+
+/** From the first of the calls, or the start of the problem, to its end. Background work may outlast a call. */
+function findSpan({ window }: Problem, calls: readonly Call[]): readonly [number, number] {
+  const from = Math.min(window?.[0] ?? Infinity, ...calls.map(({ invoke }) => invoke.time));
+  const ends = calls.map(({ invoke, completion = invoke }) => completion.time + AFTERMATH_NS);
+  return [from - SLACK_NS, (window?.[1] ?? Math.max(...ends)) + SLACK_NS];
+}
+
+function chooseBackground(
+  problem: Problem,
+  calls: readonly Call[],
+  all: readonly Timed[],
+  from: number,
+): Timed[] {
+  const ofCalls = calls.flatMap((call) => [
+    ...listValues(call),
+    ...listScalars(call.completion?.value ?? null).map(([, scalar]) => scalar),
+  ]);
+  const recent = groupTransactions(all.filter(({ time }) => time >= from));
+  const mentioning = (values: readonly string[]): Timed[][] =>
+    recent.filter((own) => measureMentions(values, own.map(({ text }) => text).join('\n')) > 0);
+  const choices = [mentioning(problem.clues ?? []), mentioning(ofCalls)];
+  const chosen = (choices.find(({ length }) => length > 0) ?? []).slice(-SHOWN.background).flat();
+  const writes = new Set(chosen.filter(isHttpWrite).map(({ to, text }) => `${to} ${text}`));
+  const copies = all.filter(({ to, text }) => writes.has(`${to} ${text}`)).slice(-SHOWN.background);
+  return [...new Set([...chosen, ...copies])];
 }
 
 /** A start has no operations, so each instance gets a column. A retry loop must not push out the race before it. */
@@ -120,12 +163,12 @@ function groupTransactions(statements: readonly Timed[]): Timed[][] {
   return transactions;
 }
 
-/** How many characters of the call's values the text mentions as whole words. A long id outweighs a small number. */
-function measureMentions({ invoke: { key, value } }: Call, text: string): number {
-  const values = [
-    ...(key === undefined ? [] : [keyText(key)]),
-    ...listScalars(value).map(([, scalar]) => scalar),
-  ];
+function listValues({ invoke: { key, value } }: Call): string[] {
+  return [...(key === undefined ? [] : [keyText(key)]), ...listScalars(value).map(([, scalar]) => scalar)];
+}
+
+/** How many characters of the values the text mentions as whole words. A long id outweighs a small number. */
+function measureMentions(values: readonly string[], text: string): number {
   const mentions = (word: string): boolean =>
     new RegExp(
       `(?<![\\w$])${word.replaceAll(/\W/g, (sign) => `\\u${sign.charCodeAt(0).toString(16).padStart(4, '0')}`)}(?!\\w)`,
@@ -133,14 +176,15 @@ function measureMentions({ invoke: { key, value } }: Call, text: string): number
   return values.reduce((sum, word) => sum + (word !== '' && mentions(word) ? word.length : 0), 0);
 }
 
-function compare(shown: readonly Call[], statements: readonly Timed[], history: History): TableFigure {
+/** The statements of the shown calls, each with the position of its call. */
+function assign(shown: readonly Call[], statements: readonly Timed[], history: History): Map<Timed, number> {
   const [from, to] = [statements.at(0)?.time ?? 0, statements.at(-1)?.time ?? 0];
   const rivals = pairCalls(history).filter(
     (call) => call.invoke.time <= to + SLACK_NS && isAtWork(call, Math.max(from, call.invoke.time)),
   );
   /** By the index of the invocation: its transactions so far. */
   const taken = new Map<number, { text: string; end: number }[]>();
-  const rows = new Map<Timed, Cell[]>();
+  const rows = new Map<Timed, number>();
   for (const transaction of groupTransactions(statements)) {
     const text = transaction.map((statement) => statement.text).join('\n');
     const candidates = rivals
@@ -150,7 +194,7 @@ function compare(shown: readonly Call[], statements: readonly Timed[], history: 
       )
       .map((call) => ({
         index: call.invoke.index,
-        score: measureMentions(call, text),
+        score: measureMentions(listValues(call), text),
         // A request rarely has two transactions at once, or sends the same one twice.
         isBusy: (taken.get(call.invoke.index) ?? []).some(
           (own) => own.text === text || own.end > transaction[0].time,
@@ -160,23 +204,36 @@ function compare(shown: readonly Call[], statements: readonly Timed[], history: 
     const best = candidates.at(0);
     if (best === undefined || (best.score === 0 && candidates.length > 1)) continue;
     getOrInsert(taken, best.index, () => []).push({ text, end: transaction[transaction.length - 1].time });
-    if (!shown.some(({ invoke }) => invoke.index === best.index)) continue;
-    for (const statement of transaction)
-      rows.set(
-        statement,
-        shown.map(({ invoke }) => (invoke.index === best.index ? toCell(statement) : '')),
-      );
+    const column = shown.findIndex(({ invoke }) => invoke.index === best.index);
+    if (column >= 0) for (const statement of transaction) rows.set(statement, column);
   }
+  // Simultaneous statements keep the order in which they were recorded.
+  return new Map(statements.flatMap((one) => (rows.has(one) ? [[one, rows.get(one) as number]] : [])));
+}
+
+function compare(
+  shown: readonly Call[],
+  assigned: ReadonlyMap<Timed, number>,
+  background: readonly Timed[],
+): TableFigure {
+  const others = background.filter((statement) => !assigned.has(statement));
+  const senders = [...new Set(others.map(({ from }) => from))].sort();
+  const columns = [
+    ...shown.map((call) => `${callWords(call)} on ${nodeOf(call) ?? '?'}`),
+    ...senders.map((node) => `other work on ${node}`),
+  ];
   return {
     shape: 'table',
     title:
       'Their statements, in the order in which the database got them (matched by instance, time and values)',
-    columns: ['time', ...shown.map((call) => `${callWords(call)} on ${nodeOf(call) ?? '?'}`)],
-    // Simultaneous statements keep the order in which they were recorded.
-    rows: statements
-      .filter((statement) => rows.has(statement))
+    columns: ['time', ...columns],
+    rows: [...assigned.keys(), ...others]
+      .sort((a, b) => a.time - b.time)
       .slice(-SHOWN.rows)
-      .map((statement) => [{ at: statement.time }, ...(rows.get(statement) ?? [])]),
+      .map((statement) => {
+        const own = assigned.get(statement) ?? shown.length + senders.indexOf(statement.from);
+        return [{ at: statement.time }, ...columns.map((_, at) => (at === own ? toCell(statement) : ''))];
+      }),
   };
 }
 

@@ -51,9 +51,12 @@ export async function withWatch<T>(options: WatchOptions, work: (watch: Watch) =
   const consequence =
     options.interruption && `${options.interruption} (press Ctrl-C again to exit immediately)`;
   const say = (line: string): void => observer.phase(line);
-  return interruptibly(say, (signal) => work({ observer, signal }), consequence).finally(() =>
-    observer.end(),
-  );
+  const prepareAndWork = async (signal: AbortSignal): Promise<T> => {
+    // Here it shows its progress, and does not count against the budget of a search.
+    await options.runtime?.prepare?.({ progress: say, signal });
+    return work({ observer, signal });
+  };
+  return interruptibly(say, prepareAndWork, consequence).finally(() => observer.end());
 }
 
 /** A single Ctrl-C may arrive twice: from the terminal, and from the launcher or npm, which pass it on. */

@@ -63,6 +63,7 @@ export async function withOwnCluster<T>(
 ): Promise<T | undefined> {
   const say = (line: string): void => observer.phase(line);
   await prepareRuntime(runtime, observer);
+  await runtime.prepare?.({ progress: say, signal });
   // Keeps `splitbrain serve` from deleting the directory.
   noteFacts(directory, { owner: ownMark() });
   const nodes = nodesOn(runtime, rest.nodes);

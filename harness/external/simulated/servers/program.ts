@@ -44,19 +44,27 @@ export interface Installation {
 }
 
 /** Sets up a server in an empty directory. */
-export function install({ kind, executable, settings }: ServerProgram, home: string): Installation {
+export function install(
+  { kind, executable, settings, initialData }: ServerProgram,
+  home: string,
+): Installation {
   if (kind === 'redis') {
     const all = Object.entries({ ...settings, ...REDIS_FIXED });
     const args = all.flatMap(([name, value]) => [`--${name}`, String(value)]);
-    return { args, data: new DataDirectory(join(home, 'data'), undefined), template: new Map() };
+    const data = new DataDirectory(join(home, 'data'), undefined);
+    return { args, data, template: data.read(initialData) };
   }
   const data = new DataDirectory(join(home, 'data'), findLocalUser('postgres') ?? findLocalUser('nobody'));
   const { size, mtimeMs } = statSync(executable);
-  const packed = buildOnce([executable, size, mtimeMs, INITDB_FLAGS], () => {
+  const initialize = (): Buffer => {
     runInitdb(join(dirname(realpathSync(executable)), 'initdb'), data, home);
     return serialize(data.read());
-  });
-  const template = deserialize(packed) as Snapshot;
+  };
+  const template =
+    initialData === undefined
+      ? (deserialize(buildOnce([executable, size, mtimeMs, INITDB_FLAGS], initialize)) as Snapshot)
+      : // The statistics depend on the timing of the migration, and would decide when autovacuum runs.
+        new Map(data.read(join(initialData, 'pg'))).set('pg_stat', new Map());
   const version = Number((template.get('PG_VERSION') as Buffer).toString());
   const all = {
     ...POSTGRES_DEFAULTS,

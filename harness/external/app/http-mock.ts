@@ -1,0 +1,110 @@
+/**
+ * `httpMock`: a function of the user's as a service, such as a payment provider. It runs in a process of its own, so
+ * whatever it remembers begins anew with each run. It is a bystander and not a node: a kill would erase that memory,
+ * and a correct retry would then look like a second charge. Only the proxy in front of it injects faults.
+ */
+import { once } from 'node:events';
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import { buffer } from 'node:stream/consumers';
+import { tryParseJson } from '../../base/attempt.ts';
+import { UsageError } from '../../base/errors.ts';
+import type { Json } from '../../base/json.ts';
+import { describeValue } from '../../base/mistake.ts';
+import { UNCAUGHT } from '../../history/external/background.ts';
+import type { System } from '../system.ts';
+import { describeUncaught } from '../uncaught.ts';
+import { INSTANCE_PORT, formatEvent } from './instance-protocol.ts';
+
+/** Followed by a number: returns the requests from that position on. */
+export const RECEIVED_PATH = '/_splitbrain/received/';
+/** The body goes out whole and decoded, whatever the handler's response says about it. */
+const FRAMING_HEADERS = ['content-length', 'content-encoding', 'transfer-encoding'];
+
+/** A request that an `httpMock` has received. */
+export interface ReceivedRequest<Body = Json> {
+  /** Such as `POST`. */
+  readonly method: string;
+  /** Without the query, such as `/charges`. */
+  readonly path: string;
+  /** The parameters of the query. */
+  readonly query: Readonly<Record<string, string>>;
+  /** By their names in lower case. */
+  readonly headers: Readonly<Partial<Record<string, string>>>;
+  /** The value of JSON, the fields of a URL-encoded form, null if there is no body, and otherwise the text. */
+  readonly body: Body;
+}
+
+type Handler = (request: Request) => Response | Promise<Response>;
+
+/**
+ * Defines a service for an application's `uses` that responds to HTTP with a function. Invariants can read what it has
+ * received, and the `statements` faults delay its requests and lose its responses. An error in the function fails the run.
+ *
+ * @example payments: httpMock(() => Response.json({ id: 'ch_1' }))
+ */
+export function httpMock(handler: Handler): System<typeof INSTANCE_PORT> {
+  if (typeof handler !== 'function')
+    throw new UsageError('httpMock: expected a function from a Request to a Response');
+  return {
+    kind: 'service',
+    command: 'node',
+    image: { debian: [] },
+    ports: [INSTANCE_PORT],
+    protocol: 'http',
+    async main({ host, port }, process) {
+      const received: ReceivedRequest[] = [];
+      const server = process.getBuiltinModule('node:http').createServer((request, response) => {
+        respond(request, response, handler, received).catch((error: unknown) => {
+          process.stdout.write(formatEvent(UNCAUGHT, describeUncaught(error)));
+          response.writeHead(500).end();
+        });
+      });
+      // A socket that the server closes could meet a request on its way, which would be a fault that nobody injected.
+      server.keepAliveTimeout = 0;
+      await once(server.listen(port, host), 'listening');
+    },
+  };
+}
+
+async function respond(
+  incoming: IncomingMessage,
+  outgoing: ServerResponse,
+  handler: Handler,
+  received: ReceivedRequest[],
+): Promise<void> {
+  const { method = 'GET', url: target = '/' } = incoming;
+  if (target.startsWith(RECEIVED_PATH)) {
+    outgoing.end(JSON.stringify(received.slice(Number(target.slice(RECEIVED_PATH.length)))));
+    return;
+  }
+  const bytes = await buffer(incoming).catch(() => undefined);
+  // A fault has cut the request off.
+  if (bytes === undefined) return;
+  const url = new URL(
+    target.startsWith('/') ? `http://${incoming.headers.host ?? 'localhost'}${target}` : target,
+  );
+  const headers = Object.fromEntries(
+    Object.entries(incoming.headersDistinct).map(([name, values = []]) => [name, values.join(', ')]),
+  );
+  const query = Object.fromEntries(url.searchParams);
+  received.push({ method, path: url.pathname, query, headers, body: parseBody(String(bytes), headers) });
+  const hasBody = bytes.length > 0 && method !== 'GET' && method !== 'HEAD';
+  const response: unknown = await handler(
+    new Request(url, { method, headers, ...(hasBody && { body: bytes }) }),
+  );
+  if (!(response instanceof Response))
+    throw new TypeError(`the handler of httpMock returned ${describeValue(response)}; return a Response`);
+  const body = Buffer.from(await response.arrayBuffer());
+  for (const [name, value] of response.headers)
+    if (!FRAMING_HEADERS.includes(name)) outgoing.appendHeader(name, value);
+  outgoing.statusCode = response.status;
+  outgoing.end(body);
+}
+
+function parseBody(text: string, headers: ReceivedRequest['headers']): Json {
+  if (text === '') return null;
+  const json = tryParseJson(text);
+  if (json !== undefined) return json;
+  const isForm = headers['content-type']?.startsWith('application/x-www-form-urlencoded') === true;
+  return isForm ? Object.fromEntries(new URLSearchParams(text)) : text;
+}

@@ -1,0 +1,49 @@
+/** Waits for an application's `migrate`, and makes sure that it has done its work on our databases. */
+import { UsageError } from '../../base/errors.ts';
+import { formatDuration, sleep } from '../../base/time.ts';
+import type { NodeId } from '../../node/program.ts';
+import type { Deployment } from '../deployment.ts';
+import type { OutputLog } from '../output-log.ts';
+import { POLL_MS } from '../readiness.ts';
+import type { SystemSpec } from '../roles.ts';
+import type { ApplicationControl } from './control.ts';
+
+const LIMIT_MS = 300_000;
+const PROGRESS_MS = 5000;
+
+interface JobOptions {
+  readonly spec: SystemSpec;
+  readonly deployment: Deployment;
+  readonly application: ApplicationControl | undefined;
+  readonly log: OutputLog;
+  readonly progress: (line: string) => void;
+  readonly stopped: AbortSignal;
+}
+
+/** Rejects with a UsageError unless the job, which has been started, succeeds. */
+export async function awaitMigration(job: NodeId, options: JobOptions): Promise<void> {
+  const { spec, deployment, application, log, progress, stopped } = options;
+  const fail = (why: string): UsageError => new UsageError(`system.${job} ${why}. ${log.lastWords()}`);
+  const limitMs = spec.protocol.readyTimeoutMs ?? LIMIT_MS;
+  const begunMs = performance.now();
+  for (let toldMs = 0; (await deployment.state(job)) !== 'down'; await sleep(POLL_MS, stopped)) {
+    stopped.throwIfAborted();
+    const waitedMs = performance.now() - begunMs;
+    if (waitedMs > limitMs)
+      throw fail(
+        `did not end within ${formatDuration(limitMs)} (readyTimeoutMs); it may have left a connection open`,
+      );
+    if (waitedMs < toldMs + PROGRESS_MS) continue;
+    toldMs = waitedMs;
+    progress(`waiting for ${job} to end: ${log.tellingLine ?? 'it has printed nothing'}`);
+  }
+  if ((await deployment.hasSucceeded?.(job)) !== true) throw fail(`failed (${await deployment.ending(job)})`);
+  // Another service may have been reached through a port without a proxy.
+  const seesAll = spec.roles.every((role) => role.spec.protocol !== 'bytes');
+  if (seesAll && (await application?.listCallers())?.length === 0)
+    throw fail(
+      'did not connect to any service in `uses`, so it may have changed another database; make it take the ' +
+        "address from the application's `env`",
+    );
+  await application?.forgetCallers();
+}

@@ -1,0 +1,67 @@
+/** What the programs of an application learn about their place: their own addresses and directories, and the services. */
+import { hostAndPort } from '../../cluster/access.ts';
+import type { NodeId } from '../../node/program.ts';
+import type { Place, Placement, Role } from '../system.ts';
+import { INSTANCE_PORT } from './instance-protocol.ts';
+
+/** Where an instance reaches a service that it uses. */
+export interface UsedService {
+  /** Such as `postgres://postgres@127.0.0.1:5432/postgres` or `redis://…`. For any other service, `http://…`. */
+  readonly url: string;
+  /** The host of the service's first node. */
+  readonly host: string;
+  /** The first port of that node. */
+  readonly port: number;
+  /** `host:port` of each node, for a service with a `count`. */
+  readonly addresses: readonly string[];
+}
+
+interface OwnPlace {
+  /** The instance's name, such as `app-1`. */
+  readonly id: NodeId;
+  /** The address on which a server must listen. */
+  readonly host: string;
+  /** The port on which a server must listen. Clients know it as `http`. */
+  readonly port: number;
+}
+
+interface Directories {
+  /** A directory of the instance's own. It is empty at first, and survives kills. */
+  readonly data: string;
+  /** The directory with the application's `files`. */
+  readonly config: string;
+}
+
+/** The argument of an application's `env` and `args`: the instance, and each service by its name in `uses`. */
+export type InstancePlace<Names extends string = string> = Readonly<Record<Names, UsedService>> &
+  OwnPlace &
+  Omit<Directories, Names>;
+
+/** The protocol of each service, by its name. */
+export type Wires = Readonly<Record<string, Role['protocol']>>;
+
+export function describePlace({ id, listen, data, config, roles }: Placement): Place {
+  const addresses = Object.entries(roles).map(
+    ([name, nodes]) => [name, nodes.map(({ reach }) => Object.values(reach)[0])] as const,
+  );
+  return { id, ...hostAndPort(listen[INSTANCE_PORT]), data, config, roles: Object.fromEntries(addresses) };
+}
+
+export function describeService(addresses: readonly string[], wire: Role['protocol']): UsedService {
+  const [first] = addresses;
+  const urls = {
+    postgres: `postgres://postgres@${first}/postgres`,
+    redis: `redis://${first}`,
+    http: `http://${first}`,
+    bytes: `http://${first}`,
+  };
+  return { url: urls[wire ?? 'bytes'], ...hostAndPort(first), addresses };
+}
+
+/** Replaces `roles` by the services. One that is named `data` or `config` hides that directory. */
+export function withServices({ roles, ...own }: Place, wires: Wires): InstancePlace {
+  const services = Object.entries(wires).map(
+    ([name, wire]) => [name, describeService(roles[name], wire)] as const,
+  );
+  return { ...own, ...Object.fromEntries(services) } as InstancePlace;
+}
