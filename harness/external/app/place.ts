@@ -63,5 +63,5 @@ export function withServices({ roles, ...own }: Place, wires: Wires): InstancePl
   const services = Object.entries(wires).map(
     ([name, wire]) => [name, describeService(roles[name], wire)] as const,
   );
-  return { ...own, ...Object.fromEntries(services) } as InstancePlace;
+  return { ...own, ...Object.fromEntries(services) } as unknown as InstancePlace;
 }
