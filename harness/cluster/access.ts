@@ -76,7 +76,7 @@ type Untyped = any;
 export interface UserRequest {
   /** They replace the session's headers of the same name. Undefined leaves a header out. */
   readonly headers?: Readonly<Record<string, string | undefined>>;
-  /** The name of the port. Default: the node's first port. */
+  /** The name of the port. Default: `http`, or else the node's first port. */
   readonly port?: string;
 }
 

@@ -159,7 +159,8 @@ class User implements UserSession {
   async #send(outgoing: Outgoing): Promise<HttpResponse> {
     const visit = this.#findVisit();
     if (visit.isOver === true) throw new NeverSent('the operation was over');
-    const { method, url, content, port = Object.keys(visit.access.reach)[0] } = outgoing;
+    const ports = Object.keys(visit.access.reach);
+    const { method, url, content, port = ports.includes('http') ? 'http' : ports[0] } = outgoing;
     const request = { method, headers: this.#mergeHeaders(outgoing), body: content?.body ?? '' };
     const response = await visit.access.request(port, url.pathname + url.search, request);
     const { status, headers } = response;

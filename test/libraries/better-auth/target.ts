@@ -1,0 +1,30 @@
+import { constant } from 'fast-check';
+import { app, defineTarget, postgres } from 'splitbrain';
+import { randomOperations } from 'splitbrain/workloads';
+
+const [ann, bob] = ['ann', 'bob'].map((name) => ({ name, email: `${name}@a.test`, password: 'password' }));
+export default defineTarget({
+  name: 'better-auth',
+  system: app({
+    uses: { db: postgres() },
+    migrate: './server.js migrate',
+    command: './server.js',
+    env: ({ db, port }) => ({ DATABASE_URL: db.url, PORT: port }),
+    http: { headers: { origin: 'http://localhost' } },
+    async setup({ session }) {
+      for (const user of [ann, bob]) await session(user.name).post('/sign-up/email', user);
+      await session('ann').post('/organization/create', { name: 'Acme', slug: 'acme' });
+    },
+  }),
+  client: {
+    invite: async ({ session, state, value: role }) =>
+      (state.sent = await session('ann').post('/organization/invite-member', { ...bob, role, resend: true })),
+    join: (c) => c.session('bob').post('/organization/accept-invitation', { invitationId: c.state.sent?.id }),
+    expel: (c) => c.session('ann').post('/organization/remove-member', { memberIdOrEmail: bob.email }),
+  },
+  workloads: [randomOperations({ invite: constant('member'), join: constant(0), expel: constant(0) })],
+  invariants: {
+    'nobody is a member twice': 'SELECT "userId" FROM member GROUP BY 1 HAVING count(*) > 1',
+    'the owner stays': `SELECT 1 WHERE NOT EXISTS (SELECT FROM member WHERE role = 'owner')`,
+  },
+});
