@@ -2,13 +2,16 @@
  * The cases of `npm run external`, and how one is run and judged. A case without a finding must keep its promises under
  * partitions, kills and pauses. A finding must be found, and for its known reason.
  */
+import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { decides, type RunResults } from '../../../harness/store/results.ts';
 import { splitbrain } from '../mutants/command.ts';
 
 export interface Case {
-  /** A file in targets/external. */
+  /** A file in targets/external, or a folder beside this file. */
   readonly system: string;
+  /** A program without which the case is skipped. */
+  readonly needs?: string;
   /** Options of `splitbrain test`. Undefined ones are left out. */
   readonly options: Readonly<Record<string, string | true | undefined>>;
   /** The checker that must fail, and the kind of problem that it must report. */
@@ -133,10 +136,9 @@ export async function runCase({ system, options }: Case, out: string, signal: Ab
   const flags = Object.entries(all)
     .filter(([, value]) => value !== undefined)
     .map(([name, value]) => (value === true ? `--${name}` : `--${name}=${value}`));
-  const { stdout } = await splitbrain(
-    ['test', beside(`../../../targets/external/${system}.ts`), ...flags],
-    signal,
-  );
+  const own = beside(`${system}/target.ts`);
+  const target = existsSync(own) ? own : beside(`../../../targets/external/${system}.ts`);
+  const { stdout } = await splitbrain(['test', target, ...flags], signal);
   return JSON.parse(stdout) as Run;
 }
 

@@ -11,6 +11,7 @@ import { interruptibly } from '../../../harness/tasks/common/cluster-steps.ts';
 import { EXIT, HarnessError } from '../../../harness/base/errors.ts';
 import type { RunResults } from '../../../harness/store/results.ts';
 import { formatDuration } from '../../../harness/base/time.ts';
+import { isInstalled } from '../../support/programs.ts';
 import { CASES, runCase, surpriseIn } from './cases.ts';
 
 interface Options {
@@ -100,6 +101,13 @@ function runMocha(files: readonly string[]): number {
   return status === 0 ? EXIT.valid : EXIT.invalid;
 }
 
+function canRun(name: string): boolean {
+  const { needs } = CASES[name];
+  if (needs === undefined || isInstalled(needs)) return true;
+  say(`${name}: skipped, because ${needs} is not on PATH; conda-forge has it`);
+  return false;
+}
+
 const isFile = (name: string): boolean => name.endsWith('.test.ts');
 const known = [...Object.keys(CASES), ...readdirSync(import.meta.dirname).filter(isFile)];
 const listing = `\nCases:\n  ${known.join('\n  ')}`;
@@ -116,7 +124,7 @@ const { args } = command;
 const stray = args.find((word) => !known.some((name) => name.includes(word)));
 if (stray !== undefined) command.error(`no case has "${stray}" in its name${listing}`);
 const chosen = known.filter((name) => args.length === 0 || args.some((word) => name.includes(word)));
-const [cases, files] = [chosen.filter((name) => !isFile(name)), chosen.filter(isFile)];
+const [cases, files] = [chosen.filter((name) => !isFile(name) && canRun(name)), chosen.filter(isFile)];
 const options = command.opts<Options>();
 const code =
   cases.length === 0 ? EXIT.valid : await interruptibly(say, (signal) => runAll(cases, options, signal));

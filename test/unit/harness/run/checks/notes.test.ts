@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { NoteTally, listNotes } from '../../../../../harness/run/checks/notes.ts';
-import { history } from '../../../checkers/histories.ts';
+import { TICK, history } from '../../../checkers/histories.ts';
 
 const application = (services) => history(['nemesis', 'info', 'services', services]);
 const list = (run, valid = true) =>
@@ -17,6 +17,36 @@ describe('the notes of a run', () => {
 
   it('should name a service that was never used', () => {
     assert.match(list({ history: application({ db: true, mail: false }) }).join(), /^No instance .* "mail"/);
+  });
+
+  describe('of operations that time out', () => {
+    const call = (f, isLate) => [
+      [0, 'invoke', f],
+      isLate ? [0, 'info', f, null, { error: 'no answer within 3000 ms' }] : [0, 'ok', f],
+    ];
+    /** An `x` stands for a timeout. */
+    const buys = (pattern) => [...pattern].flatMap((sign) => call('buy', sign === 'x'));
+    const faultAt = (entry, family = 'pause', kind = 'one') => [{ family, kind, start: entry * TICK }];
+    const plan = { runtime: 'process', operationTimeoutMs: 3000 };
+    const note = (entries, faults = [], target = { system: {} }) =>
+      list({ plan, target, history: history(...entries), faults }, 'unknown').join();
+
+    it('should name them and the option, if most of their calls do', () => {
+      assert.equal(
+        note([...buys('.xxx'), ...Array(9).fill(call('look')).flat()]),
+        'Most operations "buy" timed out without a fault: raise --operation-timeout, or operationTimeout in a ' +
+          'suite. 3 of 4 took more than 3.0 s.',
+      );
+      assert.equal(note(buys('.x.x.x')), '');
+      assert.equal(note(buys('.xx')), '');
+      assert.equal(note(buys('.xxx'), [], {}), '');
+    });
+
+    it('should leave those to a fault that come after it, unless it is a delay', () => {
+      assert.equal(note(buys('.xxxx'), faultAt(3)), '');
+      assert.match(note(buys('.xxxx'), faultAt(3, 'statements', 'delay')), /4 of 5 took/);
+      assert.match(note(buys('xxxx'), faultAt(0.5)), /1 of 1 took/);
+    });
   });
 
   it('should be added up by kind, whatever their numbers', () => {
