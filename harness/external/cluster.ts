@@ -75,7 +75,11 @@ export class OutsideCluster implements Cluster {
   readonly #workers: Workers | undefined;
   /** Created on first use, because a simulation loads the target's settings anew as it starts. */
   #http: HttpClient | undefined;
-  readonly #users = new Users(() => this.#access(this.system.entries[0], READY_MS));
+  readonly #users = new Users({
+    findAccess: () => this.#access(this.system.entries[0], READY_MS),
+    // The credentials of a borrowed cluster outlive the run, so no file may get them.
+    report: (event) => void (this.#deployment.isBorrowed === true || this.#report(event)),
+  });
   readonly #state = {};
   readonly #watch = new ClientWatch((error) => this.#report({ f: UNCAUGHT, value: describeUncaught(error) }));
   readonly #proxies: ClientProxies | undefined;

@@ -18,6 +18,7 @@ import {
   type UserSession,
   hostAndPort,
 } from '../../cluster/access.ts';
+import type { BackgroundEvent } from '../../history/external/background.ts';
 import { Refusal } from '../../node/program.ts';
 import { type Content, encodeBody, encodeQuery } from './bodies.ts';
 import { parseBody } from './client.ts';
@@ -29,6 +30,7 @@ const ACCEPT = 'application/json, text/plain, */*';
 const ORIGIN = 'http://localhost';
 /** Shorter cookies and words of headers are settings, such as a language. */
 const SECRET_MIN = 8;
+const SECRET_HEADER = /auth|cookie|token|api.?key|secret|session|[cx]srf/;
 
 export interface Visit {
   readonly access: Access;
@@ -57,21 +59,30 @@ export class HttpRefusal extends Refusal {
   }
 }
 
+interface UsersOptions {
+  /** For requests outside any visit, such as those of an invariant. */
+  readonly findAccess: () => Access;
+  /**
+   * Gets each credential once. Statements and logs have them without a telling name, as in `GET login:…`. Reports hide
+   * a word everywhere if the history has it under a name such as `secret` (store/secrets.ts).
+   */
+  readonly report: (event: BackgroundEvent) => void;
+}
+
 export class Users implements SystemUsers {
   readonly #users = new Map<string, User>();
-  readonly #findAccess: () => Access;
+  readonly #options: UsersOptions;
   areUsed = false;
 
-  /** @param findAccess for requests outside any visit, such as those of an invariant */
-  constructor(findAccess: () => Access) {
-    this.#findAccess = findAccess;
+  constructor(options: UsersOptions) {
+    this.#options = options;
   }
 
   readonly session = (name: unknown): UserSession => {
     this.areUsed = true;
     if (typeof name !== 'string' && typeof name !== 'number')
       throw new TypeError(`session: expected the name of a user, such as 'ann', got ${describeValue(name)}`);
-    return getOrInsert(this.#users, String(name), () => new User(this.#findAccess));
+    return getOrInsert(this.#users, String(name), () => new User(this.#options));
   };
 }
 
@@ -85,10 +96,11 @@ interface Outgoing extends UserRequest {
 class User implements UserSession {
   headers: UserSession['headers'] = {};
   readonly #jar = new CookieJar();
-  readonly #findAccess: () => Access;
+  readonly #credentials = new Set<string>();
+  readonly #options: UsersOptions;
 
-  constructor(findAccess: () => Access) {
-    this.#findAccess = findAccess;
+  constructor(options: UsersOptions) {
+    this.#options = options;
   }
 
   readonly get = this.#helperFor('GET');
@@ -116,12 +128,12 @@ class User implements UserSession {
 
   #helperFor(method: string): UserSession['post'] {
     return async (path, body, options = {}) => {
-      const outgoing = await prepare(method, path, body, options);
-      const response = await this.#follow(outgoing);
+      const response = await this.#follow(await prepare(method, path, body, options));
       const { status, text } = response;
       if ((status >= 200 && status < 300) || isRedirectAfterWrite(method, status))
         return parseBody(text) as never;
-      const error = new HttpError({ ...response, text: this.#hideCredentials(text, outgoing) });
+      const shown = [...this.#credentials].reduce((rest, word) => rest.replaceAll(word, HIDDEN), text);
+      const error = new HttpError({ ...response, text: shown });
       throw isRefusing(status) ? new HttpRefusal(error) : error;
     };
   }
@@ -162,15 +174,25 @@ class User implements UserSession {
     const ports = Object.keys(visit.access.reach);
     const { method, url, content, port = ports.includes('http') ? 'http' : ports[0] } = outgoing;
     const request = { method, headers: this.#mergeHeaders(outgoing), body: content?.body ?? '' };
+    this.#learn(Object.entries(request.headers));
     const response = await visit.access.request(port, url.pathname + url.search, request);
     const { status, headers } = response;
-    for (const header of [headers['set-cookie'] ?? []].flat()) this.#jar.store(header, url.pathname);
+    for (const header of [headers['set-cookie'] ?? []].flat()) {
+      this.#jar.store(header, url.pathname);
+      this.#learn([['cookie', header.split(';', 1)[0]]]);
+    }
     if (isRead(method) || isRefusing(status) || [301, 307, 308].includes(status)) visit.harmless++;
     return response;
   }
 
+  #learn(headers: readonly (readonly [string, string])[]): void {
+    const secret = [...new Set(headers.flatMap(listCredentials)).difference(this.#credentials)];
+    for (const word of secret) this.#credentials.add(word);
+    if (secret.length > 0) this.#options.report({ f: 'credentials', value: { secret } });
+  }
+
   #findVisit(): Visit {
-    return visits.getStore() ?? { access: this.#findAccess(), harmless: 0 };
+    return visits.getStore() ?? { access: this.#options.findAccess(), harmless: 0 };
   }
 
   #mergeHeaders({ url, content, headers }: Outgoing): Record<string, string> {
@@ -185,21 +207,15 @@ class User implements UserSession {
       [...merged].flatMap(([name, value]) => (value === undefined ? [] : [[name, value]])),
     );
   }
+}
 
-  /** A server may quote a credential in its error, and without a name by which reports could hide it. */
-  #hideCredentials(text: string, outgoing: Outgoing): string {
-    const values = Object.entries(this.#mergeHeaders(outgoing))
-      .filter(([name]) => /auth|cookie|token|key|secret|session|[cx]srf/.test(name))
-      .flatMap(([name, value]) =>
-        value.replaceAll(name === 'cookie' ? /(?:^|;)[^=;]*=/g : /^\w+ /g, ' ').split(' '),
-      );
-    // A signed cookie is often quoted without its signature.
-    const secrets = values.flatMap((value) => [value, ...value.split(/%[\dA-F]{2}|[.:|]/)]);
-    return secrets.reduce(
-      (shown, word) => (word.length < SECRET_MIN ? shown : shown.replaceAll(word, HIDDEN)),
-      text,
-    );
-  }
+/** The secret words of a header. A server often keeps a signed cookie without its signature, so parts count too. */
+function listCredentials([name, header]: readonly [string, string]): string[] {
+  if (!SECRET_HEADER.test(name)) return [];
+  const values = header.replaceAll(name === 'cookie' ? /(?:^|;)[^=;]*=/g : /^\w+ /g, ' ').split(' ');
+  return values
+    .flatMap((value) => [value, ...value.split(/%[\dA-F]{2}|[.:|]/)])
+    .filter(({ length }) => length >= SECRET_MIN);
 }
 
 async function prepare(

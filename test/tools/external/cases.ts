@@ -8,7 +8,7 @@ import { decides, type RunResults } from '../../../harness/store/results.ts';
 import { splitbrain } from '../mutants/command.ts';
 
 export interface Case {
-  /** A file in targets/external, or a folder beside this file. */
+  /** A file in targets/external, or a folder in test/fixtures/external. */
   readonly system: string;
   /** A program without which the case is skipped. */
   readonly needs?: string;
@@ -128,6 +128,13 @@ export const CASES: Readonly<Record<string, Case>> = {
     options: { workload: 'register', nemesis: 'none', rate: '300', 'time-limit': '10s' },
     finding: { checker: 'linearizable', kind: /./ },
   },
+  // Gitea 1.25.5 keeps the labels of an organization that it deletes.
+  'gitea-finding-orphaned-labels': {
+    system: 'gitea',
+    needs: 'gitea',
+    options: { nemesis: 'statements:delay', rate: '10', 'operation-timeout': '10s', 'time-limit': '20s' },
+    finding: { checker: 'invariants', kind: /each label has its organization/ },
+  },
 };
 
 /** Throws a HarnessError if the command ends without results. */
@@ -136,7 +143,7 @@ export async function runCase({ system, options }: Case, out: string, signal: Ab
   const flags = Object.entries(all)
     .filter(([, value]) => value !== undefined)
     .map(([name, value]) => (value === true ? `--${name}` : `--${name}=${value}`));
-  const own = beside(`${system}/target.ts`);
+  const own = beside(`../../fixtures/external/${system}/target.ts`);
   const target = existsSync(own) ? own : beside(`../../../targets/external/${system}.ts`);
   const { stdout } = await splitbrain(['test', target, ...flags], signal);
   return JSON.parse(stdout) as Run;

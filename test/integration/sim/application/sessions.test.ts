@@ -1,12 +1,16 @@
 /** A target with a login, whose operations pass an id through `state`: found, shrunk, replayed, and corrected. */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
+import { evaluatorHere } from '../../../../harness/explore/evaluate/evaluate.ts';
+import { shrink } from '../../../../harness/explore/shrink/shrink.ts';
+import { writeRepro } from '../../../../harness/run/repro/repro.ts';
 import { ROOT, splitbrain, temporaryDirectory } from '../../../support/e2e/cli.ts';
 import { requirePrograms } from '../../../support/programs.ts';
-import { listDifferences, transcribe } from '../../../tools/determinism/transcript.ts';
+import { listDifferences, planShortTest, transcribe } from '../../../tools/determinism/transcript.ts';
 
 const TARGET = join(ROOT, 'test/fixtures/external/members/target.ts');
+const CALM = { nemesis: 'none', timeLimit: '500ms', rate: '30' };
 const PAID_TWICE = /"paid once" is violated/;
 
 describe('an application with sessions and state', function () {
@@ -16,24 +20,45 @@ describe('an application with sessions and state', function () {
     requirePrograms(this, 'redis-server', 'cc');
   });
   after(folder.remove);
-  async function run(...args) {
-    const { stdout, stderr } = await splitbrain([...args, '--json'], { cwd: folder.path });
-    assert.notEqual(stdout, '', stderr);
-    return JSON.parse(stdout);
-  }
-  const simulate = (param) =>
-    transcribe({ target: TARGET, seed: 1, options: { param, nemesis: 'none', timeLimit: '1s', rate: '30' } });
+  const simulate = (param) => transcribe({ target: TARGET, seed: 1, options: { ...CALM, param } });
 
-  it('should shrink to the operation that makes the id and two that use it, and replay them anywhere', async () => {
-    // With one client, the order of the operations does not depend on the speed of real processes.
-    const flags = '--runtime sim --runs 1 --jobs 1 --nemesis none --concurrency 1 --time-limit 1s --rate 20';
-    const [found] = (await run('explore', TARGET, ...flags.split(' '), '--shrink-budget', '8m')).found;
-    for (const runtime of ['sim', 'process']) {
-      const { results, directory } = await run('replay', found.repro, '--runtime', runtime, '--times', '1');
+  describe('that lets an order be paid twice', () => {
+    let shrunk;
+    before(async () => {
+      // With one client, the order of the operations does not depend on the speed of real processes.
+      const { createScenario, testbed } = await planShortTest(TARGET, { ...CALM, concurrency: '1' });
+      const evaluator = evaluatorHere(testbed);
+      const { failure } = await evaluator.evaluate(createScenario('1'));
+      const enough = new AbortController();
+      shrunk = await shrink(createScenario('1'), failure, evaluator, {
+        testbed,
+        budgetMs: 480_000,
+        signal: enough.signal,
+        progress: ({ outcome }) => outcome.operations <= 3 && enough.abort(),
+      });
+    });
+
+    it('should shrink to the operation that makes the id, and two that use it', () => {
+      assert.match(shrunk.outcome.failure.summary, PAID_TWICE);
+      assert.deepEqual(
+        shrunk.scenario.operations.map(({ f }) => f),
+        ['order', 'pay', 'pay'],
+      );
+    });
+
+    it('should replay them on processes, with a report that hides the cookie in a statement', async () => {
+      // The shrunk time limit would end the run before a busy machine has begun the last operation.
+      const scenario = { ...shrunk.scenario, timeLimitMs: 60_000 };
+      const repro = writeRepro(folder.path, { scenario, failure: shrunk.outcome.failure });
+      const args = ['replay', repro, '--runtime', 'process', '--times', '1', '--json'];
+      const { results, directory } = JSON.parse((await splitbrain(args, { cwd: folder.path })).stdout);
       assert.match(results.summary, PAID_TWICE);
-      const history = readFileSync(join(directory, 'history.jsonl'), 'utf8');
-      assert.deepEqual(history.match(/(?<="invoke","f":")\w+/g), ['order', 'pay', 'pay']);
-    }
+      const read = (file) => readFileSync(resolve(folder.path, directory, file), 'utf8');
+      const [cookie] = /(?<=login:)[\w-]{36}/.exec(read('statements.jsonl'));
+      assert.ok(read('report.html').includes('GET login:***'));
+      for (const file of ['report.html', 'results.json', 'summary.md', 'junit.xml', 'chrome-trace.json'])
+        assert.ok(!read(file).includes(cookie), file);
+    });
   });
 
   it('should pass once it is corrected, and repeat', async () => {
