@@ -1,8 +1,8 @@
 /**
  * `splitbrain doctor`: tells what this machine lacks for runs, what that prevents, and how to fix it. `--fix` does so
- * where it can.
+ * where it can, and `--install` provides what a suite's targets use.
  */
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 import { EXIT } from '../base/errors.ts';
 import type { Finding } from '../programs/docker/diagnose.ts';
 import { diagnose, fix, NODE_FINDING } from '../tasks/doctor.ts';
@@ -13,9 +13,12 @@ Examples:
   splitbrain doctor           check this machine without changing anything
   splitbrain doctor --fix     install and start Docker (Debian and Ubuntu, as root), build the base image,
                               and remove the containers that interrupted runs left behind
+  splitbrain doctor --install install the databases that the targets in splitbrain.config.ts use, and the
+                              C compiler that simulating them needs (Debian and Ubuntu, as root or with sudo)
   splitbrain doctor --json    print the results as JSON
 
-Exit codes: 0 nothing is missing, 2 containers cannot run but --runtime process works, 255 no test can run.`;
+Exit codes: 0 nothing is missing, 2 containers cannot run but --runtime process works, 255 no test can run.
+            With --install: 0, 254 for a bad configuration, or 255 if a package could not be installed.`;
 
 export function chooseExitCode(findings: readonly Finding[]): number {
   const missing = findings.filter(({ status }) => status === 'missing');
@@ -35,20 +38,38 @@ export function render(findings: readonly Finding[]): string {
     .join('\n');
 }
 
-async function runDoctor(options: { readonly fix?: boolean; readonly json?: boolean }): Promise<void> {
-  if (options.fix === true) {
-    const say = (line: string): void => void process.stderr.write(`· ${line}\n`);
-    for (const problem of await fix(say)) say(`could not fix: ${problem}`);
-  }
-  const findings = await diagnose();
+interface DoctorOptions {
+  readonly fix?: boolean;
+  readonly install?: true | string;
+  readonly json?: boolean;
+}
+
+const say = (line: string): void => void process.stderr.write(`· ${line}\n`);
+
+async function install(config: true | string): Promise<Finding[]> {
+  // Loading the planner would slow down every other use of the command.
+  const { installForSuite } = await import('../tasks/install.ts');
+  return installForSuite(config === true ? undefined : config, say);
+}
+
+async function runDoctor(options: DoctorOptions): Promise<void> {
+  if (options.fix === true) for (const problem of await fix(say)) say(`could not fix: ${problem}`);
+  const findings = await (options.install === undefined ? diagnose() : install(options.install));
   process.exitCode = chooseExitCode(findings);
-  print(options.json === true ? JSON.stringify(findings, null, 2) : render(findings));
+  if (options.json === true) print(JSON.stringify(findings, null, 2));
+  else print(findings.length === 0 ? 'The suite needs no local database.' : render(findings));
 }
 
 export function doctorCommand(): Command {
   return new Command('doctor')
     .description('check that this machine can run tests (Node.js, Docker, disk, memory), and suggest fixes')
     .option('--fix', 'install and start Docker, build the base image, and remove leftover containers')
+    .addOption(
+      new Option(
+        '--install [config]',
+        "install the databases that a suite's targets use (default: splitbrain.config.ts)",
+      ).conflicts('fix'),
+    )
     .option('--json', 'print the results of the checks as JSON')
     .addHelpText('after', HELP)
     .action(runDoctor);

@@ -9,7 +9,8 @@ import { type InitOptions, initProject, PIPELINES } from '../tasks/init/init.ts'
 const HELP = `
 Examples:
   splitbrain init                  create an example target and a configuration for \`splitbrain suite\`
-  splitbrain init --template app   the same, with a small shop on PostgreSQL as the example
+  splitbrain init --template app   the same, with a target for this project's server if it has a start script,
+                                   and otherwise with a small shop on PostgreSQL
   splitbrain init --ci github      also create a GitHub Actions workflow that tests each pull request
 
 Existing files are never overwritten. The results directory store/ and node_modules/ are added to .gitignore.`;
@@ -35,7 +36,7 @@ export function initCommand(): Command {
     .addOption(
       new Option(
         '--template <name>',
-        'the example: a replicated counter, or an application with its database',
+        "the target: a replicated counter, or an application with its database (this project's, or an example)",
       )
         .choices(TEMPLATES)
         .default(TEMPLATES[0]),

@@ -5,46 +5,85 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { readTsconfig } from '../../base/loading/tsconfig.ts';
-import { readManifest } from './package-manager.ts';
-import type { Template } from './project.ts';
-import { createShop, createShopTarget, listShopTests } from './shop.ts';
+import {
+  APPLICATION_PACKAGES,
+  APPLICATION_TARGET,
+  createApplicationTarget,
+  hasServer,
+  listApplicationTests,
+} from './application.ts';
+import { type PackageManager, readManifest } from './package-manager.ts';
+import { type Template, findModule } from './project.ts';
+import { SHOP_PACKAGES, createShop, createShopTarget, listShopTests } from './shop.ts';
 
 export const TEMPLATES = ['cluster', 'app'] as const;
 export type TemplateName = (typeof TEMPLATES)[number];
+
+interface Example {
+  readonly files: readonly Template[];
+  /** The packages that the files import, beside splitbrain. */
+  readonly packages: readonly string[];
+  /** Introduces the command that runs the suite. */
+  readonly sentence: string;
+}
 
 /**
  * The files in the form that the project's `tsc` accepts. With `"module": "commonjs"`, it rejects `import.meta` in
  * every file. Otherwise a CommonJS package needs the extension `.mts` for it.
  */
-export function createExample(project: string, template: TemplateName): Template[] {
+export function createExample(project: string, template: TemplateName, manager: PackageManager): Example {
   const { compilerOptions = {} } = readTsconfig(join(project, 'index.ts'));
   const isCommonJs = 'module' in compilerOptions && compilerOptions.module === 'commonjs';
   const { type } = readManifest(project) ?? { type: 'module' };
   const extension = isCommonJs || type === 'module' ? 'ts' : 'mts';
   const exists = (path: string): boolean => existsSync(join(project, path));
-  const [target, config] = ['splitbrain.target', 'splitbrain.config'].map(
-    (name) =>
-      ['ts', 'mts', 'js', 'mjs'].map((end) => `${name}.${end}`).find(exists) ?? `${name}.${extension}`,
-  );
+  const findFile = (name: string): string => findModule(project, name) ?? `${name}.${extension}`;
+  const target = findFile('splitbrain.target');
+  const config = findFile('splitbrain.config');
   // A project that has a configuration has its own targets, and may have deleted the example.
   const hasOwn = exists(config) && !exists(target);
   if (template === 'cluster')
-    return [
-      ...(hasOwn ? [] : [createTarget(target, isCommonJs)]),
-      createConfiguration(config, listCounterTests(target)),
-    ];
-  // The shop was asked for by name, so it is written beside whatever the project has.
+    return {
+      files: [
+        ...(hasOwn ? [] : [createTarget(target, isCommonJs)]),
+        createConfiguration(config, listCounterTests(target)),
+      ],
+      packages: [],
+      sentence: 'Run the test suite. It writes its report to store/index.html:',
+    };
+  // An application was asked for by name, so it is written beside whatever the project has.
+  if (hasServer(project)) {
+    const own = findFile(APPLICATION_TARGET);
+    return {
+      files: [
+        createApplicationTarget(project, manager, own),
+        configure(config, own, listApplicationTests(own)),
+      ],
+      packages: APPLICATION_PACKAGES,
+      sentence: `Fill in each TODO in ${own} (see docs/applications.md), and run the test suite:`,
+    };
+  }
   const shopTarget = `shop.target.${extension}`;
-  const configuration = createConfiguration(config, listShopTests(shopTarget));
+  return {
+    files: [
+      createShop(`shop.${extension}`),
+      createShopTarget(shopTarget, `shop.${extension.replace('ts', 'js')}`),
+      configure(config, shopTarget, listShopTests(shopTarget)),
+    ],
+    packages: SHOP_PACKAGES,
+    sentence:
+      'Run the test suite. It fails until you fix the two bugs of the shop; see docs/tutorial-app.md:',
+  };
+}
+
+/** A configuration for a target, or the advice to add the target to the one that exists. */
+function configure(path: string, target: string, tests: readonly string[]): Template {
+  const configuration = createConfiguration(path, tests);
   const ifKept = (existing: string): string | undefined =>
-    existing.includes(shopTarget)
+    existing.includes(target)
       ? configuration.ifKept?.(existing)
-      : `to run the shop in the suite, add this to its tests: { target: './${shopTarget}' }`;
-  return [
-    createShop(`shop.${extension}`),
-    createShopTarget(shopTarget, `shop.${extension.replace('ts', 'js')}`),
-    { ...configuration, ifKept },
-  ];
+      : `to run the new target in the suite, add this to its tests: { target: './${target}' }`;
+  return { ...configuration, ifKept };
 }
 
 const URL_IMPORT = "import { pathToFileURL } from 'node:url';\n";

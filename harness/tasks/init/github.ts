@@ -4,15 +4,15 @@
  */
 import { posix } from 'node:path';
 import type { PackageManager } from './package-manager.ts';
-import { type Pipeline, type ProjectLocation, locateProject } from './project.ts';
+import { type Pipeline, type Preparation, type ProjectLocation, locateProject } from './project.ts';
 
-export function github(project: string, manager: PackageManager): Pipeline {
+export function github(project: string, manager: PackageManager, preparation: Preparation): Pipeline {
   const location = locateProject(project);
   return {
     files: [
       {
         path: posix.join(location.top, `.github/workflows/${location.name}.yml`),
-        text: workflow(location, manager),
+        text: workflow(location, manager, preparation),
       },
     ],
     steps: [
@@ -24,7 +24,11 @@ export function github(project: string, manager: PackageManager): Pipeline {
   };
 }
 
-function workflow({ directory, name }: ProjectLocation, manager: PackageManager): string {
+function workflow(
+  { directory, name }: ProjectLocation,
+  manager: PackageManager,
+  preparation: Preparation,
+): string {
   const path = (inProject: string): string => JSON.stringify(posix.join(directory, inProject));
   const journals = 'splitbrain-${{ github.run_id }}-${{ matrix.shard }}-';
   const installation = `      - uses: actions/setup-node@v5
@@ -67,6 +71,8 @@ jobs:
         with:
           fetch-depth: 2
 ${installation}
+      - name: Provide what the targets use, such as their databases
+        run: ${preparation.join(' && ')}
       - name: Fetch the base commit, to find out which failures are new
         if: github.event_name == 'merge_group'
         run: git fetch --no-tags --depth 1 origin "$BASE"
@@ -77,7 +83,7 @@ ${installation}
           key: ${journals}\${{ github.run_attempt }}
           restore-keys: ${journals}
       - name: Run this shard
-        run: ${manager.splitbrain} suite --shard "$SHARD" --base "$BASE" \${PROFILE:+--profile "$PROFILE"}
+        run: ${manager.exec} splitbrain suite --shard "$SHARD" --base "$BASE" \${PROFILE:+--profile "$PROFILE"}
       - if: always()
         uses: actions/cache/save@v5
         with:
@@ -106,7 +112,7 @@ ${installation}
           pattern: shard-*
           path: ${path('store/shards')}
       - name: Combine the results; a missing shard fails the gate
-        run: ${manager.splitbrain} merge store/shards --commit "$GITHUB_SHA" --out store/merged
+        run: ${manager.exec} splitbrain merge store/shards --commit "$GITHUB_SHA" --out store/merged
       - name: Show the summary
         if: always()
         run: cat store/merged/summary.md >> "$GITHUB_STEP_SUMMARY"

@@ -4,14 +4,14 @@
  */
 import { posix } from 'node:path';
 import type { PackageManager } from './package-manager.ts';
-import { type Pipeline, type ProjectLocation, locateProject } from './project.ts';
+import { type Pipeline, type Preparation, type ProjectLocation, locateProject } from './project.ts';
 
-export function gitlab(project: string, manager: PackageManager): Pipeline {
+export function gitlab(project: string, manager: PackageManager, preparation: Preparation): Pipeline {
   const location = locateProject(project);
   const file = `.gitlab/${location.name}.yml`;
   return {
     files: [
-      { path: posix.join(location.top, file), text: jobs(location, manager) },
+      { path: posix.join(location.top, file), text: jobs(location, manager, preparation) },
       {
         path: posix.join(location.top, '.gitlab-ci.yml'),
         text: `include:\n  - local: ${file}\n`,
@@ -28,7 +28,11 @@ export function gitlab(project: string, manager: PackageManager): Pipeline {
   };
 }
 
-function jobs({ directory, name }: ProjectLocation, manager: PackageManager): string {
+function jobs(
+  { directory, name }: ProjectLocation,
+  manager: PackageManager,
+  preparation: Preparation,
+): string {
   const path = (inProject: string): string => JSON.stringify(posix.join(directory, inProject));
   return `# The merge gate. The shards run the suite in parallel, and the job "${name}" combines their results.
 .${name}:
@@ -51,11 +55,13 @@ ${name}-shard:
   timeout: 60m # more than the longest budget
   allow_failure: true # only the combined result of all shards decides
   script:
+    # Provides what the targets use, such as their databases.
+    - ${preparation.join('\n    - ')}
     # The base commit shows which failures are new. Only merge requests have one.
     - base="\${CI_MERGE_REQUEST_TARGET_BRANCH_SHA:-\${CI_MERGE_REQUEST_DIFF_BASE_SHA:-}}"
     - if [ -n "$base" ]; then git cat-file -e "$base" || git fetch --no-tags --depth 1 origin "$base"; fi
     - >-
-      ${manager.splitbrain} suite --shard "$CI_NODE_INDEX/$CI_NODE_TOTAL" --base "$base"
+      ${manager.exec} splitbrain suite --shard "$CI_NODE_INDEX/$CI_NODE_TOTAL" --base "$base"
       --out "store/shards/$CI_NODE_INDEX" \${SPLITBRAIN_PROFILE:+--profile "$SPLITBRAIN_PROFILE"}
   # A retry replaces the artifacts of a job. The cache hands it the journals of the earlier attempts, so that it cannot
   # erase a violation. That takes runners that share their cache.
@@ -76,7 +82,7 @@ ${name}:
   when: always # a missing shard fails the gate
   timeout: 15m
   script:
-    - ${manager.splitbrain} merge store/shards --commit "$CI_COMMIT_SHA" --out store/merged
+    - ${manager.exec} splitbrain merge store/shards --commit "$CI_COMMIT_SHA" --out store/merged
   artifacts:
     when: always
     paths:

@@ -3,27 +3,26 @@ import { appendFileSync, existsSync, mkdirSync, readFileSync, writeFileSync } fr
 import { dirname, join } from 'node:path';
 import { UsageError, messageOf } from '../../base/errors.ts';
 import { quoted } from '../../base/shell.ts';
+import { APPLICATION_TARGET, hasServer } from './application.ts';
 import { type TemplateName, createExample } from './example.ts';
 import { github } from './github.ts';
 import { gitlab } from './gitlab.ts';
 import { kubernetes } from './kubernetes.ts';
-import { type PackageManager, findPackageManager } from './package-manager.ts';
+import { type PackageManager, findPackageManager, readManifest } from './package-manager.ts';
 import {
   type Pipeline,
+  type Preparation,
   type Step,
   type Template,
+  findModule,
   installationSteps,
   isInRepository,
   isTracked,
   listPackageSteps,
 } from './project.ts';
-import { SHOP_PACKAGES } from './shop.ts';
 
 export const PIPELINES = { github, gitlab, kubernetes };
 const GITIGNORE = '.gitignore';
-const RUN_SUITE = 'Run the test suite. It writes its report to store/index.html:';
-const RUN_SHOP =
-  'Run the test suite. It fails until you fix the two bugs of the shop; see docs/tutorial-app.md:';
 const USE_NODE_MODULES: Step = [
   "splitbrain does not support Yarn's Plug'n'Play. Let Yarn install packages into node_modules:",
   'yarn config set nodeLinker node-modules',
@@ -71,7 +70,9 @@ function ignoreStore(project: string): Outcome {
 
 function commitSteps(manager: PackageManager, pipeline: Pipeline | undefined): Step[] {
   if (pipeline === undefined)
-    return [['Add a CI pipeline (github, gitlab or kubernetes):', `${manager.splitbrain} init --ci github`]];
+    return [
+      ['Add a CI pipeline (github, gitlab or kubernetes):', `${manager.exec} splitbrain init --ci github`],
+    ];
   const paths = [
     ...pipeline.files.map(({ path }) => path),
     ...manager.files.map((file) => join(manager.root, file)),
@@ -86,6 +87,17 @@ function commitSteps(manager: PackageManager, pipeline: Pipeline | undefined): S
       'git commit',
     ],
     ...pipeline.steps,
+  ];
+}
+
+/** A target that starts the project's own server needs its build. The databases are found anew in each job. */
+function prepareJob(project: string, template: TemplateName, manager: PackageManager): Preparation {
+  const startsServer =
+    findModule(project, APPLICATION_TARGET) !== undefined || (template === 'app' && hasServer(project));
+  const needsBuild = startsServer && readManifest(project)?.scripts?.['build'] !== undefined;
+  return [
+    ...(needsBuild ? [`${manager.name} run build`] : []),
+    `${manager.exec} splitbrain doctor --install`,
   ];
 }
 
@@ -104,9 +116,11 @@ export function initProject(
   };
   // All checks that can fail come before the first file is written.
   const manager = findPackageManager(project);
-  const pipeline = ci === undefined ? undefined : PIPELINES[ci](project, manager);
+  const pipeline =
+    ci === undefined ? undefined : PIPELINES[ci](project, manager, prepareJob(project, template, manager));
   const installation = installationSteps(project, manager);
-  const files = [...createExample(project, template), ...(pipeline?.files ?? [])];
+  const example = createExample(project, template, manager);
+  const files = [...example.files, ...(pipeline?.files ?? [])];
   for (const file of files) update(file.path, () => write(file));
   update(GITIGNORE, () => ignoreStore(project));
   const repository: Step[] = isInRepository(project) ? [] : [['Create a git repository:', 'git init']];
@@ -114,8 +128,8 @@ export function initProject(
     ...repository,
     ...(manager.isPlugAndPlay === true ? [USE_NODE_MODULES] : []),
     ...installation,
-    ...listPackageSteps(project, manager, template === 'app' ? SHOP_PACKAGES : []),
-    [template === 'app' ? RUN_SHOP : RUN_SUITE, `${manager.splitbrain} suite`],
+    ...listPackageSteps(project, manager, example.packages),
+    [example.sentence, `${manager.exec} splitbrain suite`],
     ...commitSteps(manager, pipeline),
   ];
 }

@@ -5,23 +5,27 @@
 import { join } from 'node:path';
 import { UsageError } from '../../base/errors.ts';
 import type { PackageManager } from './package-manager.ts';
-import type { Pipeline } from './project.ts';
+import type { Pipeline, Preparation } from './project.ts';
 
 const DOCKERFILE = 'splitbrain.Dockerfile';
 const SCRIPT = 'splitbrain-kubernetes.sh';
+/** The user of the pods in suite/kubernetes/manifest.ts. */
+const POD_USER = 65_532;
 const USAGE = `sh ${SCRIPT} <context>/<namespace> <image without a tag>`;
 
-const dockerfile = ({
-  setup,
-  install,
-}: PackageManager): string => `# The image in which each shard of the gate runs. ${SCRIPT} builds it.
-# You can use any base image that has a full installation of Node.js.
+const dockerfile = (
+  { setup, install }: PackageManager,
+  preparation: Preparation,
+): string => `# The image in which each shard of the gate runs. ${SCRIPT} builds it.
+# You can use any base image that has a full installation of Node.js, and apt-get if it lacks a database.
 ARG BASE_IMAGE=node:24-slim
 FROM $BASE_IMAGE
 WORKDIR /project
 COPY . .
-# A cluster may run the pod as any user.
-RUN ${[...setup, install].join(' && ')} && chmod -R a+rX .
+# Pods are not root, so the image provides what the targets use, such as their databases. Any user may read it.
+RUN ${[...setup, install, ...preparation, 'chmod -R a+rX .'].join(' \\\n && ')}
+# PostgreSQL refuses a user without a name. If your pods run as another user, put its number here.
+RUN echo 'splitbrain:x:${POD_USER}:${POD_USER}::/tmp:/bin/false' >> /etc/passwd
 # The image has no git history, so this variable names the commit.
 ARG SPLITBRAIN_COMMIT
 RUN : "\${SPLITBRAIN_COMMIT:?build with --build-arg SPLITBRAIN_COMMIT=<commit>}"
@@ -58,10 +62,10 @@ shift 2
 git archive HEAD | docker build --file ${DOCKERFILE} --tag "$image" \\
   --build-arg SPLITBRAIN_COMMIT="$commit" --build-arg BASE_IMAGE - || exit 255
 docker push "$image" || exit 255
-exec ${manager.splitbrain} suite --kubernetes "$cluster" --image "$image" --shards "\${SHARDS:-4}" "$@"
+exec ${manager.exec} splitbrain suite --kubernetes "$cluster" --image "$image" --shards "\${SHARDS:-4}" "$@"
 `;
 
-export function kubernetes(_project: string, manager: PackageManager): Pipeline {
+export function kubernetes(_project: string, manager: PackageManager, preparation: Preparation): Pipeline {
   const { root, files } = manager;
   if (root !== '.')
     throw new UsageError(
@@ -70,7 +74,7 @@ export function kubernetes(_project: string, manager: PackageManager): Pipeline 
     );
   return {
     files: [
-      { path: DOCKERFILE, text: dockerfile(manager) },
+      { path: DOCKERFILE, text: dockerfile(manager, preparation) },
       { path: `${DOCKERFILE}.dockerignore`, text: IGNORED },
       { path: SCRIPT, text: script(manager) },
     ],

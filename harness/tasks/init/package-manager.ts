@@ -9,6 +9,7 @@ import { readJson } from '../../base/files/json-file.ts';
 import { quoted } from '../../base/shell.ts';
 
 export interface PackageManager {
+  readonly name: 'npm' | 'pnpm' | 'yarn';
   /** The relative path from the project to the root of its workspace, or `.`. */
   readonly root: string;
   /** The files in the root that an installation reads. The first is the lock file, which may not exist yet. */
@@ -17,8 +18,8 @@ export interface PackageManager {
   readonly setup: readonly string[];
   /** Installs what the lock file lists, with the development dependencies even if NODE_ENV is `production`. */
   readonly install: string;
-  /** Runs the installed splitbrain. It never downloads a package of that name. */
-  readonly splitbrain: string;
+  /** Runs the installed program whose name follows. It never downloads a package of that name. */
+  readonly exec: string;
   readonly add: (archive: string) => string;
   /** Installs the packages whose names follow, as development dependencies. */
   readonly addByName: string;
@@ -26,13 +27,17 @@ export interface PackageManager {
 }
 
 const Dependencies = z.looseObject({ splitbrain: z.string().optional() }).optional();
+/** People keep comments among their scripts, also as lists. */
+const Scripts = z.record(z.string(), z.string().catch(''));
 const Patterns = z.array(z.string());
 const Workspaces = z.union([
   Patterns,
   z.object({ packages: Patterns.default([]) }).transform(({ packages }) => packages),
 ]);
 const Manifest = z.object({
+  name: z.string().optional().catch(undefined),
   type: z.string().optional(),
+  scripts: Scripts.optional().catch(undefined),
   packageManager: z.string().optional(),
   workspaces: Workspaces.optional(),
   dependencies: Dependencies,
@@ -79,22 +84,24 @@ export function findPackageManager(project: string): PackageManager {
     const flags = [...(isRoot ? ['--workspace-root'] : []), ...undecided.map((it) => `--allow-build=!${it}`)];
     const addByName = ['pnpm add --save-dev', ...flags.map(quoted)].join(' ');
     return {
+      name,
       root,
       files: ['pnpm-lock.yaml', ...[PNPM_WORKSPACE].filter(has)],
       setup: [pinned ? COREPACK : `npm install --global pnpm@${major}`],
       install: 'pnpm install --frozen-lockfile --prod=false',
-      splitbrain: 'pnpm exec splitbrain',
+      exec: 'pnpm exec',
       add: (archive) => `${addByName} ${quoted(archive)}`,
       addByName,
     };
   }
   if (name !== 'yarn')
     return {
+      name: 'npm',
       root,
       files: [has('npm-shrinkwrap.json') ? 'npm-shrinkwrap.json' : 'package-lock.json'],
       setup: [],
       install: 'npm ci --include=dev',
-      splitbrain: 'npx --no-install splitbrain',
+      exec: 'npx --no-install',
       add: (archive) => `npm install --save-dev ${quoted(archive)}`,
       addByName: 'npm install --save-dev',
     };
@@ -103,11 +110,12 @@ export function findPackageManager(project: string): PackageManager {
     : !has('.yarnrc.yml') && !read('yarn.lock').includes('__metadata:');
   const flags = isClassic && isRoot ? '--dev --ignore-workspace-root-check' : '--dev';
   return {
+    name,
     root,
     files: isClassic ? ['yarn.lock'] : ['yarn.lock', '.yarnrc.yml'],
     setup: [COREPACK],
     install: isClassic ? 'yarn install --frozen-lockfile --production=false' : 'yarn install --immutable',
-    splitbrain: 'yarn run splitbrain',
+    exec: 'yarn run',
     add: (archive) => `yarn add ${flags} ${quoted(`splitbrain@file:${archive}`)}`,
     addByName: `yarn add ${flags}`,
     isPlugAndPlay: !isClassic && !/^\s*nodeLinker:\s*["']?(node-modules|pnpm)/m.test(read('.yarnrc.yml')),

@@ -29,6 +29,9 @@ export interface Pipeline {
   readonly steps: readonly Step[];
 }
 
+/** The commands that a job runs in the project, between the installation and the suite. */
+export type Preparation = readonly string[];
+
 /** Where a pipeline finds the project. */
 export interface ProjectLocation {
   /** The relative path from the project to the top of the repository. */
@@ -43,6 +46,13 @@ export interface ProjectLocation {
 function findUp(name: string, directory: string): string | undefined {
   if (existsSync(join(directory, name))) return directory;
   return dirname(directory) === directory ? undefined : findUp(name, dirname(directory));
+}
+
+/** The file of this name in the project, with whichever extension it has. */
+export function findModule(project: string, name: string): string | undefined {
+  return ['ts', 'mts', 'js', 'mjs']
+    .map((end) => `${name}.${end}`)
+    .find((file) => existsSync(join(project, file)));
 }
 
 export function isInRepository(project: string): boolean {
@@ -107,7 +117,7 @@ export function listPackageSteps(project: string, manager: PackageManager, names
   const missing = names.filter((name) => (dependencies?.[name] ?? devDependencies?.[name]) === undefined);
   return missing.length === 0
     ? []
-    : [['Install the packages that the example imports:', [manager.addByName, ...missing].join(' ')]];
+    : [['Install the packages that the target imports:', [manager.addByName, ...missing].join(' ')]];
 }
 
 function vendorCommands({ add }: PackageManager, from: string, name: string): string[] {

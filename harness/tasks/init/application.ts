@@ -1,0 +1,167 @@
+/**
+ * The target of `init --template app` for a project that has a server. What cannot be guessed is a call of `todo`,
+ * which ends a test with its line. The first is in `env`, so nothing starts before the user has seen where the
+ * application connects: a migration must never reach a database that only its configuration files name.
+ */
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { type Environment, MOCK, SECRET, planEnvironment } from './environment.ts';
+import { type PackageManager, readManifest } from './package-manager.ts';
+import type { Template } from './project.ts';
+import { type Scripts, findMigration, findStartScript, findWorkers } from './scripts.ts';
+import { findExampleFile, parseVariables, readProjectFile } from './variables.ts';
+
+export const APPLICATION_TARGET = 'app.target';
+/** The packages that the target imports, beside splitbrain. */
+export const APPLICATION_PACKAGES = ['fast-check'];
+
+export const listApplicationTests = (target: string): string[] => [
+  '// One run of 30 s, with the faults that applications meet.',
+  `{ target: './${target}' },`,
+];
+
+export function hasServer(project: string): boolean {
+  return readManifest(project)?.scripts?.['start'] !== undefined;
+}
+
+export function createApplicationTarget(project: string, manager: PackageManager, path: string): Template {
+  const { name = '', scripts = {}, dependencies, devDependencies } = readManifest(project) ?? {};
+  const packages = Object.keys({ ...dependencies, ...devDependencies });
+  const example = findExampleFile(project);
+  const variables = example === undefined ? [] : parseVariables(readProjectFile(project, example));
+  const found = planEnvironment(packages, variables);
+  // An application needs a database, and the user replaces this one more easily than they would add one.
+  const environment = found.databases.size > 0 ? found : planEnvironment(['pg'], variables);
+  const reads = new Set(environment.settings.flatMap((setting) => setting.reads ?? []));
+  const imports = [
+    'app',
+    'defineTarget',
+    ...(reads.has(MOCK) ? ['httpMock'] : []),
+    ...environment.databases.keys(),
+  ];
+  const procfile = existsSync(join(project, 'Procfile')) ? readProjectFile(project, 'Procfile') : '';
+  const system = [
+    ...(found.databases.size > 0
+      ? []
+      : ['// TODO: init found no PostgreSQL, MySQL or Redis. Name your database.']),
+    ...writeUses(environment, reads.has(MOCK)),
+    ...writeMigration(findMigration(scripts, packages, manager), manager),
+    ...writeCommand(scripts, manager),
+    ...writeWorkers(findWorkers(scripts, procfile, manager)),
+    ...writeEnvironment(
+      environment,
+      [...reads].filter((read) => read !== SECRET),
+      example,
+    ),
+    "// setup: ({ session }) => session('ann').post('/login', { name: 'ann', password: 'secret' }),",
+  ];
+  const secret = `// Stands for every secret.\nconst ${SECRET} = '0123456789abcdef'.repeat(4);\n\n`;
+  return {
+    path,
+    ifKept: () => undefined,
+    text: `// Two instances of this project, with databases of their own. Fill in each TODO, and replace each call of todo().
+import * as fc from 'fast-check';
+import { ${imports.toSorted().join(', ')} } from 'splitbrain';
+import { randomOperations } from 'splitbrain/workloads';
+
+${reads.has(SECRET) ? secret : ''}export default defineTarget({
+  name: '${/\w[\w.-]*$/.exec(name)?.[0] ?? 'app'}',
+  system: app({
+    ${system.join('\n    ')}
+  }),
+  // One function for each operation. Choose requests that write, and that compete for the same rows.
+  client: {
+    // buy: ({ session, key, value }) => session('ann').post('/orders', { id: key, amount: value }),
+    buy: () => todo('send a request to the application here'),
+  },
+  // What clients do. Each operation gets a random value, and a key of its own.
+  workloads: [randomOperations({ buy: fc.integer({ min: 1, max: 3 }) })],
+  // What must always be true of the data: a function, or a query for the rows that violate it.
+  invariants: {
+    // 'never oversold': 'SELECT * FROM item WHERE stock < 0',
+    unwritten: () => todo('say here what must be true of the data'),
+  },
+});
+
+/** Stops a test at a place that is not filled in. Delete it with its last call. */
+function todo(what: string): Record<string, never> {
+  const error = new TypeError(\`TODO: \${what}\`);
+  Error.captureStackTrace(error, todo);
+  throw error;
+}
+`,
+  };
+}
+
+function writeUses({ databases }: Environment, hasMock: boolean): string[] {
+  const mock = [
+    '// TODO: this stands for all other services in env. Respond as they do, or give each a mock of its own.',
+    `${MOCK}: httpMock(() => new Response('not mocked yet', { status: 501 })),`,
+  ];
+  const services = [...databases].map(([kind, name]) => `${name}: ${kind}(),`);
+  return writeBlock('uses: {', [...services, ...(hasMock ? mock : [])], '},');
+}
+
+function writeMigration(command: string | undefined, manager: PackageManager): string[] {
+  if (command !== undefined) return [`migrate: ${toLiteral(command)},`];
+  return [
+    '// TODO: the databases start empty. Unless the application creates its tables, name the command that does.',
+    `// migrate: '${manager.name} run migrate',`,
+  ];
+}
+
+function writeCommand(scripts: Scripts, { name }: PackageManager): string[] {
+  return [
+    ...('build' in scripts
+      ? [`// Tests do not build the project. Run \`${name} run build\` before them.`]
+      : []),
+    `command: '${name}',`,
+    `args: ['run', '${findStartScript(scripts)}'],`,
+  ];
+}
+
+function writeWorkers(workers: ReadonlyMap<string, readonly string[] | undefined>): string[] {
+  const lines = [...workers].map(([name, words]) =>
+    words === undefined
+      ? `// ${toKey(name)}: { command: 'node', args: [] }, // TODO: take its command from the Procfile`
+      : `${toKey(name)}: { command: ${toLiteral(words[0])}, args: [${words.slice(1).map(toLiteral).join(', ')}] },`,
+  );
+  return lines.length === 0 ? [] : writeBlock('workers: {', lines, '},');
+}
+
+function writeEnvironment(
+  { settings }: Environment,
+  reads: readonly string[],
+  example: string | undefined,
+): string[] {
+  const lines = settings.map(
+    ({ name, code, todo }) => `${toKey(name)}: ${code},${todo === undefined ? '' : ` // TODO: ${todo}`}`,
+  );
+  return [
+    example === undefined
+      ? '// The project has no .env.example. Add the variables that the application reads.'
+      : `// The variables of ${example}, without its addresses and secrets.`,
+    '// Tests write and migrate. Set every address and key here: the application may take a missing one from your',
+    '// .env or its own configuration, and reach a real database. Neither those nor its scripts may override these.',
+    ...writeBlock(
+      `env: ({ ${reads.toSorted().join(', ')} }) => ({`,
+      [
+        "...todo('check that the application gets all its addresses from here, and delete this line'),",
+        ...lines,
+      ],
+      '}),',
+    ),
+  ];
+}
+
+function writeBlock(first: string, lines: readonly string[], last: string): string[] {
+  return [first, ...lines.map((line) => `  ${line}`), last];
+}
+
+function toLiteral(text: string): string {
+  return /^[\w :./@-]*$/.test(text) ? `'${text}'` : JSON.stringify(text);
+}
+
+function toKey(name: string): string {
+  return /^[A-Za-z_]\w*$/.test(name) ? name : toLiteral(name);
+}

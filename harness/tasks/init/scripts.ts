@@ -1,0 +1,82 @@
+/**
+ * Finds the commands that start and migrate an application, in its package.json and Procfile. Scripts are called by
+ * name, so that nothing of their text, which may hold a secret, reaches the target.
+ */
+import { quoted } from '../../base/shell.ts';
+import type { PackageManager } from './package-manager.ts';
+
+export type Scripts = Readonly<Partial<Record<string, string>>>;
+
+/** Each tool's command that applies existing migrations, and asks no question. */
+const MIGRATION_TOOLS = [
+  { name: 'prisma', command: 'prisma migrate deploy' },
+  { name: 'drizzle-kit', command: 'drizzle-kit migrate' },
+  { name: 'knex', command: 'knex migrate:latest' },
+  { name: 'sequelize-cli', command: 'sequelize-cli db:migrate' },
+  { name: 'node-pg-migrate', command: 'node-pg-migrate up' },
+  { name: '@mikro-orm/cli', command: 'mikro-orm migration:up' },
+  { name: 'kysely-ctl', command: 'kysely migrate:latest' },
+];
+const MIGRATION_NAME = /^(?:\w+[:-])?migrat(?:e|ions?)(?:[:-](?:run|up|latest|deploy|prod))?$/;
+const MIGRATION_TEXT =
+  /\b(?:migrate[: ](?:deploy|latest|up)|migration:(?:run|up)|db:migrate|kit migrate)(?:\s|$)/;
+/** Such scripts ask questions, write migrations, or remove data. */
+const NOT_MIGRATION = /\b(?:migrate dev|reset|drop|rollback|undo|revert|migration:(?:generate|create))\b/;
+const WORKER_NAME = /(?:^|[:_-])(?:workers?|consumers?)(?:$|[:_-])/;
+const NOT_FOR_TESTS =
+  /(?:^|[:_-])(?:dev|watch|debug|test|build|lint|deploy|docker|staging|remote)(?:$|[:_-])/;
+/** Several instances cannot compile into one folder, and a watcher hides crashes. */
+const DEVELOPMENT_SERVER = /\bnest start|\bnodemon\b|\bwatch\b/;
+/** A command without flags, variables or addresses. */
+const PLAIN_COMMAND = /^(?:node|tsx|npm|pnpm|yarn)(?: [\w./][\w./-]*(?::[a-z][\w-]*)*){1,2}$/;
+
+export function findStartScript(scripts: Scripts): string {
+  return DEVELOPMENT_SERVER.test(scripts['start'] ?? '') && 'start:prod' in scripts ? 'start:prod' : 'start';
+}
+
+/** A shell command, or undefined if the project shows no migrations. */
+export function findMigration(
+  scripts: Scripts,
+  packages: readonly string[],
+  manager: PackageManager,
+): string | undefined {
+  const names = Object.keys(scripts).filter(
+    (name) =>
+      !NOT_FOR_TESTS.test(name.replace(/deploy$/, '')) && !NOT_MIGRATION.test(`${name} ${scripts[name]}`),
+  );
+  const named = names.filter((name) => MIGRATION_NAME.test(name));
+  const applies = (name: string): boolean => MIGRATION_TEXT.test(scripts[name] ?? '');
+  // `start` and `postinstall` may migrate too, among other things.
+  const script =
+    named.find(applies) ?? named.at(0) ?? names.filter((name) => /^db\b/.test(name)).find(applies);
+  if (script !== undefined) return `${manager.name} run ${quoted(script)}`;
+  const tool = MIGRATION_TOOLS.find(({ name }) => packages.includes(name));
+  return tool && `${manager.exec} ${tool.command}`;
+}
+
+/** The words of each worker's command, by a name for its role. Undefined words are for the user to fill in. */
+export function findWorkers(
+  scripts: Scripts,
+  procfile: string,
+  manager: PackageManager,
+): Map<string, string[] | undefined> {
+  const processes = [...procfile.matchAll(/^([\w-]+):[ \t]*(.*\S)/gm)]
+    .filter(([, name]) => name !== 'web' && !/^(?:release|postdeploy|console)$/.test(name))
+    .map(
+      ([, name, command]) => [name, PLAIN_COMMAND.test(command) ? command.split(' ') : undefined] as const,
+    );
+  const fromScripts = Object.keys(scripts)
+    .filter((name) => WORKER_NAME.test(name) && !NOT_FOR_TESTS.test(name))
+    .filter((name) => !(name.replace(/^(?:pre|post)/, '') in scripts && /^(?:pre|post)/.test(name)))
+    .map((name) => [name, [manager.name, 'run', name]] as const);
+  const found = processes.length > 0 ? processes : fromScripts;
+  return new Map(found.map(([name, words]) => [toRoleName(name), words && [...words]]));
+}
+
+/** It always has `worker` in it, so it cannot be the name of a service. `worker:prod` takes the place of `worker`. */
+function toRoleName(name: string): string {
+  const words = (name.toLowerCase().match(/[a-z][a-z\d]*/g) ?? []).filter(
+    (word) => !/^(?:start|run|prod|workers?)$/.test(word),
+  );
+  return [...words, 'worker'].join('-');
+}
