@@ -12,8 +12,6 @@ import { type Scripts, findMigration, findStartScript, findWorkers } from './scr
 import { findExampleFile, parseVariables, readProjectFile } from './variables.ts';
 
 export const APPLICATION_TARGET = 'app.target';
-/** The packages that the target imports, beside splitbrain. */
-export const APPLICATION_PACKAGES = ['fast-check'];
 
 export const listApplicationTests = (target: string): string[] => [
   '// One run of 30 s, with the faults that applications meet.',
@@ -24,7 +22,12 @@ export function hasServer(project: string): boolean {
   return readManifest(project)?.scripts?.['start'] !== undefined;
 }
 
-export function createApplicationTarget(project: string, manager: PackageManager, path: string): Template {
+/** The target, and the packages that it needs beside splitbrain. */
+export function createApplicationTarget(
+  project: string,
+  manager: PackageManager,
+  path: string,
+): Template & { readonly packages: readonly string[] } {
   const { name = '', scripts = {}, dependencies, devDependencies } = readManifest(project) ?? {};
   const packages = Object.keys({ ...dependencies, ...devDependencies });
   const example = findExampleFile(project);
@@ -58,7 +61,7 @@ export function createApplicationTarget(project: string, manager: PackageManager
   const secret = `// Stands for every secret.\nconst ${SECRET} = '0123456789abcdef'.repeat(4);\n\n`;
   return {
     path,
-    ifKept: () => undefined,
+    packages: ['fast-check', ...(environment.databases.has('mysql') ? ['mysql2'] : [])],
     text: `// Two instances of this project, with databases of their own. Fill in each TODO, and replace each call of todo().
 import * as fc from 'fast-check';
 import { ${imports.toSorted().join(', ')} } from 'splitbrain';

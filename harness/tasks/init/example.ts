@@ -6,7 +6,6 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { readTsconfig } from '../../base/loading/tsconfig.ts';
 import {
-  APPLICATION_PACKAGES,
   APPLICATION_TARGET,
   createApplicationTarget,
   hasServer,
@@ -54,12 +53,10 @@ export function createExample(project: string, template: TemplateName, manager: 
   // An application was asked for by name, so it is written beside whatever the project has.
   if (hasServer(project)) {
     const own = findFile(APPLICATION_TARGET);
+    const { packages, ...file } = createApplicationTarget(project, manager, own);
     return {
-      files: [
-        createApplicationTarget(project, manager, own),
-        configure(config, own, listApplicationTests(own)),
-      ],
-      packages: APPLICATION_PACKAGES,
+      files: [file, configure(config, own, listApplicationTests(own))],
+      packages,
       sentence: `Fill in each TODO in ${own} (see docs/applications.md), and run the test suite:`,
     };
   }

@@ -117,7 +117,7 @@ export function listPackageSteps(project: string, manager: PackageManager, names
   const missing = names.filter((name) => (dependencies?.[name] ?? devDependencies?.[name]) === undefined);
   return missing.length === 0
     ? []
-    : [['Install the packages that the target imports:', [manager.addByName, ...missing].join(' ')]];
+    : [['Install the packages that the target needs:', [manager.addByName, ...missing].join(' ')]];
 }
 
 function vendorCommands({ add }: PackageManager, from: string, name: string): string[] {

@@ -27,8 +27,8 @@ const NOT_FOR_TESTS =
   /(?:^|[:_-])(?:dev|watch|debug|test|build|lint|deploy|docker|staging|remote)(?:$|[:_-])/;
 /** Several instances cannot compile into one folder, and a watcher hides crashes. */
 const DEVELOPMENT_SERVER = /\bnest start|\bnodemon\b|\bwatch\b/;
-/** A command without flags, variables or addresses. */
-const PLAIN_COMMAND = /^(?:node|tsx|npm|pnpm|yarn)(?: [\w./][\w./-]*(?::[a-z][\w-]*)*){1,2}$/;
+/** A command that only names a file or a script. Any other may hold a secret or an address. */
+const PLAIN_COMMAND = /^(?:(?:node|tsx) [\w.][\w./-]*|(?:npm|pnpm|yarn)(?: run)? \w[\w:-]*)$/;
 
 export function findStartScript(scripts: Scripts): string {
   return DEVELOPMENT_SERVER.test(scripts['start'] ?? '') && 'start:prod' in scripts ? 'start:prod' : 'start';
