@@ -8,6 +8,7 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, readdirSync, writeFil
 import { delimiter, dirname, join } from 'node:path';
 import { parse } from 'yaml';
 import { initCommand } from '../../../harness/cli/init.ts';
+import { jobManifest } from '../../../harness/tasks/suite/kubernetes/manifest.ts';
 import { ROOT, splitbrain, temporaryDirectory } from '../../support/e2e/cli.ts';
 
 const ARCHIVE = 'splitbrain-0.1.0.tgz';
@@ -191,6 +192,23 @@ describe('splitbrain init', () => {
     });
   }
 
+  it('should provide the databases before the suite, and build only a project whose server is tested', () => {
+    const scripts = { start: 'node dist', build: 'tsc' };
+    for (const isTested of [true, false]) {
+      const target = isTested ? { 'app.target.mts': '' } : {};
+      const top = repository({ 'package.json': JSON.stringify({ scripts }), ...target });
+      for (const [ci, file, next] of [
+        ['github', '.github/workflows/splitbrain.yml', 'splitbrain suite'],
+        ['gitlab', '.gitlab/splitbrain.yml', 'splitbrain suite'],
+        ['kubernetes', 'splitbrain.Dockerfile', 'USER 1000'],
+      ]) {
+        init(top, ci);
+        const steps = read(top, file).match(new RegExp(`npm run build|doctor --install|${next}`, 'g'));
+        assert.deepEqual(steps, [...(isTested ? ['npm run build'] : []), 'doctor --install', next]);
+      }
+    }
+  });
+
   it("should use a workspace's package manager only for its members", () => {
     const top = repository({
       'pnpm-workspace.yaml': "packages: ['./apps/*', '!apps/old']",
@@ -256,6 +274,14 @@ describe('splitbrain init', () => {
       const args = [join(top, 'splitbrain-kubernetes.sh'), 'test/gates', 'gate', '--profile', 'night'];
       return spawnSync('sh', args, { env, encoding: 'utf8' });
     }
+
+    it("should give the pods' user a name, without which PostgreSQL does not start", () => {
+      const top = repository();
+      init(top, 'kubernetes');
+      const job = jobManifest({ name: 'gate', image: 'gate', shards: 1, suite: [], deadlineMs: 1 });
+      const { runAsUser } = job.spec.template.spec.securityContext;
+      assert.match(read(top, 'splitbrain.Dockerfile'), new RegExp(`:x:${runAsUser}:.* >> /etc/passwd`));
+    });
 
     it('should test an image of the commit, and exit as the suite does', () => {
       const top = repository();

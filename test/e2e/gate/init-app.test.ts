@@ -1,0 +1,55 @@
+/** The target that `init --template app` writes for a project's own server, run on a real PostgreSQL. */
+import assert from 'node:assert/strict';
+import { existsSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { ROOT, splitbrain, temporaryDirectory } from '../../support/e2e/cli.ts';
+import { requirePrograms } from '../../support/programs.ts';
+
+const CONNECT = `process.loadEnvFile();
+const db = new (require('pg').Pool)({ connectionString: process.env.DATABASE_URL });`;
+const FILES = {
+  'package.json': JSON.stringify({ scripts: { start: 'node server.js', migrate: 'node migrate.js' } }),
+  '.env.example': 'DATABASE_URL=postgres://\nPAYMENTS_URL=\nJWT_SECRET=\n',
+  // If this value reached the driver, it would look for a socket in a folder that does not exist.
+  '.env': 'DATABASE_URL=/nonexistent shop\n',
+  'migrate.js': `${CONNECT}
+require('node:fs').writeFileSync('migrated', '');
+db.query('CREATE TABLE item AS SELECT 3 AS stock').then(() => db.end());`,
+  'server.js': `${CONNECT}
+require('node:http')
+  .createServer((_, response) => db.query('UPDATE item SET stock = stock - 1').then(() => response.end()))
+  .listen(process.env.PORT);`,
+};
+
+describe("init's target for a project's own server", () => {
+  const scratch = temporaryDirectory();
+  const cwd = scratch.path;
+  after(() => scratch.remove());
+
+  async function test(code: number, says: RegExp): Promise<void> {
+    const result = await splitbrain(['test', './app.target.mts', '--nemesis', 'none', '--time-limit', '2s'], {
+      cwd,
+    });
+    const output = (result.stdout + result.stderr).replaceAll(/\s+/g, ' ');
+    assert.equal(result.code, code, output);
+    assert.match(output, says);
+  }
+
+  it('should start nothing until it is filled in, and then find a bug', async function () {
+    requirePrograms(this, 'pg_createcluster');
+    this.timeout(240_000);
+    for (const [name, text] of Object.entries(FILES)) writeFileSync(join(cwd, name), text);
+    symlinkSync(join(ROOT, 'node_modules'), join(cwd, 'node_modules'));
+    await splitbrain(['init', '--template', 'app'], { cwd });
+    await test(254, /TODO: check that the application gets all its addresses.*app\.target\.mts:\d+/);
+    assert.equal(existsSync(join(cwd, 'migrated')), false);
+
+    const file = join(cwd, 'app.target.mts');
+    const filled = readFileSync(file, 'utf8')
+      .replaceAll(/^.*(?:\.\.\.|=> )todo\(.*/gm, '')
+      .replaceAll(/\/\/ (?=buy:|'never oversold':)/g, '');
+    writeFileSync(file, filled);
+    await test(1, /"never oversold" is violated/);
+    assert.equal(existsSync(join(cwd, 'migrated')), true);
+  });
+});
