@@ -62,7 +62,7 @@ export function createApplicationTarget(
   return {
     path,
     packages: ['fast-check', ...(environment.databases.has('mysql') ? ['mysql2'] : [])],
-    text: `// Two instances of this project, with databases of their own. Fill in each TODO, and replace each call of todo().
+    text: `// Two instances of this project, with their own databases. Fill in each TODO and each todo().
 import * as fc from 'fast-check';
 import { ${imports.toSorted().join(', ')} } from 'splitbrain';
 import { randomOperations } from 'splitbrain/workloads';

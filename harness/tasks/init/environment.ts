@@ -56,7 +56,7 @@ const KINDS = Object.keys(DATABASES) as Database[];
 
 /** What a variable names, by the end of its name. */
 const PARTS = {
-  url: /(?:^|_)(?:URLS?|URIS?|DSN|ENDPOINTS?|CONNECTION_?STRING|WEBHOOK|ISSUER)(?=_|$)(?!.*_(?:TTL|LENGTH|SECRET|KEY))/,
+  url: /(?:^|_)(?:URLS?|URIS?|DSN|ENDPOINTS?|CONN(?:ECTION)?_?STR(?:ING)?|WEBHOOK|ISSUER)(?=_|$)(?!.*_(?:TTL|LENGTH|SECRET|KEY))/,
   host: /(?:^|_)(?:HOSTS?|HOSTNAME)(?:_(?:RO|RW|READ|WRITE|REPLICA|TEST|\d+))?$/,
   address: /(?:^|_)(?:ADDR|ADDRESS|IP|SERVERS?|BROKERS?|NODES)$/,
   port: /(?:^|_)PORT$/,
@@ -66,9 +66,11 @@ const PARTS = {
   tls: /_(?:SSL|TLS)(?:_ENABLED)?$/,
   tlsMode: /_SSL_?MODE$/,
 };
-type Part = keyof typeof PARTS;
+type NamedPart = keyof typeof PARTS;
+type Part = NamedPart | 'hostAndPort';
 
 const SCHEME = /^([a-z][a-z\d]*)(?:\+\w+)?:\/\//i;
+const HOST_AND_PORT = /^[\w.-]*[a-z.][\w.-]*:\d{2,5}(?:,|$)/i;
 const KNOWN_SCHEME = /^(?:amqp|mongodb|nats|mqtt|smtp|ws)/;
 const ANY_SQL = /(?:^|_)(?:DB|DATABASE|SQL|TYPEORM|RDS)(?:_|$)/;
 const OTHER_DATABASE = /MONGO|DYNAMO|INFLUX|COUCH|ELASTIC|CLICKHOUSE|CASSANDRA|NEO4J|MSSQL|ORACLE|SQLITE/;
@@ -133,17 +135,18 @@ function parse(variable: Variable): Parsed {
     .toUpperCase()
     .replace(/^(PG|DB|MYSQL|REDIS)(?=HOST|PORT|USER|PASS|NAME|DATABASE|SSL)/, '$1_');
   const scheme = SCHEME.exec(variable.value)?.[1].toLowerCase();
-  const named = (Object.keys(PARTS) as Part[]).find((part) => PARTS[part].test(words));
+  const named = (Object.keys(PARTS) as NamedPart[]).find((part) => PARTS[part].test(words));
   const isFlag = /^(?:true|false)$/i.test(variable.value) && named !== 'tls';
   const isMail = /MAIL|FROM|SENDER/.test(words) && words.endsWith('ADDRESS');
   const isBareService = /^(?:DB|DATABASE|POSTGRES|MYSQL|REDIS|MONGO|MONGODB)$/.test(words);
-  const byValue = scheme !== undefined || (isBareService && variable.value === '') ? 'url' : undefined;
+  const isUrl = scheme !== undefined || (isBareService && variable.value === '');
+  const byValue = isUrl ? 'url' : HOST_AND_PORT.test(variable.value) ? 'hostAndPort' : undefined;
   const group = named === undefined ? words : words.slice(0, words.search(PARTS[named]));
   return { ...variable, words, scheme, group, part: byValue ?? (isFlag || isMail ? undefined : named) };
 }
 
 function isAddress({ part }: Parsed): boolean {
-  return part === 'url' || part === 'host' || part === 'address';
+  return part === 'url' || part === 'host' || part === 'address' || part === 'hostAndPort';
 }
 
 function findKind(word: string): Database | undefined {
@@ -177,10 +180,18 @@ function findDatabase(
 
 function connect({ name, part }: Parsed, kind: Database, service: string): Setting | undefined {
   if (part === undefined) return undefined;
-  if (part === 'url' || part === 'host' || part === 'port')
-    return { name, code: `${service}.${part}`, reads: [service] };
-  if (part === 'address') return { name, code: `${service}.host`, reads: [service] };
-  return { name, code: { ...DATABASES[kind].parts, tls: "'false'", tlsMode: "'disable'" }[part] };
+  const fixed: Partial<Record<Part, string>> = {
+    ...DATABASES[kind].parts,
+    tls: "'false'",
+    tlsMode: "'disable'",
+  };
+  const code = fixed[part];
+  return code === undefined ? pointTo(service, name, part) : { name, code };
+}
+
+function pointTo(service: string, name: string, part: Part | undefined): Setting {
+  const field = part === 'hostAndPort' ? 'addresses[0]' : part === 'url' || part === 'port' ? part : 'host';
+  return { name, code: `${service}.${field}`, reads: [service] };
 }
 
 /** Undefined for an optional variable that names neither an address nor a secret. */
@@ -197,6 +208,7 @@ function setOther(variable: Parsed, all: readonly Parsed[]): Setting | undefined
 }
 
 function setOwnAddress({ name, part, group, scheme = 'http' }: Parsed): Setting | undefined {
+  if (part === 'hostAndPort') return undefined;
   if (part === 'url')
     return OWN_URL.test(group) && scheme.startsWith('http')
       ? { name, code: '`http://${host}:${port}`', reads: ['host', 'port'] }
@@ -208,11 +220,8 @@ function setOwnAddress({ name, part, group, scheme = 'http' }: Parsed): Setting 
 function redirect({ name, part, group, scheme = '' }: Parsed, all: readonly Parsed[]): Setting {
   if (part === 'port' && !all.some((other) => other.group === group && isAddress(other)))
     return { name, code: '0', todo: 'instances cannot share a port; 0 lets each pick a free one' };
-  const reads = [MOCK];
-  if (part === 'port') return { name, code: `${MOCK}.port`, reads };
-  if (part !== 'url') return { name, code: `${MOCK}.host`, reads };
   const protocol = KNOWN_SCHEME.exec(scheme)?.[0];
-  if (protocol === undefined) return { name, code: `${MOCK}.url`, reads };
+  if (protocol === undefined) return pointTo(MOCK, name, part);
   const todo = 'the mock speaks only HTTP; if tests need this service, add a service(…) to uses';
-  return { name, code: `\`${protocol}://\${${MOCK}.host}:\${${MOCK}.port}\``, reads, todo };
+  return { name, code: `\`${protocol}://\${${MOCK}.host}:\${${MOCK}.port}\``, reads: [MOCK], todo };
 }

@@ -65,6 +65,7 @@ describe('the environment that init writes', () => {
       'SMTP_PORT=587': 'mock.port',
       'MONGO_DB_HOST=mongo.example.com': 'mock.host',
       'BROKER=amqps://ann:hunter2@mq.example.com': '`amqp://${mock.host}:${mock.port}`',
+      '# KAFKA=kafka.example.com:9092,10.0.0.2:9092': 'mock.addresses[0]',
       'METRICS_PORT=9100': '0',
     });
   });
@@ -82,7 +83,7 @@ describe('the environment that init writes', () => {
       '# STRIPE_KEY=sk_live_1': 'SECRET',
       'STRIPE=sk_live_1': "'TODO'",
       'DOOR_CODE=1234': "'TODO'",
-      'UPSTREAM=db.example.com:5432': "'TODO'",
+      'UPSTREAM=db.example.com': "'TODO'",
     });
     assert.deepEqual(plan([], 'STRIPE=sk_live_1', '# COLOUR=red', 'DEBUG=1').open, ['STRIPE']);
   });
