@@ -87,6 +87,17 @@ export function splitApplication(
   return databases.length > 0 && instances.length > 0 ? { instances, databases } : undefined;
 }
 
+type Startable = Readonly<Partial<Record<'command' | 'start' | 'image' | 'protocol', unknown>>>;
+
+/** Whether the role is a service of an application, and can run in a container beside local instances. */
+export function mayBeContainer({ image, protocol }: Startable, all: readonly Startable[]): boolean {
+  return image !== undefined && protocol !== undefined && all.some((role) => role.protocol === undefined);
+}
+
+export function canRunAsProcesses(all: readonly Startable[]): boolean {
+  return all.every((role) => (role.command ?? role.start) !== undefined || mayBeContainer(role, all));
+}
+
 const LACKS = {
   statements: 'that needs app(…), or a role or compose service with a protocol',
   steps: 'only the start function of app(…) can call step()',

@@ -10,7 +10,7 @@ import { isInstanceRole } from './app/app.ts';
 import { withInstancePrograms } from './app/instance-program.ts';
 import { withClientProxies } from './client-proxies.ts';
 import { withOperator } from './operator.ts';
-import { placeRoles } from './roles.ts';
+import { canRunAsProcesses, placeRoles } from './roles.ts';
 import type { Roles, Service, System } from './system.ts';
 
 /** Makes a runtime. `base` is the directory at which relative paths start. */
@@ -19,19 +19,21 @@ type Maker = (
   target: { readonly targetModule: string; readonly variant: string },
 ) => Promise<Runtime>;
 
-function listServiceMakers(system: Service | Roles): Partial<Record<string, Maker>> {
+/** @param isDefault whether the user has left the choice of the runtime open */
+function listServiceMakers(system: Service | Roles, isDefault: boolean): Partial<Record<string, Maker>> {
   const roles = placeRoles(system).map(({ spec }) => spec);
   const inPods: Maker = async (base, target) =>
     (await import('./pods/service.ts')).serviceInPods(withInstancePrograms(system, target, 'docker'), base);
+  // The `command` of instances that have an image may be meant for that image, so Docker then takes all nodes.
+  const mayMix = !isDefault || !roles.every(({ image, start }) => image !== undefined && start === undefined);
   const asProcesses: Maker = async (base, target) =>
     (await import('./processes/runtime.ts')).serviceAsProcesses(
       withInstancePrograms(system, target, 'process'),
       base,
+      mayMix,
     );
   const docker = roles.every(({ image, start }) => (image ?? start) !== undefined) && { docker: inPods };
-  const process = roles.every(({ command, start }) => (command ?? start) !== undefined) && {
-    process: asProcesses,
-  };
+  const process = canRunAsProcesses(roles) && { process: asProcesses };
   const simulated: Maker = async (_base, target) =>
     (await import('./simulated/runtime.ts')).simulateApplication(system, target);
   const instances = 'roles' in system ? Object.values(system.roles).find(isInstanceRole) : undefined;
@@ -42,11 +44,11 @@ function listServiceMakers(system: Service | Roles): Partial<Record<string, Make
 }
 
 /** By name, the default first. Each is imported only when it is used. */
-function makersOf(system: System): Readonly<Partial<Record<string, Maker>>> {
+function makersOf(system: System, isDefault = true): Readonly<Partial<Record<string, Maker>>> {
   switch (system.kind) {
     case 'service':
     case 'roles':
-      return listServiceMakers(system);
+      return listServiceMakers(system, isDefault);
     case 'compose':
       return { docker: async (base) => (await import('./compose/runtime.ts')).composeRuntime(system, base) };
     case 'running':
@@ -86,7 +88,7 @@ export function runtimeOfSystem(
   name: string | undefined,
   variant = '',
 ): Promise<Runtime> {
-  const makers = new Map(Object.entries(makersOf(system)));
+  const makers = new Map(Object.entries(makersOf(system, name === undefined)));
   const names = [...makers.keys()];
   const chosen = name ?? names[0];
   const make = makers.get(chosen);

@@ -9,6 +9,7 @@ import { didYouMean } from '../base/errors.ts';
 import { LIMITS, atMost } from '../base/limits.ts';
 import { hostAndPort } from '../cluster/access.ts';
 import { NAMESPACE } from '../platform/kubectl.ts';
+import { canRunAsProcesses } from './roles.ts';
 
 /** An object with these fields and no others. */
 export function only<Fields extends z.ZodRawShape>(fields: Fields): z.ZodObject<Fields, z.core.$strict> {
@@ -148,10 +149,10 @@ function findRolesProblem(roles: Readonly<Record<string, z.infer<typeof ROLE>>>)
     return `expected at most ${LIMITS.nodes.most} nodes in all roles together`;
   const hasClients = all.some(({ clients }) => clients) || (all.length > 0 && all.at(-1)?.clients !== false);
   if (!hasClients) return 'expected a role that serves clients';
-  const runsAnywhere = (['image', 'command'] as const).some((field) =>
-    all.every((role) => (role[field] ?? role.start) !== undefined),
-  );
-  return runsAnywhere ? undefined : 'expected an image for every role, or a command for every role';
+  const runsInDocker = all.every(({ image, start }) => (image ?? start) !== undefined);
+  return runsInDocker || canRunAsProcesses(all)
+    ? undefined
+    : 'expected an image for every role, or a command for every role';
 }
 
 const COMPOSE = only({

@@ -46,13 +46,18 @@ export class EngineRun {
     const { engine, id: runId } = this;
     const progress = this.#progress;
     const image = await ensureImage(engine, { progress, signal });
-    if (signal.aborted) throw new HarnessError(`Run ${runId} was stopped while it was starting.`);
-    this.#present = true;
+    const network = await this.openNetwork(signal);
     const labels = labelsFor(runId);
-    const network = await createNetwork(engine, runId, labels, this.#subnet);
     const published =
       this.#published ?? (await findPublishedPorts(network, { engine, image, labels, progress, signal }));
     return { engine, runId, image, network, published };
+  }
+
+  /** The part of `prepare` that every container needs. */
+  async openNetwork(signal: AbortSignal): Promise<RunNetwork> {
+    if (signal.aborted) throw new HarnessError(`Run ${this.id} was stopped while it was starting.`);
+    this.#present = true;
+    return createNetwork(this.engine, this.id, labelsFor(this.id), this.#subnet);
   }
 
   /** Safe to repeat. Rejects with a HarnessError that lists what is left. */

@@ -2,8 +2,7 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { isFile } from '../pods/copy.ts';
-import type { ContainerSpec, Healthcheck } from '../pods/spec.ts';
-import type { Image } from '../system.ts';
+import type { ContainerSpec, Healthcheck, PodImage } from '../pods/spec.ts';
 import type { Field } from './field.ts';
 import type { Project, Service } from './project.ts';
 import { type Keys, Section } from './section.ts';
@@ -38,13 +37,17 @@ const RESERVATIONS: Keys = {
 const CPU_PERIOD_MICROS = 100_000;
 
 /** A service without `build` may use the image that another service builds. */
-export function imageOf({ fields }: Service, { services, variables }: Project): Image {
+export function imageOf({ fields }: Service, { services, variables }: Project): PodImage {
+  const forbidding = findPullBan(fields);
   const name = fields.text('image');
   const namesakes = services
     .map((other) => other.fields)
     .filter((other) => name !== undefined && other.text('image') === name);
   const builder = [fields, ...namesakes].find((other) => other.get('build') !== undefined);
-  if (builder === undefined) return name ?? fields.refuse('expected the field image or build');
+  if (builder === undefined) {
+    if (name === undefined) return fields.refuse('expected the field image or build');
+    return forbidding === undefined ? name : { local: name, place: forbidding.place };
+  }
   const build = builder.section('build', BUILD);
   if (/^(\w+:\/\/|git@)/.test(build.text('context') ?? ''))
     build.refuse(`a remote context is not supported; ${BUILD_FIRST}`);
@@ -54,6 +57,15 @@ export function imageOf({ fields }: Service, { services, variables }: Project): 
   const target = build.text('target');
   const args = completed(build.assignments('args'), variables);
   return { build: context, dockerfile, args, ...(target !== undefined && { target }) };
+}
+
+/** The `pull_policy`, if it forbids pulls. One that asks for newer images is ignored, so that all runs test the same. */
+function findPullBan(fields: Section): Field | undefined {
+  const policy = fields.get('pull_policy');
+  const text = policy?.text() ?? '';
+  if (text === 'never' || text === 'build') return policy;
+  if (!['', 'missing', 'if_not_present'].includes(text)) policy?.ignore('pull_policy');
+  return undefined;
 }
 
 export function containerOf(service: Service, variables: Variables): ContainerSpec {

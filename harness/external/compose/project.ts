@@ -26,8 +26,8 @@ const SERVICE: Keys = {
   read: `image build command entrypoint environment env_file ports expose volumes tmpfs secrets configs depends_on
     healthcheck restart hostname container_name links networks extra_hosts profiles extends scale deploy user group_add
     working_dir init read_only mem_limit cpus pids_limit shm_size ulimits sysctls cap_add cap_drop security_opt
-    tty stdin_open network_mode pre_start`,
-  ignored: `labels label_file annotations logging attach develop pull_policy pull_refresh_after platform
+    tty stdin_open network_mode pre_start pull_policy`,
+  ignored: `labels label_file annotations logging attach develop pull_refresh_after platform
     stop_signal stop_grace_period pre_stop mem_reservation mem_swappiness memswap_limit cpu_shares oom_score_adj`,
   refused: {
     'mac_address domainname dns dns_opt dns_search external_links': ONE_NETWORK,

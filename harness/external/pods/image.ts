@@ -1,7 +1,7 @@
 /**
- * The images of the user's programs. An image with a name must be in the engine already: a test should not download
- * and run whatever a mistyped name stands for. An image of Debian's packages is built once, and found again by a hash
- * of its Dockerfile. The user's own Dockerfile is built for every run, and the engine's cache tells what has changed.
+ * The images of the user's programs. An image with a name is pulled only if it is missing, so that all runs test the
+ * same one, also offline. An image of Debian's packages is built once, and found again by a hash of its Dockerfile.
+ * The user's own Dockerfile is built for every run, and the engine's cache tells what has changed.
  */
 import type { Readable } from 'node:stream';
 import type Docker from 'dockerode';
@@ -19,9 +19,11 @@ import {
 import { type DockerEngine, EngineError, isRefusal } from '../../platform/docker/engine.ts';
 import { LABEL } from '../../platform/docker/labels.ts';
 import { ensureImage, hasImage } from '../../platform/image/image.ts';
+import { pullImage } from '../../platform/image/pull.ts';
 import { HarnessError, UsageError } from '../../base/errors.ts';
 import type { Image } from '../system.ts';
 import { readContext } from './image-context.ts';
+import type { PodImage } from './spec.ts';
 
 /** Debian Policy, 5.6.1. apt takes a minus at the end as an order to remove the package. */
 const PACKAGE_NAME = /^[a-z0-9][a-z0-9+.-]*[a-z0-9+]$/;
@@ -45,32 +47,46 @@ const INSTALL = [
   'rm -rf /var/lib/apt/lists/*',
 ].join(' && ');
 
-/** Image builds by abort signal. All pods of a cluster pass the same signal, so they share one build. */
+/** Pulls and builds by abort signal. All pods of a cluster pass the same signal, so they share each. */
 const answers = new WeakMap<AbortSignal, Map<string, Promise<string>>>();
 
-/** Returns the name of the image in this engine, and builds it if necessary. */
-export function ensureUserImage(engine: DockerEngine, image: Image, watch: BuildWatch): Promise<string> {
-  if (typeof image === 'string') return requireImage(engine, image);
+/** Returns the name of the image in this engine, and pulls or builds it if necessary. */
+export function ensureUserImage(engine: DockerEngine, image: PodImage, watch: BuildWatch): Promise<string> {
   const known = getOrInsert(answers, watch.signal, () => new Map<string, Promise<string>>());
-  return getOrInsert(known, JSON.stringify(image), () =>
-    'debian' in image ? fromPackages(engine, image.debian, watch) : fromDockerfile(engine, image, watch),
+  return getOrInsert(known, JSON.stringify(image), () => {
+    if (typeof image === 'string') return fromRegistry(engine, image, watch);
+    if ('local' in image) return requireLocal(engine, image);
+    return 'debian' in image
+      ? fromPackages(engine, image.debian, watch)
+      : fromDockerfile(engine, image, watch);
+  });
+}
+
+async function fromRegistry(engine: DockerEngine, name: string, watch: BuildWatch): Promise<string> {
+  if (!(await hasNamedImage(engine, name))) await pullImage(engine, name, watch);
+  return name;
+}
+
+async function requireLocal(
+  engine: DockerEngine,
+  { local: name, place }: Extract<PodImage, { local: string }>,
+): Promise<string> {
+  if (await hasNamedImage(engine, name)) return name;
+  throw new UsageError(
+    `${place}: Docker at ${engine.address} has no image ${name}, and this policy forbids pulling it; run ` +
+      `\`docker pull ${name}\`, or build it`,
   );
 }
 
-async function requireImage(engine: DockerEngine, name: string): Promise<string> {
+async function hasNamedImage(engine: DockerEngine, name: string): Promise<boolean> {
   const invalid = new UsageError(
     `image: ${JSON.stringify(name)} is not a valid image name, such as my-etcd:3.4`,
   );
   // The name becomes a part of a URL.
   if (!/^\w[\w.:@-]*(\/\w[\w.:@-]*)*$/.test(name)) throw invalid;
-  const exists = await hasImage(engine, name).catch((error: unknown) => {
+  return hasImage(engine, name).catch((error: unknown) => {
     throw isRefusal(error, 400) ? invalid : error;
   });
-  if (exists) return name;
-  throw new UsageError(
-    `image: Docker at ${engine.address} has no image ${name}, and splitbrain does not pull images; run \`docker ` +
-      `pull ${name}\`, or build it`,
-  );
 }
 
 async function fromPackages(
@@ -159,7 +175,9 @@ async function build(
   watch: BuildWatch,
 ): Promise<void> {
   watch.progress(`building ${what}`);
-  const took = await withProgress(what, watch, () => buildImage(engine, context, options, watch.signal));
+  const took = await withProgress(`building ${what}`, watch, () =>
+    buildImage(engine, context, options, watch.signal),
+  );
   watch.progress(`image ${options.t} built in ${took}`);
 }
 

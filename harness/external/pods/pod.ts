@@ -51,7 +51,7 @@ export class Pod {
       await furnish(container, inside, spec.data);
       return new Pod(plan, container);
     } catch (error) {
-      throw explained(error, plan);
+      throw explainRefusal(error, plan);
     }
   }
 
@@ -66,7 +66,7 @@ export class Pod {
   /** Starts the program for the first time. */
   launch(): Promise<void> {
     return this.program.start().catch((error: unknown) => {
-      throw explained(error, this.plan);
+      throw explainRefusal(error, this.plan);
     });
   }
 
@@ -152,20 +152,32 @@ function failureOf(exitCode: number, output: string): string | undefined {
 }
 
 function optionsOf(plan: PodPlan): Docker.ContainerCreateOptions {
-  const { infra, spec, inside, image, holder, additions, generation } = plan;
+  const options = describeContainer({ ...plan, runId: plan.infra.runId });
+  return {
+    ...options,
+    HostConfig: { ...options.HostConfig, NetworkMode: `container:${plan.holder.container.id}` },
+  };
+}
+
+type ContainerPlan = Pick<PodPlan, 'spec' | 'inside' | 'image' | 'generation'> &
+  Partial<Pick<PodPlan, 'additions'>> & { readonly runId: string };
+
+/** Everything about the user's container but its network. */
+export function describeContainer(plan: ContainerPlan): Docker.ContainerCreateOptions {
+  const { runId, spec, inside, image, additions, generation } = plan;
   const memory = (inside.memoryMiB ?? 0) * 2 ** 20;
   const { test = [], intervalMs = 0, timeoutMs = 0 } = inside.healthcheck ?? { test: ['NONE'] };
   return {
-    name: `splitbrain-${infra.runId}-${spec.id}${generation === undefined ? '' : `.${generation}`}`,
+    name: `splitbrain-${runId}-${spec.id}${generation === undefined ? '' : `.${generation}`}`,
     Image: image,
     // A single empty string tells the engine to clear the entry point of the image.
     Entrypoint: inside.entrypoint?.length === 0 ? [''] : inside.entrypoint?.slice(),
     Cmd: inside.args?.slice(),
-    Env: assignments({ ...inside.env, ...additions.env }),
+    Env: assignments({ ...inside.env, ...additions?.env }),
     User: inside.user,
     StopSignal: inside.stopSignal,
     WorkingDir: inside.workingDirectory,
-    Labels: labelsFor(infra.runId, spec.id),
+    Labels: labelsFor(runId, spec.id),
     Tty: inside.tty,
     OpenStdin: inside.stdinOpen,
     // The engine takes each empty value from the image.
@@ -174,8 +186,7 @@ function optionsOf(plan: PodPlan): Docker.ContainerCreateOptions {
       Memory: memory,
       MemorySwap: memory,
       ...inside.hostConfig,
-      NetworkMode: `container:${holder.container.id}`,
-      Mounts: [...mountsOf(spec, infra.runId), ...additions.mounts],
+      Mounts: [...mountsOf(spec, runId), ...(additions?.mounts ?? [])],
     },
   };
 }
@@ -193,7 +204,7 @@ const REMEDIES: readonly (readonly [RegExp, string])[] = [
 ];
 
 /** Converts the error to a UsageError if the engine has refused the user's description of the container. */
-function explained(error: unknown, { spec, image }: PodPlan): unknown {
+export function explainRefusal(error: unknown, { spec, image }: Pick<PodPlan, 'spec' | 'image'>): unknown {
   if (!(error instanceof EngineError)) return error;
   const mistake = (words: string): UsageError =>
     new UsageError(`${spec.id} cannot start from the image ${image}: ${words}`, { cause: error });

@@ -20,7 +20,7 @@ import { podsRuntime } from './runtime.ts';
 import type { ContainerSpec, PodSpec } from './spec.ts';
 
 const DATA = '/data';
-const CONFIG = '/splitbrain/config';
+export const CONFIG = '/splitbrain/config';
 /** Ports that have only a name get numbers from here on. */
 const FIRST_PORT = 7001;
 
@@ -37,7 +37,12 @@ export function serviceInPods(system: Service | Roles, base: string, options?: E
   };
 }
 
-function podOf(service: Service, base: string, id: NodeId, roles: readonly PlacedRole<Role>[]): PodSpec {
+export function podOf(
+  service: Service,
+  base: string,
+  id: NodeId,
+  roles: readonly PlacedRole<Role>[],
+): PodSpec {
   const { image, upgrade, diskMiB, volumes = {} } = service;
   assert(image !== undefined, 'the service needs an `image` to run in Docker');
   const data = posix.resolve('/', service.data ?? DATA);
@@ -75,7 +80,7 @@ function portsOf(service: Service): PodSpec['ports'] {
   return new Map(portNames(service).map((name, index) => [name, numbers.at(index) ?? FIRST_PORT + index]));
 }
 
-function containerOf(service: Service, placement: Placement): ContainerSpec {
+export function containerOf(service: Service, placement: Placement): ContainerSpec {
   const { command, user, memoryMiB, stopSignal } = service;
   const { args, env, files } = launchOf(service, placement);
   return {

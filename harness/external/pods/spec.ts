@@ -12,6 +12,9 @@ export type Mount =
   /** A copy of a path of this machine, which the program may change. A directory becomes the volume of this name. */
   | { readonly type: 'copy'; readonly name: string; readonly source: string; readonly target: string };
 
+/** `local` names an image that must not be pulled. `place` is the file, the line and the field that say so. */
+export type PodImage = Image | { readonly local: string; readonly place: string };
+
 export interface Permissions {
   readonly mode?: number;
   readonly uid?: number;
@@ -76,7 +79,7 @@ export interface PodSpec {
   /** Further host entries of this pod: `name:address`. */
   readonly extraHosts?: readonly string[];
   /** Any path in it is absolute. */
-  readonly image: Image;
+  readonly image: PodImage;
   /** The image of the second version, if it is another one. */
   readonly upgradeImage?: Image | undefined;
   /** TCP ports inside the pod, the first port first. All are published. Several names may share a number. */

@@ -1,8 +1,10 @@
 /**
  * The nodes of a service as local processes. Each program listens on loopback. Its peers reach it through proxies
  * (network.ts), and the harness's clients reach it directly. In front of a database, the proxy of its first port is a
- * statement proxy, with an address for each instance.
+ * statement proxy, with an address for each instance. A service may be a container whose ports are published on
+ * loopback (container-node.ts).
  */
+import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { type ClusterPlan, type Parts, linkName } from '../../cluster/cluster.ts';
@@ -24,6 +26,9 @@ import { findStraceObstacle } from '../strace/abilities.ts';
 import { type FileCalls, traceProcesses } from '../strace/file-calls.ts';
 import type { Placement, Role } from '../system.ts';
 import { takeCensus } from './census.ts';
+import { ContainerNode } from './container-node.ts';
+import type { InContainer } from './container-role.ts';
+import { Containers } from './containers.ts';
 import { ProxyNetwork } from './network.ts';
 import { ServiceNode, type Program } from './node.ts';
 import { Pings } from './pings.ts';
@@ -31,13 +36,15 @@ import { Pings } from './pings.ts';
 const PING = z.object({ to: z.string(), nonce: z.string(), times: z.int().positive().default(1) });
 const BYTE = z.object({ file: z.string(), offset: z.int().nonnegative() });
 
+type Member = ServiceNode | ContainerNode;
+
 export interface LocalRole extends PlacedRole<Role> {
-  readonly program: Program;
+  readonly program: Program | InContainer;
   /** The program of the second version. */
   readonly upgraded?: Program | undefined;
 }
 
-export class ProcessDeployment extends NodeGroup<ServiceNode> implements Deployment {
+export class ProcessDeployment extends NodeGroup<Member> implements Deployment {
   readonly runtime = 'process';
   readonly links: ProxyNetwork;
   readonly disks: Parts['disks'];
@@ -51,6 +58,7 @@ export class ProcessDeployment extends NodeGroup<ServiceNode> implements Deploym
   readonly #plan: ClusterPlan;
   readonly #site: Site;
   readonly #marks: RunMarks;
+  readonly #containers: Containers;
   readonly #pings: Pings;
   readonly #addresses = new Map<NodeId, NodeAddresses>();
   readonly #placed = new Map<NodeId, { readonly role: LocalRole; readonly placement: Placement }>();
@@ -65,9 +73,10 @@ export class ProcessDeployment extends NodeGroup<ServiceNode> implements Deploym
     this.#plan = plan;
     this.#site = site;
     this.#marks = new RunMarks(plan.runId);
-    this.fileCalls = traceProcesses((node) => this.member(node), this.#marks);
+    this.#containers = new Containers(plan, site);
+    this.fileCalls = traceProcesses((node) => this.#local(node), this.#marks);
     this.power = new Power(
-      createLocalDiskFaults((node) => this.member(node)),
+      createLocalDiskFaults((node) => this.#local(node)),
       site,
       findStraceObstacle() ?? this.fileCalls,
     );
@@ -82,15 +91,15 @@ export class ProcessDeployment extends NodeGroup<ServiceNode> implements Deploym
 
   async start(): Promise<void> {
     const [{ name, program }] = this.#roles;
-    if (name === '') this.#plan.progress(`${program.command} for each node, a proxy in front of every port`);
+    if (name === '' && 'command' in program)
+      this.#plan.progress(`${program.command} for each node, a proxy in front of every port`);
     const members = this.#roles.flatMap((role) => role.nodes.map((id) => ({ id, role })));
-    for (const { id, role } of members) await this.#add(id, role);
+    const containers = await this.#containers.prepare(this.#roles);
+    for (const { id, role } of members)
+      await this.#add(containers.get(id) ?? this.#createNode(id, role), role);
     await this.#pings.open();
     for (const { id, role } of members) await this.#openStatementProxy(this.member(id), role);
-    for (const { id, role } of members) {
-      this.#placed.set(id, { role, placement: await this.#place(this.member(id)) });
-      this.#install(id, FIRST_STAGE);
-    }
+    for (const { id, role } of members) await this.#prepare(this.member(id), role);
     await settleAll(this.#all.map((node) => this.#site.launch(node.id, () => node.start())));
   }
 
@@ -135,7 +144,7 @@ export class ProcessDeployment extends NodeGroup<ServiceNode> implements Deploym
 
   async stop(): Promise<void> {
     try {
-      await settleAll(this.#all.map((node) => node.stop()));
+      await settleAll(this.#all.map((node) => node.stop())).finally(() => this.#containers.remove());
       await this.power.idle();
       this.#marks.remove();
     } finally {
@@ -162,19 +171,24 @@ export class ProcessDeployment extends NodeGroup<ServiceNode> implements Deploym
         return this.#pings.connections(node.id);
       case 'disk': {
         const { file, offset } = BYTE.parse(body);
-        return { byte: node.disk.byte(file, offset) ?? null };
+        return { byte: this.#local(id).disk.byte(file, offset) ?? null };
       }
       default:
         throw new Error(`local processes have no probe "${name}"`);
     }
   }
 
-  async #add(id: NodeId, { spec, program }: LocalRole): Promise<void> {
+  #createNode(id: NodeId, { spec, program }: LocalRole): ServiceNode {
+    assert('command' in program, `${id} has no local program`);
     const data =
       this.#plan.abilities?.has('power') === true
         ? this.power.mount(id, this.#marks, spec.diskMiB)
         : this.#marks.privateDirectory(id, 'data');
-    const node = new ServiceNode(id, program, this.#marks, this.#site, data);
+    return new ServiceNode(id, program, this.#marks, this.#site, data);
+  }
+
+  async #add(node: Member, { spec }: LocalRole): Promise<void> {
+    const { id } = node;
     this.members.set(id, node);
     await node.reservePorts(portNames(spec));
     const reach = Object.fromEntries(
@@ -183,16 +197,21 @@ export class ProcessDeployment extends NodeGroup<ServiceNode> implements Deploym
     this.#addresses.set(id, { reach, advertised: await this.#openProxies(this.#plan.nodes, node) });
   }
 
+  async #prepare(node: Member, role: LocalRole): Promise<void> {
+    const peers = await this.#listPeers(node.id);
+    if (node instanceof ContainerNode) return node.make(peers);
+    const own = { data: node.disk.path, config: node.config, listen: this.addresses(node.id).reach };
+    this.#placed.set(node.id, { role, placement: { ...peers, ...own } });
+    this.#install(node.id, FIRST_STAGE);
+  }
+
   #install(node: NodeId, stage: Stage): void {
     const { role, placement } = requireNode(this.#placed, node);
     const launch = launchOf(atStage(role.spec, stage), { ...placement, rejoins: stage.rejoins });
-    this.member(node).install(launch, stage.isUpgraded ? role.upgraded : role.program);
+    this.#local(node).install(launch, stage.isUpgraded ? role.upgraded : undefined);
   }
 
-  async #openStatementProxy(
-    { id: to, ports }: ServiceNode,
-    { spec: { protocol } }: LocalRole,
-  ): Promise<void> {
+  async #openStatementProxy({ id: to, ports }: Member, { spec: { protocol } }: LocalRole): Promise<void> {
     const application = splitApplication(this.#roles);
     if (application === undefined || protocol === undefined) return;
     const entrances: Entrance[] = [];
@@ -217,7 +236,7 @@ export class ProcessDeployment extends NodeGroup<ServiceNode> implements Deploym
     await proxy.open();
   }
 
-  async #place({ id, config, disk }: ServiceNode): Promise<Placement> {
+  async #listPeers(id: NodeId): Promise<ReturnType<typeof listPeers>> {
     const reach = new Map<NodeId, Addresses>();
     for (const { nodes, spec } of this.#roles)
       for (const peer of nodes) {
@@ -231,11 +250,10 @@ export class ProcessDeployment extends NodeGroup<ServiceNode> implements Deploym
           ...(entrance && { [portNames(spec)[0]]: `${LOOPBACK}:${entrance.port}` }),
         });
       }
-    const peers = listPeers(this.#roles, id, (peer) => requireNode(reach, peer));
-    return { ...peers, data: disk.path, config, listen: this.addresses(id).reach };
+    return listPeers(this.#roles, id, (peer) => requireNode(reach, peer));
   }
 
-  async #openProxies(diallers: readonly NodeId[], to: ServiceNode): Promise<Addresses> {
+  async #openProxies(diallers: readonly NodeId[], to: Member): Promise<Addresses> {
     const addresses: Record<string, string> = {};
     for (const [name, { port }] of to.ports) {
       // A node that is down is not dialled: another program may listen on its port by now.
@@ -245,7 +263,14 @@ export class ProcessDeployment extends NodeGroup<ServiceNode> implements Deploym
     return addresses;
   }
 
-  get #all(): ServiceNode[] {
+  /** For faults that a runtime with containers does not offer. */
+  #local(id: NodeId): ServiceNode {
+    const node = this.member(id);
+    assert(node instanceof ServiceNode, `${id} runs in a container`);
+    return node;
+  }
+
+  get #all(): Member[] {
     return [...this.members.values()];
   }
 }

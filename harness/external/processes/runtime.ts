@@ -1,6 +1,8 @@
 /**
  * The runtime `process` of a service: a program of this machine, without root or Docker. It has the faults that
  * signals, proxies, strace and changes to files can bring about. Only power loss needs root.
+ *
+ * A service of an application whose program this machine lacks runs in a container instead (container-role.ts).
  */
 import {
   emulated,
@@ -20,10 +22,11 @@ import { UsageError } from '../../base/errors.ts';
 import { CLOCK_CONDITIONS } from '../probes.ts';
 import { OutsideCluster } from '../cluster.ts';
 import { withPower } from '../power.ts';
-import { mapRoles, mergeProtocols, placeRoles, withRoles } from '../roles.ts';
+import { mayBeContainer, mergeProtocols, placeRoles, withRoles } from '../roles.ts';
 import { findStraceObstacle, withStrace } from '../strace/abilities.ts';
 import type { Role, Roles, Service } from '../system.ts';
-import { ProcessDeployment } from './deployment.ts';
+import { describeOutOfReach, requireContainable, withContainers } from './container-role.ts';
+import { type LocalRole, ProcessDeployment } from './deployment.ts';
 import type { Program } from './node.ts';
 
 const ABILITIES = new Map<Ability, Way>([
@@ -40,18 +43,36 @@ const ABILITIES = new Map<Ability, Way>([
 const OF_CONTAINERS: readonly Ability[] = ['loss', 'duplicate', 'reorder', 'cpu', 'memory', 'disk-full'];
 
 /** Throws a UsageError if the service cannot run as local processes. */
-export function serviceAsProcesses(given: Service | Roles, base: string): Runtime {
-  const system = mapRoles(given, (role) => ({ ...role, ...role.locate?.() }));
-  const roles = placeRoles(system);
+export function serviceAsProcesses(given: Service | Roles, base: string, mayUseContainers = true): Runtime {
+  const roles = placeRoles(given);
   const lacksImage = roles.some(({ spec }) => (spec.image ?? spec.start) === undefined);
   const useDocker = `${lacksImage ? 'give the service an `image` and ' : ''}use --runtime docker`;
   const hasClock = roles.every(({ spec }) => spec.clock !== undefined);
-  const programs = roles.map(({ name, spec }) =>
-    findProgram(spec, base, name === '' ? 'system' : `${name}: system`, useDocker),
+  const specs = roles.map(({ spec }) => spec);
+  const located = roles.map((role): Pick<LocalRole, 'spec' | 'program'> => {
+    const { name } = role;
+    try {
+      const spec = { ...role.spec, ...role.spec.locate?.() };
+      return {
+        spec,
+        program: findProgram(spec, base, name === '' ? 'system' : `${name}: system`, useDocker),
+      };
+    } catch (error) {
+      if (!(error instanceof UsageError && mayUseContainers && mayBeContainer(role.spec, specs))) throw error;
+      const reason =
+        role.spec.command === undefined ? 'it has no command' : error.message.replace(`${name}: `, '');
+      requireContainable(role, roles, reason);
+      return { spec: role.spec, program: { reason, base } };
+    }
+  });
+  const commands = located.flatMap(({ program }) => ('command' in program ? program.command : []));
+  const reasons = new Map(
+    located.flatMap(({ program }, at) => ('reason' in program ? [[roles[at].name, program.reason]] : [])),
   );
+  const outOfReach = reasons.size === 0 ? undefined : describeOutOfReach([...reasons.keys()]);
   const findUpgrade = (role: Role): Program =>
     findProgram({ ...role, ...role.upgrade }, base, 'system.upgrade', useDocker);
-  const runtime = withPower({
+  const plain: Runtime = {
     ...processRuntime,
     summary: 'local processes for each node, a proxy in front of every port; needs neither root nor Docker',
     abilities: ABILITIES,
@@ -60,18 +81,22 @@ export function serviceAsProcesses(given: Service | Roles, base: string): Runtim
       clock: hasClock ? useDocker : `clock faults need containers, ${CLOCK_CONDITIONS}`,
       corrupt: 'TCP hides corrupt packets from a program',
     },
-    probe: () => availability(programs.map(({ command }) => command).join(', ')),
+    probe: () => availability(commands.join(', ')),
     create(plan) {
-      const local = placeRoles(system, plan.nodes).map((role, at) => ({
+      const local = placeRoles(given, plan.nodes).map((role, at) => ({
         ...role,
-        program: programs[at],
-        upgraded: plan.abilities?.has('upgrade') === true ? findUpgrade(role.spec) : undefined,
+        ...located[at],
+        upgraded:
+          plan.abilities?.has('upgrade') === true && !reasons.has(role.name)
+            ? findUpgrade(located[at].spec)
+            : undefined,
       }));
       const spec = { protocol: mergeProtocols(local), roles: local };
       return new OutsideCluster(plan, spec, (site) => new ProcessDeployment(local, plan, site));
     },
-  });
-  return withRoles(withStrace(runtime, findStraceObstacle()), roles);
+  };
+  const runtime = withStrace(withPower(plain, outOfReach), outOfReach ?? findStraceObstacle());
+  return withRoles(withContainers(runtime, reasons), roles);
 }
 
 /** @param field names the role in messages */

@@ -15,9 +15,9 @@ export interface HeldSocket {
 }
 
 const LSOF_MS_MAX = 5000;
-const LISTENING = '0A';
+export const LISTENING = '0A';
 /** 127.x.x.x, also inside an IPv6 address, or ::1. /proc writes each four bytes backwards. */
-const LOOPBACK_IN_PROC = /^(?:(?:0{16}FFFF0000)?.{6}7F|0{24}01000000):/;
+export const LOOPBACK_IN_PROC = /^(?:(?:0{16}FFFF0000)?.{6}7F|0{24}01000000):/;
 const LOOPBACK_IN_LSOF = /^(?:127\.|\[::(?:ffff:)?127\.|\[::1\])/;
 
 /** The sockets that listen, or are connected to loopback. Never rejects: what cannot be read is left out. */
@@ -30,7 +30,6 @@ function socketsByProc(pids: readonly number[]): HeldSocket[] {
   const holders = new Map(pids.flatMap((pid) => listOpenFiles(pid).map((file) => [file, pid] as const)));
   // Each read returns one page. Asynchronous reads would each wait for all busy clients, which adds up to seconds.
   const tables = ['tcp', 'tcp6'].map((name) => tryReadFile(`/proc/net/${name}`));
-  const portOf = (address: string): number => Number.parseInt(address.slice(-4), 16);
   return tables
     .join('')
     .split('\n')
@@ -38,8 +37,13 @@ function socketsByProc(pids: readonly number[]): HeldSocket[] {
       const [, local, remote, state, , , , , , inode] = line.trim().split(/ +/, 10);
       const pid = holders.get(`socket:[${inode}]`);
       if (pid === undefined || (state !== LISTENING && !LOOPBACK_IN_PROC.test(remote))) return [];
-      return [{ pid, port: portOf(local), peerPort: state === LISTENING ? undefined : portOf(remote) }];
+      return [{ pid, port: parsePort(local), peerPort: state === LISTENING ? undefined : parsePort(remote) }];
     });
+}
+
+/** The port of an address in /proc. */
+export function parsePort(address: string): number {
+  return Number.parseInt(address.slice(-4), 16);
 }
 
 function listOpenFiles(pid: number): string[] {

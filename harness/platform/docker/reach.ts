@@ -125,6 +125,13 @@ export async function findPublishedPorts(
   );
 }
 
+/** Whether ports that the engine publishes on 127.0.0.1 are on this machine, as far as that shows without a trial. */
+export function publishesOnLoopback(engine: DockerEngine): boolean {
+  const [{ reachedAt }, fallback] = candidates(engine) as [PublishedPorts, PublishedPorts?];
+  // A container may have an engine of its own, whose bridge is then one of its devices.
+  return reachedAt === LOCAL.reachedAt || (fallback === LOCAL && existsSync('/sys/class/net/docker0'));
+}
+
 /** Addresses at which published ports may be reached, the likeliest first. */
 function candidates({ host }: DockerEngine): PublishedPorts[] {
   const named = process.env.TESTCONTAINERS_HOST_OVERRIDE;

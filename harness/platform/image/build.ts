@@ -53,17 +53,17 @@ export function withBuildLock<T>(
   return withLock(path, { timeoutMs: LOCK_TIMEOUT_MS, onWait, signal }, work);
 }
 
-/** Reports periodically that `what` is still being built. Returns the formatted duration. */
+/** Reports periodically that the work goes on: `building the base image`. Returns the formatted duration. */
 export async function withProgress(
-  what: string,
+  doing: string,
   { progress }: BuildWatch,
-  build: () => Promise<void>,
+  work: () => Promise<void>,
 ): Promise<string> {
   const start = performance.now();
   const elapsed = (): string => formatDuration(performance.now() - start);
-  const ticker = setInterval(() => progress(`still building ${what}, ${elapsed()}`), PROGRESS_EVERY_MS);
+  const ticker = setInterval(() => progress(`still ${doing}, ${elapsed()}`), PROGRESS_EVERY_MS);
   try {
-    await build();
+    await work();
   } finally {
     clearInterval(ticker);
   }

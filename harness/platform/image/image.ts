@@ -84,7 +84,7 @@ async function buildWith(
   options.progress(`building the base image ${recipe.how} (once, about half a minute)`);
   const hash = name.slice(REPOSITORY.length + 1);
   const candidate = { repository: REPOSITORY, tag: `${hash}-unverified` };
-  const took = await withProgress('the base image', options, async () => {
+  const took = await withProgress('building the base image', options, async () => {
     await recipe.build({ engine, hash, signal: options.signal, ...candidate });
     await promote(engine, `${candidate.repository}:${candidate.tag}`, hash);
   });

@@ -16,6 +16,7 @@ import { BUILD_TIMEOUT_MS, buildImage, contextOf, finish } from './build.ts';
 import { runCommand } from '../run-command.ts';
 import type { DockerEngine } from '../docker/engine.ts';
 import { FAKETIME_PACKAGE } from './faketime.ts';
+import { findLogin } from './pull.ts';
 import { LABEL } from '../docker/labels.ts';
 
 const PACKAGES = ['iptables', 'iproute2', FAKETIME_PACKAGE, 'procps', 'strace'];
@@ -109,7 +110,8 @@ const dockerfile: Recipe = {
     // The image's name in the mirror of TESTCONTAINERS_HUB_IMAGE_NAME_PREFIX, if set.
     const base = ImageName.fromString(BASE);
     const text = `FROM ${base.string}\n${INSTALL}LABEL ${LABEL.image}=${hash}\n`;
-    const registryconfig = await loginsFor(base.registry, engine);
+    const login = await findLogin(engine, base.registry);
+    const registryconfig = (login ? { [login.serveraddress]: login } : {}) as Docker.RegistryConfig;
     const options = { t: `${repository}:${tag}`, registryconfig };
     try {
       await buildImage(engine, contextOf(text), options, signal);
@@ -119,16 +121,6 @@ const dockerfile: Recipe = {
     }
   },
 };
-
-/** The credentials that `docker login` has stored for this registry; default: the engine's own. */
-async function loginsFor(registry: string | undefined, engine: DockerEngine): Promise<Docker.RegistryConfig> {
-  const { getAuthConfig } = await import('testcontainers/build/container-runtime/auth/get-auth-config.js');
-  const info = (await engine.ask('name its registry', (docker) => docker.info())) as {
-    IndexServerAddress?: string;
-  };
-  const login = await getAuthConfig(registry ?? info.IndexServerAddress ?? '');
-  return login === undefined ? {} : { [login.registryAddress]: login as Docker.RegistryConfig[string] };
-}
 
 /** A directory for one build. Removes the directories of dead builders. */
 function workDirectory(): string {

@@ -1,0 +1,106 @@
+/**
+ * A service of an application runs in a container beside the local processes, if this machine lacks its program. This
+ * file says which services can, and what that changes about the runtime.
+ */
+import { UsageError } from '../../base/errors.ts';
+import { type Ability, type Runtime, type Way, native } from '../../cluster/cluster.ts';
+import { DISK_ABILITIES } from '../../platform/disk-faults.ts';
+import { findEngine } from '../../platform/docker/engine.ts';
+import { publishesOnLoopback } from '../../platform/docker/reach.ts';
+import { dockerRuntime } from '../../programs/docker/runtime.ts';
+import { launchOf, portNames } from '../launch.ts';
+import { type PlacedRole, findRole, listPeers } from '../roles.ts';
+import type { Placement, Role } from '../system.ts';
+
+/** What runs in place of a local program. */
+export interface InContainer {
+  /** Why the program does not run on this machine. */
+  readonly reason: string;
+  /** The directory at which relative paths start. */
+  readonly base: string;
+}
+
+/** Stands for the name and the addresses of every other node. */
+const PEER = 'peer.invalid';
+
+/** Throws a UsageError unless the role's nodes work as containers that only this machine connects to. */
+export function requireContainable(
+  role: PlacedRole<Role>,
+  roles: readonly PlacedRole<Role>[],
+  reason: string,
+): void {
+  const obstacle = findObstacle(role, roles);
+  if (obstacle === undefined) return;
+  throw new UsageError(
+    `${role.name}: ${reason}. It cannot run in a container beside local processes either, because ${obstacle}; ` +
+      'use --runtime docker',
+  );
+}
+
+function findObstacle(role: PlacedRole<Role>, roles: readonly PlacedRole<Role>[]): string | undefined {
+  if ((role.spec.members ?? role.spec.upgrade) !== undefined) return 'it has `members` or an `upgrade`';
+  if (namesPeers(role, roles)) return 'it connects to other nodes';
+  return publishesOnLoopback(findEngine()) ? undefined : 'Docker publishes its ports on another machine';
+}
+
+/** Whether a node is told of another one. It could not reach that: the proxies listen on this machine's loopback. */
+function namesPeers({ nodes, spec }: PlacedRole<Role>, roles: readonly PlacedRole<Role>[]): boolean {
+  return nodes.some((node) => {
+    const placed = listPeers(roles, node, (peer) => {
+      const address = `${peer === node ? 'localhost' : PEER}:1`;
+      return Object.fromEntries(
+        portNames(findRole(roles, peer)?.spec ?? spec).map((name) => [name, address]),
+      );
+    });
+    const mark = (peers: Placement['nodes']): Placement['nodes'] =>
+      peers.map((peer) => (peer.id === node ? peer : { ...peer, id: PEER }));
+    const launch = launchOf(spec, {
+      ...placed,
+      nodes: mark(placed.nodes),
+      roles: Object.fromEntries(Object.entries(placed.roles).map(([name, peers]) => [name, mark(peers)])),
+      data: '/data',
+      config: '/config',
+      listen: placed.reach,
+    });
+    return JSON.stringify(launch).includes(PEER);
+  });
+}
+
+/** Why no fault reaches the files or the system calls of these roles. */
+export function describeOutOfReach(names: readonly string[]): string {
+  return `the files and system calls of ${names.join(', ')} are inside a container; use --runtime docker`;
+}
+
+const IN_CONTAINERS: readonly (readonly [Ability, string])[] = [
+  ['kill', 'docker kill -s KILL'],
+  ['terminate', 'its stop signal'],
+  ['pause', 'docker pause'],
+];
+
+/** @param reasons why each role that runs in containers does so, by its name */
+export function withContainers(runtime: Runtime, reasons: ReadonlyMap<string, string>): Runtime {
+  if (reasons.size === 0) return runtime;
+  const names = [...reasons.keys()];
+  const abilities = new Map<Ability, Way>(runtime.abilities);
+  const lacks = { ...runtime.lacks };
+  for (const [ability, how] of IN_CONTAINERS)
+    abilities.set(ability, native(`${abilities.get(ability)?.how}; for a container, ${how}`));
+  for (const [ability] of DISK_ABILITIES) {
+    abilities.delete(ability);
+    lacks[ability] = describeOutOfReach(names);
+  }
+  return {
+    ...runtime,
+    summary: `local processes, and containers for ${names.join(', ')}; a proxy in front of every port`,
+    abilities,
+    lacks,
+    async probe() {
+      const [local, docker] = await Promise.all([runtime.probe(), dockerRuntime.probe()]);
+      if (!local.available) return local;
+      if (docker.available) return { ...local, detail: `${local.detail}, and ${docker.detail}` };
+      const why = [...reasons].map(([name, reason]) => `${name} needs a container: ${reason}`);
+      return { ...docker, remedy: [docker.remedy, ...why].join('. ') };
+    },
+    reap: async () => [...(await dockerRuntime.reap()), ...(await runtime.reap())],
+  };
+}
