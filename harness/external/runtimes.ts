@@ -98,7 +98,11 @@ export function runtimeOfSystem(
     const inPods = name === undefined && chosen === 'process' ? makers.get('docker') : undefined;
     const runtime = create(make).catch(async (error: unknown) => {
       if (inPods === undefined || !(error instanceof UsageError)) throw error;
-      return asFallback(await create(inPods), error.message);
+      const docker = await create(inPods).catch((second: unknown) => {
+        if (!(second instanceof UsageError)) throw second;
+        throw new UsageError(`${error.message}\nDocker cannot be used either: ${second.message}`);
+      });
+      return asFallback(docker, error.message);
     });
     // Maelstrom's programs have no addresses: the harness is their network.
     if (system.kind === 'maelstrom') return runtime;

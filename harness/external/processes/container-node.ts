@@ -146,11 +146,9 @@ export class ContainerNode {
 
   /** The container itself is removed with everything else that has the run's label. */
   async stop(): Promise<void> {
-    try {
-      await this.#made?.kill();
-    } finally {
-      for (const port of this.ports.values()) port.release();
-    }
+    this.#made = undefined;
+    this.#isDown = true;
+    for (const port of this.ports.values()) port.release();
   }
 
   get #program(): Program {

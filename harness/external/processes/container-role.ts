@@ -28,12 +28,13 @@ export function requireContainable(
   role: PlacedRole<Role>,
   roles: readonly PlacedRole<Role>[],
   reason: string,
+  useDocker: string,
 ): void {
   const obstacle = findObstacle(role, roles);
   if (obstacle === undefined) return;
   throw new UsageError(
     `${role.name}: ${reason}. It cannot run in a container beside local processes either, because ${obstacle}; ` +
-      'use --runtime docker',
+      useDocker,
   );
 }
 
@@ -68,7 +69,7 @@ function namesPeers({ nodes, spec }: PlacedRole<Role>, roles: readonly PlacedRol
 
 /** Why no fault reaches the files or the system calls of these roles. */
 export function describeOutOfReach(names: readonly string[]): string {
-  return `the files and system calls of ${names.join(', ')} are inside a container; use --runtime docker`;
+  return `the files and system calls of ${names.join(', ')} are in a container: install its program, or use --runtime docker`;
 }
 
 const IN_CONTAINERS: readonly (readonly [Ability, string])[] = [

@@ -61,7 +61,7 @@ export function serviceAsProcesses(given: Service | Roles, base: string, mayUseC
       if (!(error instanceof UsageError && mayUseContainers && mayBeContainer(role.spec, specs))) throw error;
       const reason =
         role.spec.command === undefined ? 'it has no command' : error.message.replace(`${name}: `, '');
-      requireContainable(role, roles, reason);
+      requireContainable(role, roles, reason, useDocker);
       return { spec: role.spec, program: { reason, base } };
     }
   });

@@ -52,9 +52,8 @@ describe('the image of an outside system', () => {
     }
   }
 
-  it('should be taken by name only if the engine has it', async () => {
+  it('should be taken by name if the engine has it', async () => {
     assert.equal(await ensure(base), base);
-    await refuses('splitbrain-absent:1', /docker pull splitbrain-absent:1/);
     await refuses('my etcd', /not a valid image name/);
   });
 

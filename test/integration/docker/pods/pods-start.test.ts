@@ -121,7 +121,12 @@ describe('the start of pods', function () {
     ['a missing command', { command: 'sh' }, 'UsageError', /^n1 cannot start .*"sh".*set `command`/],
     ['an unknown user', { user: 'stranger' }, 'UsageError', /stranger; set `user`/],
     ['a missing volume', { volumes: { '/x': 'absent' } }, 'UsageError', /absent; `volumes` must name/],
-    ['a missing image', { image: 'splitbrain-absent:1' }, 'UsageError', /splitbrain-absent:1/],
+    [
+      'a missing image',
+      { image: { local: 'absent:1', place: 'image' } },
+      'UsageError',
+      /has no image absent:1/,
+    ],
     [
       'a port on loopback',
       { env: { CHATTER_LOOPBACK: 1 }, readyTimeoutMs: 1000 },

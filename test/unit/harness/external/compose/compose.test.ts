@@ -38,6 +38,16 @@ describe('a compose file', () => {
     assert.deepEqual(env, { A: '1.10', B: 'no', C: '0777', D: '', SB_E: 'e' });
   });
 
+  it('should forbid pulls by its policy, and name a policy that asks for newer images as ignored', () => {
+    const { image } = serviceWith('pull_policy: never');
+    assert.equal(image.local, 'x');
+    assert.match(image.place, /:5: services\.a\.pull_policy$/);
+    for (const policy of ['missing', 'always']) {
+      const { a, warnings } = read(fileWith(`pull_policy: ${policy}`));
+      assert.deepEqual([a.image, warnings.join().includes('pull_policy')], ['x', policy === 'always']);
+    }
+  });
+
   it('should replace variables in all forms, and never inside a value', () => {
     const forms = {
       '$SB_A ${SB_A}x $$SB_A $ $1': '$v $vx $SB_A $ $1',

@@ -1,0 +1,96 @@
+/** Which services of an application become containers beside local instances. Nothing is started. */
+import assert from 'node:assert/strict';
+import { app, postgres, redis, service } from '../../../../../harness/index.ts';
+import { runtimeOfSystem } from '../../../../../harness/external/runtimes.ts';
+import { SYSTEM } from '../../../../../harness/external/shape.ts';
+
+const start = () => ({});
+const store = (more = {}) => service({ image: 'store', ports: ['http'], ...more });
+const runtimeOf = (options, name = undefined) => runtimeOfSystem(app(options), import.meta.url, name);
+
+/** The runtime's name, and the roles that are containers beside processes. */
+async function findPlace(options, name = undefined) {
+  const runtime = await runtimeOf(options, name);
+  return [runtime.name, /containers for (.*);/.exec(runtime.summary)?.[1]].join(' ').trim();
+}
+
+describe('a service of an application', () => {
+  const before = process.env.DOCKER_HOST;
+  beforeEach(() => (process.env.DOCKER_HOST = 'unix:///nowhere/docker.sock'));
+  afterEach(() => {
+    if (before === undefined) delete process.env.DOCKER_HOST;
+    else process.env.DOCKER_HOST = before;
+  });
+
+  for (const [what, db, place] of [
+    ['whose command is here', store({ command: 'sh' }), 'process'],
+    ['whose command is missing', store({ command: 'not-installed' }), 'process db'],
+    ['with only an image', store(), 'process db'],
+    ['of a version that is missing', postgres({ version: 99 }), 'process db'],
+    ['with an image of its own', redis({ image: 'mine' }), 'process db'],
+    [
+      'that advertises its own address',
+      store({ count: 2, args: ({ id, reach }) => [id, reach.http] }),
+      'process db',
+    ],
+    [
+      "that gets its peers' addresses",
+      store({ count: 2, args: ({ nodes }) => [nodes[0].reach.http] }),
+      'docker',
+    ],
+    [
+      "that gets its peers' names",
+      store({ count: 2, env: ({ nodes }) => ({ SEED: nodes[0].id }) }),
+      'docker',
+    ],
+    ['that calls the instances', store({ args: ({ roles }) => [roles.app[0].reach.http] }), 'docker'],
+    ['with an upgrade', store({ upgrade: { image: 'newer' } }), 'docker'],
+  ])
+    it(`should run on ${place}, if it is one ${what}`, async () =>
+      assert.equal(await findPlace({ uses: { db }, start }), place));
+
+  it('should be a container beside a command that has no image', async () => {
+    const options = { uses: { db: store(), near: store({ command: 'sh' }), far: store() }, command: 'sh' };
+    assert.equal(SYSTEM.safeParse(app(options)).error, undefined);
+    assert.equal(await findPlace(options), 'process db, far');
+  });
+
+  it('should leave instances with an image in Docker, unless the user asks for processes', async () => {
+    const uses = { db: postgres({ version: 99 }) };
+    assert.equal(await findPlace({ uses, image: 'shop' }), 'docker');
+    assert.equal(await findPlace({ uses, image: 'shop', command: 'sh' }), 'docker');
+    assert.equal(await findPlace({ uses, image: 'shop', command: 'sh' }, 'process'), 'process db');
+    assert.equal(await findPlace({ uses, start }, 'docker'), 'docker');
+  });
+
+  it('should not be a container beside processes if Docker is on another machine', async () => {
+    process.env.DOCKER_HOST = 'tcp://docker.invalid:2375';
+    assert.equal(await findPlace({ uses: { db: store() }, start }), 'docker');
+    await assert.rejects(runtimeOf({ uses: { db: store() }, command: 'sh' }), {
+      name: 'UsageError',
+      message:
+        /^db: it has no command.*ports on another machine; give the service an `image` and use --runtime docker/,
+    });
+  });
+
+  it('should be named in the refusal of each fault that cannot reach a container', async () => {
+    const mixed = await runtimeOf({ uses: { db: store() }, start });
+    for (const ability of ['bit-flip', 'truncate', 'swap', 'rollback', 'power', 'sync-error', 'call-trap']) {
+      assert.ok(!mixed.abilities.has(ability), ability);
+      assert.match(mixed.lacks[ability], /of db are in a container/);
+    }
+    for (const ability of ['kill', 'terminate', 'pause', 'cut', 'statements'])
+      assert.ok(mixed.abilities.has(ability), ability);
+    assert.ok((await runtimeOf({ uses: { db: store({ command: 'sh' }) }, start })).abilities.has('bit-flip'));
+  });
+
+  it('should need Docker only as a container, and then name both remedies', async () => {
+    const probe = async (db) => (await runtimeOf({ uses: { db }, start })).probe();
+    assert.equal((await probe(store({ command: 'sh' }))).available, true);
+    const { remedy } = await probe(store({ command: 'not-installed' }));
+    assert.match(
+      remedy,
+      /^start the Docker daemon.*db needs a container: .*"not-installed" on PATH; install it/,
+    );
+  });
+});
