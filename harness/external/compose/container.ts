@@ -59,7 +59,7 @@ export function imageOf({ fields }: Service, { services, variables }: Project): 
   return { build: context, dockerfile, args, ...(target !== undefined && { target }) };
 }
 
-/** The `pull_policy`, if it forbids pulls. One that asks for newer images is ignored, so that all runs test the same. */
+/** The `pull_policy`, if it forbids pulls. One that asks for newer images is ignored, so that runs stay alike. */
 function findPullBan(fields: Section): Field | undefined {
   const policy = fields.get('pull_policy');
   const text = policy?.text() ?? '';

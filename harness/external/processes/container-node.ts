@@ -74,7 +74,7 @@ export class ContainerNode {
         ExposedPorts: Object.fromEntries(Object.keys(bindings).map((port) => [port, {}])),
         HostConfig: { ...options.HostConfig, NetworkMode: this.#plan.network, PortBindings: bindings },
       });
-      await furnish(container, inside, spec.data);
+      await furnish(container, inside, spec.data, spec.initialData);
       this.#made = new Program(container, {
         log: site.log(this.id),
         restart: undefined,
@@ -145,10 +145,11 @@ export class ContainerNode {
   }
 
   /** The container itself is removed with everything else that has the run's label. */
-  async stop(): Promise<void> {
+  stop(): Promise<void> {
     this.#made = undefined;
     this.#isDown = true;
     for (const port of this.ports.values()) port.release();
+    return Promise.resolve();
   }
 
   get #program(): Program {

@@ -69,7 +69,8 @@ function namesPeers({ nodes, spec }: PlacedRole<Role>, roles: readonly PlacedRol
 
 /** Why no fault reaches the files or the system calls of these roles. */
 export function describeOutOfReach(names: readonly string[]): string {
-  return `the files and system calls of ${names.join(', ')} are in a container: install its program, or use --runtime docker`;
+  const remedy = 'install the program on this machine, or use --runtime docker';
+  return `the files and system calls of ${names.join(', ')} are in a container: ${remedy}`;
 }
 
 const IN_CONTAINERS: readonly (readonly [Ability, string])[] = [

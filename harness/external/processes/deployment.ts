@@ -20,7 +20,14 @@ import type { Addresses, NodeAddresses } from '../../cluster/access.ts';
 import type { Deployment, Site } from '../deployment.ts';
 import { FIRST_STAGE, type Stage, atStage, launchOf, portNames } from '../launch.ts';
 import { Power } from '../power.ts';
-import { type PlacedRole, listClientNodes, listPeers, splitApplication } from '../roles.ts';
+import {
+  type PlacedRole,
+  isBystander,
+  listClientNodes,
+  listNodes,
+  listPeers,
+  splitApplication,
+} from '../roles.ts';
 import { type Entrance, StatementProxy } from '../statements/proxy.ts';
 import { findStraceObstacle } from '../strace/abilities.ts';
 import { type FileCalls, traceProcesses } from '../strace/file-calls.ts';
@@ -51,6 +58,7 @@ export class ProcessDeployment extends NodeGroup<Member> implements Deployment {
   readonly fileCalls: FileCalls;
   readonly power: Power;
   readonly entries: readonly NodeId[];
+  readonly bystanders: readonly NodeId[];
   readonly shutdowns: Parts['shutdowns'] = {
     terminate: (node, graceMs) => this.member(node).terminate(graceMs),
   };
@@ -70,6 +78,7 @@ export class ProcessDeployment extends NodeGroup<Member> implements Deployment {
     super();
     this.#roles = roles;
     this.entries = listClientNodes(roles);
+    this.bystanders = listNodes(roles, isBystander);
     this.#plan = plan;
     this.#site = site;
     this.#marks = new RunMarks(plan.runId);
@@ -128,6 +137,10 @@ export class ProcessDeployment extends NodeGroup<Member> implements Deployment {
     return this.member(node).ending();
   }
 
+  async hasSucceeded(node: NodeId): Promise<boolean> {
+    return this.#local(node).hasSucceeded();
+  }
+
   async restart(node: NodeId): Promise<void> {
     await this.power.inTurn(node, () => this.member(node).start());
     await this.fileCalls.restarted(node);
@@ -181,10 +194,12 @@ export class ProcessDeployment extends NodeGroup<Member> implements Deployment {
   #createNode(id: NodeId, { spec, program }: LocalRole): ServiceNode {
     assert('command' in program, `${id} has no local program`);
     const data =
-      this.#plan.abilities?.has('power') === true
+      this.#plan.abilities?.has('power') === true && !isBystander(spec)
         ? this.power.mount(id, this.#marks, spec.diskMiB)
         : this.#marks.privateDirectory(id, 'data');
-    return new ServiceNode(id, program, this.#marks, this.#site, data);
+    const node = new ServiceNode(id, program, this.#marks, this.#site, data);
+    if (spec.initialData !== undefined) node.disk.copyFrom(spec.initialData);
+    return node;
   }
 
   async #add(node: Member, { spec }: LocalRole): Promise<void> {
@@ -215,7 +230,7 @@ export class ProcessDeployment extends NodeGroup<Member> implements Deployment {
     const application = splitApplication(this.#roles);
     if (application === undefined || protocol === undefined) return;
     const entrances: Entrance[] = [];
-    for (const from of application.instances) {
+    for (const from of application.callers) {
       const reserved = await reservePort();
       this.#entrances.set(linkName({ from, to }), reserved);
       entrances.push({
@@ -263,7 +278,7 @@ export class ProcessDeployment extends NodeGroup<Member> implements Deployment {
     return addresses;
   }
 
-  /** For faults that a runtime with containers does not offer. */
+  /** For jobs, which are never containers, and for faults that a runtime with containers does not offer. */
   #local(id: NodeId): ServiceNode {
     const node = this.member(id);
     assert(node instanceof ServiceNode, `${id} runs in a container`);

@@ -105,6 +105,20 @@ describe('a container beside processes', function () {
     assert.match(read('nodes/db/node.log'), /Received SIGTERM/);
   });
 
+  it('should begin with the files that another container has left, as their owner', async function () {
+    requirePrograms(this, 'gcc');
+    const db = await chatterService({ user: 'talker' });
+    await using first = besideWeb(db);
+    await first.cluster.start();
+    assert.equal(await first.ask('db', '/write/data/migrated?1'), 'ok');
+    await first.cluster.shutdowns.terminate('db', 0);
+    await first.cluster.collect({ disks: true });
+    await using second = besideWeb({ ...db, initialData: join(first.plan.directory, 'nodes/db/data') });
+    await second.cluster.start();
+    assert.equal(await second.ask('db', '/read/data/migrated'), '1');
+    assert.match(await second.ask('db', '/stat/data/migrated'), /^1234:4321 /);
+  });
+
   it('should show a retry that counts twice', async () => {
     const { findings } = await runApp(`${FLAGS},command=HINCRBY --nemesis statements:commit`, store.path, 1);
     assert.match(findings, /^invariants: The invariant "counted once" is violated/);
