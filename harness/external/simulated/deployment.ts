@@ -187,7 +187,7 @@ export class SimulatedDeployment extends NodeGroup<SimulatedNode> implements Dep
     const roles = this.#options.copy.roles.flatMap(({ nodes, spec }) =>
       nodes.map((id) => [id, spec] as const),
     );
-    const narrator = new Narrator(world, new Map(roles));
+    const narrator = new Narrator(world, new Map(roles), !this.#options.copy.hasClient);
     tcp.tap = narrator;
     for (const [to, proxy] of this.#proxies)
       proxy.follower = {

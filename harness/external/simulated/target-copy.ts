@@ -20,12 +20,12 @@ export interface SimulatedRole extends PlacedRole<Role> {
 export class TargetCopy implements SystemSpec {
   readonly source: TargetSource;
   roles: readonly SimulatedRole[];
-  /** Undefined if the instances perform the operations, so that no client of the user's runs in the harness. */
+  /** False if the functions of `start` perform the operations. The harness then needs no copy. */
+  readonly hasClient: boolean;
   target: LoadedTarget | undefined;
-  readonly #hasClient: boolean;
 
   constructor(source: TargetSource, planned: readonly SimulatedRole[], hasClient: boolean) {
-    this.#hasClient = hasClient;
+    this.hasClient = hasClient;
     this.source = source;
     this.roles = planned;
   }
@@ -35,7 +35,7 @@ export class TargetCopy implements SystemSpec {
   }
 
   async load(harness: SimHost): Promise<void> {
-    if (!this.#hasClient) return;
+    if (!this.hasClient) return;
     const module = await new ModuleRegistry(harness).import(this.source.targetModule);
     const target = module['default'] as LoadedTarget;
     const system = target.variants?.[this.source.variant]?.system ?? target.system;

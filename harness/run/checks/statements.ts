@@ -26,6 +26,7 @@ import {
 } from '../../history/external/statement.ts';
 import { callWords, keyText, nodeOf } from '../../history/words.ts';
 import type { CheckResult } from '../../store/results.ts';
+import { roleOf } from '../application/instances.ts';
 
 const SHOWN = { problems: 3, operations: 4, rows: 40, background: 8, characters: 140 };
 /** The proxies' clock and the history's are aligned to about a millisecond. */
@@ -63,7 +64,9 @@ export async function withStatements(
   const calls = chooseCalls(problem, history);
   if (!isStart && calls.length === 0 && problem.window === undefined) return problem;
   const [from, to] = findSpan(problem, calls);
-  const serving = new Set(history.flatMap((entry) => (isClient(entry) ? (entry.node ?? []) : [])));
+  const serving = new Set(
+    history.flatMap((entry) => (isClient(entry) && entry.node !== undefined ? roleOf(entry.node) : [])),
+  );
   const found: Timed[] = [];
   const others: Timed[] = [];
   for await (const statement of all) {
@@ -71,7 +74,7 @@ export async function withStatements(
     const mayHaveSent = (call: Call): boolean => nodeOf(call) === statement.from && isAtWork(call, time);
     const timed = { ...statement, time };
     if (isStart || calls.some(mayHaveSent)) found.push(timed);
-    if (time <= to && (isHttpWrite(statement) || (time >= from && !serving.has(statement.from))))
+    if (time <= to && (isHttpWrite(statement) || (time >= from && !serving.has(roleOf(statement.from)))))
       others.push(timed);
   }
   for (const list of [found, others]) list.sort((a, b) => a.time - b.time);

@@ -47,6 +47,7 @@ interface Arrival {
 export class Narrator implements Tap, Stage {
   readonly world: World;
   readonly #roles: ReadonlyMap<NodeId, Role>;
+  readonly #hasStart: boolean;
   readonly #ids = new WeakMap<object, number>();
   #lastId = 0;
   #connections = 0;
@@ -54,7 +55,9 @@ export class Narrator implements Tap, Stage {
   /** Most timers only look around, so a timer is told when its event sends something. */
   #timer: { readonly node: NodeId; readonly event: number } | undefined;
 
-  constructor(world: World, roles: ReadonlyMap<NodeId, Role>) {
+  /** @param hasStart whether requests go to the functions that `start` has returned, and not to a server */
+  constructor(world: World, roles: ReadonlyMap<NodeId, Role>, hasStart: boolean) {
+    this.#hasStart = hasStart;
     this.world = world;
     this.#roles = roles;
   }
@@ -72,8 +75,7 @@ export class Narrator implements Tap, Stage {
     const isRelayed = arrival?.holder === 'entrance' && arrival.segment === 'open';
     const connection = isRelayed ? arrival.connection : this.#open({ from, to });
     const { forth, back } = connection;
-    if (forth instanceof RequestFlow && isToInstance)
-      forth.instance = { node: to, hasStart: role.start !== undefined };
+    if (forth instanceof RequestFlow && isToInstance) forth.instance = { node: to, hasStart: this.#hasStart };
     const near = isRelayed ? 'exit' : from === HARNESS ? 'client' : 'instance';
     const far = isToInstance ? 'instance' : isRelayed && forth instanceof MessageFlow ? 'server' : 'entrance';
     return [this.#tap(connection, back, near, far), this.#tap(connection, forth, far, near)];

@@ -41,3 +41,21 @@ describe('an application with a start function in Docker', () => {
     assert.match(JSON.stringify(problem.statements.rows), /incr migrating/i);
   });
 });
+
+describe('an application with a migration, a worker and a mock in Docker', () => {
+  const store = temporaryDirectory();
+  before(requireDocker);
+  after(store.remove);
+
+  it('should begin with the migrated data, and fail if the worker repeats a charge', async function () {
+    this.timeout(600_000);
+    const flags = '--rate 10 --time-limit 30s --no-shrink --param mounts=true,migrate=function,hasKey=false';
+    const { findings, problem } = await runApp(
+      `orders --runtime docker --nemesis statements:commit ${flags}`,
+      store.path,
+      1,
+    );
+    assert.match(findings, /^invariants: The invariant "charged once" is violated/);
+    assert.match(JSON.stringify(problem.statements.rows), /POST \/charges[^\]]*reply lost.*POST \/charges/);
+  });
+});

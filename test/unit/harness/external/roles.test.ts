@@ -1,7 +1,14 @@
 import assert from 'node:assert/strict';
 import { createRandom } from '../../../../harness/base/random.ts';
-import { app, postgres, redis, service } from '../../../../harness/index.ts';
-import { listClientNodes, placeRoles, splitApplication } from '../../../../harness/external/roles.ts';
+import { app, httpMock, postgres, redis, service } from '../../../../harness/index.ts';
+import { launchOf } from '../../../../harness/external/launch.ts';
+import {
+  listClientNodes,
+  listPeers,
+  placeRoles,
+  splitApplication,
+  withRoles,
+} from '../../../../harness/external/roles.ts';
 import { SYSTEM } from '../../../../harness/external/shape.ts';
 import { Startup } from '../../../../harness/external/startup.ts';
 import { aimProblem, drawNodes } from '../../../../nemesis/common/aim.ts';
@@ -54,16 +61,90 @@ describe('app', () => {
     assert.deepEqual(splitApplication(placeRoles(system)), {
       instances: ['app-1', 'app-2'],
       databases: ['db', 'cache'],
+      services: ['db', 'cache'],
+      callers: ['app-1', 'app-2'],
     });
+  });
+
+  const whole = app({
+    uses: { db: postgres(), mail: httpMock(() => new Response()) },
+    command: 'node',
+    args: ['web.js'],
+    migrate: 'npm run migrate',
+    workers: { mailer: { args: ['mailer.js'], instances: 2, env: { QUEUE: 'mail' } } },
+    env: ({ db, mail, port }) => ({ DB: db.url, MAIL: mail.url, PORT: port, QUEUE: 'none' }),
+  });
+
+  it('should aim faults at workers as at instances, and at neither a mock nor the migration', () => {
+    assert.equal(SYSTEM.safeParse(whole).error, undefined);
+    const { nodes, nemesis, services } = withRoles({ abilities: new Map() }, placeRoles(whole));
+    assert.deepEqual(nodes, ['db', 'app-1', 'app-2', 'mailer-1', 'mailer-2']);
+    assert.match(nemesis, /kill:one-of-app\+one-of-mailer,/);
+    assert.deepEqual(services, ['db']);
+    assert.deepEqual(listClientNodes(placeRoles(whole)), ['app-1', 'app-2']);
+  });
+
+  it("should give workers and the migration the application's variables, and not its arguments", () => {
+    const launch = (name, node) => {
+      const peers = listPeers(placeRoles(whole), node, (peer) => ({ http: `${peer}:1` }));
+      return launchOf(whole.roles[name], { ...peers, listen: { http: 'own:2' }, data: '', config: '' });
+    };
+    const env = { DB: 'postgres://postgres@db:1/postgres', MAIL: 'http://mail:1', PORT: '2', QUEUE: 'none' };
+    assert.deepEqual(launch('mailer', 'mailer-2'), {
+      args: ['mailer.js'],
+      env: { ...env, QUEUE: 'mail' },
+      files: {},
+    });
+    assert.deepEqual(launch('migrate', 'migrate').env, env);
+    assert.match(launch('migrate', 'migrate').args[1], /node_modules\/\.bin.*\nnpm run migrate$/);
+  });
+
+  it('should start instances and workers after the migration, and none of them if that runs alone', async () => {
+    const roles = placeRoles(whole);
+    async function list(alone) {
+      const events = [];
+      const note = async (event) => void events.push(event);
+      const startup = new Startup({ roles }, ({ name }) => note(`${name} done`), alone);
+      const nodes = roles.flatMap((one) => one.nodes).toReversed();
+      await Promise.all(nodes.map((node) => startup.launch(node, () => note(node))));
+      return events.slice(events.indexOf('migrate')).join();
+    }
+    assert.equal(await list(), 'migrate,migrate done,mailer-2,mailer-1,app-2,app-1');
+    assert.equal(await list('migrate'), 'migrate,migrate done');
+  });
+
+  it('should let a service have the name of a directory, or of the migration if there is none', () => {
+    const system = app({
+      uses: { data: redis(), migrate: redis() },
+      command: 'x',
+      args: ({ data }) => [data.url],
+    });
+    const peers = listPeers(placeRoles(system), 'app-1', (peer) => ({ http: `${peer}:1` }));
+    assert.deepEqual(launchOf(system.roles.app, { ...peers, listen: peers.reach }).args, ['redis://data:1']);
+  });
+
+  it('should be the only place for a mock', () => {
+    assert.match(
+      SYSTEM.safeParse(httpMock(start)).error.issues[0].message,
+      /belongs in the `uses` of an app/,
+    );
+    assert.throws(() => httpMock({ id: 1 }), /httpMock: expected a function/);
   });
 
   for (const [options, message] of [
     [{ start }, /uses: expected the databases by name/],
     [{ uses: { db: redis() } }, /either a start function, or a command/],
     [{ uses: { db: redis() }, start, command: 'x' }, /either a start function, or a command/],
-    [{ uses: { db: redis }, start }, /uses\.db: expected postgres\(\), redis\(\)/],
+    [{ uses: { db: redis }, start }, /uses\.db: expected postgres\(\), mysql\(\), redis\(\)/],
     [{ uses: { step: redis() }, start }, /uses\.step: this name is taken/],
     [{ uses: { db: redis() }, start, instance: 2 }, /no option "instance".*instances/],
+    [{ uses: { db: redis() }, start, workers: { db: { command: 'x' } } }, /workers\.db: this name is taken/],
+    [{ uses: { db: redis() }, start, workers: { a: 'node a.js' } }, /workers\.a: expected a program/],
+    [{ uses: { db: redis() }, start, workers: { b: { args: ['b.js'] } } }, /workers\.b: expected a program/],
+    [{ uses: { db: redis() }, start, workers: { c: { comand: 'x' } } }, /workers\.c: .*"comand".*command/],
+    [{ uses: { db: redis() }, start, migrate: ' ' }, /migrate: expected a command/],
+    [{ uses: { db: redis() }, start, migrate: ['npm', 'run'] }, /migrate: expected a program/],
+    [{ uses: { migrate: redis() }, start, migrate: 'x' }, /uses\.migrate: this name is taken/],
   ])
     it(`should say ${message.source}`, () =>
       assert.throws(() => app(options), { name: 'UsageError', message }));

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
 import { ByteFraming } from '../../../../../harness/external/statements/framing.ts';
+import { HttpFraming } from '../../../../../harness/external/statements/http.ts';
 import { PostgresFraming } from '../../../../../harness/external/statements/postgres.ts';
 import { RedisFraming } from '../../../../../harness/external/statements/redis.ts';
 
@@ -151,6 +152,50 @@ describe("the framing of Redis's protocol", () => {
 
   it('should give up on another protocol', () => {
     assert.throws(() => new RedisFraming().sent(Buffer.from('\x16\x03\x01')), /RESP/);
+  });
+});
+
+describe('the framing of HTTP', () => {
+  const message = (firstLine, body = '', headers = `Content-Length: ${body.length}\r\n`) =>
+    `${firstLine}\r\nAuthorization: Bearer hunter2\r\n${headers}\r\n${body}`;
+  const chunked = (firstLine) =>
+    message(
+      firstLine,
+      '4;x=y\r\n{"a"\r\n3\r\n:1}\r\n0\r\nTrailer: t\r\n\r\n',
+      'transfer-encoding: chunked\r\n',
+    );
+  const OK = 'HTTP/1.1 200 OK';
+
+  it('should show method, path and body without secrets, and take all but reads for commits', () => {
+    const turns = [
+      [message('GET /rates?apiKey=hunter2 HTTP/1.1', '', ''), chunked(OK)],
+      [
+        message('POST /charges HTTP/1.1', '{\n "order": 7, "token": "hunter2" }'),
+        message('HTTP/1.1 402 No', OK),
+      ],
+      [chunked('PUT /a HTTP/1.1'), `HTTP/1.1 100 Continue\r\n\r\n${message('HTTP/1.1 204 ', '', '')}`],
+      [message('HEAD /a HTTP/1.1'), message(OK, '', 'Content-Length: 90\r\n')],
+      [message('POST /b HTTP/1.1', '\0\x01') + message('DELETE /b HTTP/1.1'), message(OK) + message(OK)],
+    ];
+    assertAnyChunks(HttpFraming, turns, [
+      'GET /rates?apiKey=*** → 200',
+      'POST /charges { "order": 7, "token": "***" } → 402 [commit]',
+      'PUT /a {"a":1} → 204 [commit]',
+      'HEAD /a → 200',
+      'POST /b (binary) → 200 [commit]',
+      'DELETE /b → 200 [commit]',
+    ]);
+  });
+
+  it('should keep only the start of a large body', () => {
+    const turns = [[message('POST /files HTTP/1.1', 'x'.repeat(2 ** 20)), message(OK)]];
+    assert.match(converse(new HttpFraming(), turns, [65_536])[0], /^POST \/files x{488} → 200/);
+  });
+
+  it('should give up on another protocol', () => {
+    for (const bytes of ['\x16\x03\x01', 'PRI * HTTP/2.0\r\n'])
+      assert.throws(() => new HttpFraming().sent(Buffer.from(bytes)), /not HTTP/);
+    assert.throws(() => new HttpFraming().received(Buffer.from('HTTP/1.1 101 \r\n')), /another protocol/);
   });
 });
 

@@ -18,12 +18,12 @@ describe('the statements of a problem', () => {
   const directory = temporaryDirectory();
   after(directory.remove);
 
-  async function compare(statements, valid = false) {
+  async function compare(statements, valid = false, fields = {}) {
     const lines = statements.map(([atMs, connection, text, more]) =>
       JSON.stringify({ atMs, connection, text, from: 'app-1', to: 'db', outcome: 'ok', fault: '', ...more }),
     );
     writeFileSync(join(directory.path, 'statements.jsonl'), `${lines.join('\n')}\n{"cut off`);
-    const check = { valid, problems: [{ title: 'wrong', operations: [0, 1] }] };
+    const check = { valid, problems: [{ title: 'wrong', operations: [0, 1], ...fields }] };
     const [{ problems }] = await addStatements([check], directory.path, { history: HISTORY, startedMs: 0 });
     return problems[0].statements?.rows.map(([, ...cells]) => cells);
   }
@@ -45,6 +45,32 @@ describe('the statements of a problem', () => {
       ['', 'SELL op2 → ok'],
       [{ wrong: 'SELL op1 → ok (reply lost)' }, ''],
     ]);
+  });
+
+  const WORKER = { from: 'biller' };
+  const MOCK = { from: 'biller', to: 'payments' };
+  const BACKGROUND = [
+    [-900, 1, 'POST /charges {"order":71}', { ...MOCK, fault: 'reply lost' }],
+    [-800, 2, 'POST /charges {"order":70}', MOCK],
+    [-700, 1, 'LOCK 71', WORKER],
+    [150, 1, 'BEGIN', WORKER],
+    [151, 1, 'LOCK 71', { ...WORKER, ...INSIDE }],
+    [152, 2, 'LOCK 72 OF op2', WORKER],
+    [160, 2, 'POST /charges {"order":71}', MOCK],
+    [900, 1, 'SHIP 71', WORKER],
+  ];
+
+  it("should include a worker's that mention the problem's values, and earlier copies of a POST", async () => {
+    assert.deepEqual(await compare(BACKGROUND, false, { clues: ['71'], window: [0, 200e6] }), [
+      ['', '', { wrong: 'POST /charges {"order":71} → ok (reply lost)' }],
+      ['', '', 'BEGIN → ok'],
+      ['', '', 'LOCK 71 → ok'],
+      ['', '', 'POST /charges {"order":71} → ok'],
+    ]);
+  });
+
+  it("should otherwise include a worker's that mention the values of the requests", async () => {
+    assert.deepEqual(await compare(BACKGROUND), [['', '', 'LOCK 72 OF op2 → ok']]);
   });
 
   it('should be left out if they could belong to any request, or if the check has passed', async () => {
