@@ -131,7 +131,11 @@ export class BackgroundWork {
   /** Checks the invariants for the last time, and records which services an application has used. */
   async finish(signal: AbortSignal): Promise<void> {
     const { system, record } = this.#options;
-    await Promise.all(this.#invariants.map((invariant) => invariant.finish(signal)));
+    // Workers go on while an `eventually` is awaited, and what they do then must not escape the other invariants.
+    for (const isEventual of [true, false]) {
+      const due = this.#invariants.filter((invariant) => invariant.isEventual === isEventual);
+      if (due.length > 0) await Promise.all(due.map((invariant) => invariant.finish(signal)));
+    }
     const used = await system.application?.listUsedServices().catch((): NodeId[] => []);
     if (used === undefined) return;
     const byRole = Map.groupBy(system.application?.services ?? [], roleOf);

@@ -35,8 +35,8 @@ export interface InvariantOptions {
 }
 
 export class InvariantWatch {
+  readonly isEventual: boolean;
   readonly #name: string;
-  readonly #isEventual: boolean;
   readonly #isQuery: boolean;
   readonly #reader: InvariantReader;
   readonly #options: InvariantOptions;
@@ -56,7 +56,7 @@ export class InvariantWatch {
   constructor(name: string, invariant: DataInvariant, options: InvariantOptions) {
     const check = typeof invariant === 'object' ? invariant.eventually : invariant;
     this.#name = name;
-    this.#isEventual = typeof invariant === 'object';
+    this.isEventual = typeof invariant === 'object';
     this.#isQuery = typeof check === 'string';
     this.#reader = new InvariantReader(check, options.databases);
     this.#options = options;
@@ -69,7 +69,7 @@ export class InvariantWatch {
     });
     if (look.outcome === 'unreachable') throw new HarnessError(this.#blame(look.why).message);
     if ('why' in look) throw this.#blame(look.why);
-    if (look.outcome === 'violated' && !this.#isEventual)
+    if (look.outcome === 'violated' && !this.isEventual)
       throw this.#blame(
         `it is violated before any operation, by ${JSON.stringify(toRow(look.violations[0]))}`,
       );
@@ -94,7 +94,7 @@ export class InvariantWatch {
     const deadline = time.now() + limitMs * NANOS_PER_MS;
     while (!this.#isOver && !signal.aborted) {
       const isLast = time.now() >= deadline;
-      const look = await this.#check('last', isLast || !this.#isEventual);
+      const look = await this.#check('last', isLast || !this.isEventual);
       if (look?.outcome === 'held') {
         const { isSilent, emptyTables } = look;
         this.#conclude({ ...(isSilent && { isSilent }), ...(emptyTables.length > 0 && { emptyTables }) });
@@ -106,11 +106,11 @@ export class InvariantWatch {
   async #watch(): Promise<void> {
     const { time } = this.#options;
     // An `eventually` is only watched for a change of its data: a queue is empty at both ends of a run.
-    for (let tookMs = 0; !this.#isOver && !(this.#isEventual && this.#hasChanged);) {
+    for (let tookMs = 0; !this.#isOver && !(this.isEventual && this.#hasChanged);) {
       await time.sleep(Math.max(PAUSE.ms, PAUSE.perMs * tookMs), this.#stop);
       if (this.#stop.aborted) return;
       const begunNs = time.now();
-      const look = await this.#check('during', !this.#isEventual);
+      const look = await this.#check('during', !this.isEventual);
       tookMs = look?.outcome === 'held' ? (time.now() - begunNs) / NANOS_PER_MS : 0;
     }
   }
@@ -137,8 +137,8 @@ export class InvariantWatch {
     this.#hasChanged ||= digest !== this.#initialDigest;
     if (outcome === 'held') {
       this.#checks++;
-      if (!this.#isEventual) this.#heldNs = begunNs;
-      if (!this.#isEventual && doubt !== undefined)
+      if (!this.isEventual) this.#heldNs = begunNs;
+      if (!this.isEventual && doubt !== undefined)
         this.#refuted = addCheck(this.#refuted, hidePasswords(doubt));
     } else if (mustHold) {
       const rows = violations.slice(0, ROWS_MAX).map(toRow);

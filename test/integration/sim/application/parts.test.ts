@@ -51,6 +51,11 @@ describe('a simulated application with a migration, a worker and a mock', () => 
     assert.match(problem.place.source.lines.join('\n'), /throw new RangeError/);
   });
 
+  it('should check the invariants on what the worker does after the last operation', async () => {
+    const { findings } = await run('--nemesis none --time-limit 1s --param worker=orders/late.mjs', 1);
+    assert.match(findings, /^invariants: The invariant "charged once" is violated/);
+  });
+
   it('should say so if the worker never connects', async () => {
     const { read } = await run(
       '--nemesis none --time-limit 1s --recovery-limit 6s --param worker=orders/idle.mjs',
