@@ -63,7 +63,11 @@ function namesPeers({ nodes, spec }: PlacedRole<Role>, roles: readonly PlacedRol
       config: '/config',
       listen: placed.reach,
     });
-    return JSON.stringify(launch).includes(PEER);
+    // In Docker, the name of a node is a host name too. Names have only letters, digits, "_" and "-".
+    const others = roles.flatMap((other) => other.nodes).filter((other) => other !== node);
+    const asHost = new RegExp(`(?:["@=]|//)(?:${others.join('|')})(?:"|:\\d|/)`);
+    const text = JSON.stringify([launch.args, Object.values(launch.env), Object.values(launch.files)]);
+    return text.includes(PEER) || asHost.test(text);
   });
 }
 

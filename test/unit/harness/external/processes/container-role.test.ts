@@ -44,6 +44,8 @@ describe('a service of an application', () => {
       'docker',
     ],
     ['that calls the instances', store({ args: ({ roles }) => [roles.app[0].reach.http] }), 'docker'],
+    ['that has a fixed host name of a node', store({ env: { HOOK: 'http://app-1:7001/' } }), 'docker'],
+    ['with a longer word in a variable', store({ env: { HOOK: 'http://app-12:7001/' } }), 'process db'],
     ['with an upgrade', store({ upgrade: { image: 'newer' } }), 'docker'],
   ])
     it(`should run on ${place}, if it is one ${what}`, async () =>
