@@ -26,6 +26,7 @@ export async function diagnose(): Promise<Finding[]> {
   const [disk, docker] = await Promise.all([diagnoseDisk([process.cwd(), tmpdir()]), diagnoseDocker()]);
   // Unlike the machine's free memory, this respects the limit of a container in which the harness runs.
   const memory = diagnoseMemory(process.availableMemory());
+  const simulator = await diagnoseSimulator();
   return [
     diagnoseNode(process.versions.node),
     disk,
@@ -33,7 +34,8 @@ export async function diagnose(): Promise<Finding[]> {
     ...docker,
     diagnoseLoopDevices(),
     diagnoseStrace(),
-    diagnoseSimulatedServers(),
+    simulator,
+    diagnoseSimulatedServers(simulator),
   ];
 }
 
@@ -47,7 +49,18 @@ function diagnoseFeature(
   return { name, status: 'limited', detail: obstacle, cost };
 }
 
-export function diagnoseSimulatedServers(): Finding {
+/** Loads the simulator only now, because on an unknown version of Node.js even that may fail. */
+async function diagnoseSimulator(): Promise<Finding> {
+  const obstacle = await import('../simulator/application/simulation.ts')
+    .then(({ testSimulator }) => testSimulator())
+    .catch(messageOf);
+  return diagnoseFeature('Simulator', obstacle, {
+    works: 'passes its self-test on this Node',
+    cost: 'no application can run with --runtime sim',
+  });
+}
+
+export function diagnoseSimulatedServers(simulator?: Finding): Finding {
   const missing = [postgres(), redis()].flatMap((system) => {
     try {
       (system as Service).findServer?.();
@@ -56,7 +69,8 @@ export function diagnoseSimulatedServers(): Finding {
       return messageOf(error);
     }
   });
-  const obstacles = [findTurnsObstacle() ?? [], missing].flat();
+  const broken = simulator?.status === 'limited' ? 'the simulator fails its self-test' : [];
+  const obstacles = [broken, findTurnsObstacle() ?? [], missing].flat();
   return diagnoseFeature('Databases', obstacles.length === 0 ? undefined : obstacles.join('; '), {
     works: 'PostgreSQL and Redis can be simulated',
     cost: 'applications that use such a database cannot run with --runtime sim',

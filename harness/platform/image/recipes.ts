@@ -18,7 +18,8 @@ import type { DockerEngine } from '../docker/engine.ts';
 import { FAKETIME_PACKAGE } from './faketime.ts';
 import { LABEL } from '../docker/labels.ts';
 
-const PACKAGES = ['iptables', 'iproute2', FAKETIME_PACKAGE, 'procps', 'strace'];
+/** The tools of faults, and a library without which Node 26 does not start. */
+const PACKAGES = ['iptables', 'iproute2', FAKETIME_PACKAGE, 'procps', 'strace', 'libatomic1'];
 const NODE_MAJOR = process.versions.node.split('.')[0] ?? '24';
 const WORK_PREFIX = 'splitbrain-image-';
 

@@ -1,11 +1,15 @@
 /** Every way to ask for the time. */
 import os from 'node:os';
+import hooks from 'node:perf_hooks';
+import zlib from 'node:zlib';
 import { NANOS_PER_MS, NANOS_PER_SECOND } from '../../base/time.ts';
 import { currentHost, type Host, perHost } from '../guard/host.ts';
-import { type AnyFunction, define, replace, replaceValue } from './replace.ts';
+import { type AnyFunction, define, refuse, replace, replaceValue, type Simulated } from './replace.ts';
 
 /** After this many readings at one instant, each further one takes time. A busy wait would otherwise never end. */
 const SPIN = { readings: 10_000, stepMs: 0.01 };
+/** The resolution of times in a ZIP archive. */
+const ZIP_TICK_MS = 2000;
 
 interface Entry {
   readonly name: unknown;
@@ -18,6 +22,13 @@ interface Entry {
 interface EntryOptions extends Partial<Entry> {
   readonly start?: unknown;
   readonly end?: unknown;
+}
+
+interface Temporal {
+  readonly Now: { timeZoneId(): string };
+  readonly Instant: {
+    fromEpochMilliseconds(ms: number): { toZonedDateTimeISO(zone: unknown): Record<string, () => unknown> };
+  };
 }
 
 const spins = perHost(() => ({ atMs: 0, readings: 0, untilMs: 0 }));
@@ -43,6 +54,8 @@ function readNanos(host: Host): number {
 
 export function replaceClocks(): void {
   replaceDates();
+  replaceTemporal();
+  replaceHiddenClocks();
   replaceTimeline();
   replace(performance, 'now', readMonotonic);
   replaceValue(performance, 'timeOrigin', origins);
@@ -74,6 +87,47 @@ function replaceDates(): void {
       return currentHost() === undefined ? format : (date = Date.now()) => format(date);
     },
   });
+}
+
+/** `Temporal.Now` has the time and the time zone of `Date`. */
+function replaceTemporal(): void {
+  if (!('Temporal' in globalThis)) return;
+  const { Now, Instant } = Reflect.get(globalThis, 'Temporal') as Temporal;
+  const readZoned = (host: Host, zone: unknown = Now.timeZoneId()): Record<string, () => unknown> =>
+    Instant.fromEpochMilliseconds(readWall(host)).toZonedDateTimeISO(zone);
+  const methods: Partial<Record<string, Simulated>> = {
+    timeZoneId: (_, __, self, real) => real.call(self),
+    instant: (host) => Instant.fromEpochMilliseconds(readWall(host)),
+    zonedDateTimeISO: (host, [zone]) => readZoned(host, zone),
+    plainDateTimeISO: (host, [zone]) => readZoned(host, zone)['toPlainDateTime'](),
+    plainDateISO: (host, [zone]) => readZoned(host, zone)['toPlainDate'](),
+    plainTimeISO: (host, [zone]) => readZoned(host, zone)['toPlainTime'](),
+  };
+  for (const name of Object.getOwnPropertyNames(Now))
+    replace(
+      Now,
+      name,
+      methods[name] ?? ((host) => refuse(host, `Temporal.Now.${name}()`, 'it is not simulated')),
+    );
+}
+
+/** Functions that read the real clock inside Node.js. */
+function replaceHiddenClocks(): void {
+  replace(hooks, 'createSlidingWindowHistogram', (host, [options], _, real) =>
+    Reflect.get(Object(options), 'chunkDuration') === undefined
+      ? real(options)
+      : refuse(host, 'perf_hooks.createSlidingWindowHistogram()', '`chunkDuration` would use real time'),
+  );
+  const entries = Reflect.get(zlib, 'ZipEntry') as object | undefined;
+  if (entries === undefined) return;
+  // Archives create their entries with the base class.
+  for (const holder of [entries, Reflect.getPrototypeOf(entries) as object])
+    for (const name of ['create', 'createSync', 'createStream', 'createSymlink'])
+      replace(holder, name, (host, [path, content, options], self, real) => {
+        const given = options as { modified?: Date } | undefined;
+        const modified = given?.modified ?? new Date(Math.floor(readWall(host) / ZIP_TICK_MS) * ZIP_TICK_MS);
+        return real.call(self, path, content, { ...given, modified });
+      });
 }
 
 function findEntries(host: Host, name?: unknown, type?: unknown): Entry[] {

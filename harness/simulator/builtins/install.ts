@@ -13,8 +13,9 @@ import { replaceMachine } from './machine.ts';
 import { replaceMessageChannel } from './message-channel.ts';
 import { replaceProcess } from './process.ts';
 import { replaceRandomizedCryptography, replaceRandomness } from './randomness.ts';
-import { forbidToPrograms, refuseToApplications } from './refusals.ts';
+import { forbidToPrograms, refuseToAll, refuseToApplications } from './refusals.ts';
 import { recordReplacements, type Replacement } from './replace.ts';
+import { replaceStorage } from './storage.ts';
 import { replaceThreadPool } from './thread-pool.ts';
 import { replaceTimers } from './timers.ts';
 
@@ -26,6 +27,7 @@ function replaceCommon(): void {
   // Otherwise `releaseBuiltins` could put back a `process.exit` that is not intercepted.
   interceptExit();
   forbidToPrograms();
+  refuseToAll();
   replaceTimers();
   replaceClocks();
   replaceRandomness();
@@ -34,6 +36,7 @@ function replaceCommon(): void {
   replaceMachine();
   replaceLifetimes();
   replaceMessageChannel();
+  replaceStorage();
 }
 
 /** Replaces what node programs need. Calls are counted, because simulations may run side by side. */

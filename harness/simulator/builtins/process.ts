@@ -41,6 +41,8 @@ export class SimProcess {
   readonly #host: Host;
   readonly #plan: ProcessPlan;
   readonly #events = new EventEmitter();
+  /** Newest first. The first that returns true has handled an uncaught error. */
+  readonly #extraCaptures: AnyFunction[] = [];
   #capture: AnyFunction | null = null;
   #isExiting = false;
   /** Whether `beforeExit` was emitted, and its listeners may still start work from a microtask. */
@@ -114,6 +116,7 @@ export class SimProcess {
     try {
       this.#events.emit('uncaughtExceptionMonitor', error, origin);
       if (this.#capture !== null) return void this.#capture(error);
+      if (this.#extraCaptures.some((capture) => capture(error) === true)) return;
       if (this.#events.emit('uncaughtException', error, origin)) return;
       this.#write(`${inspect(error)}\n`);
       this.#exit(1);
@@ -192,6 +195,10 @@ export class SimProcess {
         this.#warn(warning, type, code),
       setUncaughtExceptionCaptureCallback: (capture: AnyFunction | null) => void (this.#capture = capture),
       hasUncaughtExceptionCaptureCallback: () => this.#capture !== null,
+      ...('addUncaughtExceptionCaptureCallback' in process && {
+        addUncaughtExceptionCaptureCallback: (capture: AnyFunction) =>
+          void this.#extraCaptures.unshift(capture),
+      }),
     };
   }
 

@@ -94,16 +94,11 @@ export function replaceRandomizedCryptography(): void {
     refuseIf(crypto[name].prototype, `${name}.generateKeys`);
   refuseIf(crypto, 'crypto.sign', (args) => signsRandomly(args[2]));
   refuseIf(crypto.Sign.prototype, 'Sign.sign', (args) => signsRandomly(args[0]));
-  for (const [name, index] of Object.entries({
-    sign: 0,
-    encrypt: 0,
-    wrapKey: 3,
-    encapsulateBits: 0,
-    encapsulateKey: 0,
-  }))
+  for (const [name, index] of Object.entries({ sign: 0, encrypt: 0, wrapKey: 3 }))
     refuseIf(subtle, `crypto.subtle.${name}`, (args) =>
       RANDOMIZED_ALGORITHM.test(algorithmName(args[index])),
     );
+  for (const name of ['encapsulateBits', 'encapsulateKey']) refuseIf(subtle, `crypto.subtle.${name}`);
   replace(subtle, 'generateKey', generateWebKey);
 }
 

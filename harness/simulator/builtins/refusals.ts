@@ -1,5 +1,6 @@
 /** What is not simulated is refused, with the line that asked for it. */
 import { asyncWrapProviders, createHook } from 'node:async_hooks';
+import { builtinModules } from 'node:module';
 import { UsageError } from '../../base/errors.ts';
 import { isOfHarness, isOfNode, stackHere } from '../../base/stack.ts';
 import { currentHost, type Host, runOnHost } from '../guard/host.ts';
@@ -27,12 +28,16 @@ const PROCESSES: Calls = { child_process: '*', cluster: 'fork' };
 
 /** `is` completes "which is …", and `instead` completes "use …". */
 const FORBIDDEN_TO_PROGRAMS: readonly { is: string; instead: string; calls: Calls }[] = [
-  { is: 'a real file', instead: 'context.disk', calls: { fs: '*', 'fs/promises': '*' } },
+  {
+    is: 'a real file',
+    instead: 'context.disk',
+    calls: { fs: '* Utf8Stream', 'fs/promises': '*', zlib: 'zipFiles', ZipFile: 'open openSync' },
+  },
   {
     is: 'a real socket',
     instead: 'context.network, and context.clients for requests from outside',
     calls: {
-      net: 'connect createConnection createServer Socket',
+      net: 'connect createConnection createServer Socket BoundSocket',
       dgram: 'createSocket',
       http: 'request get createServer',
       https: 'request get createServer',
@@ -54,14 +59,22 @@ const FORBIDDEN_TO_PROGRAMS: readonly { is: string; instead: string; calls: Call
 /** Modules read their own files while they load, and a target's file may prepare its test. */
 const ALLOWED_WHILE_LOADING = /Sync\(|^fs\.(promises\.)?(read(File|dir|link)|l?stat|exists|access|realpath)/;
 
+/** Node.js offers each new module only with the prefix `node:`. These are the ones that the simulator knows. */
+const KNOWN_MODULES = /^node:(sea|sqlite|test|test\/reporters)$/;
+
 /** By the reason. */
+const REFUSED_TO_ALL: Readonly<Record<string, Calls>> = {
+  'it would use real timers': { util: 'debounce throttle' },
+  'all nodes would share its locks': { locks: 'request query' },
+};
+
 const REFUSED_TO_APPLICATIONS: Readonly<Record<string, Calls>> = {
   'threads are not simulated': THREADS,
   'child processes are not simulated': PROCESSES,
   'it would use real files and real time': {
-    sqlite: 'DatabaseSync',
+    sqlite: 'Database DatabaseSync',
     wasi: 'WASI',
-    v8: 'writeHeapSnapshot',
+    v8: 'writeHeapSnapshot startCpuProfile startHeapProfile',
     report: 'writeReport',
   },
   'it would act on the process that runs all nodes': {
@@ -76,12 +89,18 @@ const HARMLESS =
 
 /** `call` is as a program writes it: `fs.readFileSync()`. */
 function listCalls(calls: Calls): { holder: object; name: string; call: string }[] {
-  const globals: Partial<Record<string, object>> = { global: globalThis, Atomics, report: process.report };
+  const objects: Partial<Record<string, (name: string) => unknown>> = {
+    global: () => globalThis,
+    Atomics: () => Atomics,
+    report: () => process.report,
+    locks: (): unknown => Reflect.get(loadBuiltin('worker_threads'), 'locks'),
+    ZipFile: (): unknown => Reflect.get(loadBuiltin('zlib'), 'ZipFile'),
+  };
   return Object.entries(calls).flatMap(([module, listed]) => {
-    const holder = globals[module] ?? loadBuiltin(module);
+    const holder = Object((objects[module] ?? loadBuiltin)(module)) as object;
     const prefix = module === 'global' ? '' : `${module.replace('/', '.')}.`;
-    const names =
-      listed === '*' ? Object.keys(holder).filter((name) => /^[a-z]/.test(name)) : listed.split(' ');
+    const functions = Object.keys(holder).filter((name) => /^[a-z]/.test(name));
+    const names = listed.split(' ').flatMap((name) => (name === '*' ? functions : name));
     return names.map((name) => ({
       holder,
       name,
@@ -120,6 +139,17 @@ export function forbidToPrograms(): void {
         host.refuse(error);
         throw error;
       });
+}
+
+export function refuseToAll(): void {
+  const unknown = builtinModules
+    .filter((name) => name.startsWith('node:') && !KNOWN_MODULES.test(name))
+    .map((name) => name.slice('node:'.length))
+    .map((name) => [name, Object.keys(loadBuiltin(name)).join(' ')] as const);
+  const refused = { ...REFUSED_TO_ALL, 'that module is not simulated': Object.fromEntries(unknown) };
+  for (const [why, calls] of Object.entries(refused))
+    for (const { holder, name, call } of listCalls(calls))
+      replace(holder, name, (host) => refuse(host, call, why));
 }
 
 export function refuseToApplications(): void {

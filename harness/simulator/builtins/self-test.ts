@@ -101,6 +101,15 @@ const CHECKS: Readonly<Record<string, Check>> = {
       ['ab', 2, 2000, true],
     );
   },
+  async 'whole files and trees'() {
+    fs.mkdirSync(`${TRIAL_DIRECTORY}/tree`, { recursive: true });
+    await promisify(fs.appendFile)('tree/trial', 'a');
+    const entries = await fs.promises.readdir('.', { recursive: true, withFileTypes: true });
+    deepStrictEqual(
+      [await fs.promises.readFile('tree/trial', 'utf8'), entries.map(({ parentPath }) => parentPath)],
+      ['a', ['.', 'tree']],
+    );
+  },
   'refusal of real work'(host) {
     const real = runOnHost(undefined, () => setImmediate(() => undefined));
     Reflect.construct(real.constructor, [() => undefined]);
@@ -129,7 +138,10 @@ export async function findFailingCheck(checks: Readonly<Record<string, Check>>):
 
 export function describeFailedCheck(name: string, error: unknown): string {
   const why = messageOf(error).replaceAll(/\s+/g, ' ');
-  return `the simulator's self-test of ${name} fails on Node.js ${process.version} (${why}). Use Node.js 22 or 24`;
+  return (
+    `the simulator's self-test of ${name} fails on Node.js ${process.version} (${why}). ` +
+    'Use another release of Node.js 22, 24 or 26'
+  );
 }
 
 /** Why applications cannot be simulated on this version of Node.js, if so. */

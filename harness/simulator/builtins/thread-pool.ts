@@ -40,6 +40,9 @@ export function replaceThreadPool(): void {
       host.awaitReal(() => real.apply(self, args) as Promise<unknown>),
     );
   replace(Blob.prototype, 'stream', (_, __, self) => streamBlob(self as Blob));
+  replace(Blob.prototype, 'textStream', (_, __, self) =>
+    streamBlob(self as Blob).pipeThrough(new TextDecoderStream()),
+  );
   replaceCompression();
   replaceWasm();
 }

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { moduleBeside } from '../../../harness/base/module-url.ts';
-import { NODE_22, requireLibraries } from '../../support/libraries.ts';
+import { OTHER_NODES, requireLibraries } from '../../support/libraries.ts';
 
 const SEEDS = ['1', '2'];
 const SCRIPT = fileURLToPath(moduleBeside(import.meta.url, '../../fixtures/simulate-once'));
@@ -23,16 +23,19 @@ function runsOn(node: string): Run[] {
 describe('simulation on other versions of Node.js', function () {
   this.timeout(180_000);
 
-  it('should give the same history on version 22 as on this one, for the same seed', function () {
+  it('should give the same history on versions 22 and 26 as on this one, for the same seed', function () {
     requireLibraries(this);
-    const [ours, theirs] = [runsOn(process.execPath), runsOn(NODE_22)];
-    for (const [place, seed] of SEEDS.entries()) {
-      const [here, there] = [ours[place], theirs[place]];
-      assert.equal(here.node, process.versions.node);
-      assert.match(there.node, /^22\./);
-      assert.ok(here.history.split('\n').length > 1000);
-      assert.equal(there.history, here.history, `seed ${seed}`);
-      assert.equal(there.checksum, here.checksum, `seed ${seed}`);
+    const ours = runsOn(process.execPath);
+    for (const [version, node] of Object.entries(OTHER_NODES)) {
+      const theirs = runsOn(node);
+      for (const [place, seed] of SEEDS.entries()) {
+        const [here, there] = [ours[place], theirs[place]];
+        assert.equal(here.node, process.versions.node);
+        assert.equal(there.node.split('.')[0], version);
+        assert.ok(here.history.split('\n').length > 1000);
+        assert.equal(there.history, here.history, `Node ${version}, seed ${seed}`);
+        assert.equal(there.checksum, here.checksum, `Node ${version}, seed ${seed}`);
+      }
     }
   });
 });

@@ -3,12 +3,13 @@
  * options, checks, streams and file handles to Node's own code.
  */
 import { constants } from 'node:fs';
+import { join } from 'node:path';
 import { NANOS_PER_MS } from '../../../base/time.ts';
 import { asBytes, fillRandomly } from '../randomness.ts';
 import { fail, type Inode, S_IFCHR, S_IFDIR, S_IFLNK, S_IFREG } from './node-files.ts';
 import type { SystemCalls } from './system-calls.ts';
 
-const { O_RDONLY, O_WRONLY, O_CREAT, O_EXCL, O_TRUNC, COPYFILE_EXCL, X_OK } = constants;
+const { O_RDONLY, O_WRONLY, O_RDWR, O_CREAT, O_EXCL, O_TRUNC, COPYFILE_EXCL, X_OK } = constants;
 const BLOCK_BYTES = 4096;
 /** libuv's numbers for the types of directory entries. */
 const ENTRY_TYPES = { [S_IFREG]: 1, [S_IFDIR]: 2, [S_IFLNK]: 3, [S_IFCHR]: 6 };
@@ -126,6 +127,34 @@ function writeWhole(
   if (fd !== file) calls.close(fd);
 }
 
+/** Breadth first, and through links. With types, the names come in groups, one for each directory. */
+function listTree(calls: SystemCalls, root: string, encoding: Encoding, withTypes: boolean): unknown {
+  const directories = [''];
+  const groups = [];
+  for (const directory of directories) {
+    const entries = calls.find(directory === '' ? root : `${root}/${directory}`).list();
+    const group = entries.map(([name, { type }]) => ({ name, type, path: join(directory, name) }));
+    for (const { path } of group)
+      if (calls.tryFind(`${root}/${path}`)?.type === S_IFDIR) directories.push(path);
+    groups.push(group);
+  }
+  const all = groups.flat();
+  if (!withTypes) return all.map(({ path }) => encode(path, encoding));
+  return [
+    all.map(({ name }) => encode(name, encoding)),
+    all.map(({ type }) => ENTRY_TYPES[type]),
+    groups.map(({ length }) => length),
+    directories.map((path) => encode(path, encoding)),
+  ];
+}
+
+function pickFreePath(calls: SystemCalls, prefix: string): string {
+  let path;
+  do path = prefix + fillRandomly(calls.host, Buffer.alloc(3)).toString('hex');
+  while (calls.tryFind(path) !== undefined);
+  return path;
+}
+
 export const NATIVE_FUNCTIONS: Partial<Record<string, NativeFunction>> = {
   open: onPath((calls, path: string, flags: number, mode: number) => calls.open(path, flags, mode)),
   close: onDescriptor((calls, fd: number) => calls.close(fd)),
@@ -178,15 +207,18 @@ export const NATIVE_FUNCTIONS: Partial<Record<string, NativeFunction>> = {
     const names = entries.map(([name]) => encode(name, encoding));
     return withTypes ? [names, entries.map(([, inode]) => ENTRY_TYPES[inode.type])] : names;
   }, 'scandir'),
+  readdirRecursive: onPath(listTree, 'scandir'),
   mkdir: onPath((calls, path: string, mode: number, isRecursive: boolean) =>
     calls[isRecursive ? 'mkdirAll' : 'mkdir'](path, mode),
   ),
   mkdtemp: onPath((calls, prefix: string, encoding: Encoding) => {
-    let path;
-    do path = prefix + fillRandomly(calls.host, Buffer.alloc(3)).toString('hex');
-    while (calls.tryFind(path) !== undefined);
+    const path = pickFreePath(calls, prefix);
     calls.mkdir(path, 0o700);
     return encode(path, encoding);
+  }),
+  mkstemp: onPath((calls, prefix: string, encoding: Encoding) => {
+    const path = pickFreePath(calls, prefix);
+    return [encode(path, encoding), calls.open(path, O_RDWR | O_CREAT | O_EXCL, 0o600)];
   }),
   rmdir: onPath((calls, path: string) => calls.remove(path, 'directory')),
   unlink: onPath((calls, path: string) => calls.remove(path, 'file')),

@@ -26,18 +26,20 @@ interface Binding {
 
 /** Only Node's module loader calls these, and they only read. */
 const OF_LOADER = new Set(['getFormatOfExtensionlessFile', 'legacyMainResolve']);
+/** These do no work by themselves, or refusals.ts catches it. */
+const HARMLESS_CLASSES = new Set(['FSReqCallback', 'FileHandle', 'StatWatcher']);
+/** Tells the caller of a job that nothing is left to read. */
+const NO_DESCRIPTOR = -1;
 
 export function replaceFiles(): void {
   const binding = withoutWarnings(() => (Reflect.get(process, 'binding') as AnyFunction)('fs')) as Binding;
-  for (const name of Object.keys(binding))
-    if (/^[a-z]/.test(name) && !OF_LOADER.has(name)) replaceNative(binding, name);
-  replace(binding, 'openFileHandle', (host, [path, flags, mode]) =>
-    settleLater(host, () => {
-      const fd = binding.open(path, flags, mode);
-      const close = (): unknown => binding.close(fd, binding.kUsePromises);
-      return { fd, close, getAsyncId: () => 0, releaseFD: () => fd };
-    }),
-  );
+  for (const name of Object.keys(binding)) {
+    if (OF_LOADER.has(name) || HARMLESS_CLASSES.has(name)) continue;
+    if (/^[a-z]/.test(name)) replaceNative(binding, name);
+    else refuseClass(binding, name);
+  }
+  replaceFileHandles(binding);
+  if ('WriteFileJob' in binding) replaceJobs(binding);
 
   // These reach the kernel in other ways.
   replace(fs, 'opendirSync', (host, [path, options]) => openDirectory(host, path as string, options));
@@ -49,10 +51,67 @@ export function replaceFiles(): void {
     replace(fs.promises, name, (host, args) =>
       settleLater(host, () => Reflect.apply(fs[`${name}Sync`], fs, args)),
     );
-  replace(fs, 'openAsBlob', (host, [path, options]) =>
-    settleLater(host, () => new Blob([fs.readFileSync(path as string)], options as { type: string })),
-  );
+  replace(fs, 'openAsBlob', (host, args) => settleLater(host, () => readBlob(args)));
+  replace(fs, 'openAsBlobSync', (_, args) => readBlob(args));
   replaceWatching();
+}
+
+function readBlob([path, options]: unknown[]): Blob {
+  return new Blob([fs.readFileSync(path as string)], options as { type: string });
+}
+
+/** Node's own code may have kept a reference to the class, so this refuses its methods. */
+function refuseClass(binding: Binding, name: string): void {
+  const { prototype = {} } = Object(Reflect.get(binding, name)) as { prototype?: object };
+  for (const [method, { value }] of Object.entries(Object.getOwnPropertyDescriptors(prototype)))
+    if (typeof value === 'function' && method !== 'constructor')
+      replace(prototype, method, (host) =>
+        refuse(host, `${name}.${method}() of node:fs`, 'it is not simulated'),
+      );
+}
+
+function replaceFileHandles(binding: Binding): void {
+  const createHandle = (fd: unknown): object => ({
+    fd,
+    close: () => binding.close(fd, binding.kUsePromises),
+    getAsyncId: () => 0,
+    releaseFD: () => fd,
+  });
+  replace(binding, 'openFileHandle', (host, [path, flags, mode]) =>
+    settleLater(host, () => createHandle(binding.open(path, flags, mode))),
+  );
+  replace(binding, 'mkstemp', (host, args, _, real) => {
+    if (args[2] !== binding.kUsePromises) return real(...args);
+    return settleLater(host, () => {
+      const [path, fd] = real(args[0], args[1]) as unknown[];
+      return [path, createHandle(fd)];
+    });
+  });
+}
+
+/** Node.js 26 reads or writes a whole file in one job of the thread pool. */
+function replaceJobs(binding: Binding): void {
+  const { readFileSync, writeFileSync } = fs as unknown as Record<string, AnyFunction>;
+  replace(binding, 'ReadFileJob', (host, [path, flag]) =>
+    createJob(host, () => readFileSync(path, { flag })),
+  );
+  replace(binding, 'WriteFileJob', (host, [path, flag, mode, data]) =>
+    createJob(host, () => writeFileSync(path, data, { flag, mode })),
+  );
+  // Unlike `fs.promises`, this one keeps the real class. It starts no job if its signal is already aborted.
+  const write = bySyncTwin(fs, 'writeFile');
+  replace(fs, 'writeFile', (host, args, self, real) => {
+    const { signal } = Object(args[2]) as { signal?: AbortSignal };
+    return signal?.aborted === true ? real(...args) : write(host, args, self, real);
+  });
+}
+
+function createJob(host: Host, work: () => unknown): object {
+  return {
+    run(this: { ondone: AnyFunction }): void {
+      callBackLater(host, (error: unknown, bytes: unknown) => this.ondone(error, bytes, NO_DESCRIPTOR), work);
+    },
+  };
 }
 
 function replaceNative(binding: Binding, name: string): void {

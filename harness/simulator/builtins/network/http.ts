@@ -23,6 +23,7 @@ const UNDICI = 'internal/deps/undici/undici';
 // prettier-ignore
 const FROM_UNDICI = [
   'Headers', 'Request', 'Response', 'FormData', 'WebSocket', 'EventSource', 'MessageEvent', 'CloseEvent',
+  'ErrorEvent',
 ];
 
 const http = process.getBuiltinModule('node:http');

@@ -1,6 +1,8 @@
 /** The findings of `splitbrain doctor` and their output. */
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { tmpdir } from 'node:os';
+import { moduleBeside } from '../../../../../harness/base/module-url.ts';
 import { diagnose, diagnoseDisk, diagnoseMemory, diagnoseNode } from '../../../../../harness/tasks/doctor.ts';
 import { chooseExitCode, render } from '../../../../../harness/cli/doctor.ts';
 
@@ -52,6 +54,23 @@ describe('doctor', () => {
     ]);
   });
 
+  it('should not promise simulations on a Node that the simulator does not know', () => {
+    const script = `
+      fs.promises.readFile = () => new Promise(() => {});
+      const { diagnose } = await import('${moduleBeside(import.meta.url, '../../../../../harness/tasks/doctor')}');
+      console.log(JSON.stringify((await diagnose()).slice(-2)));`;
+    const env = { ...process.env, DOCKER_HOST: 'unix:///nowhere/docker.sock' };
+    const output = execFileSync(process.execPath, ['--no-warnings', '--input-type=module', '-e', script], {
+      env,
+    });
+    const text = render(JSON.parse(String(output)));
+    assert.match(
+      text,
+      /^limited +Simulator +the simulator's self-test of whole files and trees fails on Node/,
+    );
+    assert.match(text, /^limited +Databases +the simulator fails its self-test/m);
+  });
+
   it('should show what is missing, its cost and its remedy if no engine answers', async () => {
     const before = process.env['DOCKER_HOST'];
     process.env['DOCKER_HOST'] = 'unix:///nowhere/docker.sock';
@@ -63,6 +82,7 @@ describe('doctor', () => {
       assert.match(engine.cost ?? '', /--runtime process/);
       assert.match(engine.remedy ?? '', /the Docker daemon at DOCKER_HOST/);
       assert.equal(findings[0]?.status, 'ok', 'the Node that runs this');
+      assert.equal(findings.find(({ name }) => name === 'Simulator')?.status, 'ok');
     } finally {
       if (before === undefined) delete process.env['DOCKER_HOST'];
       else process.env['DOCKER_HOST'] = before;

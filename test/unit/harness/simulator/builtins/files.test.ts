@@ -9,6 +9,7 @@ import { pipeline } from 'node:stream/promises';
 import { promisify } from 'node:util';
 import { createRandom } from '../../../../../harness/base/random.ts';
 import { NodeFiles } from '../../../../../harness/simulator/builtins/files/node-files.ts';
+import { withoutWarnings } from '../../../../../harness/simulator/builtins/internals.ts';
 import { EPOCH_MS } from '../../../../../harness/simulator/world.ts';
 import { onHost, runProcess } from './on-host.ts';
 
@@ -120,6 +121,58 @@ describe('simulator: files of an application', () => {
       );
       return [seen, (await fs.promises.statfs(cwd)).bavail > 0];
     }));
+
+  it('should list a tree in all three styles, through links and with types', () =>
+    assertAsReal(async () => {
+      fs.mkdirSync(at('d/x/y'), { recursive: true });
+      fs.symlinkSync('nowhere', at('d/x/m'));
+      const seen: unknown[] = [];
+      for (const list of [fs.readdirSync, promisify(fs.readdir), fs.promises.readdir]) {
+        const entries = (await list(cwd, { recursive: true, withFileTypes: true })) as fs.Dirent[];
+        seen.push(
+          await list(cwd, { recursive: true }),
+          entries.map((entry) => [entry.parentPath, entry.name, entry.isFile(), entry.isSymbolicLink()]),
+        );
+      }
+      return [seen, await fs.promises.readdir(at('a'), { recursive: true }).catch(String)];
+    }));
+
+  it('should write nothing after an abort', () =>
+    assertAsReal(async () => [
+      await promisify(fs.writeFile)(at('a'), 'lost', { signal: AbortSignal.abort() }).catch(String),
+      await promisify(fs.writeFile)(at('b'), 'kept', { signal: new AbortController().signal }),
+    ]));
+
+  it('should make temporary files and open blobs as Node 26 does', async function () {
+    if (!('mkstemp' in fs)) this.skip();
+    await assertAsReal(async () => {
+      const { path, handle } = await fs.promises.mkstemp(at('t'));
+      await handle.writeFile('by handle');
+      await handle.close();
+      const made = [fs.mkstempSync(at('t')), await promisify(fs.mkstemp)(at('t'))];
+      for (const { fd } of made) {
+        fs.writeSync(fd, 'by descriptor');
+        fs.closeSync(fd);
+      }
+      const paths = [path, ...made.map((file) => file.path)];
+      for (const [index, each] of paths.entries()) fs.renameSync(each, at(`t${index}`));
+      return [
+        paths.map(({ length }) => length),
+        fs.statSync(at('t0')).mode,
+        await fs.openAsBlobSync(at('t0')).text(),
+        await fs.promises.mkstemp(at('absent/t')).catch(({ code }) => code),
+      ];
+    });
+  });
+
+  it('should refuse a native class that it does not simulate, by its name', async function () {
+    const { CpDirJob } = withoutWarnings(() => process.binding('fs'));
+    if (CpDirJob === undefined) this.skip();
+    await assert.rejects(
+      onHost(async () => assert.throws(() => CpDirJob.prototype.run())),
+      /n1 calls CpDirJob\.run\(\) of node:fs, but it is not simulated/,
+    );
+  });
 
   it('should keep files across restarts, apart from other nodes, and copy out those that were written', async () => {
     const disk = new NodeFiles();
