@@ -56,7 +56,7 @@ const KINDS = Object.keys(DATABASES) as Database[];
 
 /** What a variable names, by the end of its name. */
 const PARTS = {
-  url: /(?:^|_)(?:URLS?|URIS?|DSN|ENDPOINTS?|CONN(?:ECTION)?_?STR(?:ING)?|WEBHOOK|ISSUER)(?=_|$)(?!.*_(?:TTL|LENGTH|SECRET|KEY))/,
+  url: /(?:^|_)(?:URLS?|URIS?|DSN|ENDPOINTS?|CONN\w*STR(?:ING)?|WEBHOOK|ISSUER)(?:$|_(?!.*(?:TTL|LEN|SECRET|KEY)))/,
   host: /(?:^|_)(?:HOSTS?|HOSTNAME)(?:_(?:RO|RW|READ|WRITE|REPLICA|TEST|\d+))?$/,
   address: /(?:^|_)(?:ADDR|ADDRESS|IP|SERVERS?|BROKERS?|NODES)$/,
   port: /(?:^|_)PORT$/,

@@ -1,10 +1,10 @@
 /** `splitbrain doctor --install`, on a PATH that has no database, and an apt-get that only leaves programs there. */
 import assert from 'node:assert/strict';
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { tryReadFile } from '../../../harness/base/attempt.ts';
 import { findOnPath } from '../../../harness/platform/executable.ts';
-import { splitbrain, temporaryDirectory } from '../../support/e2e/cli.ts';
+import { ROOT, splitbrain, temporaryDirectory } from '../../support/e2e/cli.ts';
 
 const defineTarget = (database: string): string => `import { app, defineTarget, redis } from 'splitbrain';
 import { backgroundJobs } from 'splitbrain/workloads';
@@ -23,7 +23,7 @@ describe('splitbrain doctor --install', function () {
   });
   after(() => scratch.remove());
 
-  function createMachine(tests: object[], apt = APT) {
+  function createMachine(tests: object[], apt = APT, regression?: object) {
     const cwd = mkdtempSync(join(scratch.path, 'project-'));
     const bin = join(cwd, 'bin');
     mkdirSync(bin);
@@ -34,6 +34,8 @@ describe('splitbrain doctor --install', function () {
     writeFileSync(join(cwd, 'secret.ts'), "throw new Error('no token');");
     const config = { profiles: { night: {} }, tests };
     writeFileSync(join(cwd, 'splitbrain.config.ts'), `export default ${JSON.stringify(config)};`);
+    mkdirSync(join(cwd, 'regressions'));
+    if (regression) writeFileSync(join(cwd, 'regressions/lost.json'), JSON.stringify(regression));
     return async function install() {
       rmSync(join(cwd, 'apt.log'), { force: true });
       const result = await splitbrain(['doctor', '--install'], { cwd, env: { PATH: bin } });
@@ -48,6 +50,14 @@ describe('splitbrain doctor --install', function () {
     assert.match(first.stdout, /^ok +Redis.*\nok +C compiler/);
     const second = await install();
     assert.deepEqual([second.code, second.packages, second.stdout], [0, undefined, first.stdout]);
+  });
+
+  it('should install what only a regression needs', async () => {
+    const [file] = globSync(join(ROOT, 'test/fixtures/regressions/**/*.json'));
+    const repro = JSON.parse(readFileSync(file, 'utf8'));
+    repro.scenario.target = '../jobs.ts';
+    const { packages, stderr } = await createMachine([{ target: 'raft', runtime: 'sim' }], APT, repro)();
+    assert.equal(packages, 'redis-server gcc libc6-dev', stderr);
   });
 
   it('should install nothing for containers and node programs', async () => {
