@@ -16,6 +16,8 @@ export interface ServerProgram {
   readonly executable: string;
   /** The user's, on top of the defaults that all runtimes share. */
   readonly settings: Readonly<Record<string, string | number>>;
+  /** PostgreSQL: the flags of each attempt to run `initdb`. The first that succeeds counts. */
+  readonly initdb?: readonly (readonly string[])[];
 }
 
 /** How the harness talks to the nodes. Each function gets one node, and may be asynchronous. */

@@ -37,6 +37,11 @@ export function assertOptions(name: string, fields: z.ZodRawShape, options: unkn
     throw new UsageError([name, issue.path.join('.'), issue.message].filter(Boolean).join(': '));
 }
 
+/** Whether a container gets an image that was made for this server. One of Debian's packages has no entrypoint for it. */
+export function mayHaveEntrypoint({ version, image }: DatabaseOptions): boolean {
+  return image === undefined ? version !== undefined : typeof image === 'string' || 'build' in image;
+}
+
 /** The first program on PATH, or in the further directories, that has the version. Throws a UsageError if none has. */
 export function findExecutable(
   program: string,

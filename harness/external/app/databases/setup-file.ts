@@ -8,9 +8,8 @@ import { gunzipSync } from 'node:zlib';
 import { z } from 'zod';
 import { UsageError, messageOf } from '../../../base/errors.ts';
 import { Utf8Converter, encodingFault } from '../../../base/files/encoding.ts';
-import { LIMITS, withinLimit } from '../../../base/limits.ts';
+import { LIMITS } from '../../../base/limits.ts';
 import { findCallingScript, pathOf } from '../../../base/stack.ts';
-import { plural } from '../../../base/words.ts';
 
 export const SETUP = z.union(
   [z.string(), z.instanceof(URL).refine(({ protocol }) => protocol === 'file:', 'expected a file: URL')],
@@ -18,7 +17,7 @@ export const SETUP = z.union(
 );
 
 /** No SQL is one word with a dot or a slash, or begins like a path. */
-const PATH = /^(?:[^\s;*]*[./][^\s;*]*|(?:\.{0,2}\/(?!\*)|file:|[a-z]:\\).*)$/i;
+const PATH = /^(?!--)(?:[^\s;*(']*[./][^\s;*(']*|(?:\.{0,2}\/(?!\*)|file:|[a-z]:\\).*)$/i;
 
 /**
  * The file that `setup` names, or undefined if it is SQL. Like an import, a relative path starts at the file that is
@@ -39,8 +38,11 @@ export function findSetupFile(
  * @param remedy how to write a dump that is text
  */
 export function readSetupFile(file: string, name: string, remedy: string): string {
-  const bytes = readBytes(file, name);
-  withinLimit(LIMITS.text, name, bytes.length, plural(bytes.length, 'byte'));
+  const bytes = readBytes(file, name, remedy);
+  if (bytes.length > LIMITS.text.most)
+    throw new UsageError(
+      `${name}: expected at most ${LIMITS.text.most / 2 ** 20} MiB of SQL; dump fewer rows`,
+    );
   const converter = new Utf8Converter(name);
   const text = Buffer.concat([converter.take(bytes), converter.rest()]);
   const fault = encodingFault(text, false);
@@ -48,13 +50,13 @@ export function readSetupFile(file: string, name: string, remedy: string): strin
   throw new UsageError(`${name}:${fault.line}: ${fault.message}; ${remedy}`);
 }
 
-function readBytes(file: string, name: string): Buffer {
+function readBytes(file: string, name: string, remedy: string): Buffer {
   try {
     const bytes = readFileSync(file);
     return bytes[0] === 0x1f && bytes[1] === 0x8b ? gunzipSync(bytes) : bytes;
   } catch (error) {
     const isMissing = (error as NodeJS.ErrnoException).code === 'ENOENT';
-    const why = isMissing ? 'there is no such file' : `cannot be read: ${messageOf(error)}`;
+    const why = isMissing ? 'there is no such file' : `cannot be read: ${messageOf(error)}; ${remedy}`;
     throw new UsageError(`${name}: ${why}`, { cause: error });
   }
 }

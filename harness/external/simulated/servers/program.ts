@@ -5,7 +5,6 @@ import { dirname, join } from 'node:path';
 import { deserialize, serialize } from 'node:v8';
 import { UsageError } from '../../../base/errors.ts';
 import { findLocalUser } from '../../../platform/process/user.ts';
-import { INITDB_FLAGS } from '../../app/databases/postgres.ts';
 import type { ServerProgram } from '../../system.ts';
 import { DataDirectory, type Snapshot } from './data-directory.ts';
 import { DATA_PATH, ENVIRONMENT, buildOnce, writeLibrary } from './library.ts';
@@ -44,7 +43,10 @@ export interface Installation {
 }
 
 /** Sets up a server in an empty directory. */
-export function install({ kind, executable, settings }: ServerProgram, home: string): Installation {
+export function install(
+  { kind, executable, settings, initdb = [] }: ServerProgram,
+  home: string,
+): Installation {
   if (kind === 'redis') {
     const all = Object.entries({ ...settings, ...REDIS_FIXED });
     const args = all.flatMap(([name, value]) => [`--${name}`, String(value)]);
@@ -52,8 +54,8 @@ export function install({ kind, executable, settings }: ServerProgram, home: str
   }
   const data = new DataDirectory(join(home, 'data'), findLocalUser('postgres') ?? findLocalUser('nobody'));
   const { size, mtimeMs } = statSync(executable);
-  const packed = buildOnce([executable, size, mtimeMs, INITDB_FLAGS], () => {
-    runInitdb(join(dirname(realpathSync(executable)), 'initdb'), data, home);
+  const packed = buildOnce([executable, size, mtimeMs, initdb, describeLocales()], () => {
+    runInitdb(join(dirname(realpathSync(executable)), 'initdb'), initdb, data, home);
     return serialize(data.read());
   });
   const template = deserialize(packed) as Snapshot;
@@ -68,17 +70,32 @@ export function install({ kind, executable, settings }: ServerProgram, home: str
   return { args: ['-D', DATA_PATH, ...args], data, template };
 }
 
+/** A cached cluster does not start once its locale is gone, and would sort unlike a process once it is installed. */
+function describeLocales(): string {
+  return String(spawnSync('locale', ['-a']).stdout);
+}
+
 /** With a fixed clock, process id and randomness, so the cluster has the same identifier on every machine. */
-function runInitdb(initdb: string, data: DataDirectory, home: string): void {
+function runInitdb(
+  initdb: string,
+  attempts: readonly (readonly string[])[],
+  data: DataDirectory,
+  home: string,
+): void {
   const library = join(home, 'machine.so');
   writeLibrary(library, ['machine.c']);
-  const descriptors = [library, data.path].map((path) => openSync(path, 'r'));
-  const { status, stderr, error } = spawnSync(initdb, [...INITDB_FLAGS, DATA_PATH], {
-    ...data.owner,
-    cwd: '/',
-    env: { ...ENVIRONMENT, PATH: process.env['PATH'] },
-    stdio: ['ignore', 'ignore', 'pipe', ...descriptors],
-  });
-  for (const descriptor of descriptors) closeSync(descriptor);
-  if (status !== 0) throw new UsageError(`${initdb} failed: ${error?.message ?? String(stderr).trim()}`);
+  const problems = new Set<string>();
+  for (const flags of attempts) {
+    const descriptors = [library, data.path].map((path) => openSync(path, 'r'));
+    const { status, stderr, error } = spawnSync(initdb, [...flags, DATA_PATH], {
+      ...data.owner,
+      cwd: '/',
+      env: { ...ENVIRONMENT, PATH: process.env['PATH'] },
+      stdio: ['ignore', 'ignore', 'pipe', ...descriptors],
+    });
+    for (const descriptor of descriptors) closeSync(descriptor);
+    if (status === 0) return;
+    problems.add(error?.message ?? String(stderr).trim());
+  }
+  throw new UsageError(`${initdb} failed: ${[...problems].join('\n')}`);
 }
