@@ -4,19 +4,18 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { chmodSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { choosePort } from '../../../harness/cluster/ports.ts';
-import { postgres } from '../../../harness/external/app/databases/postgres.ts';
-import { withPostgres } from '../../../harness/external/app/queries.ts';
-import { findLocalUser } from '../../../harness/platform/process/user.ts';
-import { runApp } from '../../fixtures/external/app/run.ts';
-import { ROOT, temporaryDirectory } from '../../support/e2e/cli.ts';
-import { requirePrograms } from '../../support/programs.ts';
-import { until } from '../../support/until.ts';
+import { choosePort } from '../../../../harness/cluster/ports.ts';
+import { postgres } from '../../../../harness/external/app/databases/postgres.ts';
+import { withPostgres } from '../../../../harness/external/app/queries.ts';
+import { findLocalUser } from '../../../../harness/platform/process/user.ts';
+import { runApp } from '../../../fixtures/external/app/run.ts';
+import { ROOT, temporaryDirectory } from '../../../support/e2e/cli.ts';
+import { requirePrograms } from '../../../support/programs.ts';
+import { until } from '../../../support/until.ts';
 
 const DUMP = readFileSync(join(ROOT, 'test/fixtures/external/dump/shop.sql'), 'utf8');
 
-describe('the setup of PostgreSQL', function () {
-  this.timeout(120_000);
+describe('the setup of PostgreSQL', () => {
   const directory = temporaryDirectory();
   const file = join(directory.path, 'dump.sql');
   const access = { reach: { db: '' }, timeoutMs: 60_000 };
