@@ -13,6 +13,8 @@ export const LOCALE = z
   .refine((name) => name.startsWith('C') || isKnownLanguage(name.split('_')[0]), NO_LOCALE);
 
 const FLAGS = ['--no-sync', '--wal-segsize=1', '--auth=trust', '--username=postgres', '--encoding=UTF8'];
+/** glibc first compares without spaces, punctuation and symbols: `ab` precedes `a c`. ICU must be told to. */
+const LIKE_GLIBC = 'u-ka-shifted-kv-symbol';
 
 function isKnownLanguage(code: string): boolean {
   return new Intl.DisplayNames('en', { type: 'language', fallback: 'none' }).of(code) !== undefined;
@@ -23,7 +25,11 @@ function listLocaleFlags(locale: string): string[][] {
   if (locale === 'C') return [['--locale=C']];
   const [name] = locale.split('.');
   const libc = [`--locale=${name}.UTF-8`, '--lc-messages=C'];
-  const icu = ['--locale=C.UTF-8', '--locale-provider=icu', `--icu-locale=${name.replace('_', '-')}`];
+  const icu = [
+    '--locale=C.UTF-8',
+    '--locale-provider=icu',
+    `--icu-locale=${name.replace('_', '-')}-${LIKE_GLIBC}`,
+  ];
   return name === 'C' ? [libc] : [libc, icu];
 }
 

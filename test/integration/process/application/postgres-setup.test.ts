@@ -45,13 +45,21 @@ describe('the setup of PostgreSQL', () => {
   after(() => stop?.());
   after(directory.remove);
 
-  it('should load the text of a dump from Windows with its roles, and sort as the official image does', async () => {
+  it('should load the text of a dump from Windows with its roles', async () => {
     await setUp(`\ufeff${DUMP.replaceAll('\n', '\r\n')}`);
     assert.deepEqual(await query('SELECT * FROM word ORDER BY 1'), ['\\.', 'ä', 'B', "z\t';", null]);
     assert.deepEqual(
       await query(`SELECT tableowner, has_table_privilege('writer', 'word', 'SELECT')
         FROM pg_tables WHERE tablename = 'word'`),
       ['Shop Owner', true],
+    );
+  });
+
+  it('should sort as en_US.utf8 of glibc does', async () => {
+    const words = ['1-1', '11', '1.2', 'a', 'A', 'a1@x', 'ab', 'a c', 'a+d', 'a@x', 'B', 'é', '_z'];
+    assert.deepEqual(
+      await query(`SELECT unnest('{${words.toReversed().join()}}'::text[]) ORDER BY 1`),
+      words,
     );
   });
 

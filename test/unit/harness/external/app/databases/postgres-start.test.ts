@@ -3,7 +3,9 @@ import { listInitdbAttempts } from '../../../../../../harness/external/app/datab
 import { postgres } from '../../../../../../harness/external/app/databases/postgres.ts';
 
 const listLocales = (locale?: string) =>
-  listInitdbAttempts(locale).map((flags) => flags.findLast((flag) => flag.includes('locale=')));
+  listInitdbAttempts(locale).map(
+    (flags) => flags.findLast((flag) => flag.includes('locale=')).split('-u-')[0],
+  );
 
 describe('the locale of PostgreSQL', () => {
   it('should come from the C library or else from ICU, and be C only if nobody has chosen another', () => {
