@@ -37,7 +37,7 @@ export function assertOptions(name: string, fields: z.ZodRawShape, options: unkn
     throw new UsageError([name, issue.path.join('.'), issue.message].filter(Boolean).join(': '));
 }
 
-/** Whether a container gets an image that was made for this server. One of Debian's packages has no entrypoint for it. */
+/** An image that splitbrain builds from Debian's packages has no entrypoint for the server. */
 export function mayHaveEntrypoint({ version, image }: DatabaseOptions): boolean {
   return image === undefined ? version !== undefined : typeof image === 'string' || 'build' in image;
 }
