@@ -14,6 +14,9 @@ import type { NodeId } from '../../node/program.ts';
 import { createRandom } from '../../base/random.ts';
 import { connectionName, type Census } from './census.ts';
 
+/** The members of a replica set tell a driver their own addresses, and it leaves the one that it was given. */
+const MONGODB = 'For MongoDB, add `directConnection=true` to the connection string.';
+
 export class ProxyNetwork {
   readonly #takeCensus: (everywhere: boolean) => Promise<Census>;
   readonly #gates: ReadonlyMap<string, Gate>;
@@ -42,7 +45,7 @@ export class ProxyNetwork {
     if (bypass !== undefined)
       return [
         `${bypass.from} connected to port ${bypass.port} of ${bypass.to} directly, bypassing the proxy that ` +
-          `injects network faults. ${remedy}`,
+          `injects network faults. ${remedy} ${MONGODB}`,
       ];
     if (!this.#wasStruck || this.#wasDialled) return [];
     return [

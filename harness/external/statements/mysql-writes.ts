@@ -44,6 +44,7 @@ function readPart(tokens: readonly SqlToken[]): Part {
   const words = tokens.flatMap(({ text, word }) => (word === undefined || text.startsWith('`') ? [] : word));
   const [first = '', second] = words;
   if (first === 'rollback' && words.includes('to')) return { verb: 'savepoint', functions };
+  if (first === 'xa' && second === 'rollback') return { verb: 'rollback', functions };
   if (first === 'begin' && second === 'not') return { verb: 'call', functions };
   // `WITH … UPDATE`, and MariaDB's `SET STATEMENT … FOR UPDATE t`, but not a lock or the function REPLACE.
   const hasPrefix = first === 'with' || (first === 'set' && second === 'statement');

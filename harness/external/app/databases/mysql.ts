@@ -52,7 +52,7 @@ const START_MYSQL = `
         --skip-name-resolve --auth-root-authentication-method=normal
     }
   else
-    own='--loose-innodb-redo-log-capacity=16M --auto-generate-certs=OFF --loose-mysqlx=OFF --skip-log-bin'
+    own='--loose-innodb-redo-log-capacity=32M --auto-generate-certs=OFF --loose-mysqlx=OFF --skip-log-bin'
     install() { "$server" "$@" --initialize-insecure --innodb-flush-method=nosync --innodb-doublewrite=OFF; }
   fi
   mkdir -p tmp; export TMPDIR="$DATA/tmp"
