@@ -15,7 +15,7 @@ import { createRandom } from '../../base/random.ts';
 import { connectionName, type Census } from './census.ts';
 
 /** The members of a replica set tell a driver their own addresses, and it leaves the one that it was given. */
-const MONGODB = 'For MongoDB, add `directConnection=true` to the connection string.';
+const MONGODB = 'MongoDB needs `directConnection=true`.';
 
 export class ProxyNetwork {
   readonly #takeCensus: (everywhere: boolean) => Promise<Census>;
@@ -39,7 +39,7 @@ export class ProxyNetwork {
   /** Warnings about faults that cannot have reached the system. */
   get notes(): string[] {
     const remedy =
-      'List every port in `ports`, and make nodes advertise and connect to `reach` addresses, never `listen`; ' +
+      'List every port in `ports`, and advertise and connect to `reach`, never `listen`; ' +
       'or use --runtime docker.';
     const bypass = [...this.#bypasses.values()].at(0);
     if (bypass !== undefined)

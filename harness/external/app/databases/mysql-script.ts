@@ -13,6 +13,9 @@ const DEFINER = /^((?:\/\*!\d+ ?|\*\/|\s|CREATE|OR REPLACE|ALGORITHM=\w+)+)DEFIN
 const SANDBOX = String.raw`/\*M?!999999[^]*?\*/`;
 const SKIPPED = new RegExp(String.raw`\s+|${SANDBOX}|(?!/\*M?!)(?:${COMMENT})`, 'y');
 const DELIMITER = /delimiter[ \t]+(\S+)/iy;
+const CUT_BODY = /^create\b[^(]*\b(?:procedure|function|trigger|event)\b(?![^]*\bend\b)[^]*\bbegin\b/i;
+/** An unknown variable, value of a variable, or collation. */
+const OF_ANOTHER_SERVER = [1193, 1231, 1273];
 
 export interface ScriptStatement {
   readonly sql: string;
@@ -40,13 +43,17 @@ export async function runScript(client: MysqlClient, script: string, name: strin
   for (const { sql, index } of splitScript(script))
     await client.query(sql).catch((error: unknown) => {
       const line = script.slice(0, index).split('\n').length;
-      const isCut =
-        /^create\b[^(]*\b(?:procedure|function|trigger|event)\b(?![^]*\bend\b)[^]*\bbegin\b/i.test(sql);
-      const remedy = isCut
-        ? '; its body ends at the first ";" unless a line such as `DELIMITER //` comes before it'
-        : '';
+      const remedy = suggestRemedy(sql, (error as { errno?: number }).errno);
       throw new UsageError(`${name}:${line}: ${hidePasswords(messageOf(error))}${remedy}`, { cause: error });
     });
+}
+
+function suggestRemedy(sql: string, errno = 0): string {
+  if (OF_ANOTHER_SERVER.includes(errno))
+    return '; if this was written for another server, name that one in `version`';
+  return CUT_BODY.test(sql)
+    ? '; its body ends at the first ";" unless a line such as `DELIMITER //` comes before it'
+    : '';
 }
 
 function findEnd(script: string, start: number, delimiter: string): number {

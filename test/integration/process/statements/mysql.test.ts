@@ -40,11 +40,12 @@ describe('a real MySQL', () => {
     await assert.rejects(isReady(`${LOOPBACK}:${await choosePort()}`), /ECONNREFUSED/);
   });
 
-  it("should name the line of an error in its setup, and a body's missing delimiter", async () => {
+  it('should name the line of an error in its setup, and the likely cause', async () => {
     await assert.rejects(run('DO 1;\n\nDROP TABLE nothing'), {
       name: 'UsageError',
       message: "mysql: setup:3: Unknown table 'app.nothing'",
     });
+    await assert.rejects(run('SET unheard_of = 1'), /setup:1: .*name that one in `version`/);
     await assert.rejects(run('CREATE PROCEDURE p() BEGIN DO 1; END'), /setup:1: .*`DELIMITER \/\/`/);
   });
 
