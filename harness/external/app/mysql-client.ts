@@ -10,7 +10,7 @@ import { attempt } from '../../base/attempt.ts';
 import { UsageError } from '../../base/errors.ts';
 import { within } from '../../base/settle.ts';
 import { hostAndPort } from '../../cluster/access.ts';
-import { PROTOCOL_VERSION } from '../statements/mysql.ts';
+import { PROTOCOL_VERSION } from '../statements/mysql-packets.ts';
 
 const DRIVER = 'mysql2/promise';
 /** The database that `mysql()` creates, and that its `url` names. */

@@ -1,6 +1,8 @@
 /** Cuts one direction of MySQL's protocol into packets, and reads their fields. */
 import { showValue } from './framing.ts';
 
+/** The first byte of a server's greeting. */
+export const PROTOCOL_VERSION = 10;
 /** Bytes of a packet that are read. The rest is only counted. */
 export const KEPT_BYTES = 4096;
 /** A packet of this length goes on in the next one. */

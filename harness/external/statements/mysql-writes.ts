@@ -74,7 +74,10 @@ export class MysqlWrites {
     const wasInside = this.isInTransaction;
     this.isInTransaction = isInside;
     // A transaction that ends during a read was rolled back by an earlier error.
-    if (verb === 'rollback' || (wasInside && !isInside && READS.test(verb))) return this.#forget();
+    if (verb === 'rollback' || (wasInside && !isInside && READS.test(verb))) {
+      this.#forget();
+      return;
+    }
     const effects = this.#getEffects();
     for (const name of functions) if (mayWrite(name, effects)) this.#doubts.add(`${name}()`);
     if (WRITES.test(verb)) this.#hasWritten ||= rows > 0;

@@ -7,11 +7,18 @@
  */
 import { HIDDEN, hidePasswords } from '../../base/passwords.ts';
 import { type Framing, type GetEffects, type Reply, TEXT_MAX } from './framing.ts';
-import { FULL_BYTES, Fields, type Packet, Packets, UNSIGNED, hasBit } from './mysql-packets.ts';
+import {
+  FULL_BYTES,
+  Fields,
+  PROTOCOL_VERSION,
+  type Packet,
+  Packets,
+  UNSIGNED,
+  hasBit,
+} from './mysql-packets.ts';
 import { type Prepared, type Request, Requests } from './mysql-requests.ts';
 import { MysqlWrites, type Part, countsRows, isProcedural } from './mysql-writes.ts';
 
-export const PROTOCOL_VERSION = 10;
 const HEAD = { ok: 0x00, upload: 0xfb, end: 0xfe, error: 0xff };
 // prettier-ignore
 const CAPABILITY = {

@@ -40,11 +40,15 @@ export function* splitScript(script: string): Generator<ScriptStatement> {
 
 /** Rejects with a UsageError that begins with `name` and the line. */
 export async function runScript(client: MysqlClient, script: string, name: string): Promise<void> {
-  for (const { sql, index } of splitScript(script))
+  const statements = [...splitScript(script)];
+  // A mysqldump that has failed leaves an empty file.
+  if (statements.length === 0) throw new UsageError(`${name}: expected SQL, but it has no statement`);
+  for (const { sql, index } of statements)
     await client.query(sql).catch((error: unknown) => {
       const line = script.slice(0, index).split('\n').length;
+      const message = hidePasswords(messageOf(error)).replaceAll(/\s+/g, ' ');
       const remedy = suggestRemedy(sql, (error as { errno?: number }).errno);
-      throw new UsageError(`${name}:${line}: ${hidePasswords(messageOf(error))}${remedy}`, { cause: error });
+      throw new UsageError(`${name}:${line}: ${message}${remedy}`, { cause: error });
     });
 }
 

@@ -45,6 +45,7 @@ describe('a real MySQL', () => {
       name: 'UsageError',
       message: "mysql: setup:3: Unknown table 'app.nothing'",
     });
+    await assert.rejects(run('-- nothing here'), /setup: expected SQL, but it has no statement/);
     await assert.rejects(run('SET unheard_of = 1'), /setup:1: .*name that one in `version`/);
     await assert.rejects(run('CREATE PROCEDURE p() BEGIN DO 1; END'), /setup:1: .*`DELIMITER \/\/`/);
   });
