@@ -64,6 +64,8 @@ export { app } from './external/app/app.ts';
 export type { InstancePlace, UsedService } from './external/app/place.ts';
 export type { ReceivedRequest } from './external/app/http-mock.ts';
 export { httpMock } from './external/app/http-mock.ts';
+export type { MysqlOptions } from './external/app/databases/mysql.ts';
+export { mysql } from './external/app/databases/mysql.ts';
 export type { DatabaseOptions } from './external/app/databases/options.ts';
 export type { PostgresOptions } from './external/app/databases/postgres.ts';
 export { postgres } from './external/app/databases/postgres.ts';

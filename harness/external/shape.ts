@@ -56,7 +56,7 @@ const PROTOCOL = z
   })
   .partial().shape;
 
-const WIRE = z.enum(['postgres', 'redis', 'http', 'bytes']);
+const WIRE = z.enum(['postgres', 'mysql', 'redis', 'http', 'bytes']);
 
 export const IMAGE = z.union(
   [

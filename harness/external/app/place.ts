@@ -51,6 +51,7 @@ export function describeService(addresses: readonly string[], wire: Role['protoc
   const [first] = addresses;
   const urls = {
     postgres: `postgres://postgres@${first}/postgres`,
+    mysql: `mysql://root@${first}/app`,
     redis: `redis://${first}`,
     http: `http://${first}`,
     bytes: `http://${first}`,

@@ -12,11 +12,13 @@ import { type Statement, describeDelay } from '../../history/external/statement.
 import type { NodeId } from '../../node/program.ts';
 import { ByteFraming, type Framing, type GetEffects } from './framing.ts';
 import { HttpFraming } from './http.ts';
+import { MysqlFraming } from './mysql.ts';
 import { PostgresFraming } from './postgres.ts';
 import { RedisFraming } from './redis.ts';
 
 export const FRAMINGS: Readonly<Record<Wire, new (getEffects?: GetEffects) => Framing>> = {
   postgres: PostgresFraming,
+  mysql: MysqlFraming,
   redis: RedisFraming,
   http: HttpFraming,
   bytes: ByteFraming,
