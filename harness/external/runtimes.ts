@@ -11,7 +11,7 @@ import { withInstancePrograms } from './app/instance-program.ts';
 import { nameMigration, withMigration } from './app/migration.ts';
 import { withClientProxies } from './client-proxies.ts';
 import { withOperator } from './operator.ts';
-import { placeRoles } from './roles.ts';
+import { canRunAsProcesses, placeRoles } from './roles.ts';
 import type { Roles, Service, System } from './system.ts';
 
 /** Makes a runtime. `base` is the directory at which relative paths start. */
@@ -21,12 +21,6 @@ type Maker = (
 ) => Promise<Runtime>;
 
 type ServiceMaker = (system: Service | Roles, ...place: Parameters<Maker>) => Promise<Runtime>;
-
-const makeProcesses: ServiceMaker = async (system, base, target) =>
-  (await import('./processes/runtime.ts')).serviceAsProcesses(
-    withInstancePrograms(system, target, 'process'),
-    base,
-  );
 
 /** @param where the runtime on which a migration runs, and which `makeReal` makes */
 function migrating(
@@ -43,16 +37,23 @@ function migrating(
     });
 }
 
-function listServiceMakers(system: Service | Roles): Partial<Record<string, Maker>> {
+/** @param isDefault whether the user has left the choice of the runtime open */
+function listServiceMakers(system: Service | Roles, isDefault: boolean): Partial<Record<string, Maker>> {
   const roles = placeRoles(system).map(({ spec }) => spec);
   const inPods = migrating(system, 'docker', async (own, base, target) =>
     (await import('./pods/service.ts')).serviceInPods(withInstancePrograms(own, target, 'docker'), base),
   );
+  // The `command` of instances that have an image may be meant for that image, so Docker then takes all nodes.
+  const mayMix = !isDefault || roles.some(({ image, start }) => image === undefined || start !== undefined);
+  const makeProcesses: ServiceMaker = async (own, base, target) =>
+    (await import('./processes/runtime.ts')).serviceAsProcesses(
+      withInstancePrograms(own, target, 'process'),
+      base,
+      mayMix,
+    );
   const asProcesses = migrating(system, 'process', makeProcesses);
   const docker = roles.every(({ image, start }) => (image ?? start) !== undefined) && { docker: inPods };
-  const process = roles.every(({ command, start }) => (command ?? start) !== undefined) && {
-    process: asProcesses,
-  };
+  const process = canRunAsProcesses(roles) && { process: asProcesses };
   const simulate: ServiceMaker = async (own, _base, target) =>
     (await import('./simulated/runtime.ts')).simulateApplication(own, target);
   const simulated = migrating(system, 'process', simulate, makeProcesses);
@@ -64,11 +65,11 @@ function listServiceMakers(system: Service | Roles): Partial<Record<string, Make
 }
 
 /** By name, the default first. Each is imported only when it is used. */
-function makersOf(system: System): Readonly<Partial<Record<string, Maker>>> {
+function makersOf(system: System, isDefault = true): Readonly<Partial<Record<string, Maker>>> {
   switch (system.kind) {
     case 'service':
     case 'roles':
-      return listServiceMakers(system);
+      return listServiceMakers(system, isDefault);
     case 'compose':
       return { docker: async (base) => (await import('./compose/runtime.ts')).composeRuntime(system, base) };
     case 'running':
@@ -108,7 +109,7 @@ export function runtimeOfSystem(
   name: string | undefined,
   variant = '',
 ): Promise<Runtime> {
-  const makers = new Map(Object.entries(makersOf(system)));
+  const makers = new Map(Object.entries(makersOf(system, name === undefined)));
   const names = [...makers.keys()];
   const chosen = name ?? names[0];
   const make = makers.get(chosen);
@@ -118,7 +119,11 @@ export function runtimeOfSystem(
     const inPods = name === undefined && chosen === 'process' ? makers.get('docker') : undefined;
     const runtime = create(make).catch(async (error: unknown) => {
       if (inPods === undefined || !(error instanceof UsageError)) throw error;
-      return asFallback(await create(inPods), error.message);
+      const docker = await create(inPods).catch((second: unknown) => {
+        if (!(second instanceof UsageError)) throw second;
+        throw new UsageError(`${error.message}\nDocker cannot be used either: ${second.message}`);
+      });
+      return asFallback(docker, error.message);
     });
     // Maelstrom's programs have no addresses: the harness is their network.
     if (system.kind === 'maelstrom') return runtime;
