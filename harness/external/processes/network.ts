@@ -14,6 +14,9 @@ import type { NodeId } from '../../node/program.ts';
 import { createRandom } from '../../base/random.ts';
 import { connectionName, type Census } from './census.ts';
 
+/** The members of a replica set tell a driver their own addresses, and it leaves the one that it was given. */
+const MONGODB = 'MongoDB needs `directConnection=true`.';
+
 export class ProxyNetwork {
   readonly #takeCensus: (everywhere: boolean) => Promise<Census>;
   readonly #gates: ReadonlyMap<string, Gate>;
@@ -36,13 +39,13 @@ export class ProxyNetwork {
   /** Warnings about faults that cannot have reached the system. */
   get notes(): string[] {
     const remedy =
-      'List every port in `ports`, and make nodes advertise and connect to `reach` addresses, never `listen`; ' +
+      'List every port in `ports`, and advertise and connect to `reach`, never `listen`; ' +
       'or use --runtime docker.';
     const bypass = [...this.#bypasses.values()].at(0);
     if (bypass !== undefined)
       return [
         `${bypass.from} connected to port ${bypass.port} of ${bypass.to} directly, bypassing the proxy that ` +
-          `injects network faults. ${remedy}`,
+          `injects network faults. ${remedy} ${MONGODB}`,
       ];
     if (!this.#wasStruck || this.#wasDialled) return [];
     return [
@@ -159,7 +162,8 @@ export class ProxyNetwork {
   }
 
   #route(diallers: readonly NodeId[], node: NodeId): Route {
-    const peers = diallers.filter((peer) => peer !== node);
+    // A bystander has no links.
+    const peers = diallers.filter((peer) => this.#gates.has(linkName({ from: peer, to: node })));
     return {
       forth: peers.map((peer) => this.#gate({ from: peer, to: node })),
       back: peers.map((peer) => this.#gate({ from: node, to: peer })),
