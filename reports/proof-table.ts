@@ -1,4 +1,6 @@
 /** The few operations that prove a violation, as a table for the terminal. */
+import { isHttpWrite } from '../harness/history/external/statement.ts';
+import type { Figure } from '../harness/history/figure.ts';
 import type { Call } from '../harness/history/operation.ts';
 import { callWords, nodeOf, showKey } from '../harness/history/words.ts';
 import { plural, printable } from '../harness/base/words.ts';
@@ -8,9 +10,35 @@ import { cut, seconds } from './words.ts';
 const HEADINGS = [' ', 'start', 'end', 'node', 'key', 'operation'];
 const NAME_WIDTH_MAX = 16;
 
-/** Empty if the problem names no operations. `linesMax` is at least 4: a heading, two rows and a count of the rest. */
-export function formatProofTable({ calls, culprit }: Scene, room: number, linesMax: number): string[] {
-  if (calls.length === 0) return [];
+/** Empty if there is nothing to show. `linesMax` is at least 4: a heading, two rows and a count of the rest. */
+export function formatProofTable(scene: Scene, room: number, linesMax: number): string[] {
+  const retry = scene.figures.map(formatRetry).find(({ length }) => length > 0) ?? [];
+  const lines = [...formatCalls(scene, linesMax - retry.length), ...retry];
+  return lines.map((line) => cut(line.trimEnd(), room));
+}
+
+/** A write to an HTTP service that a fault has broken, and its next copy. One operation hides both. */
+function formatRetry(figure: Figure): string[] {
+  if (figure.shape !== 'table') return [];
+  const writes = figure.rows.flatMap(([first, ...cells]) => {
+    const cell = cells.find((each) => each !== '');
+    const isBroken = typeof cell === 'object' && 'wrong' in cell;
+    const text = isBroken ? cell.wrong : cell;
+    const isTimed = typeof first === 'object' && 'at' in first && typeof first.at === 'number';
+    if (!isTimed || typeof text !== 'string' || !isHttpWrite({ text })) return [];
+    // The figure has only the words: the request, an arrow and its outcome.
+    return [{ request: text.split(' → ')[0], isBroken, line: `${seconds(first.at)}  ${printable(text)}` }];
+  });
+  for (const [at, { request, isBroken, line }] of writes.entries()) {
+    const copy = writes.slice(at + 1).find((later) => later.request === request);
+    if (isBroken && copy !== undefined) return [line, copy.line];
+  }
+  return [];
+}
+
+function formatCalls({ calls, culprit }: Scene, linesMax: number): string[] {
+  const hasRoom = calls.length < linesMax || linesMax > 2;
+  if (calls.length === 0 || !hasRoom) return [];
   // The impossible operation and the last ones matter most, because they contradict the earlier ones.
   const ranked = calls.toSorted((a, b) => Number(a === culprit) - Number(b === culprit));
   const kept = calls.length < linesMax ? calls : ranked.slice(2 - linesMax);
@@ -24,7 +52,7 @@ export function formatProofTable({ calls, culprit }: Scene, room: number, linesM
   );
   if (kept.length < calls.length)
     lines.push(`… and ${plural(calls.length - kept.length, 'more operation')} in the report`);
-  return lines.map((line) => cut(line.trimEnd(), room));
+  return lines;
 }
 
 function listCells(call: Call, isCulprit: boolean): string[] {

@@ -25,6 +25,7 @@ const DELAYED = 'delayed by ';
 
 export const describeDelay = (ms: number): string => `${DELAYED}${Math.round(ms)} ms`;
 /** Whether it is an HTTP request that changes something. */
-export const isHttpWrite = ({ text }: Statement): boolean => /^(?:POST|PUT|PATCH|DELETE) \/(?!\*)/.test(text);
+export const isHttpWrite = ({ text }: Pick<Statement, 'text'>): boolean =>
+  /^(?:POST|PUT|PATCH|DELETE) \/(?!\*)/.test(text);
 /** Whether a fault has broken the statement's connection, or its reply. The file has only the words. */
 export const wasBroken = ({ fault }: Statement): boolean => fault !== '' && !fault.startsWith(DELAYED);

@@ -40,8 +40,32 @@ describe('brief summary', () => {
 
   it('should keep the impossible operation in a shortened table, and count the omitted ones', () => {
     const calls = pairCalls(sampleRecord({ valid: false, operations: 500 }).history).slice(0, 20);
-    const lines = formatProofTable({ calls, culprit: calls[0] }, 88, 4);
+    const lines = formatProofTable({ calls, culprit: calls[0], figures: [] }, 88, 4);
     assert.match(lines[1], /^✗/);
     assert.deepEqual(lines.slice(3), ['… and 18 more operations in the report']);
+  });
+
+  it('should show an HTTP request that was broken and sent again, below the operations', () => {
+    const calls = pairCalls(sampleRecord({ valid: false, operations: 500 }).history);
+    const lost = { wrong: 'POST /charges 7 → 200 (reply lost)' };
+    const format = (cells, count, linesMax) => {
+      const rows = cells.map((cell, at) => [{ at: at * 1e9 }, '', cell]);
+      return formatProofTable(
+        { calls: calls.slice(0, count), figures: [{ shape: 'table', rows }] },
+        88,
+        linesMax,
+      );
+    };
+    const retried = [lost, 'POST /charges 8 → 200', 'POST /charges 7 → 200'];
+    const both = [`0.000 s  ${lost.wrong}`, '2.000 s  POST /charges 7 → 200'];
+    assert.deepEqual(format(retried, 1, 4), [...format([], 1, 4), ...both]);
+    assert.deepEqual(format(retried, 9, 6), [...format([], 9, 4), ...both]);
+    assert.deepEqual(format(retried, 9, 4), both);
+    for (const others of [
+      retried.slice(0, 2),
+      [retried[2], retried[2]],
+      [{ wrong: 'COMMIT → ' }, 'COMMIT → '],
+    ])
+      assert.deepEqual(format(others, 1, 4), format([], 1, 4));
   });
 });
