@@ -8,7 +8,7 @@
  */
 import { spawnSync } from 'node:child_process';
 import { hash } from 'node:crypto';
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
@@ -129,7 +129,10 @@ function runCompiler(compiler: Compiler, project: Project, file: string, more: r
             .join(' '),
       );
     const inputs = listed.filter((source) => !isOfPackage({ file: source }) || outputs[source] !== undefined);
-    return { inputs: Object.fromEntries(inputs.map((source) => [source, digestFile(source)])), outputs };
+    // The compiler may have missed what was saved while it ran.
+    const begunMs = statSync(config).ctimeMs;
+    const digest = (source: string): string => (statSync(source).ctimeMs > begunMs ? '' : digestFile(source));
+    return { inputs: Object.fromEntries(inputs.map((source) => [source, digest(source)])), outputs };
   } finally {
     rmSync(outDir, { recursive: true, force: true });
   }

@@ -25,8 +25,8 @@ type Place = Pick<NodeCommand, 'env' | 'cwd'>;
 
 const NODE = /^(?:node|nodejs|tsx|ts-node)$/;
 /** The simulator's own loader compiles TypeScript. */
-const COMPILER = /^(?:tsx|ts-node|tsconfig-paths)(?:\/|$)/;
-/** Flags of `ts-node` that only change which types it checks. */
+const COMPILER = /^(?:tsx|ts-node)(?:\/|$)/;
+/** Flags of `ts-node` that only change how it compiles. */
 const CHECKS = /^(?:-T|--transpile-only|--files|--swc)$/;
 const TAKES_VALUE = /^(?:-r|--require|--import|--env-file(?:-if-exists)?|--disable-warning)$/;
 /** These change nothing that a simulated program could notice. */

@@ -113,7 +113,10 @@ describe('emitDecoratorMetadata', () => {
     const url = write({
       ...FILES,
       'node_modules/typescript/package.json': '{ "version": "7.0.0", "bin": { "tsc": "tsc.js" } }',
-      'node_modules/typescript/tsc.js': `require('fs').appendFileSync('runs', '.'); import(${tsc});`,
+      'node_modules/typescript/tsc.js': `const fs = require('fs');
+        require('child_process').spawnSync(process.execPath, [${tsc}, ...process.argv.slice(2)], { stdio: 'inherit' });
+        if (!fs.existsSync('runs')) fs.appendFileSync('src/types.ts', '// Saved while the compiler runs.');
+        fs.appendFileSync('runs', '.');`,
     });
     const cwd = dirname(dirname(fileURLToPath(url)));
     const loader = JSON.stringify(join(ROOT, 'harness/base/loading/loader.ts'));
@@ -124,9 +127,10 @@ describe('emitDecoratorMetadata', () => {
       readFileSync(join(cwd, 'runs'), 'utf8').length,
     ];
     assert.deepEqual(load(), ['String', 1]);
-    assert.deepEqual(load(), ['String', 1]);
+    assert.deepEqual(load(), ['String', 2]);
+    assert.deepEqual(load(), ['String', 2]);
     writeFileSync(join(cwd, 'src/types.ts'), FILES['src/types.ts'].replace('string', 'boolean'));
-    assert.deepEqual(load(), ['Boolean', 2]);
+    assert.deepEqual(load(), ['Boolean', 3]);
   });
 
   it('should ask for TypeScript, but only for a file with decorators', async () => {

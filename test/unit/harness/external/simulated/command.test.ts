@@ -26,7 +26,7 @@ describe('the command of a simulated application', () => {
     './main.js --port 1',
     'npx --no-install serve --port 1',
     'npx tsx main.js --port 1',
-    'npx ts-node -T -r tsconfig-paths/register main.js --port 1',
+    'npx ts-node -T --files main.js --port 1',
     'npm start -- 1',
   ])
     it(`should find the script of: ${line}`, () => {
