@@ -1,3 +1,4 @@
+/** Run `npm run build` first. The retry charges twice, unless you give `--param idempotent=true`. */
 import * as fc from 'fast-check';
 import { app, defineTarget, httpMock, mysql, parameters, postgres } from 'splitbrain';
 import { randomOperations } from 'splitbrain/workloads';
