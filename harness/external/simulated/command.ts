@@ -100,9 +100,9 @@ function findNestEntry(args: readonly string[], cwd: string): string {
   // Swagger's only adds documentation. Others, such as GraphQL's, add code that the application needs.
   const needed = plugins.find((plugin) => !plugin.startsWith('@nestjs/swagger'));
   if (needed !== undefined) throw cannotSimulate(`${file} has the compiler plugin ${needed}`, remedy);
-  const entry = findSource(resolve(cwd, sourceRoot, entryFile));
-  if (entry === undefined)
-    throw cannotSimulate(`there is no file ${resolve(cwd, sourceRoot, entryFile)}.ts`, remedy);
+  const path = resolve(cwd, `./${sourceRoot}/${entryFile}`);
+  const entry = findSource(path);
+  if (entry === undefined) throw cannotSimulate(`there is no file ${path}.ts`, remedy);
   return entry;
 }
 

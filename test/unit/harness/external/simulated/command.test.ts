@@ -63,7 +63,7 @@ describe('the command of a simulated application', () => {
     for (const [line, config, why] of [
       ['nest start --watch', '{}', '"nest start --watch" is not simulated'],
       ['nest start', '{', 'nest-cli.json is not JSON'],
-      ['nest start', '{ "entryFile": "none" }', 'src/none.ts'],
+      ['nest start', '{ "entryFile": null }', 'src/null.ts'],
       ['nest start', withPlugins({ name: '@nestjs/graphql' }), 'compiler plugin @nestjs/graphql'],
     ])
       it(`should say what to write instead: ${why}`, () => {
