@@ -24,6 +24,9 @@ import { type Content, encodeBody, encodeQuery } from './bodies.ts';
 import { parseBody } from './client.ts';
 import { CookieJar } from './cookies.ts';
 
+/** Only these say that the request was not carried out, so that a write can be sent again. */
+const REPEATS = [307, 308];
+const REDIRECTS = [301, 302, 303, ...REPEATS];
 const REDIRECTS_MAX = 10;
 const ACCEPT = 'application/json, text/plain, */*';
 /** Only for parsing paths. */
@@ -143,8 +146,7 @@ class User implements UserSession {
     for (let [outgoing, count] = [first, 0]; ; count++) {
       const response = await this.#send(outgoing);
       const { status, headers } = response;
-      if (![301, 302, 303, 307, 308].includes(status) || isRedirectAfterWrite(first.method, status))
-        return response;
+      if (!(isRead(first.method) ? REDIRECTS : REPEATS).includes(status)) return response;
       const { location } = headers;
       const url = typeof location === 'string' ? URL.parse(location, outgoing.url.href) : null;
       if (url === null) return response;
@@ -181,12 +183,14 @@ class User implements UserSession {
       this.#jar.store(header, url.pathname);
       this.#learn([['cookie', header.split(';', 1)[0]]]);
     }
-    if (isRead(method) || isRefusing(status) || [301, 307, 308].includes(status)) visit.harmless++;
+    if (isRead(method) || isRefusing(status) || REPEATS.includes(status)) visit.harmless++;
     return response;
   }
 
   #learn(headers: readonly (readonly [string, string])[]): void {
-    const secret = [...new Set(headers.flatMap(listCredentials)).difference(this.#credentials)];
+    const secret = [...new Set(headers.flatMap(listCredentials))].filter(
+      (word) => !this.#credentials.has(word),
+    );
     for (const word of secret) this.#credentials.add(word);
     if (secret.length > 0) this.#options.report({ f: 'credentials', value: { secret } });
   }
