@@ -78,7 +78,7 @@ export class OutsideCluster implements Cluster {
   readonly #users = new Users({
     findAccess: () => this.#access(this.system.entries[0], READY_MS),
     // The credentials of a borrowed cluster outlive the run, so no file may get them.
-    report: (event) => void (this.#deployment.isBorrowed === true || this.#report(event)),
+    report: (event) => (this.#deployment.isBorrowed === true ? undefined : this.#report(event)),
   });
   readonly #state = {};
   readonly #watch = new ClientWatch((error) => this.#report({ f: UNCAUGHT, value: describeUncaught(error) }));

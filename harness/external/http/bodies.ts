@@ -63,5 +63,5 @@ export function encodeQuery(body: unknown): string {
       'the body of a GET becomes its query, so expected flat data such as { page: 2 }; ' +
         'options such as { headers } come after the body',
     );
-  return new URLSearchParams(pairs.map(({ name, each }) => [name, String(each)])).toString();
+  return new URLSearchParams(pairs.map(({ name, each }) => [name, String(each as unknown)])).toString();
 }

@@ -167,6 +167,7 @@ describe('session(name)', () => {
       ann.get('/?status=302&location=//other.invalid/'),
       /other.invalid, which is not under test/,
     );
+    await assert.rejects(ann.post('/?status=301&location=/new'), { name: 'HttpError', status: 301 });
     await assert.rejects(ann.get('/loop'), /too many redirects/);
   });
 
@@ -228,8 +229,11 @@ describe('session(name)', () => {
         return response;
       },
     };
-    const { perform } = await start(client, { setup: logIn });
+    const { cluster, perform } = await start(client, { setup: logIn });
     assert.equal((await perform('refuse')).error, 'status 403: *** *** en-GB-oxendict');
+    const events = [];
+    cluster.system.listen((event) => events.push(event));
+    assert.deepEqual(events, [], 'the credentials of a running cluster were recorded');
     for (const f of ['user', 'response']) {
       const { type, value } = await perform(f);
       assert.equal(type, 'ok');
