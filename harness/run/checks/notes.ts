@@ -14,7 +14,6 @@ import {
 import type { CheckContext, Validity } from '../../history/checker.ts';
 import { pairCalls } from '../../history/operation.ts';
 import type { TestPlan } from '../../store/results.ts';
-import { MILD_FAULTS } from '../application/instances.ts';
 import type { Happenings, Target } from '../target.ts';
 
 const NO_INNER_RACES = 'Races inside a statement were not tested: use --runtime process.';
@@ -23,6 +22,7 @@ const KINDS_MAX = 20;
 const NOTE_MAX = 400;
 /** Fewer timeouts of one operation may be a system that is still warming up. */
 const TIMEOUTS_MIN = 3;
+const DELAYS = ['statements:delay', 'steps:wait'];
 
 interface NotedRun extends Happenings {
   readonly plan: Pick<TestPlan, 'runtime' | 'known' | 'operationTimeoutMs'>;
@@ -53,8 +53,7 @@ export function listNotes(run: NotedRun, valid: Validity): string[] {
  */
 function describeTimeouts({ plan, history, faults }: NotedRun): string[] {
   if (!history.some(isTimeout)) return [];
-  const firstNs =
-    faults.find(({ family, kind }) => !MILD_FAULTS.includes(`${family}:${kind}`))?.start ?? Infinity;
+  const firstNs = faults.find(({ family, kind }) => !DELAYS.includes(`${family}:${kind}`))?.start ?? Infinity;
   const working = new Set(history.filter(({ type }) => type === 'ok').map(({ f }) => f));
   // The first fault may come sooner than the first timeout. It is not to blame if the operation has never worked.
   const calm = pairCalls(history).flatMap(({ invoke, completion }) =>
