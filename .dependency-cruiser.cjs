@@ -25,7 +25,7 @@ const LAYERS = {
   'harness/platform': 'docker',
   'harness/explore': 'coverage evaluate shrink',
   'harness/history/formats': 'entries',
-  'harness/external': 'statements strace pods app invariants',
+  'harness/external': 'statements strace pods app http invariants',
   'harness/simulator/builtins': 'modules',
   'harness/run': 'faults checks application phases',
   'harness/simulator': 'guard builtins',

@@ -216,8 +216,8 @@ export interface ClusterPlan {
   /** Reports progress to the user, a line at a time: "building the base image". */
   readonly progress: (line: string) => void;
   /**
-   * Present if the cluster only shows whether the system can start. With `alone`, that node's replicas stay down, and so
-   * do the roles that come after it.
+   * Present if the cluster only shows whether the system can start. With `alone`, that node's replicas stay down, and
+   * so do the roles that come after it.
    */
   readonly trial?: { readonly alone?: NodeId | undefined };
 }

@@ -10,7 +10,7 @@ import { fnv1a } from '../base/fnv.ts';
 import type { Random } from '../base/random.ts';
 import { requiredAbilities, splitKind } from '../cluster/fault.ts';
 import type { NodeId } from '../node/program.ts';
-import { MILD_FAULTS } from '../run/application/instances.ts';
+import { MILD_FAULTS } from '../history/external/background.ts';
 import type { NemesisPart } from '../run/faults/nemesis-spec.ts';
 import { classifyFault, generateStretches } from '../run/faults/stretches.ts';
 import type { Scenario } from '../run/repro/scenario.ts';

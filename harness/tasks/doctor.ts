@@ -73,7 +73,7 @@ export function diagnoseSimulatedServers(simulator?: Finding): Finding {
   const obstacles = [broken, findTurnsObstacle() ?? [], missing].flat();
   return diagnoseFeature('Databases', obstacles.length === 0 ? undefined : obstacles.join('; '), {
     works: 'PostgreSQL and Redis can be simulated',
-    cost: 'applications that use such a database cannot run with --runtime sim',
+    cost: 'applications with such a database cannot run with --runtime sim; other runs start a missing one in Docker',
   });
 }
 
@@ -154,12 +154,12 @@ export async function fix(progress: (line: string) => void): Promise<string[]> {
     const obstacle = setup.setupObstacle();
     if (!(await setup.answers(engine))) {
       if (obstacle !== undefined) return [obstacle];
-      await setup.installPackages([...setup.ENGINE_PROGRAMS, ...setup.BUILDER_PROGRAMS], progress);
+      await setup.installPrograms([...setup.ENGINE_PROGRAMS, ...setup.BUILDER_PROGRAMS], progress);
       // On machines with an init system, the package starts the engine.
       if (!(await setup.answers(engine))) await setup.startEngine(progress);
     }
     if (!(await hasImage(engine, await imageName(engine)))) {
-      if (obstacle === undefined) await setup.installPackages(setup.BUILDER_PROGRAMS, progress);
+      if (obstacle === undefined) await setup.installPrograms(setup.BUILDER_PROGRAMS, progress);
       const interrupted = new AbortController();
       process.once('SIGINT', () => interrupted.abort());
       await ensureImage(engine, { progress, signal: interrupted.signal });

@@ -4,14 +4,12 @@
  * the targets but does not plan them, because planning fails on a machine that lacks their programs.
  */
 import { join } from 'node:path';
-import { HarnessError, UsageError, messageOf } from '../base/errors.ts';
+import { UsageError, messageOf } from '../base/errors.ts';
 import { hidePasswords } from '../base/passwords.ts';
-import { lastLines } from '../cluster/not-started.ts';
 import { readStoredRun } from '../explore/replay.ts';
 import { placeRoles } from '../external/roles.ts';
 import { findTurnsObstacle } from '../external/simulated/servers/library.ts';
-import { findOnPath } from '../platform/executable.ts';
-import { runCommand } from '../platform/run-command.ts';
+import { installPackages } from '../platform/apt.ts';
 import type { Finding } from '../programs/docker/diagnose.ts';
 import { findSystem } from '../run/target.ts';
 import { findTestbed } from '../stock/testbed.ts';
@@ -48,8 +46,6 @@ const COMPILER: Need = {
   packages: ['gcc', 'libc6-dev'],
   findObstacle: findTurnsObstacle,
 };
-const APT_TIMEOUT_MS = 10 * 60_000;
-const OUTPUT_LINES = 8;
 
 /**
  * Returns the state of each need afterwards. What no package provides, such as another version, is only reported:
@@ -62,7 +58,7 @@ export async function installForSuite(
   const needs: Need[] = [];
   for (const use of await listUses(await loadSource(config))) needs.push(...(await listNeeds(use)));
   const packages = needs.flatMap((need) => (need.findObstacle() === undefined ? [] : need.packages));
-  if (packages.length > 0) await installPackages([...new Set(packages)], progress);
+  await installPackages([...new Set(packages)], progress);
   const findings = needs.map(({ name, findObstacle }): Finding => {
     const obstacle = findObstacle();
     return { name, status: obstacle === undefined ? 'ok' : 'limited', detail: obstacle ?? 'installed' };
@@ -108,24 +104,4 @@ function catchMessage(action: () => unknown): string | undefined {
   } catch (error) {
     return messageOf(error);
   }
-}
-
-/** Only apt-get runs as root, so that the targets' code does not, and leaves no files that belong to root. */
-async function installPackages(packages: readonly string[], progress: (line: string) => void): Promise<void> {
-  const needed = `the suite needs the Debian packages ${packages.join(' ')}`;
-  if (findOnPath('apt-get') === undefined)
-    throw new HarnessError(`${needed}, but this machine has no apt-get; install the same programs yourself`);
-  const sudo = process.getuid?.() === 0 || findOnPath('sudo') === undefined ? [] : ['sudo', '-n'];
-  const [program, ...first] = [...sudo, 'env', 'DEBIAN_FRONTEND=noninteractive', 'apt-get'];
-  progress(`installing ${packages.join(', ')} with apt-get`);
-  const runApt = (...words: string[]) =>
-    runCommand(program, [...first, '-o', 'DPkg::Lock::Timeout=120', ...words], { timeoutMs: APT_TIMEOUT_MS });
-  // An update fails if any source is away, also one that these packages do not come from.
-  const update = await runApt('update');
-  const { code, output } = await runApt('install', '-y', '--no-install-recommends', ...packages);
-  if (code === 0) return;
-  throw new HarnessError(
-    `${needed}, but apt-get failed; install them as root: apt-get update && apt-get install ${packages.join(' ')}\n` +
-      lastLines(update.code === 0 ? output : update.output, OUTPUT_LINES),
-  );
 }

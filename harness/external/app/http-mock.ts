@@ -38,7 +38,8 @@ type Handler = (request: Request) => Response | Promise<Response>;
 
 /**
  * Defines a service for an application's `uses` that responds to HTTP with a function. Invariants can read what it has
- * received, and the `statements` faults delay its requests and lose its responses. An error in the function fails the run.
+ * received, and the `statements` faults delay its requests and lose its responses. An error in the function fails
+ * the run.
  *
  * @example payments: httpMock(() => Response.json({ id: 'ch_1' }))
  */

@@ -1,7 +1,7 @@
 /**
- * Turns a function of an application, such as `start`, into a command. Its process loads the user's files and packages where
- * they are, so a container gets them as read-only mounts at the same paths. A bundle would miss what drivers load by
- * computed names, and its stack traces would not lead to the libraries' sources.
+ * Turns a function of an application, such as `start`, into a command. Its process loads the user's files and packages
+ * where they are, so a container gets them as read-only mounts at the same paths. A bundle would miss what drivers load
+ * by computed names, and its stack traces would not lead to the libraries' sources.
  */
 import { existsSync, realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';

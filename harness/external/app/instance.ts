@@ -107,7 +107,8 @@ function assertOperations(
 ): asserts returned is InstanceOperations {
   if (typeof returned !== 'object' || returned === null)
     throw new UsageError(
-      `it returned ${describeValue(returned)}; return an object with a function for each operation, or give the target a client`,
+      `it returned ${describeValue(returned)}; return an object with a function for each operation, ` +
+        'or give the target a client',
     );
   for (const { name, operations } of workloads)
     for (const [f, does] of Object.entries(operations))

@@ -26,7 +26,9 @@ export async function awaitMigration(job: NodeId, options: JobOptions): Promise<
   const fail = (why: string): UsageError => new UsageError(`system.${job} ${why}. ${log.lastWords()}`);
   const limitMs = spec.protocol.readyTimeoutMs ?? LIMIT_MS;
   const begunMs = performance.now();
-  for (let toldMs = 0; (await deployment.state(job)) !== 'down'; await sleep(POLL_MS, stopped)) {
+  let toldMs = 0;
+  while ((await deployment.state(job)) !== 'down') {
+    await sleep(POLL_MS, stopped);
     stopped.throwIfAborted();
     const waitedMs = performance.now() - begunMs;
     if (waitedMs > limitMs)

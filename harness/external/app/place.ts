@@ -1,4 +1,4 @@
-/** What the programs of an application learn about their place: their own addresses and directories, and the services. */
+/** What the programs of an application are told: their own addresses and directories, and the services. */
 import { hostAndPort } from '../../cluster/access.ts';
 import type { NodeId } from '../../node/program.ts';
 import type { Place, Placement, Role } from '../system.ts';

@@ -18,7 +18,7 @@ import {
   type UserSession,
   hostAndPort,
 } from '../../cluster/access.ts';
-import type { BackgroundEvent } from '../../history/external/background.ts';
+import { type BackgroundEvent, CREDENTIALS } from '../../history/external/background.ts';
 import { Refusal } from '../../node/program.ts';
 import { type Content, encodeBody, encodeQuery } from './bodies.ts';
 import { parseBody } from './client.ts';
@@ -192,7 +192,7 @@ class User implements UserSession {
       (word) => !this.#credentials.has(word),
     );
     for (const word of secret) this.#credentials.add(word);
-    if (secret.length > 0) this.#options.report({ f: 'credentials', value: { secret } });
+    if (secret.length > 0) this.#options.report({ f: CREDENTIALS, value: { secret } });
   }
 
   #findVisit(): Visit {

@@ -26,6 +26,8 @@ export const DRAINED = 'drained';
 export const INVARIANTS = 'invariants';
 /** Every run of an application ends with this entry. Its value is a `ServiceUse`. */
 export const SERVICES = 'services';
+/** A session has got or sent these cookies or tokens. Reports hide them everywhere. */
+export const CREDENTIALS = 'credentials';
 
 /** An event as a node reports it, before the history gives it a time. */
 export interface BackgroundEvent {
@@ -98,9 +100,18 @@ export function isApplicationRun(history: History): boolean {
 }
 
 /** Entries that share the process `nemesis`, though they say what the system did and not what was done to it. */
-const OBSERVATIONS = [RAN, HOLDING, UNCAUGHT, EXITED, DRAINED, INVARIANTS, SERVICES, ANSWER, ASSERTIONS];
+// prettier-ignore
+const OBSERVATIONS = [RAN, HOLDING, UNCAUGHT, EXITED, DRAINED, INVARIANTS, SERVICES, CREDENTIALS, ANSWER, ASSERTIONS];
 
 /** Whether the entry belongs to a fault, or to the recovery from it. */
 export function isNemesisAction({ process, f }: Operation): boolean {
   return process === 'nemesis' && !OBSERVATIONS.includes(f);
+}
+
+/** These faults only slow an instance down. */
+export const MILD_FAULTS = ['statements:delay', 'steps:wait'];
+
+/** `app` for `app-2`. */
+export function roleOf(node: string): string {
+  return node.replace(/-\d+$/, '');
 }

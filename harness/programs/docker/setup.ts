@@ -7,6 +7,7 @@ import { closeSync, existsSync, openSync, readFileSync } from 'node:fs';
 import { HarnessError, messageOf } from '../../base/errors.ts';
 import { poll } from '../../base/polling.ts';
 import { lastLines } from '../../cluster/not-started.ts';
+import { installPackages } from '../../platform/apt.ts';
 import { remedyForNamed } from '../../platform/docker/address.ts';
 import { findOnPath } from '../../platform/executable.ts';
 import { runCommand } from '../../platform/run-command.ts';
@@ -15,7 +16,6 @@ import { osRelease } from '../../platform/image/recipes.ts';
 
 export const ENGINE_LOG = '/var/log/splitbrain-dockerd.log';
 
-const INSTALL_TIMEOUT_MS = 10 * 60_000;
 const READY_TIMEOUT_MS = 30_000;
 const POLL_MS = 200;
 const LOG_LINES_SHOWN = 8;
@@ -50,15 +50,15 @@ export function setupObstacle(): string | undefined {
 }
 
 /** Installs the packages of missing programs. Rejects with a HarnessError that shows the end of apt's output. */
-export async function installPackages(
+export function installPrograms(
   programs: readonly Program[],
   progress: (line: string) => void,
 ): Promise<void> {
-  const packages = programs.filter((program) => !findOnPath(program)).map((program) => PACKAGES[program]);
-  if (packages.length === 0) return;
-  progress(`installing ${packages.join(', ')} with apt-get`);
-  await apt(['update']);
-  await apt(['install', '-y', '--no-install-recommends', ...packages]);
+  const missing = programs.filter((program) => !findOnPath(program));
+  return installPackages(
+    missing.map((program) => PACKAGES[program]),
+    progress,
+  );
 }
 
 /** Starts this machine's engine and waits until it answers. */
@@ -117,15 +117,4 @@ export async function answers(engine: DockerEngine): Promise<boolean> {
     () => true,
     () => false,
   );
-}
-
-async function apt(parameters: readonly string[]): Promise<void> {
-  const { code, output } = await runCommand('apt-get', ['-o', 'DPkg::Lock::Timeout=120', ...parameters], {
-    timeoutMs: INSTALL_TIMEOUT_MS,
-    environment: { DEBIAN_FRONTEND: 'noninteractive' },
-  });
-  if (code !== 0)
-    throw new HarnessError(
-      `apt-get ${parameters.join(' ')} failed (exit code ${code}):\n${lastLines(output, LOG_LINES_SHOWN)}`,
-    );
 }

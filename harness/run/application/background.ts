@@ -16,6 +16,7 @@ import {
   type Holding,
   INVARIANTS,
   SERVICES,
+  roleOf,
   UNCAUGHT,
 } from '../../history/external/background.ts';
 import type { Operation } from '../../history/operation.ts';
@@ -25,7 +26,6 @@ import type { NodeId } from '../../node/program.ts';
 import type { EarlyStop, TestPlan } from '../../store/results.ts';
 import { stopsAtFailure } from '../checks/online-checks.ts';
 import { type Background, type Target, type Workload, listDataInvariants } from '../target.ts';
-import { roleOf } from './instances.ts';
 import { InvariantWatch } from './invariants.ts';
 
 const POLL_MS = 250;

@@ -8,7 +8,7 @@
 import { getOrInsert } from '../../base/collections.ts';
 import { NANOS_PER_MS, type Time } from '../../base/time.ts';
 import type { Application } from '../../cluster/application.ts';
-import type { Holding } from '../../history/external/background.ts';
+import { type Holding, MILD_FAULTS, roleOf } from '../../history/external/background.ts';
 import type { AllowedErrors } from '../../history/checker.ts';
 import {
   Answers,
@@ -35,9 +35,6 @@ const RATE = { attempts: 30, errorsMin: 3 };
 const SAMPLE = 15;
 
 const GIVING_WAY = { ms: 2000, trouble: { kind: 'delay', share: 0.5, delayMs: 150 } } as const;
-
-/** These faults only slow an instance down. */
-export const MILD_FAULTS = ['statements:delay', 'steps:wait'];
 
 /** One operation or event on one instance. Times are in nanoseconds since the start of the test. */
 interface Activity {
@@ -228,8 +225,4 @@ export class Instances {
 
 function isMild({ family, kind }: FaultRecord): boolean {
   return MILD_FAULTS.includes(`${family}:${kind}`);
-}
-
-export function roleOf(node: NodeId): string {
-  return node.replace(/-\d+$/, '');
 }

@@ -7,6 +7,7 @@ import { formatCount, plural } from '../../base/words.ts';
 import { isTimeout } from '../../history/errors.ts';
 import {
   RESTARTED,
+  MILD_FAULTS,
   SERVICES,
   type ServiceUse,
   backgroundEntries,
@@ -22,7 +23,6 @@ const KINDS_MAX = 20;
 const NOTE_MAX = 400;
 /** Fewer timeouts of one operation may be a system that is still warming up. */
 const TIMEOUTS_MIN = 3;
-const DELAYS = ['statements:delay', 'steps:wait'];
 
 interface NotedRun extends Happenings {
   readonly plan: Pick<TestPlan, 'runtime' | 'known' | 'operationTimeoutMs'>;
@@ -53,7 +53,8 @@ export function listNotes(run: NotedRun, valid: Validity): string[] {
  */
 function describeTimeouts({ plan, history, faults }: NotedRun): string[] {
   if (!history.some(isTimeout)) return [];
-  const firstNs = faults.find(({ family, kind }) => !DELAYS.includes(`${family}:${kind}`))?.start ?? Infinity;
+  const firstNs =
+    faults.find(({ family, kind }) => !MILD_FAULTS.includes(`${family}:${kind}`))?.start ?? Infinity;
   const working = new Set(history.filter(({ type }) => type === 'ok').map(({ f }) => f));
   // The first fault may come sooner than the first timeout. It is not to blame if the operation has never worked.
   const calm = pairCalls(history).flatMap(({ invoke, completion }) =>

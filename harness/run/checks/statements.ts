@@ -17,6 +17,7 @@ import { NANOS_PER_MS } from '../../base/time.ts';
 import type { Problem } from '../../history/checker.ts';
 import type { Cell, TableFigure } from '../../history/figure.ts';
 import { type Call, type History, callsAt, isClient, pairCalls } from '../../history/operation.ts';
+import { roleOf } from '../../history/external/background.ts';
 import { findFailedStart } from '../../history/external/startup.ts';
 import {
   STATEMENTS_FILE,
@@ -26,7 +27,6 @@ import {
 } from '../../history/external/statement.ts';
 import { callWords, keyText, nodeOf } from '../../history/words.ts';
 import type { CheckResult } from '../../store/results.ts';
-import { roleOf } from '../application/instances.ts';
 
 const SHOWN = { problems: 3, operations: 4, rows: 40, background: 8, characters: 140 };
 /** The proxies' clock and the history's are aligned to about a millisecond. */

@@ -1,4 +1,4 @@
-import { constant } from 'fast-check';
+import { constant as just } from 'fast-check';
 import { app, defineTarget, postgres } from 'splitbrain';
 import { randomOperations } from 'splitbrain/workloads';
 
@@ -17,12 +17,11 @@ export default defineTarget({
     },
   }),
   client: {
-    invite: async ({ session, state, value: role }) =>
-      (state.sent = await session('ann').post('/organization/invite-member', { ...bob, role, resend: true })),
+    invite: async (c) => (c.state.sent = await c.session('ann').post('/organization/invite-member', c.value)),
     join: (c) => c.session('bob').post('/organization/accept-invitation', { invitationId: c.state.sent?.id }),
     expel: (c) => c.session('ann').post('/organization/remove-member', { memberIdOrEmail: bob.email }),
   },
-  workloads: [randomOperations({ invite: constant('member'), join: constant(0), expel: constant(0) })],
+  workloads: [randomOperations({ invite: just({ ...bob, role: 'member' }), join: just(0), expel: just(0) })],
   invariants: {
     'nobody is a member twice': 'SELECT "userId" FROM member GROUP BY 1 HAVING count(*) > 1',
     'the owner stays': `SELECT 1 WHERE NOT EXISTS (SELECT FROM member WHERE role = 'owner')`,
