@@ -154,7 +154,7 @@ export interface Service<Port extends string = string> extends Protocol<Port> {
   /** Internal: finds the database server that the simulator runs. Throws like `locate`. */
   findServer?(this: void): ServerProgram;
   /** Internal: splitbrain runs this function in place of the command, in a process that has loaded the target. */
-  main?(this: void, place: Place, process: NodeJS.Process): Promise<void>;
+  main?(this: void, place: Place, own: typeof process): Promise<void>;
   /** Containers: the memory limit in MiB. Default: none. */
   readonly memoryMiB?: number;
   /** The size of the data directory in tests that fill it (containers) or cut its power. */
