@@ -145,8 +145,8 @@ export interface Service<Port extends string = string> extends Protocol<Port> {
   /** The number of nodes. Default: 1 in a role, and otherwise `nodes` of the target. */
   readonly count?: number;
   /**
-   * Marks a database, and names the protocol of its first port: `postgres`, `mysql`, `redis`, or `bytes` for any other.
-   * Nodes of other roles then reach it through a proxy that injects the `statements` faults.
+   * Marks a database, and names the protocol of its first port: `postgres`, `mysql`, `redis`, `http`, or `bytes` for
+   * any other. Nodes of other roles then reach it through a proxy that injects the `statements` faults.
    */
   readonly protocol?: Wire;
   /** Internal: finds the program on this machine. Throws a UsageError that says how to install it. */

@@ -123,8 +123,11 @@ type StartResult = InstanceOperations | void;
  * Defines a system that consists of an application and its databases. Each instance keeps its drivers, and faults
  * affect its connections to the databases. It runs as a process, in a container, or in the simulator.
  */
-export function app<Names extends string>(given: App<Names>): System<typeof INSTANCE_PORT> {
-  const options = given as unknown as App;
+export function app<Names extends string>(options: App<Names>): System<typeof INSTANCE_PORT> {
+  return describeRoles(options as unknown as App);
+}
+
+function describeRoles(options: App): System<typeof INSTANCE_PORT> {
   assertOptions(options);
   const {
     uses,
