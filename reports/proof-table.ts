@@ -12,13 +12,14 @@ const NAME_WIDTH_MAX = 16;
 
 /** Empty if there is nothing to show. `linesMax` is at least 4: a heading, two rows and a count of the rest. */
 export function formatProofTable(scene: Scene, room: number, linesMax: number): string[] {
-  const retry = scene.figures.map(formatRetry).find(({ length }) => length > 0) ?? [];
+  const retry =
+    scene.figures.map((figure) => formatRetry(figure, room)).find(({ length }) => length > 0) ?? [];
   const lines = [...formatCalls(scene, linesMax - retry.length), ...retry];
   return lines.map((line) => cut(line.trimEnd(), room));
 }
 
 /** A write to an HTTP service that a fault has broken, and its next copy. One operation hides both. */
-function formatRetry(figure: Figure): string[] {
+function formatRetry(figure: Figure, room: number): string[] {
   if (figure.shape !== 'table') return [];
   const writes = figure.rows.flatMap(([first, ...cells]) => {
     const cell = cells.find((each) => each !== '');
@@ -27,7 +28,10 @@ function formatRetry(figure: Figure): string[] {
     const isTimed = typeof first === 'object' && 'at' in first && typeof first.at === 'number';
     if (!isTimed || typeof text !== 'string' || !isHttpWrite({ text })) return [];
     // The figure has only the words: the request, an arrow and its outcome.
-    return [{ request: text.split(' → ')[0], isBroken, line: `${seconds(first.at)}  ${printable(text)}` }];
+    const [request] = text.split(' → ');
+    const outcome = printable(text.slice(request.length));
+    const line = cut(`${seconds(first.at)}  ${printable(request)}`, room - outcome.length) + outcome;
+    return [{ request, isBroken, line }];
   });
   for (const [at, { request, isBroken, line }] of writes.entries()) {
     const copy = writes.slice(at + 1).find((later) => later.request === request);

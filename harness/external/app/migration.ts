@@ -32,6 +32,7 @@ export interface MigrationOptions {
 }
 
 const migrations = new Map<string, Migration>();
+let marks: RunMarks | undefined;
 
 /** Runtimes that migrate in the same place share the result. The simulator's place is `process`. */
 export function nameMigration(where: 'process' | 'docker', targetModule: string, variant = ''): string {
@@ -80,9 +81,7 @@ async function migrate(
   { progress, signal }: Preparation,
 ): Promise<string> {
   const runId = `migration-${randomUUID().slice(0, 8)}`;
-  const marks = new RunMarks(`${runId}-data`);
-  const directory = marks.privateDirectory();
-  process.once('exit', () => marks.remove());
+  const directory = makeDirectory(runId);
   const cluster = runtime.create({
     runId,
     nodes: runtime.nodes ?? [],
@@ -105,6 +104,13 @@ async function migrate(
   } finally {
     await cluster.stop();
   }
+}
+
+/** It is removed when this process exits, or else by the next one. */
+function makeDirectory(name: string): string {
+  if (marks === undefined) process.once('exit', () => marks?.remove());
+  marks ??= new RunMarks(`migrations-${randomUUID()}`);
+  return marks.privateDirectory(name);
 }
 
 function startFrom(

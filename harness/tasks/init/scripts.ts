@@ -78,5 +78,5 @@ function toRoleName(name: string): string {
   const words = (name.toLowerCase().match(/[a-z][a-z\d]*/g) ?? []).filter(
     (word) => !/^(?:start|run|prod|workers?)$/.test(word),
   );
-  return [...words, 'worker'].join('-');
+  return [...words, 'worker'].join('_');
 }

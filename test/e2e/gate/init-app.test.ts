@@ -15,6 +15,9 @@ const FILES = {
   'migrate.js': `${CONNECT}
 require('node:fs').writeFileSync('migrated', '');
 db.query('CREATE TABLE item AS SELECT 3 AS stock').then(() => db.end());`,
+  Procfile: 'web: npm start\nmail: node mailer.js\n',
+  'mailer.js': `${CONNECT}
+setInterval(() => db.query('SELECT 1'), 100);`,
   'server.js': `${CONNECT}
 require('node:http')
   .createServer((_, response) => db.query('UPDATE item SET stock = stock - 1').then(() => response.end()))
@@ -51,5 +54,6 @@ describe("init's target for a project's own server", () => {
     writeFileSync(file, filled);
     await test(1, /"never oversold" is violated/);
     assert.equal(existsSync(join(cwd, 'migrated')), true);
+    assert.match(readFileSync(join(cwd, 'store/latest/statements.jsonl'), 'utf8'), /"from":"mail_worker"/);
   });
 });

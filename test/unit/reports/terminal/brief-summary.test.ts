@@ -61,6 +61,11 @@ describe('brief summary', () => {
     assert.deepEqual(format(retried, 1, 4), [...format([], 1, 4), ...both]);
     assert.deepEqual(format(retried, 9, 6), [...format([], 9, 4), ...both]);
     assert.deepEqual(format(retried, 9, 4), both);
+    const long = `POST /${'a'.repeat(90)}`;
+    assert.match(
+      format([{ wrong: `${long} → 200 (reply lost)` }, `${long} → 200`], 0, 4)[0],
+      /a… → 200 \(reply lost\)$/,
+    );
     for (const others of [
       retried.slice(0, 2),
       [retried[2], retried[2]],

@@ -51,7 +51,7 @@ describe("init's target for an application", () => {
       const example = names.map((name) => `${name}=${value}`).join('\n');
       const text = writeTarget({ scripts }, { '.env.example': example, Procfile: `mail: node . ${value}` });
       assert.doesNotMatch(text, /hunter2|example\.com/);
-      for (const name of [...names, 'mail-worker']) assert.ok(text.includes(name), name);
+      for (const name of [...names, 'mail_worker']) assert.ok(text.includes(name), name);
     }
   });
 

@@ -28,7 +28,7 @@ describe('the scripts that init finds', () => {
     const scripts = Object.fromEntries(names.map((name) => [name, 'node .']));
     assert.deepEqual(Object.fromEntries(findWorkers(scripts, '', PNPM)), {
       worker: ['pnpm', 'run', 'worker'],
-      'mail-worker': ['pnpm', 'run', 'start:mail-worker'],
+      mail_worker: ['pnpm', 'run', 'start:mail-worker'],
     });
   });
 
@@ -43,10 +43,10 @@ describe('the scripts that init finds', () => {
       'sync: node sync.js hunter2',
     ].join('\n');
     assert.deepEqual(Object.fromEntries(findWorkers({ worker: 'node .' }, procfile, PNPM)), {
-      'db-worker': ['node', 'jobs/db.js'],
-      'mail-worker': ['npm', 'run', 'start:mail'],
-      'clock-worker': undefined,
-      'sync-worker': undefined,
+      db_worker: ['node', 'jobs/db.js'],
+      mail_worker: ['npm', 'run', 'start:mail'],
+      clock_worker: undefined,
+      sync_worker: undefined,
     });
   });
 });
