@@ -2,6 +2,7 @@
  * What the statement proxy knows of a connection's protocol. A framing only reads: it sees the bytes of both directions
  * in chunks of any size, and says which statements and replies they complete.
  */
+import { HIDDEN, hidePasswords, isSecret } from '../../base/passwords.ts';
 
 /** Characters of a statement that are kept. */
 export const TEXT_MAX = 500;
@@ -57,4 +58,30 @@ export function showValue(bytes: Buffer): string {
   const text = bytes.toString('utf8', 0, 60);
   if (/[^\P{Cc}\s]|\uFFFD./u.test(text)) return '(binary)';
   return bytes.length > 60 ? `${text}…` : text;
+}
+
+/**
+ * Appends the values of a prepared statement to its text, without the secret ones.
+ *
+ * @param findNames the names that the text has for a parameter; undefined if the statement names no secret
+ */
+export function addValues<Sql extends { readonly text: string; readonly secrets?: readonly string[] }>(
+  sql: Sql,
+  values: readonly string[],
+  findNames: ((position: number) => string | undefined) | undefined,
+): Sql {
+  if (values.length === 0) return sql;
+  const { text, secrets = [] } = sql;
+  // A parameter has no names if its part of the statement was not kept.
+  const isHidden = (value: string, at: number): boolean =>
+    findNames !== undefined && isSecret(findNames(at) ?? 'token', value);
+  const shown = values
+    .map((value, at) => (isHidden(value, at) ? HIDDEN : hidePasswords(value)))
+    .join(', ')
+    .slice(0, TEXT_MAX / 2);
+  return {
+    ...sql,
+    text: `${text.slice(0, TEXT_MAX - shown.length - 4)} -- ${shown}`,
+    secrets: [...secrets, ...values.filter(isHidden)],
+  };
 }

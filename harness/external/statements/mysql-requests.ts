@@ -1,6 +1,5 @@
 /** The commands that a client of MySQL sends (mysql.ts): their text, their values, and the response that they await. */
-import { HIDDEN, hidePasswords, isSecret } from '../../base/passwords.ts';
-import { TEXT_MAX } from './framing.ts';
+import { addValues } from './framing.ts';
 import { Fields, KEPT_BYTES, type Packet, hasBit } from './mysql-packets.ts';
 import { type ShownSql, showMysql, tokenizeMysql } from './mysql-sql.ts';
 import { type Part, splitParts } from './mysql-writes.ts';
@@ -181,18 +180,6 @@ function readBulk(fields: Fields, prepared: Prepared): string[] {
 
 /** The statement with its values: `SELECT ? -- 5`. */
 function bind({ sql, parameters }: Prepared, values: readonly string[]): Sql {
-  if (values.length === 0) return sql;
-  const { text, names, secrets } = sql;
-  // A parameter has no names if its part of the statement was not kept.
-  const isHidden = (value: string, at: number): boolean =>
-    names !== undefined && isSecret(names.at(at % parameters) ?? 'token', value);
-  const shown = values
-    .map((value, at) => (isHidden(value, at) ? HIDDEN : hidePasswords(value)))
-    .join(', ')
-    .slice(0, TEXT_MAX / 2);
-  return {
-    ...sql,
-    text: `${text.slice(0, TEXT_MAX - shown.length - 4)} -- ${shown}`,
-    secrets: [...secrets, ...values.filter(isHidden)],
-  };
+  const { names } = sql;
+  return addValues(sql, values, names && ((at) => names.at(at % parameters)));
 }

@@ -7,7 +7,7 @@
  */
 import { HIDDEN, hideInSql, hidePasswords, isSecret, namesSecret } from '../../base/passwords.ts';
 import { listSqlValues, toOneLine } from '../../base/sql.ts';
-import { type Framing, type GetEffects, type Reply, TEXT_MAX } from './framing.ts';
+import { type Framing, type GetEffects, type Reply, TEXT_MAX, addValues } from './framing.ts';
 import { KEPT_BYTES, Messages, readValues } from './postgres-messages.ts';
 import { PostgresWrites, type Suspects, findSuspects } from './postgres-writes.ts';
 
@@ -199,18 +199,6 @@ function onlyNumbers(values: string): string {
 function bind(sql: Sql, message: Buffer): Sql {
   const formatsAt = message.indexOf(0, message.indexOf(0) + 1) + 1;
   const values = readValues(message, formatsAt + 2 + 2 * message.readInt16BE(formatsAt));
-  if (values.length === 0) return sql;
-  const { text, names, secrets = [] } = sql;
-  // A parameter has no names if its part of the statement was not kept.
-  const isHidden = (value: string, at: number): boolean =>
-    names !== undefined && isSecret(names.get(`$${at + 1}`) ?? 'token', value);
-  const shown = values
-    .map((value, at) => (isHidden(value, at) ? HIDDEN : hidePasswords(value)))
-    .join(', ')
-    .slice(0, TEXT_MAX / 2);
-  return {
-    ...sql,
-    text: `${text.slice(0, TEXT_MAX - shown.length - 4)} -- ${shown}`,
-    secrets: [...secrets, ...values.filter(isHidden)],
-  };
+  const { names } = sql;
+  return addValues(sql, values, names && ((at) => names.get(`$${at + 1}`)));
 }

@@ -11,7 +11,10 @@ import { createRandom } from '../../../../../harness/base/random.ts';
 import { NodeFiles } from '../../../../../harness/simulator/builtins/files/node-files.ts';
 import { withoutWarnings } from '../../../../../harness/simulator/builtins/internals.ts';
 import { EPOCH_MS } from '../../../../../harness/simulator/world.ts';
+import { skip } from '../../../../support/skip.ts';
 import { onHost, runProcess } from './on-host.ts';
+
+const NEEDS_NODE_26 = 'they need Node 26, on which test:rest runs them';
 
 describe('simulator: files of an application', () => {
   let cwd: string;
@@ -144,7 +147,7 @@ describe('simulator: files of an application', () => {
     ]));
 
   it('should make temporary files and open blobs as Node 26 does', async function () {
-    if (!('mkstemp' in fs)) this.skip();
+    if (!('mkstemp' in fs)) skip(this, NEEDS_NODE_26);
     await assertAsReal(async () => {
       const { path, handle } = await fs.promises.mkstemp(at('t'));
       await handle.writeFile('by handle');
@@ -167,7 +170,7 @@ describe('simulator: files of an application', () => {
 
   it('should refuse a native class that it does not simulate, by its name', async function () {
     const { CpDirJob } = withoutWarnings(() => process.binding('fs'));
-    if (CpDirJob === undefined) this.skip();
+    if (CpDirJob === undefined) skip(this, NEEDS_NODE_26);
     await assert.rejects(
       onHost(async () => assert.throws(() => CpDirJob.prototype.run())),
       /n1 calls CpDirJob\.run\(\) of node:fs, but it is not simulated/,

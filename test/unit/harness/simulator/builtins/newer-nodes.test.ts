@@ -7,13 +7,17 @@ import { pathToFileURL } from 'node:url';
 import { SimCluster } from '../../../../../harness/simulator/cluster.ts';
 import { EPOCH_MS } from '../../../../../harness/simulator/world.ts';
 import { stopSimulations } from '../../../../support/hooks.ts';
+import { skip } from '../../../../support/skip.ts';
 import { runForReal, runSimulated } from './network/scripts.ts';
 
 const MAJOR = Number.parseInt(process.versions.node);
 const IMPORTS = ['perf_hooks', 'util', 'zlib'].map((name) => `import ${name} from 'node:${name}';`).join('');
 
 /** Defines a test for this version of Node.js and later ones. */
-const since = (major: number): Mocha.PendingTestFunction => (MAJOR >= major ? it : it.skip);
+const since = (major: number) => (title: string, test: () => unknown) =>
+  it(title, function () {
+    return MAJOR >= major ? test() : skip(this, `they need Node ${major}, on which test:rest runs them`);
+  });
 
 describe('simulator: newer versions of Node.js', () => {
   const directory = mkdtempSync(join(tmpdir(), 'splitbrain-newer-'));
