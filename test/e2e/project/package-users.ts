@@ -100,9 +100,10 @@ export function describeExistingProjects(scratch: string, path: readonly string[
     await shell(top, `git clone . ${clone}`);
     const folder = join(clone, '.github/workflows');
     const { defaults, jobs } = parse(readFileSync(join(folder, readdirSync(folder)[0]), 'utf8'));
-    const [install, suite] = jobs.shard.steps.filter((step) => 'run' in step && !('if' in step));
+    const [install, provide, suite] = jobs.shard.steps.filter((step) => 'run' in step && !('if' in step));
     await shell(join(clone, install['working-directory']), install.run);
     const cwd = join(clone, defaults.run['working-directory']);
+    await shell(cwd, provide.run);
     return async (base, expected) => {
       // The commits of these tests change no dependency, so the clone can keep its packages.
       await shell(cwd, 'rm -rf store; git pull --ff-only');
