@@ -51,12 +51,13 @@ export async function findLogin(
   const info = (await engine.ask('name its registry', (docker) => docker.info())) as {
     IndexServerAddress?: string;
   };
-  const login = await getAuthConfig(registry ?? info.IndexServerAddress ?? '');
+  const own = info.IndexServerAddress ?? '';
+  // Names of images spell the engine's own registry without its subdomain.
+  const login = await getAuthConfig(registry === undefined || own.includes(`.${registry}/`) ? own : registry);
   return login && { ...login, serveraddress: login.registryAddress };
 }
 
 /** As in Docker, the first part of a name is a registry only if it looks like a host. */
 function findRegistry(name: string): string | undefined {
-  const host = /^(localhost|[^/]*[.:][^/]*)\//.exec(name)?.[1];
-  return host === 'docker.io' ? undefined : host;
+  return /^(localhost|[^/]*[.:][^/]*)\//.exec(name)?.[1];
 }
