@@ -60,7 +60,7 @@ export function httpMock(handler: Handler): System<typeof INSTANCE_PORT> {
           response.writeHead(500).end();
         });
       });
-      // A socket that the server closes could meet a request on its way, which would be a fault that nobody injected.
+      // Never close an idle connection. A request that is sent at that moment would fail without an injected fault.
       server.keepAliveTimeout = 0;
       await once(server.listen(port, host), 'listening');
     },

@@ -2,7 +2,8 @@
  * How an invariant reads MySQL or MariaDB during one look. readers.ts has the other databases.
  *
  * All queries share a read-only snapshot, but only of InnoDB's tables. The server refuses to read a table that was
- * truncated or created after the snapshot. It says nothing of one that was renamed, so its counters are compared.
+ * truncated or created after the snapshot. A renamed table gives no error, so the reader detects a rename by the
+ * server's status counters.
  *
  * Query plans name aliases, and leave out tables with one row. So the tables of a query are found by their names in its
  * text, and in the views and functions that it names.

@@ -1,7 +1,7 @@
 /**
  * Whether the program in a container listens. A connection does not show that: Docker's proxy accepts each one, and
- * closes it when it finds nobody behind the port. So the container is asked for its sockets, and only for an image
- * without `cat` does the fate of a connection decide.
+ * closes it if the program does not listen. So this file reads the container's table of sockets. If the image has no
+ * `cat`, it checks instead whether a connection stays open.
  */
 import { connect } from 'node:net';
 import { LOOPBACK } from '../../cluster/ports.ts';

@@ -9,7 +9,7 @@ export const KEPT_BYTES = 4096;
 export const FULL_BYTES = 0xff_ff_ff;
 const HEADER_BYTES = 4;
 const NULL = 0xfb;
-/** After these first bytes, a number of variable length has so many more. */
+/** The number of bytes that follow each prefix of a length-encoded integer. */
 const NUMBER_BYTES: Readonly<Partial<Record<number, number>>> = { 0xfc: 2, 0xfd: 3, 0xfe: 8 };
 
 /** The bit of a type that marks an integer as unsigned. */
