@@ -23,8 +23,10 @@ export interface StatementTrouble {
   readonly kind: 'delay' | 'idle' | 'reply' | 'transaction' | 'commit';
   /** The instances whose connections it affects. */
   readonly from: readonly NodeId[];
-  /** The first occasion is always taken, as is the first commit of each type, and this share of the others. */
+  /** The first occasion is always taken, as are the `turns` of each type of commit, and this share of the others. */
   readonly share: number;
+  /** How many replies each type of commit loses without being left to chance. Older repros lack it. */
+  readonly turns?: number | undefined;
   /** The longest delay of a statement. */
   readonly delayMs: number;
   /** Whether `commit` also affects statements that may have written. They get turns of their own. */
@@ -60,7 +62,7 @@ export interface Application {
   readonly services: readonly NodeId[];
   /** Starts the trouble at every database. The returned function ends it, and is safe to repeat. */
   disturb(trouble: StatementTrouble): Promise<() => Promise<StatementTally>>;
-  /** Whether a transaction is open whose type has not yet lost a reply to the active `commit` trouble. */
+  /** Whether the active `commit` trouble still waits for a type of commit, or for its retry. */
   awaitsCommit(): Promise<boolean>;
   /** The services to which an instance has connected through their proxies. */
   listUsedServices(): Promise<NodeId[]>;

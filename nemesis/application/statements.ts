@@ -22,9 +22,11 @@ type Kind = StatementTrouble['kind'];
 /** With every statement late, requests would keep their order. Races need some to overtake others. */
 const PERCENT: Range = [15, 50];
 const DELAY_MS: Range = [20, 150];
+/** How many replies each type of commit loses. On a busy machine, the first ones often belong to last attempts. */
+const TURNS = 4;
 /** An application that connects on demand may not have done so when an early fault ends. It has not bypassed us. */
 const FIRST_CONNECTION = { withinMs: 3000, everyMs: 100 };
-/** On a busy machine, the planned time may pass before a transaction reaches its commit. The fault waits for it. */
+/** On a busy machine, the planned time may pass before the commits and their retries. The fault waits for them. */
 const OPEN_TRANSACTION = { withinMs: 5000, everyMs: 50 };
 
 const KINDS: Readonly<
@@ -80,17 +82,18 @@ export const statements = defineFamily({
     ...AIMED,
     share: z.number().min(0).max(1),
     delayMs: z.number().min(0),
-    // The faults of older repros lack it, and must break the same connections as they did.
+    // The faults of older repros lack these two, and must break the same connections as they did.
     doubtful: z.literal(true).exactOptional(),
+    turns: z.int().min(1).exactOptional(),
   }),
   draw: (kind, nodes, random, aim) => ({
     ...drawCandidates(nodes, random, aim),
     share: drawWhole(random, PERCENT) / 100,
     delayMs: kind === 'delay' ? drawWhole(random, DELAY_MS) : 0,
-    ...(kind === 'commit' && { doubtful: true as const }),
+    ...(kind === 'commit' && { doubtful: true as const, turns: TURNS }),
   }),
 
-  aim({ kind: name, parameters: { nodes: candidates, share, delayMs, doubtful = false } }, ledger) {
+  aim({ kind: name, parameters: { nodes: candidates, share, delayMs, doubtful = false, turns } }, ledger) {
     const found = findCandidates('instances', candidates, ledger);
     if (typeof found === 'string') return Promise.resolve(found);
     const [kind, nodes] = [name as Kind, found.nodes.toSorted()];
@@ -99,7 +102,7 @@ export const statements = defineFamily({
       description: `${KINDS[kind].state} at ${nodes.join(' ')}`,
       nodes,
       async inject() {
-        end = await found.application.disturb({ kind, from: nodes, share, delayMs, doubtful });
+        end = await found.application.disturb({ kind, from: nodes, share, delayMs, doubtful, turns });
       },
       confirm: () =>
         Promise.resolve(maskedBecause('the proxies count the affected statements until the fault ends')),

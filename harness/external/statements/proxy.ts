@@ -3,7 +3,7 @@
  * troubles affect, and connection.ts affects them.
  *
  * A fault breaks only a few connections. Left to chance, they might all belong to an application's simplest write, and
- * its transactions would pass untested. So the first commit of each shape always loses its reply. A statement
+ * its transactions would pass untested. So each shape of commit gets turns at losing its reply (turns.ts). A statement
  * that may be a read has a shape, a pace and a count apart from those of certain writes, so it never takes their turn.
  *
  * For processes it runs in the harness, and for containers in the agent of the database's pod. So its methods take and
@@ -19,6 +19,7 @@ import type { Address } from '../../node/config.ts';
 import type { NodeId } from '../../node/program.ts';
 import { DatabaseConnection } from './connection.ts';
 import type { Effects } from './framing.ts';
+import { Turns } from './turns.ts';
 
 /** The least time between two broken connections of one trouble, so that drivers can reconnect and get work done. */
 const BREAK_GAP_MS = 100;
@@ -42,8 +43,7 @@ interface Count {
 interface Active {
   readonly trouble: StatementTrouble;
   readonly timer: NodeJS.Timeout | undefined;
-  /** The shapes of the occasions that it has taken. Only commits differ in shape. */
-  readonly shapes: Set<string>;
+  readonly turns: Turns;
   readonly certain: Count;
   readonly doubtful: Count;
 }
@@ -99,18 +99,21 @@ export class StatementProxy {
   begin(id: number, trouble: StatementTrouble): void {
     const timer = trouble.kind === 'idle' ? setInterval(() => this.#breakIdle(), IDLE_MS).unref() : undefined;
     const none = { affected: 0, lastMs: -Infinity };
-    this.#active.set(id, { trouble, timer, shapes: new Set(), certain: { ...none }, doubtful: { ...none } });
+    this.#active.set(id, {
+      trouble,
+      timer,
+      turns: new Turns(trouble.turns),
+      certain: { ...none },
+      doubtful: { ...none },
+    });
   }
 
-  /** Whether a trouble of commits has yet to meet a transaction like one that is open now. */
+  /** Whether a trouble of commits should go on, because it is not done with a shape that the instances are using. */
   awaitsCommit(): boolean {
-    return [...this.#active.values()].some(
-      ({ trouble, shapes }) =>
-        trouble.kind === 'commit' &&
-        trouble.from
-          .flatMap((from) => this.#connectionsOf(from))
-          .some(({ shape }) => shape !== '' && ![...shapes].some((met) => met.startsWith(shape))),
-    );
+    return [...this.#active.values()].some(({ trouble: { kind, from }, turns }) => {
+      const shapes = from.flatMap((one) => this.#connectionsOf(one)).map(({ shape }) => shape);
+      return kind === 'commit' && turns.awaits(shapes.filter((shape) => shape !== ''));
+    });
   }
 
   end(id: number): StatementTally {
@@ -189,14 +192,16 @@ export class StatementProxy {
     const isCertain = doubt === '';
     const shape = isCertain ? verbs : `${verbs} (${doubt})`;
     this.#hasWrites ||= kind === 'commit' && isCertain;
-    for (const { trouble, shapes, certain, doubtful } of this.#active.values()) {
+    for (const { trouble, turns, certain, doubtful } of this.#active.values()) {
       if (trouble.kind !== kind || !trouble.from.includes(from)) continue;
       if (!isCertain && trouble.doubtful !== true) continue;
       const count = isCertain ? certain : doubtful;
       const isTooSoon = kind !== 'delay' && performance.now() - count.lastMs < BREAK_GAP_MS;
-      if (shapes.has(shape) && (isTooSoon || !this.#random.chance(trouble.share))) continue;
+      const turn = turns.meet(shape);
+      if (turn !== 'first' && (isTooSoon || !(turn === 'due' || this.#random.chance(trouble.share))))
+        continue;
       if (kind !== 'delay' && this.follower?.mayBreak() === false) continue;
-      shapes.add(shape);
+      turns.take(shape);
       count.affected++;
       count.lastMs = performance.now();
       return trouble;

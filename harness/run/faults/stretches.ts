@@ -63,9 +63,12 @@ export function generateStretches(
     const middle =
       ofNodes.length === 0 ? until : ofConnections.length === 0 ? from : Math.round((from + until) / 2);
     const warm = round === 0 ? Math.min(WARM_UP_MS, middle / 5) : from;
+    // A fault of commits can outlast its slot, and the next faults would be healed at once. In the last round they get
+    // their time all the same. In an earlier one, that would make every later round lag.
+    const lateness = round === rounds - 1 && { keepsLength: true };
     for (const { kinds, next } of families) {
       const count = Math.max(kinds, Math.round(((middle - warm) * CONNECTION_FAULT.pace) / intervalMs));
-      faults.push(...spreadEvenly(next, count, warm, middle));
+      faults.push(...spreadEvenly(next, count, warm, middle).map((fault) => ({ ...fault, ...lateness })));
     }
     const draw = ([low, high]: readonly [number, number]): number =>
       Math.ceil(own.between(low, high) * intervalMs);

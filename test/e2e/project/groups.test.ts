@@ -57,6 +57,7 @@ describe('a run of groups', () => {
     const { status, stdout, stderr } = run(...failing, 'passes');
     assert.equal(status, 1, stdout + stderr);
     for (const name of failing) assert.ok(stdout.includes(`FAIL ${name}.js`), stdout + stderr);
+    assert.match(stdout, /FAIL hook\.js: .*\n +bad hook\n/);
     assert.match(stdout, /one[^]*two[^]*bad hook[^]*bad import[^]*\n1 passed, 4 failed, 0 skipped/);
   });
 

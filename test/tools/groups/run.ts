@@ -14,6 +14,7 @@ import { assignWorkers } from './workers.ts';
 
 const { default: options, GROUPS } = await import(pathToFileURL('.mocharc.js').href);
 const { Base } = Mocha.reporters;
+const FIRST_LINES = 15;
 
 const total = { passed: 0, failed: 0 };
 const skipped: Mocha.Test[] = [];
@@ -25,7 +26,7 @@ const findFile = (test: Mocha.Test, error?: { file?: string }): string =>
 const formatElapsed = (): string => `${Math.round(process.uptime())} s`;
 const formatTotal = (): string => `${total.passed} passed, ${total.failed} failed, ${skipped.length} skipped`;
 
-/** Names a failure at once, in case the run is killed, and prints the details when the group ends. */
+/** Prints the start of a failure at once, in case the run is killed or its log cut, and the rest when the group ends. */
 class QuietReporter extends Base {
   constructor(runner: Mocha.Runner) {
     super(runner);
@@ -35,6 +36,7 @@ class QuietReporter extends Base {
       total.failed++;
       progress.clear();
       print(`  FAIL ${findFile(test, error)}: ${test.fullTitle()}`);
+      for (const line of String(error.message).split('\n', FIRST_LINES)) print(`       ${line}`);
     });
   }
 

@@ -35,6 +35,12 @@ describe('statements:commit', () => {
     it(`should ${confirmed ? '' : 'not '}be confirmed by ${what}`, async () =>
       assert.equal((await inject(plan, tally)).confirmed, confirmed));
 
+  it('should give each type of commit several turns, unless it comes from an older repro', async () => {
+    const { turns: _, ...parameters } = plan.parameters;
+    assert.equal((await inject(plan, { affected: 1 })).trouble.turns, 4);
+    assert.equal((await inject({ ...plan, parameters }, { affected: 1 })).trouble.turns, undefined);
+  });
+
   it('should affect possible writes, unless it comes from an older repro', async () => {
     const { doubtful: _, ...parameters } = plan.parameters;
     assert.equal((await inject(plan, { affected: 1 })).trouble.doubtful, true);

@@ -69,6 +69,22 @@ describe('the proxy between instances and a database', () => {
     assert.equal(proxy.awaitsCommit(), true);
   });
 
+  it('should give a type of write all its turns, and wait for the last retry', async () => {
+    proxy.begin(1, { kind: 'commit', from: ['app-1'], share: 0, delayMs: 0, turns: 3 });
+    const outcomes = [];
+    await until(async () => {
+      if (client.status !== 'ready') await client.connect();
+      outcomes.push(
+        await client.incr('n').then(
+          () => 'ok',
+          () => 'lost',
+        ),
+      );
+      return !proxy.awaitsCommit();
+    });
+    assert.match(outcomes.join(' '), /^(lost (ok )+){2}lost ok$/);
+  });
+
   describe('with statements that may be reads', () => {
     const trouble = { kind: 'commit', from: ['app-1'], share: 0, delayMs: 0 };
     beforeEach(async () => {

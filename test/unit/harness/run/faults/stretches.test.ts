@@ -43,6 +43,11 @@ describe("the schedule of an application's faults", () => {
     assert.equal(listOutages(generate(1, 14_000)).length, 0);
   });
 
+  it('should let late faults of connections keep their length, but only in the last round', () => {
+    for (const fault of generate(1, 90_000))
+      assert.equal(fault.keepsLength ?? false, isOfConnections(fault) && fault.start >= 60_000);
+  });
+
   it('should follow from the seed', () => {
     assert.deepEqual(generate(1, 30_000), generate(1, 30_000));
     assert.notDeepEqual(generate(1, 30_000), generate(2, 30_000));

@@ -1,0 +1,67 @@
+import assert from 'node:assert/strict';
+import { mock } from 'node:test';
+import { Turns } from '../../../../../harness/external/statements/turns.ts';
+
+const SALE = 'BEGIN UPDATE COMMIT';
+
+describe('the turns of a fault of commits', () => {
+  let now;
+  beforeEach(() => {
+    now = 0;
+    mock.method(performance, 'now', () => now);
+  });
+  afterEach(() => mock.restoreAll());
+
+  /** Takes each turn of so many commits. `x` is a lost reply. */
+  const commit = (turns, count, shape = SALE) =>
+    Array.from({ length: count }, () => {
+      if (turns.meet(shape) === 'none') return '.';
+      turns.take(shape);
+      return 'x';
+    }).join('');
+
+  it('should let a commit pass between two turns, and count each shape apart', () => {
+    const turns = new Turns(3);
+    assert.equal(commit(turns, 8), 'x.x.x...');
+    assert.equal(commit(turns, 3, 'INSERT'), 'x.x');
+  });
+
+  it('should count a reply that was lost by chance as a turn', () => {
+    const turns = new Turns(3);
+    commit(turns, 2);
+    assert.equal(turns.meet(SALE), 'due');
+    turns.take(SALE);
+    assert.equal(turns.meet(SALE), 'none');
+    turns.take(SALE);
+    assert.equal(commit(turns, 4), '....');
+  });
+
+  it('should wait for the last retry, and longer if it queues behind open transactions', () => {
+    const turns = new Turns(2);
+    const open = ['BEGIN', 'BEGIN UPDATE'];
+    assert.equal(commit(turns, 3), 'x.x');
+    assert.equal(turns.awaits([]), true);
+    commit(turns, 1);
+    assert.deepEqual([turns.awaits([]), turns.awaits(open)], [false, true]);
+    commit(turns, 4);
+    assert.equal(turns.awaits(open), false);
+    assert.equal(turns.awaits(['BEGIN DELETE']), true);
+  });
+
+  it('should give up on a shape that stays away, unless such a transaction is open', () => {
+    const turns = new Turns(2);
+    commit(turns, 1);
+    now = 999;
+    assert.equal(turns.awaits([]), true);
+    now = 1000;
+    assert.deepEqual([turns.awaits([]), turns.awaits(['BEGIN'])], [false, true]);
+  });
+
+  it('should have one turn and wait for no retry in an older repro', () => {
+    const turns = new Turns(undefined);
+    assert.equal(turns.awaits(['BEGIN']), true);
+    assert.equal(commit(turns, 1), 'x');
+    assert.equal(turns.awaits(['BEGIN']), false);
+    assert.equal(commit(turns, 3), '...');
+  });
+});
