@@ -25,7 +25,7 @@ export interface StatementTrouble {
   readonly from: readonly NodeId[];
   /** The first occasion is always taken, as are the `turns` of each type of commit, and this share of the others. */
   readonly share: number;
-  /** How many replies each type of commit loses without being left to chance. Older repros lack it. */
+  /** How many replies each type of commit loses without being left to chance; default: 1. */
   readonly turns?: number | undefined;
   /** The longest delay of a statement. */
   readonly delayMs: number;
@@ -62,8 +62,11 @@ export interface Application {
   readonly services: readonly NodeId[];
   /** Starts the trouble at every database. The returned function ends it, and is safe to repeat. */
   disturb(trouble: StatementTrouble): Promise<() => Promise<StatementTally>>;
-  /** Whether the active `commit` trouble still waits for a type of commit, or for its retry. */
-  awaitsCommit(): Promise<boolean>;
+  /**
+   * Whether a transaction is open whose type has not yet lost a reply to the active `commit` trouble. If the caller
+   * `isPatient`, also whether a type is about to have a further turn, or its last retry.
+   */
+  awaitsCommit(isPatient?: boolean): Promise<boolean>;
   /** The services to which an instance has connected through their proxies. */
   listUsedServices(): Promise<NodeId[]>;
   /** Resets the instance's connections to all databases, and gives its drivers time to reconnect. Returns how many. */

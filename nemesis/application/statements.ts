@@ -28,6 +28,8 @@ const TURNS = 4;
 const FIRST_CONNECTION = { withinMs: 3000, everyMs: 100 };
 /** On a busy machine, the planned time may pass before the commits and their retries. The fault waits for them. */
 const OPEN_TRANSACTION = { withinMs: 5000, everyMs: 50 };
+/** Further turns and retries get only this many times the fault's length, so that a short run has other faults too. */
+const PATIENCE = 4;
 
 const KINDS: Readonly<
   Record<Kind, { readonly does: string; readonly state: string; readonly counts: string }>
@@ -98,18 +100,24 @@ export const statements = defineFamily({
     if (typeof found === 'string') return Promise.resolve(found);
     const [kind, nodes] = [name as Kind, found.nodes.toSorted()];
     let end = (): Promise<StatementTally> => Promise.resolve({ affected: 0, wasUsed: true });
+    const { time } = ledger.cluster;
+    let began = 0;
     return Promise.resolve({
       description: `${KINDS[kind].state} at ${nodes.join(' ')}`,
       nodes,
       async inject() {
         end = await found.application.disturb({ kind, from: nodes, share, delayMs, doubtful, turns });
+        began = time.now();
       },
       confirm: () =>
         Promise.resolve(maskedBecause('the proxies count the affected statements until the fault ends')),
       async conclude() {
+        const patientUntil = turns === undefined ? 0 : time.now() + PATIENCE * (time.now() - began);
+        const isDone = async (): Promise<boolean> =>
+          !(await found.application.awaitsCommit(time.now() < patientUntil));
         // A node that another fault has stopped would keep its transactions open.
         if (kind === 'commit' && ledger.healthy().length === ledger.members().length)
-          await eventually(async () => !(await found.application.awaitsCommit()), OPEN_TRANSACTION);
+          await eventually(isDone, OPEN_TRANSACTION);
         const tally = await end();
         await eventually(async () => (await end()).wasUsed, FIRST_CONNECTION);
         return confirm(kind, { ...tally, wasUsed: (await end()).wasUsed });

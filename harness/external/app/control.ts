@@ -72,8 +72,8 @@ export class ApplicationControl implements Application {
     };
   }
 
-  async awaitsCommit(): Promise<boolean> {
-    return (await this.#atEachProxy((proxy) => proxy('awaitsCommit'))).includes(true);
+  async awaitsCommit(isPatient = false): Promise<boolean> {
+    return (await this.#atEachProxy((proxy) => proxy('awaitsCommit', isPatient))).includes(true);
   }
 
   async listUsedServices(): Promise<NodeId[]> {

@@ -109,10 +109,16 @@ export class StatementProxy {
   }
 
   /** Whether a trouble of commits should go on, because it is not done with a shape that the instances are using. */
-  awaitsCommit(): boolean {
+  awaitsCommit(isPatient = false): boolean {
     return [...this.#active.values()].some(({ trouble: { kind, from }, turns }) => {
       const shapes = from.flatMap((one) => this.#connectionsOf(one)).map(({ shape }) => shape);
-      return kind === 'commit' && turns.awaits(shapes.filter((shape) => shape !== ''));
+      return (
+        kind === 'commit' &&
+        turns.awaits(
+          shapes.filter((shape) => shape !== ''),
+          isPatient,
+        )
+      );
     });
   }
 

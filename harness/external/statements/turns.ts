@@ -21,11 +21,10 @@ interface Progress {
 }
 
 export class Turns {
-  readonly #count: number | undefined;
+  readonly #count: number;
   readonly #shapes = new Map<string, Progress>();
 
-  /** Without a count, as in older repros, a shape has one turn and its retry is not waited for. */
-  constructor(count: number | undefined) {
+  constructor(count = 1) {
     this.#count = count;
   }
 
@@ -33,7 +32,7 @@ export class Turns {
   meet(shape: string): 'first' | 'due' | 'none' {
     const progress = this.#shapes.get(shape);
     if (progress === undefined) return 'first';
-    const hasTurns = progress.taken < (this.#count ?? 1);
+    const hasTurns = progress.taken < this.#count;
     const isDue = hasTurns && progress.wasSpared;
     if (!hasTurns) progress.later++;
     progress.wasSpared = true;
@@ -47,11 +46,14 @@ export class Turns {
     this.#shapes.set(shape, { taken: taken + 1, wasSpared: false, later, seenMs: performance.now() });
   }
 
-  /** Whether a shape that is not done is about to come. `open` has the shapes of the open transactions, so far. */
-  awaits(open: readonly string[]): boolean {
+  /**
+   * Whether a shape that is not done is about to come. `open` has the shapes of the open transactions, so far. Unless
+   * the caller `isPatient`, a shape is done after its first turn.
+   */
+  awaits(open: readonly string[], isPatient: boolean): boolean {
     const done: string[] = [];
     for (const [shape, { later, seenMs }] of this.#shapes) {
-      if (this.#count === undefined || later > RETRY_ROUNDS * open.length) done.push(shape);
+      if (!isPatient || later > RETRY_ROUNDS * open.length) done.push(shape);
       else if (performance.now() - seenMs < RETURN_MS) return true;
     }
     return open.some((start) => !done.some((shape) => shape.startsWith(start)));

@@ -26,7 +26,7 @@ const findFile = (test: Mocha.Test, error?: { file?: string }): string =>
 const formatElapsed = (): string => `${Math.round(process.uptime())} s`;
 const formatTotal = (): string => `${total.passed} passed, ${total.failed} failed, ${skipped.length} skipped`;
 
-/** Prints the start of a failure at once, in case the run is killed or its log cut, and the rest when the group ends. */
+/** Prints the start of a failure at once, in case the log is cut short, and the rest when the group ends. */
 class QuietReporter extends Base {
   constructor(runner: Mocha.Runner) {
     super(runner);

@@ -80,7 +80,7 @@ describe('the proxy between instances and a database', () => {
           () => 'lost',
         ),
       );
-      return !proxy.awaitsCommit();
+      return !proxy.awaitsCommit(true);
     });
     assert.match(outcomes.join(' '), /^(lost (ok )+){2}lost ok$/);
   });

@@ -40,28 +40,29 @@ describe('the turns of a fault of commits', () => {
     const turns = new Turns(2);
     const open = ['BEGIN', 'BEGIN UPDATE'];
     assert.equal(commit(turns, 3), 'x.x');
-    assert.equal(turns.awaits([]), true);
+    assert.equal(turns.awaits([], true), true);
     commit(turns, 1);
-    assert.deepEqual([turns.awaits([]), turns.awaits(open)], [false, true]);
+    assert.deepEqual([turns.awaits([], true), turns.awaits(open, true)], [false, true]);
     commit(turns, 4);
-    assert.equal(turns.awaits(open), false);
-    assert.equal(turns.awaits(['BEGIN DELETE']), true);
+    assert.equal(turns.awaits(open, true), false);
+    assert.equal(turns.awaits(['BEGIN DELETE'], true), true);
   });
 
   it('should give up on a shape that stays away, unless such a transaction is open', () => {
     const turns = new Turns(2);
     commit(turns, 1);
     now = 999;
-    assert.equal(turns.awaits([]), true);
+    assert.equal(turns.awaits([], true), true);
     now = 1000;
-    assert.deepEqual([turns.awaits([]), turns.awaits(['BEGIN'])], [false, true]);
+    assert.deepEqual([turns.awaits([], true), turns.awaits(['BEGIN'], true)], [false, true]);
   });
 
-  it('should have one turn and wait for no retry in an older repro', () => {
-    const turns = new Turns(undefined);
-    assert.equal(turns.awaits(['BEGIN']), true);
-    assert.equal(commit(turns, 1), 'x');
-    assert.equal(turns.awaits(['BEGIN']), false);
-    assert.equal(commit(turns, 3), '...');
+  it('should have one turn by default', () => assert.equal(commit(new Turns(), 4), 'x...'));
+
+  it('should wait only for the first turn of an open transaction if the caller has no patience', () => {
+    const turns = new Turns(2);
+    assert.equal(turns.awaits(['BEGIN'], false), true);
+    commit(turns, 1);
+    assert.equal(turns.awaits(['BEGIN'], false), false);
   });
 });
