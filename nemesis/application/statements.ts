@@ -101,20 +101,24 @@ export const statements = defineFamily({
     const [kind, nodes] = [name as Kind, found.nodes.toSorted()];
     let end = (): Promise<StatementTally> => Promise.resolve({ affected: 0, wasUsed: true });
     const { time } = ledger.cluster;
-    let began = 0;
+    let [began, armed] = [0, 0];
     return Promise.resolve({
       description: `${KINDS[kind].state} at ${nodes.join(' ')}`,
       nodes,
       async inject() {
-        end = await found.application.disturb({ kind, from: nodes, share, delayMs, doubtful, turns });
         began = time.now();
+        end = await found.application.disturb({ kind, from: nodes, share, delayMs, doubtful, turns });
+        armed = time.now();
       },
       confirm: () =>
         Promise.resolve(maskedBecause('the proxies count the affected statements until the fault ends')),
       async conclude() {
-        const patientUntil = turns === undefined ? 0 : time.now() + PATIENCE * (time.now() - began);
+        // The proxies first read their catalogs, which can take most of the planned time. The fault makes up for it.
+        const due = time.now();
+        const [least, most] =
+          turns === undefined ? [0, 0] : [due + armed - began, due + PATIENCE * (due - began)];
         const isDone = async (): Promise<boolean> =>
-          !(await found.application.awaitsCommit(time.now() < patientUntil));
+          time.now() >= least && !(await found.application.awaitsCommit(time.now() < most));
         // A node that another fault has stopped would keep its transactions open.
         if (kind === 'commit' && ledger.healthy().length === ledger.members().length)
           await eventually(isDone, OPEN_TRANSACTION);

@@ -1,21 +1,22 @@
 import assert from 'node:assert/strict';
+import { mock } from 'node:test';
 import { createRandom } from '../../../harness/base/random.ts';
 import { statements } from '../../../nemesis/application/statements.ts';
 
 describe('statements:commit', () => {
   const nodes = ['app-1'];
   const plan = statements.plan('commit', nodes, createRandom('1'));
-  const LENGTH_NS = 100;
-  let now = 0;
 
-  /** Injects the fault into an application whose proxies count this. */
-  async function inject(planned, tally, awaitsCommit = async () => false) {
+  /** Injects the fault into an application whose proxies count this. Times are in planned lengths of the fault. */
+  async function inject(planned, tally, { awaitsCommit = async () => false, arming = 0 } = {}) {
     let trouble;
+    let now = 0;
     const application = {
       instances: nodes,
       awaitsCommit,
       async disturb(given) {
         trouble = given;
+        now += arming;
         return async () => ({ wasUsed: true, ...tally });
       },
     };
@@ -26,8 +27,16 @@ describe('statements:commit', () => {
     };
     const fault = await statements.aim(planned, ledger);
     await fault.inject();
-    now += LENGTH_NS;
-    return { trouble, ...(await fault.conclude()) };
+    now = 1;
+    // Each pause between two looks takes no real time, and a quarter of the planned length.
+    let pausedMs = 0;
+    mock.method(performance, 'now', () => pausedMs);
+    mock.method(globalThis, 'setTimeout', (wake, ms) => {
+      [pausedMs, now] = [pausedMs + ms, now + 0.25];
+      return setImmediate(wake);
+    });
+    const confirmation = await fault.conclude().finally(() => mock.restoreAll());
+    return { trouble, overtime: now - 1, ...confirmation };
   }
 
   for (const [what, tally, confirmed] of [
@@ -44,19 +53,24 @@ describe('statements:commit', () => {
     assert.equal((await inject({ ...plan, parameters }, { affected: 1 })).trouble.turns, undefined);
   });
 
-  it('should wait for turns and retries four times its length, but not in an older repro', async () => {
+  describe('after its planned end', () => {
     const { turns: _, ...parameters } = plan.parameters;
-    async function countPatientLooks(planned) {
-      let looks = 0;
-      await inject(planned, { affected: 1 }, async (isPatient) => {
-        now += LENGTH_NS;
-        if (isPatient) looks++;
-        return isPatient;
-      });
-      return looks;
-    }
-    assert.equal(await countPatientLooks(plan), 4);
-    assert.equal(await countPatientLooks({ ...plan, parameters }), 0);
+    const whilePatient = async (isPatient) => isPatient;
+
+    for (const [what, planned, options, lengths] of [
+      ['end if nothing is awaited', plan, {}, 0],
+      ['make up for the time that the proxies took to get ready', plan, { arming: 0.75 }, 0.75],
+      ['wait for turns and retries four times its length', plan, { awaitsCommit: whilePatient }, 4],
+      ['wait as long if the proxies were slow', plan, { awaitsCommit: whilePatient, arming: 0.75 }, 4],
+      [
+        'do neither in an older repro',
+        { ...plan, parameters },
+        { awaitsCommit: whilePatient, arming: 0.75 },
+        0,
+      ],
+    ])
+      it(`should ${what}`, async () =>
+        assert.equal((await inject(planned, { affected: 1 }, options)).overtime, lengths));
   });
 
   it('should affect possible writes, unless it comes from an older repro', async () => {
