@@ -12,7 +12,7 @@ describe('the turns of a fault of commits', () => {
   });
   afterEach(() => mock.restoreAll());
 
-  /** Takes each turn of so many commits. `x` is a lost reply. */
+  /** Sends `count` commits. The result has `x` for each lost reply, and `.` for each delivered one. */
   const commit = (turns, count, shape = SALE) =>
     Array.from({ length: count }, () => {
       if (turns.meet(shape) === 'none') return '.';
