@@ -55,10 +55,9 @@ export function describeService({ service }: RunResults): string {
       ? `${before} successes, all before any fault`
       : `${during} successes during faults, ${between} between them, ${after} after them`;
   const span = (ns: number): string => formatDuration(ns / NANOS_PER_MS);
-  const prolonged = prolongedNs > 0 ? `, so the run was prolonged by ${span(prolongedNs)}` : '';
-  return stalledNs < 1e9 && prolongedNs === 0
-    ? served
-    : `${served}; stalled for ${span(stalledNs)}${prolonged}`;
+  const prolonged = `the run was prolonged by ${span(prolongedNs)}`;
+  if (stalledNs < 1e9) return prolongedNs > 0 ? `${served}; ${prolonged}` : served;
+  return `${served}; stalled for ${span(stalledNs)}${prolongedNs > 0 ? `, so ${prolonged}` : ''}`;
 }
 
 /**

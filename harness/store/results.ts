@@ -261,7 +261,7 @@ export interface Service {
   readonly successes: Readonly<Record<'before' | 'during' | 'between' | 'after', number>>;
   /** For how long the clients stalled before the time limit, on the function that stalled longest. */
   readonly stalledNs: number;
-  /** Time by which stalls prolonged the run. */
+  /** Time by which stalls or a slow first response prolonged the run. */
   readonly prolongedNs: number;
 }
 

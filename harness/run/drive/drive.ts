@@ -143,6 +143,8 @@ class Drive {
       plan,
       mayFail: request.workload.mayFail,
       nemesis: this.#nemesis,
+      // A simulated application needs no virtual time to warm up.
+      startsCold: instances !== undefined && !this.#isSimulated && schedule.length > 0,
       instances,
       // If a start fails, `#heal` tries again and reports it.
       startMembers: (lags) => {

@@ -4,6 +4,9 @@
  * everything and waits until they are served again. The rest of the schedule and the time limit then move by the time
  * that was lost. Faults injected during the stall are not repeated, so the system gets that time without faults.
  *
+ * A real application may take seconds for its first requests, while it compiles code or fills its pools. Faults would
+ * meet no traffic then, so its schedule waits for its first response.
+ *
  * The same wait follows the time limit, so that every run shows whether the system recovers from its last faults. If
  * too little has succeeded by then for a verdict, the run goes on with the rest of its schedule (`TestPlan.overtimes`).
  *
@@ -14,7 +17,7 @@ import { getOrInsert } from '../../base/collections.ts';
 import type { Thread } from '../../generator/generator.ts';
 import { type Operation, isClient } from '../../history/operation.ts';
 import type { Lag, Wait } from '../../history/recovery.ts';
-import { isError } from '../../history/errors.ts';
+import { isError, isRefusal } from '../../history/errors.ts';
 import { Stalls, type Streak, stallThresholdMs } from '../../history/stalls.ts';
 import { NANOS_PER_MS, formatDuration } from '../../base/time.ts';
 import type { Instances } from '../application/instances.ts';
@@ -30,6 +33,8 @@ const OVERTIME = 0.5;
 const SHORT_SHARE = 0.25;
 /** A function with mostly errors is healthy again after this many successes, if they are at least twice its errors. */
 const SUCCESSES_MIN = 20;
+/** A first response within this time moves nothing. */
+const PROMPT_NS = 500 * NANOS_PER_MS;
 /** A wait is checked after every event, and at least this often. */
 const POLL_NS = 1000 * NANOS_PER_MS;
 
@@ -42,6 +47,8 @@ export interface RecoveryOptions {
   readonly plan: TestPlan;
   readonly mayFail: readonly string[] | undefined;
   readonly nemesis: Pick<Nemesis, 'records' | 'inForce' | 'failures'>;
+  /** Whether the schedule waits for the first response, for at most as long as a stall. */
+  readonly startsCold?: boolean;
   /** Present for an application: each of its instances must recover. */
   readonly instances?: Pick<Instances, 'findLags' | 'needsMoreAttempts'> | undefined;
   /** Starts the members that healed faults have left down, and lets instances that lag get work. Never rejects. */
@@ -80,6 +87,7 @@ export class Recovery {
   /** Functions that have never succeeded, not even in a wait. The run cannot pass, but may still fail. */
   readonly #neverSucceeded = new Set<string | undefined>();
   #waiting: Waiting | undefined;
+  #isCold: boolean;
   #resumedNs = 0;
   #overtimes = 0;
   #overtimeEndNs = 0;
@@ -89,6 +97,7 @@ export class Recovery {
     const { plan, mayFail } = options;
     const stallMs = plan.stallMs ?? stallThresholdMs(plan);
     this.#options = options;
+    this.#isCold = options.startsCold === true && plan.stallMs !== undefined;
     this.#stalls = new Stalls(stallMs, mayFail);
     this.#stallNs = stallMs * NANOS_PER_MS;
     this.#limitNs = (plan.recoveryLimitMs ?? 0) * NANOS_PER_MS;
@@ -116,6 +125,7 @@ export class Recovery {
       this.#lastInvokedNs.set(entry.f, entry.time).set(undefined, entry.time);
       return;
     }
+    if (entry.type === 'ok' || isRefusal(entry)) this.#isCold = false;
     const outcome: Operation = this.#stalls.answers.has(entry) ? { ...entry, type: 'ok' } : entry;
     countOutcome(this.#tallies, outcome);
     if (this.#waiting?.healed !== undefined && invoked >= this.#waiting.healed)
@@ -124,6 +134,7 @@ export class Recovery {
 
   /** The time until which clients work, as far as it is known now. */
   until(now: number, idle: readonly Thread[]): number {
+    if (this.#isCold && this.#lastInvokedNs.size > 0) this.#warmUp(now);
     // A fault that could not be healed may be the reason why nothing succeeds.
     if (this.#limitNs === 0 || this.#options.nemesis.failures.length > 0) this.#waiting = undefined;
     else {
@@ -131,6 +142,12 @@ export class Recovery {
       if (this.#waiting !== undefined) this.#checkWait(this.#waiting, now, idle.includes('nemesis'));
     }
     return this.#isOver ? now : this.isWaiting ? now + POLL_NS : this.endNs;
+  }
+
+  #warmUp(now: number): void {
+    // A stall that follows counts from here, because the time so far has already moved the schedule.
+    this.delayNs = this.#resumedNs = Math.max(0, Math.min(now, this.#stallNs) - PROMPT_NS);
+    this.#isCold = now < this.#stallNs;
   }
 
   #beginWaitIfDue(now: number): void {

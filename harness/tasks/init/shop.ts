@@ -28,7 +28,7 @@ export type Order = { item: string; amount: number };
 
 /** \`otherWork\` stands for what a real shop does in the middle of a sale, such as calling another service. */
 export function openShop(url: string, otherWork: () => Promise<void>) {
-  const pool = new Pool({ connectionString: url, connectionTimeoutMillis: 2000 });
+  const pool = new Pool({ connectionString: url, connectionTimeoutMillis: 5000 });
   // Without these listeners, a broken connection would end the process.
   const log = (error: Error) => console.error(error.message);
   pool.on('error', log).on('connect', (client) => client.on('error', log));

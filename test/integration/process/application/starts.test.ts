@@ -60,3 +60,20 @@ describe('a start that fails on processes', () => {
     await nodes.cluster.start();
   });
 });
+
+describe('an application that warms up in its first requests', () => {
+  const store = temporaryDirectory();
+  after(store.remove);
+
+  it('should meet its faults after that', async function () {
+    requirePrograms(this, 'redis-server');
+    const flags = '--runtime process --nemesis statements:delay --rate 100 --operation-timeout 2m';
+    const { faults, read } = await runApp(`starts ${flags} --param fails=never,warmUpMs=3000`, store.path, 0);
+    const history = read('history.jsonl')
+      .trim()
+      .split('\n')
+      .map((line) => JSON.parse(line));
+    assert.ok(faults[0].start > history.find(({ type }) => type === 'ok').time, JSON.stringify(faults[0]));
+    assert.match(read('report.html'), /the run was prolonged by/);
+  });
+});

@@ -56,3 +56,43 @@ describe('the wait for recovery', () => {
     assert.deepEqual([starts.slice(0, 3), endedAt, isStuck], [[6, 11, 16], 61, true]);
   });
 });
+
+/** One client's reads end in errors, ten times a second, until that time. Returns how the schedule and the end move. */
+function warmUp(respondsAtMs: number, { response = { type: 'ok' }, plan = {}, startsCold = true } = {}) {
+  const recovery = new Recovery({
+    plan: { ...PLAN, timeLimitMs: 30_000, ...plan },
+    mayFail: undefined,
+    startsCold,
+    nemesis: { records: [], inForce: [], failures: [] },
+    startMembers: () => Promise.resolve(),
+    record: () => undefined,
+    report: () => undefined,
+  });
+  for (let ms = 0; ms <= respondsAtMs + 1000; ms += 100) {
+    const entry = { process: 0, f: 'read', value: null, time: ms * 1e6 };
+    recovery.add({ ...entry, type: 'invoke' });
+    recovery.until(entry.time, ['nemesis']);
+    recovery.add({ ...entry, ...(ms < respondsAtMs ? { type: 'info' } : response) } as Operation);
+  }
+  return [recovery.delayNs / 1e6, recovery.endNs / 1e6];
+}
+
+describe('the wait for the first response', () => {
+  it('should move the faults and the end of the run', () => assert.deepEqual(warmUp(4000), [3500, 33_500]));
+
+  it('should move nothing if the response is prompt', () => assert.deepEqual(warmUp(300), [0, 30_000]));
+
+  it('should end with a refusal, but not with a server error', () => {
+    const respond = (error) => warmUp(2000, { response: { type: 'fail', error } })[0];
+    assert.deepEqual([respond('status 404'), respond('status 503')], [1500, 2500]);
+  });
+
+  it('should not count its time again in a stall that follows', () => {
+    assert.deepEqual(warmUp(8000), [8100, 38_100]);
+  });
+
+  it('should not move fixed times, or the schedule of another kind of system', () => {
+    assert.deepEqual(warmUp(4000, { plan: { stallMs: undefined } }), [0, 30_000]);
+    assert.deepEqual(warmUp(4000, { startsCold: false }), [0, 30_000]);
+  });
+});
