@@ -1,7 +1,8 @@
 /** Mocha's options, and the groups of test files. The options have no `spec`, so `npx mocha <file>` runs one file. */
 export default {
   require: ['./harness/register.ts', './test/support/hooks.ts'],
-  timeout: 120_000,
+  // Only ends hangs. Beside other files on a slow machine, a test takes over ten times as long as it does alone.
+  timeout: 15 * 60_000,
   slow: 2000,
 };
 

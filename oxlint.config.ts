@@ -107,6 +107,11 @@ export default defineConfig({
             message:
               'Wait for a condition (test/support/until.ts), or use a fake clock (test/support/clock.ts).',
           },
+          {
+            selector:
+              'CallExpression[callee.property.name=timeout][arguments.length=1]:not([callee.object.name=AbortSignal])',
+            message: 'A busy machine exceeds tighter limits. The timeout in .mocharc.js ends hangs.',
+          },
         ],
       },
     },

@@ -11,8 +11,7 @@ import { describeCorpus, requireExitCodes, rowsWithMore } from './corpus.ts';
  */
 const UNREAD = ['counter.edn.gz', 'nil-read-a.json', 'nil-read-b.json'];
 
-describe('splitbrain check', function () {
-  this.timeout(300_000);
+describe('splitbrain check', () => {
   describeCorpus('histories as they are saved', {
     'should be checked with the recorded exit codes': async () => {
       await requireExitCodes(

@@ -6,7 +6,8 @@ const FOLDER = 'clocks-and-numbers';
 
 describe('splitbrain check', function () {
   // One row has a time limit of ten minutes, and must not need it.
-  this.timeout(120_000);
+  // oxlint-disable-next-line eslint-js/no-restricted-syntax
+  this.timeout(9 * 60_000);
   describeCorpus('clocks and numbers', {
     'should be checked with the recorded exit codes': async (directory) => {
       const rows = expectedRows(FOLDER).map((row) => ({ ...row, path: join(directory, FOLDER, row.file) }));

@@ -2,8 +2,7 @@
 import { join } from 'node:path';
 import { describeCorpus, expectedRows, requireExitCodes } from './corpus.ts';
 
-describe('splitbrain check', function () {
-  this.timeout(300_000);
+describe('splitbrain check', () => {
   describeCorpus('recorded histories', {
     'should be checked with the recorded exit codes': (directory) =>
       requireExitCodes(

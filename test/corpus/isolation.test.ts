@@ -61,8 +61,7 @@ function argumentsFor(options: string): string[] {
   });
 }
 
-describe('splitbrain check of transactions', function () {
-  this.timeout(60_000);
+describe('splitbrain check of transactions', () => {
   for (const folder of ['.', 'more'])
     describeCorpus(join('corpus', folder), {
       "should give Elle's verdicts and anomalies": async (directory) => {

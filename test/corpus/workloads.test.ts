@@ -34,8 +34,7 @@ const DIFFERENT: readonly (readonly [file: string, args: string, code: number, w
   ['set-full/present-missing.json', '--checker set', 1, 'the last read lacks both elements'],
 ];
 
-describe('splitbrain check', function () {
-  this.timeout(60_000);
+describe('splitbrain check', () => {
   describeCorpus("Jepsen's checkers", {
     'should give the recorded verdicts': async (directory) => {
       const rows = rowsWithMore('jepsen-checkers').map(

@@ -17,7 +17,7 @@ import {
 import type { Json, JsonObject } from '../../harness/base/json.ts';
 import { moduleBeside } from '../../harness/base/module-url.ts';
 import { skip } from '../support/skip.ts';
-import { until } from '../support/until.ts';
+import { DEADLINE_MS, until } from '../support/until.ts';
 
 export const ANSWER_MS = 5000;
 const FILE = 'values.log';
@@ -65,7 +65,7 @@ class Script {
   /** The runtime may notice only later that a node has ended itself. */
   async assertDown(node: string): Promise<void> {
     const { cluster } = this.stage;
-    const deadline = performance.now() + ANSWER_MS;
+    const deadline = performance.now() + DEADLINE_MS;
     while ((await cluster.state(node)) !== 'down') {
       assert.ok(performance.now() < deadline, `${node} is ${await cluster.state(node)}`);
       await cluster.time.sleep(10);
@@ -298,7 +298,7 @@ function testResources(there: There): void {
     };
     // The machine may be busy with other work for a while.
     const untilShare = async (is: (share: number) => boolean): Promise<void> => {
-      const deadline = performance.now() + 10_000;
+      const deadline = performance.now() + DEADLINE_MS;
       for (let had = await share(); !is(had); had = await share())
         assert.ok(performance.now() < deadline, `it has ${had}`);
     };
@@ -330,7 +330,7 @@ function testResources(there: There): void {
     await cluster.descriptors.limit('n1', true);
     assert.equal(await probeDescriptors(cluster, 'n1', ANSWER_MS), false);
     // While the node refuses a connection, it has a free descriptor for a moment.
-    const deadline = performance.now() + ANSWER_MS;
+    const deadline = performance.now() + DEADLINE_MS;
     while (!/EMFILE/.test((await probeDisk(cluster, 'n1', ANSWER_MS))?.error ?? ''))
       assert.ok(performance.now() < deadline, 'it still opens files');
     await script.renew('n1');

@@ -7,6 +7,7 @@ import { pathToFileURL } from 'node:url';
 import type { Browser, Page } from 'playwright-core';
 import type { RunRecord } from '../../harness/store/reporter.ts';
 import { html } from '../../harness/stock/html-report.ts';
+import { openPage } from './browser.ts';
 
 /** Gives a suite the function that opens a record's page. `finish` fails after an error or another request. */
 export function useReportPages(browser: () => Browser) {
@@ -16,7 +17,7 @@ export function useReportPages(browser: () => Browser) {
     directory ??= mkdtempSync(join(tmpdir(), 'splitbrain-page-'));
     const path = join(directory, 'report.html');
     writeFileSync(path, await html.render(record));
-    const page = await browser().newPage({ viewport: { width: 1300, height: 900 }, colorScheme });
+    const page = await openPage(browser(), { viewport: { width: 1300, height: 900 }, colorScheme });
     const complaints: string[] = [];
     const requests: string[] = [];
     page.on('console', (message) => complaints.push(message.text()));

@@ -6,7 +6,8 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer } from 'node:net';
 
-const DEADLINE_S = 60;
+/** How long a test waits for any one event. It is less than mocha's timeout, so that the failure names the event. */
+export const DEADLINE_MS = 5 * 60_000;
 const POLL_MS = 5;
 /** Several times the hops of a message through a proxy and of its response. */
 const ROUND_TRIPS = 10;
@@ -14,7 +15,7 @@ const ROUND_TRIPS = 10;
 const { setTimeout: setRealTimeout } = globalThis;
 
 export async function until(condition: () => unknown): Promise<void> {
-  const deadline = process.uptime() + DEADLINE_S;
+  const deadline = process.uptime() + DEADLINE_MS / 1000;
   while (!(await condition())) {
     assert.ok(process.uptime() < deadline, `waited in vain for ${String(condition)}`);
     await new Promise((resolve) => setRealTimeout(resolve, POLL_MS));

@@ -7,8 +7,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { type CliResult, splitbrain, temporaryDirectory } from '../../support/e2e/cli.ts';
 
-describe('splitbrain demo', function () {
-  this.timeout(180_000);
+describe('splitbrain demo', () => {
   const scratch = temporaryDirectory();
   after(() => scratch.remove());
 

@@ -27,8 +27,7 @@ const QUICK = [
   '100',
 ];
 
-describe('an interrupted run in containers', function () {
-  this.timeout(180_000);
+describe('an interrupted run in containers', () => {
   before(requireDocker);
   const scratch = temporaryDirectory();
   after(() => scratch.remove());

@@ -10,8 +10,7 @@ import { requirePrograms } from '../../support/programs.ts';
 const [above, CREATING, LOST_UPDATE, DOUBLE_CHARGE, GATING, ...below] = sectionsOf('docs/tutorial-app.md');
 const INSTALL = 'npm install --save-dev ';
 
-describe('the tutorial for applications', function () {
-  this.timeout(300_000);
+describe('the tutorial for applications', () => {
   const folder = temporaryDirectory();
   const cwd = folder.path;
   before(function () {

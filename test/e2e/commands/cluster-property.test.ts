@@ -46,8 +46,7 @@ import target from './forgetful.ts';
 import { clusterProperty, fc } from 'splitbrain/explore';
 import { kill } from 'splitbrain/nemesis';
 
-describe('registers', function () {
-  this.timeout(60_000);
+describe('registers', () => {
   const options = { faults: [kill], timeLimit: '3s', shrinkBudget: '5s' };
   const parameters = { seed: 1, numRuns: 10 };
 

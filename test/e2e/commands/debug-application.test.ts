@@ -14,8 +14,7 @@ import { until } from '../../support/until.ts';
 const FIXTURES = join(ROOT, 'test/fixtures/external/app');
 const buy = (thread) => ({ at: 0, thread, f: 'buy', key: `op${thread}`, value: { item: 'jam', amount: 1 } });
 
-describe('explaining a simulated application', function () {
-  this.timeout(180_000);
+describe('explaining a simulated application', () => {
   const folder = temporaryDirectory();
   const cwd = folder.path;
   const read = (file) => readFileSync(join(cwd, file), 'utf8');

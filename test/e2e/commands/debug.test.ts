@@ -30,8 +30,7 @@ const LONG_PAUSE = `{
   Date.now() + Math.random();
 }`;
 
-describe('replay --debug', function () {
-  this.timeout(120_000);
+describe('replay --debug', () => {
   const store = temporaryDirectory();
   let directory: string;
   let rehearsal: Rehearsal;

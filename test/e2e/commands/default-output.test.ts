@@ -3,8 +3,7 @@ import assert from 'node:assert/strict';
 import { temporaryDirectory } from '../../support/e2e/cli.ts';
 import { runCommand, shareCommandProcess } from '../../support/e2e/command-lines.ts';
 
-describe('the default output', function () {
-  this.timeout(120_000);
+describe('the default output', () => {
   shareCommandProcess();
   const folder = temporaryDirectory();
   after(() => folder.remove());

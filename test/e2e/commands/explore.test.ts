@@ -3,13 +3,13 @@ import assert from 'node:assert/strict';
 import { type ChildProcess, execFileSync } from 'node:child_process';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { setTimeout as delay } from 'node:timers/promises';
 import type { ExplorationReport } from '../../../reports/index.ts';
 import { readResults } from '../../../harness/store/shapes.ts';
 import { readRepro } from '../../../harness/run/repro/repro.ts';
 import { type CliResult, splitbrain, temporaryDirectory } from '../../support/e2e/cli.ts';
 import { runCommand, runCommandLines, shareCommandProcess } from '../../support/e2e/command-lines.ts';
 import { FORGETFUL } from '../../support/e2e/forgetful.ts';
+import { until } from '../../support/until.ts';
 
 /** Ids of this process's children. */
 function workersOf(child: ChildProcess): number[] {
@@ -26,14 +26,6 @@ function isAlive(pid: number): boolean {
     return true;
   } catch {
     return false;
-  }
-}
-
-async function until(what: string, condition: () => boolean): Promise<void> {
-  const deadline = Date.now() + 40_000;
-  while (!condition()) {
-    assert.ok(Date.now() < deadline, `waited in vain: ${what}`);
-    await delay(50);
   }
 }
 
@@ -148,7 +140,7 @@ describe('splitbrain explore', function () {
     });
     const [child] = children;
     assert.ok(child !== undefined);
-    await until('two processes work', () => workersOf(child).length === 2);
+    await until(() => workersOf(child).length === 2);
     const workers = workersOf(child);
     // To the whole process group, like a terminal.
     for (const pid of workers) process.kill(pid, 'SIGINT');
@@ -170,11 +162,11 @@ describe('splitbrain explore', function () {
     });
     const [child] = children;
     assert.ok(child !== undefined);
-    await until('two processes work', () => workersOf(child).length === 2);
+    await until(() => workersOf(child).length === 2);
     const workers = workersOf(child);
     child.kill('SIGKILL');
     await finished;
-    await until('they end', () => !workers.some(isAlive));
+    await until(() => !workers.some(isAlive));
   });
 
   const usage: readonly (readonly [string, readonly string[], RegExp])[] = [

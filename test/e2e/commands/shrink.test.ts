@@ -18,8 +18,7 @@ interface Answer {
   readonly scenario: Scenario;
 }
 
-describe('splitbrain shrink', function () {
-  this.timeout(900_000);
+describe('splitbrain shrink', () => {
   shareCommandProcess();
   const scratch = temporaryDirectory();
   after(() => scratch.remove());

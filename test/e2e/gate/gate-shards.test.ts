@@ -58,9 +58,7 @@ const SITUATIONS: Record<string, Expected & { stores: string }> = {
   },
 };
 
-describe('splitbrain merge', function () {
-  // The first hook runs many commands, one after another.
-  this.timeout(600_000);
+describe('splitbrain merge', () => {
   shareCommandProcess();
   let project: Project;
   const journalOf = (store: string): string => findJournals(join(project.path, store))[0];

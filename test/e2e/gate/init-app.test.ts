@@ -40,7 +40,6 @@ describe("init's target for a project's own server", () => {
 
   it('should start nothing until it is filled in, and then find a bug', async function () {
     requirePrograms(this, 'pg_createcluster');
-    this.timeout(240_000);
     for (const [name, text] of Object.entries(FILES)) writeFileSync(join(cwd, name), text);
     symlinkSync(join(ROOT, 'node_modules'), join(cwd, 'node_modules'));
     await splitbrain(['init', '--template', 'app'], { cwd });

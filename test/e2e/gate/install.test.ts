@@ -15,8 +15,7 @@ const APT = `#!/bin/sh
 echo "$*" >> apt.log
 for name; do case $name in redis-server | gcc) echo 'echo 7.0' > "$PATH/$name"; chmod +x "$PATH/$name" ;; esac; done`;
 
-describe('splitbrain doctor --install', function () {
-  this.timeout(120_000);
+describe('splitbrain doctor --install', () => {
   const scratch = temporaryDirectory();
   before(function () {
     if (process.platform !== 'linux') this.skip();

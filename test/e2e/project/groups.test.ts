@@ -49,7 +49,8 @@ describe('a run of groups', () => {
       assert.ok(stdout.includes(`${line}\n  skips.js\n`), stdout);
     assert.match(stdout, /\n1 passed, 0 failed, 4 skipped \(\d+ s\)\n$/);
     assert.match(stdout, /CPUs \d+% idle; slowest files:\n +\d+ s +passes\.js\n/);
-    assert.doesNotMatch(stdout, /works/);
+    assert.match(stdout, /slowest test or hook:\n +\d+ s +works\n/);
+    assert.equal(stdout.match(/works/g).length, 1);
   });
 
   it('should report every kind of failure, and still run the later groups', () => {

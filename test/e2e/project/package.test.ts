@@ -94,8 +94,7 @@ const SHORT = '--workload append --nemesis none --nodes 3 --time-limit 2s --rate
 /** PATH without the folders that npm adds for the scripts of this checkout. */
 const PATH = (process.env.PATH ?? '').split(delimiter).filter((path) => !path.includes('node_modules'));
 
-describe('the package', function () {
-  this.timeout(900_000);
+describe('the package', () => {
   const scratch = temporaryDirectory();
   after(() => scratch.remove());
   const versions = join(scratch.path, 'versions');

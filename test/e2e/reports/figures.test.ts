@@ -23,8 +23,7 @@ const figures = [
   { shape: 'table', title: 'Table', columns: ['a', 'b'], rows: [[{ wrong: 1 }, LAST]] },
 ];
 
-describe('figures in a browser', function () {
-  this.timeout(60_000);
+describe('figures in a browser', () => {
   const open = useReportPages(useBrowser());
   let [page, finish] = [];
   before(async () => {

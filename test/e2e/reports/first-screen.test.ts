@@ -13,7 +13,7 @@ import { html } from '../../../harness/stock/html-report.ts';
 import { groupProblems } from '../../../reports/story.ts';
 import { terminalSummary } from '../../../reports/terminal/summary.ts';
 import { seriousFindings } from '../../support/e2e/accessibility.ts';
-import { frame, hiddenOperations, useBrowser } from '../../support/browser.ts';
+import { frame, hiddenOperations, openPage, useBrowser } from '../../support/browser.ts';
 import { scenarioOf, testbedOf } from '../../support/simulate.ts';
 
 /** `view`: what the pictures of the failure must say. `from`: the first seed to try, which saves runs that pass. */
@@ -65,7 +65,7 @@ describe('first screen in a browser', () => {
   let tab: Page;
   const complaints: string[] = [];
   before(async () => {
-    tab = await browser().newPage();
+    tab = await openPage(browser());
     tab.on('console', (message) => complaints.push(message.text()));
     tab.on('pageerror', (error) => complaints.push(error.message));
   });
@@ -155,7 +155,7 @@ describe('first screen in a browser', () => {
 
   it('should offer the repro without a script, and keep function, key and result on paper and phones', async () => {
     const { directory, record } = await runOf(KINDS[0]);
-    await using page = await browser().newPage({ viewport: DESKTOP, javaScriptEnabled: false });
+    await using page = await openPage(browser(), { viewport: DESKTOP, javaScriptEnabled: false });
     await page.goto(pathToFileURL(join(directory, 'report.html')).href);
     const [download] = await Promise.all([page.waitForEvent('download'), page.click('[download]')]);
     assert.equal(download.suggestedFilename(), 'repro.json');
@@ -171,7 +171,7 @@ describe('first screen in a browser', () => {
   });
 
   it('should notice a page that is hard to read', async () => {
-    await using page = await browser().newPage();
+    await using page = await openPage(browser());
     await page.setContent('<p style="color: #ddd">pale</p>');
     assert.match((await seriousFindings(page)).join('\n'), /^color-contrast/m);
   });

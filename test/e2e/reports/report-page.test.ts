@@ -7,7 +7,7 @@ import type { Page } from 'playwright-core';
 import type { RunRecord } from '../../../harness/store/reporter.ts';
 import type { TraceEntry } from '../../../harness/store/results.ts';
 import { junit } from '../../../reports/junit.ts';
-import { frame, press, useBrowser } from '../../support/browser.ts';
+import { frame, openPage, press, useBrowser } from '../../support/browser.ts';
 import { decisionEntries } from '../../support/decisions.ts';
 import { jobEvents, oneTask, SECOND_COMMIT } from '../../support/targets/job-events.ts';
 import { pictureOf, useReportPages } from '../../support/report-pages.ts';
@@ -224,7 +224,7 @@ describe('report page in a browser', () => {
     const record = sampleRecord({ valid: false });
     const results = { ...record.results, summary: '<&"\u0001\ud800]]>' };
     const text = await junit.render({ ...record, results });
-    const page = await browser().newPage();
+    const page = await openPage(browser());
     const errorsIn = (xml: string): Promise<unknown> => {
       const document = `new DOMParser().parseFromString(${JSON.stringify(xml)}, 'application/xml')`;
       return page.evaluate(`${document}.querySelectorAll('parsererror').length`);

@@ -23,7 +23,7 @@ import { writeSuite } from '../../../harness/tasks/pages/suite-page.ts';
 import { ownMark } from '../../../harness/platform/owner.ts';
 import { noteFacts } from '../../../harness/store/running.ts';
 import { seriousFindings } from '../../support/e2e/accessibility.ts';
-import { useBrowser } from '../../support/browser.ts';
+import { openPage, useBrowser } from '../../support/browser.ts';
 import { storeRun } from '../../support/store.ts';
 import { splitbrain, temporaryDirectory, type CliResult } from '../../support/e2e/cli.ts';
 
@@ -128,7 +128,7 @@ describe('splitbrain serve', () => {
     const errors: string[] = [];
 
     before(async () => {
-      page = await browser().newPage();
+      page = await openPage(browser());
       page.on('pageerror', ({ message }) => errors.push(message));
       page.on('console', (message) => message.type() === 'error' && errors.push(message.text()));
     });
@@ -204,7 +204,7 @@ describe('splitbrain serve', () => {
       const script = `fetch('/delete?run=${passed}', { method: 'POST' })
         .catch(() => document.write('refused ' + origin))`;
       writeFileSync(join(store, passed, 'own.html'), `<script>${script}</script>`);
-      const other = await browser().newPage();
+      const other = await openPage(browser());
       await other.goto(`${origin}/file?run=${passed}&name=own.html`, { waitUntil: 'commit' });
       await other.getByText('refused null').waitFor();
       assert.ok(existsSync(join(store, passed)));

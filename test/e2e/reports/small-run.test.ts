@@ -6,7 +6,7 @@ import { pathToFileURL } from 'node:url';
 import { loadRun } from '../../../harness/store/load.ts';
 import { markdown } from '../../../reports/markdown.ts';
 import { seriousFindings } from '../../support/e2e/accessibility.ts';
-import { useBrowser } from '../../support/browser.ts';
+import { openPage, useBrowser } from '../../support/browser.ts';
 import { splitbrain, temporaryDirectory } from '../../support/e2e/cli.ts';
 import { Attached, startDebugging } from '../../support/e2e/debugger.ts';
 
@@ -15,8 +15,7 @@ const TEST =
 const CAUSE =
   /Shrunk to 3 operations on 3 nodes\. The failure needs the kill of n3 at .*, between its vote to n\d and its vote/;
 
-describe('the small run of a failure', function () {
-  this.timeout(120_000);
+describe('the small run of a failure', () => {
   const browser = useBrowser();
   const store = temporaryDirectory();
   const test = (more: string[], options) =>
@@ -56,7 +55,7 @@ describe('the small run of a failure', function () {
   });
 
   it('should be on the first screen, and show the states as text', async () => {
-    await using page = await browser().newPage({ viewport: { width: 390, height: 844 } });
+    await using page = await openPage(browser(), { viewport: { width: 390, height: 844 } });
     await page.goto(pathToFileURL(join(directory, 'report.html')).href);
     await page.waitForSelector('html[data-ready]');
     assert.match(await page.textContent('#cause'), new RegExp(`^Cause${CAUSE.source}`));

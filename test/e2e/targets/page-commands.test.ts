@@ -9,8 +9,7 @@ import { PAGES } from '../../support/targets/examples.ts';
 
 const DYNAMO = 'docs/primitives/dynamo-kv.md';
 
-describe('the commands on the pages of the primitives', function () {
-  this.timeout(600_000);
+describe('the commands on the pages of the primitives', () => {
   const folder = temporaryDirectory();
   after(() => folder.remove());
 

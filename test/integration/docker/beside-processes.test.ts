@@ -30,8 +30,7 @@ function besideWeb(db) {
   return new Chatters(serviceAsProcesses({ roles }, '.'), ['db', 'web']);
 }
 
-describe('a container beside processes', function () {
-  this.timeout(120_000);
+describe('a container beside processes', () => {
   const engine = findEngine();
   const store = temporaryDirectory();
   before(requireDocker);

@@ -7,11 +7,8 @@ import { findEngine } from '../../../harness/platform/docker/engine.ts';
 import { ensureImage } from '../../../harness/platform/image/image.ts';
 import { skip } from '../../support/skip.ts';
 
-const IMAGE_TIMEOUT_MS = 300_000;
-
 /** A `before` hook that requires an engine that answers, and builds the base image. */
 export async function requireDocker(this: Mocha.Context): Promise<void> {
-  this.timeout(IMAGE_TIMEOUT_MS);
   const engine = findEngine();
   try {
     await engine.version();

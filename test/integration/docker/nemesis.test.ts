@@ -15,9 +15,10 @@ import { moduleBeside } from '../../../harness/base/module-url.ts';
 import { AIMS } from '../../../nemesis/common/aim.ts';
 import { faults } from '../../../nemesis/index.ts';
 import { roster } from '../../fixtures/targets/roster-target.ts';
+import { DEADLINE_MS } from '../../support/until.ts';
 import { requireDocker } from './engine.ts';
 import { fixtureOf, type Fixture } from './fixture.ts';
-import { LEADER_MS, tryOut, type Trial } from './trial.ts';
+import { tryOut, type Trial } from './trial.ts';
 
 const NODES = ['n1', 'n2', 'n3'];
 /** In a ring of three nodes every node sees all others. */
@@ -113,7 +114,7 @@ class Trials {
 
   /** Waits until a leader is found, if the target has leaders. */
   async #settle(ledger: FaultLedger): Promise<void> {
-    const deadline = performance.now() + LEADER_MS;
+    const deadline = performance.now() + DEADLINE_MS;
     while ((await ledger.leader()) === undefined) {
       assert.ok(performance.now() < deadline, 'nobody leads');
       await ledger.cluster.time.sleep(100);
@@ -130,8 +131,7 @@ class Trials {
   }
 }
 
-describe('nemesis in containers', function () {
-  this.timeout(300_000);
+describe('nemesis in containers', () => {
   const groups = GROUPS.map((group, index) => {
     const earlier = GROUPS.slice(0, index);
     const own = faults.filter((family) => group.has(family) && !earlier.some((other) => other.has(family)));

@@ -40,8 +40,7 @@ function requireOwnEngine(this: Mocha.Context): void {
   skip(this, 'it takes root on Linux, with dockerd, ip and nsenter');
 }
 
-describe('docker engine on another machine', function () {
-  this.timeout(240_000);
+describe('docker engine on another machine', () => {
   const scratch = temporaryDirectory();
   let engine: SecondEngine | undefined;
 

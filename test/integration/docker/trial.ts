@@ -2,6 +2,7 @@
 import type { Confirmation, FaultFamily, FaultLedger } from '../../../harness/cluster/fault.ts';
 import { createRandom } from '../../../harness/base/random.ts';
 import { confirmWithRetry, healWithRetry } from '../../../harness/run/faults/nemesis.ts';
+import { DEADLINE_MS } from '../../support/until.ts';
 
 /** The result of one kind. */
 export interface Trial {
@@ -10,15 +11,13 @@ export interface Trial {
   readonly healed: Confirmation;
 }
 
-export const LEADER_MS = 15_000;
-
 /**
  * Waits until the fault has a leader to aim at. An earlier look is not enough: a leader that the last fault has deposed
  * still claims its role until it hears of the new term.
  */
 async function aimed(family: FaultFamily, kind: string, ledger: FaultLedger) {
   const planned = family.plan(kind, ledger.cluster.nodes, createRandom(`${family.name}:${kind}`));
-  const deadline = performance.now() + LEADER_MS;
+  const deadline = performance.now() + DEADLINE_MS;
   for (;;) {
     const fault = await family.aim(planned, ledger);
     if (typeof fault !== 'string') return fault;

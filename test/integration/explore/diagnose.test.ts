@@ -36,8 +36,7 @@ const fault = (id, family, node, start) => ({
   plan: { family, kind: node, parameters: [node] },
 });
 
-describe('diagnosis of a simulated failure', function () {
-  this.timeout(120_000);
+describe('diagnosis of a simulated failure', () => {
   let [testbed, pool, scenario] = [];
   const witness = async (small, evaluator = pool) =>
     (await evaluator.evaluate(small, { witness: true })).witnessed;

@@ -9,6 +9,7 @@ import { fileURLToPath } from 'node:url';
 import { isAlive } from '../../../harness/platform/owner.ts';
 import { processRuntime } from '../../../harness/programs/process/runtime.ts';
 import { sleep } from '../../../harness/base/time.ts';
+import { DEADLINE_MS } from '../../support/until.ts';
 
 const HARNESS = fileURLToPath(new URL('../../fixtures/harness-to-kill.ts', import.meta.url));
 
@@ -45,7 +46,7 @@ describe('nodes of a killed harness', () => {
 
   /** Waits until the nodes are as expected, up to a deadline. */
   async function settled(expected: Record<string, boolean>): Promise<Record<string, boolean>> {
-    const deadline = Date.now() + 20_000;
+    const deadline = Date.now() + DEADLINE_MS;
     while (JSON.stringify(alive()) !== JSON.stringify(expected) && Date.now() < deadline) await sleep(10);
     return alive();
   }

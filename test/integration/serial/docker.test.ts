@@ -16,8 +16,7 @@ const TEST = (
 const FAMILIES = ['kill', 'partition', 'pause'];
 const FILES = ['test.json', 'history.jsonl', 'report.html', 'junit.xml', 'harness.log', 'nodes/n1/node.log'];
 
-describe('three runs at once in containers', function () {
-  this.timeout(240_000);
+describe('three runs at once in containers', () => {
   const scratch = temporaryDirectory();
   let runs;
   before(requireDocker);

@@ -33,8 +33,7 @@ const TESTED: Readonly<Record<string, Case['options']>> = {
   'redis-finding-lost-writes': { runtime: 'process' },
 };
 
-describe('real systems', function () {
-  this.timeout(300_000);
+describe('real systems', () => {
   const stop = new AbortController();
   const runs: Record<string, Promise<Run>> = {};
   let ended: Promise<void> | undefined;

@@ -35,9 +35,7 @@ function lastWords({ ran: { logs } }: Ended): string[] {
     .map((entry) => entry['stack'] as string);
 }
 
-describe('simulator: a program that ends itself', function () {
-  this.timeout(120_000);
-
+describe('simulator: a program that ends itself', () => {
   for (const [nemesis, error] of [
     ['descriptors', /EMFILE/],
     ['disk:full', /ENOSPC/],

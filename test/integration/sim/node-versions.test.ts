@@ -20,9 +20,7 @@ function runsOn(node: string): Run[] {
   return JSON.parse(execFileSync(node, [SCRIPT, ...SEEDS], options)) as Run[];
 }
 
-describe('simulation on other versions of Node.js', function () {
-  this.timeout(180_000);
-
+describe('simulation on other versions of Node.js', () => {
   it('should give the same history on versions 22 and 26 as on this one, for the same seed', function () {
     requireLibraries(this);
     const ours = runsOn(process.execPath);

@@ -124,6 +124,7 @@ function check(subject: Subject): Promise<void> {
 }
 
 describe('generated requests', function () {
+  // oxlint-disable-next-line eslint-js/no-restricted-syntax
   this.timeout(this.timeout() * RUNS);
 
   for (const session of PAGES.flatMap((page) => sessionsOf(page)))

@@ -1,13 +1,12 @@
 /**
  * Runs the command line like a user: the launcher, in its own process.
  */
-import assert from 'node:assert/strict';
 import { type ChildProcess, spawn } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
+import { until } from '../until.ts';
 
 /** The project's root. */
 export const ROOT = fileURLToPath(new URL('../../../', import.meta.url));
@@ -52,25 +51,10 @@ export function splitbrain(args: readonly string[], options: CliOptions = {}): P
   });
 }
 
-/** Limit for waiting until a command has reached some point. Includes the start of containers. */
-const DEADLINE_MS = 40_000;
-
-/** Waits until a running command has done something. */
-async function until(what: string, condition: () => boolean): Promise<void> {
-  const deadline = Date.now() + DEADLINE_MS;
-  while (!condition()) {
-    assert.ok(Date.now() < deadline, `waited in vain for ${what}`);
-    await delay(50);
-  }
-}
-
 /** Waits until the current run of Raft in this store has recorded a hundred entries. */
 export function untilAtWork(store: string): Promise<void> {
   const history = latest(store, 'history.jsonl');
-  return until(
-    'a hundred operations',
-    () => existsSync(history) && readFileSync(history, 'utf8').split('\n').length > 100,
-  );
+  return until(() => existsSync(history) && readFileSync(history, 'utf8').split('\n').length > 100);
 }
 
 /** A file of the newest run of Raft in this store. */

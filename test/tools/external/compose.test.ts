@@ -14,8 +14,7 @@ const CASES = join(ROOT, 'test/fixtures/as-saved/compose');
 const SHORT = ['--nemesis=none', '--time-limit=3s'];
 const ADVERTISING = join(ROOT, 'test/fixtures/external/advertising/target.ts');
 
-describe('compose files as people write them', function () {
-  this.timeout(180_000);
+describe('compose files as people write them', () => {
   let store;
   before(requireDocker);
   beforeEach(() => (store = temporaryDirectory()));

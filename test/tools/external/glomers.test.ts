@@ -61,8 +61,7 @@ const CHALLENGES: Record<string, [line: string, solution: string, mistakes?: Rec
   ],
 };
 
-describe('the command lines of Gossip Glomers', function () {
-  this.timeout(300_000);
+describe('the command lines of Gossip Glomers', () => {
   let directory: ReturnType<typeof temporaryDirectory>;
   beforeEach(() => (directory = temporaryDirectory()));
   afterEach(() => directory.remove());

@@ -74,8 +74,7 @@ async function chainsIn(app: string): Promise<string[]> {
 const forwarders = async (): Promise<number> =>
   (await inside(['ps', '-eo', 'args'])).split('\n').filter((line) => line.includes(' port-forward ')).length;
 
-describe('a system on Kubernetes', function () {
-  this.timeout(900_000);
+describe('a system on Kubernetes', () => {
   const scratch = temporaryDirectory();
   const running = new Set<ReturnType<typeof start>>();
   let down: (() => Promise<unknown>) | undefined;

@@ -16,8 +16,7 @@ const JOURNAL = join(FIXTURES, 'target.ts');
 const ETCD = join(import.meta.dirname, '../../../targets/external/etcd.ts');
 const NO_SYNC = '--variant=no-sync';
 
-describe('power loss of outside systems', function () {
-  this.timeout(300_000);
+describe('power loss of outside systems', () => {
   const store = temporaryDirectory();
   before(requireLoopDisks);
   before(requireDocker);

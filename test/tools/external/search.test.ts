@@ -17,8 +17,7 @@ function tell({ operations, faults, fails, tookMs }): void {
   );
 }
 
-describe('search and shrinking on real clusters', function () {
-  this.timeout(600_000);
+describe('search and shrinking on real clusters', () => {
   let store;
   beforeEach(() => (store = temporaryDirectory()));
   afterEach(() => store.remove());

@@ -57,7 +57,10 @@ async function runFiles(name: string, files: readonly string[], jobs: number): P
     () => `[${formatElapsed()}] ${name}: ${timing.endedFiles} of ${files.length} files; ${formatTotal()}`,
   );
   assignWorkers(files, jobs, timing);
-  await new Promise((done) => void mocha.run(done));
+  await new Promise((done) => {
+    const note = (test: Mocha.Runnable): void => timing.noteTest(test.fullTitle(), test.duration);
+    mocha.run(done).on('test end', note).on('hook end', note);
+  });
   for (const line of timing.describe()) print(line);
 }
 

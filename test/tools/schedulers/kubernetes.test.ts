@@ -48,8 +48,7 @@ export default defineSuite({
 const template = (cpu: string): string =>
   `spec: { containers: [{ name: shard, imagePullPolicy: Never, resources: { requests: { cpu: ${cpu} } } }] }`;
 
-describe('a suite on Kubernetes', function () {
-  this.timeout(900_000);
+describe('a suite on Kubernetes', () => {
   const scratch = temporaryDirectory();
   after(() => scratch.remove());
   const project = join(scratch.path, 'root/project');

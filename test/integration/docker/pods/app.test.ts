@@ -47,8 +47,7 @@ describe('an application with a migration, a worker and a mock in Docker', () =>
   before(requireDocker);
   after(store.remove);
 
-  it('should begin with the migrated data, and fail if the worker repeats a charge', async function () {
-    this.timeout(600_000);
+  it('should begin with the migrated data, and fail if the worker repeats a charge', async () => {
     const flags = '--rate 10 --time-limit 30s --no-shrink --param mounts=true,migrate=function,hasKey=false';
     const { findings, problem } = await runApp(
       `orders --runtime docker --nemesis statements:commit ${flags}`,

@@ -10,8 +10,7 @@ import { requireDocker } from '../engine.ts';
 
 const SHOP = join(ROOT, 'test/fixtures/external/shop');
 
-describe('a compose file in containers', function () {
-  this.timeout(120_000);
+describe('a compose file in containers', () => {
   let store;
   before(requireDocker);
   beforeEach(() => (store = temporaryDirectory()));

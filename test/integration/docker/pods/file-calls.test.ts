@@ -5,8 +5,7 @@ import { serviceInPods } from '../../../../harness/external/pods/service.ts';
 import { SYNCER, Syncers, itDisturbsSystemCalls } from '../../../fixtures/external/syncer/syncers.ts';
 import { requireDocker } from '../engine.ts';
 
-describe('system calls in containers', function () {
-  this.timeout(120_000);
+describe('system calls in containers', () => {
   let nodes: Syncers;
   before(requireDocker);
   before(async () => {

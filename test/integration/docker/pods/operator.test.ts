@@ -23,8 +23,7 @@ const upgrade = {
 };
 
 for (const name of ['process', 'docker'])
-  describe(`the operator of an external system on ${name}`, function () {
-    this.timeout(300_000);
+  describe(`the operator of an external system on ${name}`, () => {
     let owned;
     let ledger;
     let actions = 0;

@@ -11,8 +11,7 @@ import { requirePrograms } from '../../../support/programs.ts';
 import { requireDocker } from '../engine.ts';
 import { remainsOf } from '../fixture.ts';
 
-describe('the start of pods', function () {
-  this.timeout(120_000);
+describe('the start of pods', () => {
   let image: string;
 
   before(requireDocker);

@@ -36,8 +36,7 @@ async function assertResets(pods: Chatters): Promise<void> {
   });
 }
 
-describe('pods', function () {
-  this.timeout(120_000);
+describe('pods', () => {
   let pods: Chatters;
 
   before(requireDocker);

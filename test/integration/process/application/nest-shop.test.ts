@@ -1,7 +1,6 @@
 /** A whole application, with a migration, a worker and a mock. `npm run external` has the same on MariaDB. */
 import { testNestShop } from '../../../fixtures/external/app/nest-shop.ts';
 
-describe('a Nest shop on processes', function () {
-  this.timeout(300_000);
+describe('a Nest shop on processes', () => {
   testNestShop('--runtime process', ['pg_createcluster']);
 });

@@ -3,12 +3,12 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { temporaryDirectory } from '../../../support/e2e/cli.ts';
 import { requirePrograms } from '../../../support/programs.ts';
+import { DEADLINE_MS } from '../../../support/until.ts';
 import { splitbrain } from '../../../tools/mutants/command.ts';
 
 const TARGET = join(import.meta.dirname, '../../../fixtures/external/redis-streams.ts');
 
-describe('change feeds and leases on Redis', function () {
-  this.timeout(120_000);
+describe('change feeds and leases on Redis', () => {
   const directory = temporaryDirectory();
   before(function () {
     requirePrograms(this, 'redis-server');
@@ -19,7 +19,7 @@ describe('change feeds and leases on Redis', function () {
     const flags = `--runtime process --nemesis none --rate 300 --json ${options}`.split(' ');
     const { stdout } = await splitbrain(
       ['test', TARGET, '--out', directory.path, ...flags],
-      AbortSignal.timeout(110_000),
+      AbortSignal.timeout(DEADLINE_MS),
     );
     return JSON.parse(stdout).results;
   }

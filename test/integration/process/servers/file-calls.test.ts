@@ -13,8 +13,7 @@ import {
 import { skip } from '../../../support/skip.ts';
 import { until } from '../../../support/until.ts';
 
-describe('system calls of local processes', function () {
-  this.timeout(60_000);
+describe('system calls of local processes', () => {
   let nodes: Syncers;
   before(async function () {
     const obstacle = findStraceObstacle();

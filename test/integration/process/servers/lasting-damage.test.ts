@@ -8,8 +8,7 @@ import { until } from '../../../support/until.ts';
 const NODES = ['n1', 'n2', 'n3'];
 const places = { n1: [0], n2: [0], n3: [0] };
 
-describe('bit flips in an external system', function () {
-  this.timeout(60_000);
+describe('bit flips in an external system', () => {
   let nodes: Syncers;
   const askAll = async (path) => {
     await nodes.cluster.awaitReady();

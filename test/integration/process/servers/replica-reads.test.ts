@@ -6,8 +6,7 @@ import { splitbrain, temporaryDirectory } from '../../../support/e2e/cli.ts';
 const TARGET = join(import.meta.dirname, '../../../fixtures/external/forgetful-replica.ts');
 const OPTIONS = ['--nemesis=none', '--concurrency=1', '--time-limit=1s', '--no-shrink'];
 
-describe('final reads of an external system', function () {
-  this.timeout(60_000);
+describe('final reads of an external system', () => {
   const store = temporaryDirectory();
   after(() => store.remove());
   const run = (N3) => splitbrain(['test', TARGET, ...OPTIONS, '--out', store.path], { env: { N3 } });

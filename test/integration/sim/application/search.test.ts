@@ -13,8 +13,7 @@ const LOST_UPDATE = /"never oversold" is violated/;
 /** Real processes miss the race in some runs. */
 const REAL_TRIES = 10;
 
-describe('the search of a simulated application', function () {
-  this.timeout(600_000);
+describe('the search of a simulated application', () => {
   const folder = temporaryDirectory();
   const cwd = folder.path;
   let found;

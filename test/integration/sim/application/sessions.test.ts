@@ -13,8 +13,7 @@ const TARGET = join(ROOT, 'test/fixtures/external/members/target.ts');
 const CALM = { nemesis: 'none', timeLimit: '500ms', rate: '30' };
 const PAID_TWICE = /"paid once" is violated/;
 
-describe('an application with sessions and state', function () {
-  this.timeout(600_000);
+describe('an application with sessions and state', () => {
   const folder = temporaryDirectory();
   before(function () {
     requirePrograms(this, 'redis-server', 'cc');

@@ -60,8 +60,7 @@ describe('the stored files of an application', () => {
       });
     });
 
-  describe('in a project', function () {
-    this.timeout(300_000);
+  describe('in a project', () => {
     const broken = temporaryDirectory();
     const fixed = temporaryDirectory();
     before(async function () {

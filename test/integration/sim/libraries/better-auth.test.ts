@@ -4,9 +4,7 @@ import { requireLibraries } from '../../../support/libraries.ts';
 import { requirePrograms } from '../../../support/programs.ts';
 import { locateTarget, transcribe } from '../../../tools/determinism/transcript.ts';
 
-describe('Better Auth in the simulator', function () {
-  this.timeout(600_000);
-
+describe('Better Auth in the simulator', () => {
   it('should serve one client who invites a user, joins as that user, and is expelled', async function () {
     requireLibraries(this);
     requirePrograms(this, 'gcc', 'pg_createcluster');

@@ -34,8 +34,7 @@ function assertPassesAndRepeats(run, again): void {
   assert.deepEqual(listDifferences(run, again), []);
 }
 
-describe('libraries in the simulator', function () {
-  this.timeout(300_000);
+describe('libraries in the simulator', () => {
   const scratch = temporaryDirectory();
   after(() => scratch.remove());
   before(function () {

@@ -6,7 +6,6 @@ import { OTHER_NODES, requireLibraries } from '../../../support/libraries.ts';
 import { listFiles } from '../../../tools/groups/files.ts';
 
 const SPEC = ['test/unit/harness/simulator/builtins/**/*.test.ts'];
-const LIMIT_MS = 300_000;
 
 describe("the simulator's built-in modules", () => {
   for (const [version, node] of Object.entries(OTHER_NODES))
@@ -16,9 +15,9 @@ describe("the simulator's built-in modules", () => {
       const { status, stdout, stderr } = spawnSync(node, args, {
         cwd: ROOT,
         encoding: 'utf8',
-        timeout: LIMIT_MS,
+        timeout: this.timeout(),
       });
       assert.equal(status, 0, stdout + stderr);
       assert.match(stdout, /[1-9]\d* passing/);
-    }).timeout(LIMIT_MS);
+    });
 });

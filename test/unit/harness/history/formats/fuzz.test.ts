@@ -9,8 +9,7 @@ import { EntryScanner } from '../../../../../harness/history/formats/entries/ent
 import { formats } from '../../../../../harness/history/formats/read.ts';
 import { tryBlocks, tryCheck, tryScanner } from '../../../../tools/fuzz/readers/trials.ts';
 
-describe('the fuzzer of readers', function () {
-  this.timeout(120_000);
+describe('the fuzzer of readers', () => {
   let directory = '';
   before(() => void (directory = mkdtempSync(join(tmpdir(), 'splitbrain-fuzz-'))));
   after(() => rmSync(directory, { recursive: true }));

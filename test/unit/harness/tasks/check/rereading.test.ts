@@ -43,8 +43,7 @@ function hasOrder(calls: readonly TimedCall[], held = [null, null]): boolean {
   );
 }
 
-describe('a coarse clock', function () {
-  this.timeout(120_000);
+describe('a coarse clock', () => {
   for (const [make, options] of SUBJECTS) {
     it(`should fail no correct history, but a stale read: ${JSON.stringify(options)}`, async () => {
       for (let seed = 0; seed < SEEDS; seed++) {
