@@ -28,8 +28,8 @@ import { verdictClass } from './sections.ts';
 const SENTENCE_MAX = 400;
 const EXPLANATION_MAX = 800;
 const SIGNS = { true: '✓', false: '!', unknown: '–' } as const;
-const DEBUG = markup`<p class="hint" id="debug"><code>npx splitbrain replay repro.json --debug</code> stops a debugger
-  in the run, and <code>--trace</code> draws every message.</p>`;
+const DEBUG = markup`<p class="hint" id="debug"><code>npx splitbrain replay repro.json --debug</code> opens a debugger,
+  and <code>--trace</code> draws every message.</p>`;
 
 export function firstScreen(record: RunRecord): Markup {
   const { plan, results } = record;
@@ -49,7 +49,8 @@ export function firstScreen(record: RunRecord): Markup {
       ${caution(record)}
       ${story === undefined ? '' : [evidence(story), code(story)]}
       <div class="answers">${cause(story, record)}${belief(story, record)}${repeat(record)}</div>
-      ${story === undefined ? '' : elsewhere(story, record)}
+      <div class="elsewhere">${story === undefined ? '' : elsewhere(story, record)}
+        ${record.repro !== undefined && isDebuggable(record) ? DEBUG : ''}</div>
     </div>`;
 }
 
@@ -102,8 +103,7 @@ function repeat(record: RunRecord): Markup {
   return markup`<div id="repeat"><h2>Repeat it</h2>
     <pre id="command">${words}</pre>
     <p class="hint"><button type="button" data-copy="command">Copy the command</button> ${caveats.join(' ')}</p>
-    ${record.repro === undefined ? '' : download(record.repro, needsRepro)}
-    ${record.repro !== undefined && isDebuggable(record) ? DEBUG : ''}</div>`;
+    ${record.repro === undefined ? '' : download(record.repro, needsRepro)}</div>`;
 }
 
 /** A link to download repro.json. The link embeds the file, so the page alone is enough to repeat the failure. */
@@ -131,6 +131,6 @@ function elsewhere(story: Story, record: RunRecord): Markup {
   const others = groupProblems(record.results).filter(({ decides }) => decides).length - 1;
   const isSmall = story.diagnosis !== undefined;
   const more = others === 0 ? '' : `, and ${plural(others, 'other kind')} of problem`;
-  return markup`<div class="elsewhere">${isSmall ? '' : alsoSeen(story, record)}
-    <a href="#problems">The ${isSmall ? 'whole run' : 'full evidence'}${more}</a></div>`;
+  return markup`${isSmall ? '' : alsoSeen(story, record)}
+    <a href="#problems">The ${isSmall ? 'whole run' : 'full evidence'}${more}</a>`;
 }

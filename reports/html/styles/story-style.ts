@@ -25,6 +25,7 @@ export const STORY_STYLE = `
 .actions, .elsewhere { display: flex; flex-wrap: wrap; gap: 6px 12px; align-items: baseline; }
 .actions strong { color: var(--bad); margin-right: auto; overflow-wrap: anywhere; }
 .elsewhere { gap: 4px 28px; font-size: 14px; } .also li { margin: 4px 0; } .also { min-width: 0; }
+#debug { margin: 0 0 0 auto; }
 .problem { overflow-wrap: break-word; } .problem .actions { margin-bottom: 8px; }
 #small-run h3 { margin: 16px 0 4px; } #small-run table { font-size: 13px; } #small-run th { white-space: nowrap; }
 #small-run p { overflow-wrap: anywhere; } #small-run td { overflow-wrap: anywhere; min-width: 7em; }

@@ -51,6 +51,12 @@ const KINDS = [
   },
   { target: 'mapreduce', variant: 'both-commit', nemesis: 'pause', view: /✗.*attempt.*committed/ },
 ];
+/** Uncommitted changes add a line to the first screen. The pages have it whatever the state of this checkout is. */
+const checkout = { commit: 'c0ffee'.repeat(6), dirty: true };
+const tallest = {
+  ...html,
+  render: (record) => html.render({ ...record, plan: { ...record.plan, checkout } }),
+};
 const SEEDS = 40;
 const DESKTOP = { width: 1440, height: 900 };
 const PHONE = { width: 390, height: 844 };
@@ -82,7 +88,7 @@ describe('first screen in a browser', () => {
         ...options,
         seed,
       });
-      const run = await writeRun(scenario, testbed, { store, version: 'test', reporters: [html] });
+      const run = await writeRun(scenario, testbed, { store, version: 'test', reporters: [tallest] });
       const { valid, checks } = run.record.results;
       const isCaught = valid === false && checks.some((check) => check.checker === caughtBy && !check.valid);
       if (caughtBy === undefined ? valid === true : isCaught) return run;
