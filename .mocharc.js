@@ -1,7 +1,7 @@
 /** Mocha's options, and the groups of test files. The options have no `spec`, so `npx mocha <file>` runs one file. */
 export default {
   require: ['./harness/register.ts', './test/support/hooks.ts'],
-  // Only ends hangs. Beside other files on a slow machine, a test takes over ten times as long as it does alone.
+  // The timeout only ends hangs. Beside other files, a test takes several times as long as it does alone.
   timeout: 15 * 60_000,
   slow: 2000,
 };

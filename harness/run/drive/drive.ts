@@ -143,7 +143,7 @@ class Drive {
       plan,
       mayFail: request.workload.mayFail,
       nemesis: this.#nemesis,
-      // A simulated application needs no virtual time to warm up.
+      // Loading code takes no virtual time, and a simulated history must stay as it was released.
       startsCold: instances !== undefined && !this.#isSimulated && schedule.length > 0,
       instances,
       // If a start fails, `#heal` tries again and reports it.

@@ -7,7 +7,7 @@ import { UsageError } from '../../base/errors.ts';
 import { LIMITS, atMost } from '../../base/limits.ts';
 import type { History } from '../../history/operation.ts';
 import { waitsIn } from '../../history/recovery.ts';
-import { faultSpans } from '../../history/faults.ts';
+import { faultSpans, listRequestedFaults } from '../../history/faults.ts';
 import { findFailedStart } from '../../history/external/startup.ts';
 import type { JsonObject } from '../../base/json.ts';
 import { parseSettings, type SimSettings } from '../../simulator/options.ts';
@@ -172,9 +172,22 @@ export function withoutGenerator({ rate: _rate, habits, ...rest }: Scenario): Sc
   return (kept.crowd ?? kept.impatience ?? kept.patienceMs) === undefined ? rest : { ...rest, habits: kept };
 }
 
+/** A real nemesis can be this late without any wait. */
+const JITTER_NS = 100 * NANOS_PER_MS;
+
+/** How long the first fault has waited for the first response. A run that stops early has no other trace of that. */
+function findFirstDelayNs({ faults, stallMs }: Scenario, history: History): number {
+  const first = listRequestedFaults(history).at(0);
+  const planned = faults.find(({ id, trigger }) => id === first?.id && trigger === undefined);
+  if (stallMs === undefined || first === undefined || planned === undefined) return 0;
+  const delayNs = first.start - planned.start * NANOS_PER_MS;
+  return delayNs > JITTER_NS ? delayNs : 0;
+}
+
 /**
- * The scenario with its run's recorded operations in place of the workload's generator. If waits for recovery moved the
- * faults and the time limit, they get their actual times, so that the operations meet the same faults again.
+ * The scenario with its run's recorded operations in place of the workload's generator. If waits for recovery or for the
+ * first response moved the faults and the time limit, they get their actual times, so that the operations meet the same
+ * faults again.
  */
 export function asRecorded(scenario: Scenario, history: History): Scenario {
   const {
@@ -188,12 +201,15 @@ export function asRecorded(scenario: Scenario, history: History): Scenario {
   if (findFailedStart(history) !== undefined)
     return { ...rest, faults: [], operations: [], timeLimitMs: 1, progressLimitMs: 0 };
   const last = waitsIn(history).at(-1);
+  const delayNs = findFirstDelayNs(scenario, history);
   const endNs =
-    last === undefined ? scenario.timeLimitMs * NANOS_PER_MS : Math.max(last.time, last.value.limit);
+    last === undefined
+      ? scenario.timeLimitMs * NANOS_PER_MS + delayNs
+      : Math.max(last.time, last.value.limit);
   // Listed operations may end before the time limit. The final ones that follow must not join the list: shrinking would
   // move them into a fault, or ahead of the time that the system gets to settle.
   const operations = operationsOf(history, scenario.concurrency, endNs).slice(0, scenario.operations?.length);
-  if (last === undefined) return { ...rest, operations };
+  if (last === undefined && delayNs === 0) return { ...rest, operations };
   const timeLimitMs = Math.ceil(endNs / NANOS_PER_MS);
   const spans = new Map(faultSpans(history).map((span) => [span.id, span]));
   const faults = scenario.faults.flatMap(({ id, plan }) => {
