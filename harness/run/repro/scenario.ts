@@ -185,9 +185,8 @@ function findFirstDelayNs({ faults, stallMs }: Scenario, history: History): numb
 }
 
 /**
- * The scenario with its run's recorded operations in place of the workload's generator. If waits for recovery or for the
- * first response moved the faults and the time limit, they get their actual times, so that the operations meet the same
- * faults again.
+ * The scenario with its run's recorded operations in place of the workload's generator. If waits moved the faults and
+ * the time limit, they get their actual times, so that the operations meet the same faults again.
  */
 export function asRecorded(scenario: Scenario, history: History): Scenario {
   const {
