@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { readRepro } from '../../../harness/run/repro/repro.ts';
 import { splitbrain, temporaryDirectory } from '../../support/e2e/cli.ts';
 import { mocha } from '../../support/e2e/mocha.ts';
+import { DEADLINE_MS } from '../../support/until.ts';
 
 /** A register on one node that handles one request at a time. `keep` is the code before a write takes effect. */
 const target = (name: string, keep: string): string => `
@@ -46,7 +47,8 @@ import target from './forgetful.ts';
 import { clusterProperty, fc } from 'splitbrain/explore';
 import { kill } from 'splitbrain/nemesis';
 
-describe('registers', () => {
+describe('registers', function () {
+  this.timeout(${DEADLINE_MS});
   const options = { faults: [kill], timeLimit: '3s', shrinkBudget: '5s' };
   const parameters = { seed: 1, numRuns: 10 };
 

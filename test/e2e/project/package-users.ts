@@ -4,6 +4,7 @@ import { mkdirSync, mkdtempSync, readFileSync, readdirSync, writeFileSync } from
 import { delimiter, dirname, join } from 'node:path';
 import { parse } from 'yaml';
 import type { CliResult } from '../../support/e2e/cli.ts';
+import { DEADLINE_MS } from '../../support/until.ts';
 
 type Run = (cwd: string, command: readonly string[], env: Record<string, string>) => Promise<CliResult>;
 
@@ -15,7 +16,7 @@ import { verifyTarget } from 'splitbrain/suite';
 verify('./splitbrain.target.ts', { ${ONE_RUN} });
 test('broken', async () => {
   await verifyTarget('./splitbrain.target.ts', { ${ONE_RUN}, variant: 'stale-reads' });
-}, 120_000);
+}, ${DEADLINE_MS});
 `;
 
 /** The project's own code, which the example of init is made to use. Only the decorator syncs. */
