@@ -33,6 +33,12 @@ const TESTED: Readonly<Record<string, Case['options']>> = {
   'redis-finding-lost-writes': { runtime: 'process' },
 };
 
+/**
+ * This case needs a failover during its fault. Without enough CPU time, Sentinel's elections split and its failovers
+ * time out. So it is the last case, and waits for the others.
+ */
+const ALONE = 'redis-finding-lost-writes';
+
 describe('real systems', () => {
   const stop = new AbortController();
   const runs: Record<string, Promise<Run>> = {};
@@ -44,7 +50,8 @@ describe('real systems', () => {
     const store = temporaryDirectory();
     for (const [name, changes] of Object.entries(TESTED)) {
       const options = { ...CASES[name].options, seed: '1', rate: '30', ...changes };
-      runs[name] = runCase({ ...CASES[name], options }, store.path, stop.signal);
+      const run = (): Promise<Run> => runCase({ ...CASES[name], options }, store.path, stop.signal);
+      runs[name] = name === ALONE ? Promise.allSettled(Object.values(runs)).then(run) : run();
     }
     ended = Promise.allSettled(Object.values(runs)).then(() => store.remove());
   });
