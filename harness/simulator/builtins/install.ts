@@ -14,14 +14,15 @@ import { replaceMessageChannel } from './message-channel.ts';
 import { replaceProcess } from './process.ts';
 import { replaceRandomizedCryptography, replaceRandomness } from './randomness.ts';
 import { forbidToPrograms, refuseToAll, refuseToApplications } from './refusals.ts';
-import { recordReplacements, type Replacement } from './replace.ts';
+import { isUndone, recordReplacements, type Replacement } from './replace.ts';
 import { replaceStorage } from './storage.ts';
 import { replaceThreadPool } from './thread-pool.ts';
 import { replaceTimers } from './timers.ts';
 
 let holders = 0;
 let common: readonly Replacement[] | undefined;
-let isInstalled = false;
+/** What stays for good, by the function that has put it in place. */
+const lasting = new Map<() => void, readonly Replacement[]>();
 
 function replaceCommon(): void {
   // Otherwise `releaseBuiltins` could put back a `process.exit` that is not intercepted.
@@ -70,15 +71,32 @@ export async function guardedLoad<T>(load: () => Promise<T>): Promise<T> {
   }
 }
 
-/** Replaces what applications need, except for the network. */
+/** Replaces what applications need, except for the network. Call it before each simulation. */
 export function installBuiltins(): void {
-  if (isInstalled) return;
-  isInstalled = true;
-  holdBuiltins();
+  if (lasting.size === 0) holdBuiltins();
+  installOnce(replaceRest);
+  runOnHost(undefined, renewReplacements);
+}
+
+export function installOnce(replaceAll: () => void): void {
+  if (lasting.has(replaceAll)) return;
   runOnHost(undefined, () => {
-    replaceFiles();
-    replaceProcess();
-    refuseToApplications();
+    lasting.set(replaceAll, recordReplacements(replaceAll));
     syncBuiltinESMExports();
   });
+}
+
+function replaceRest(): void {
+  replaceFiles();
+  replaceProcess();
+  refuseToApplications();
+}
+
+/** A test's mock may have put back Node's own function. The next run would then read the real clock, unnoticed. */
+function renewReplacements(): void {
+  for (const replacement of [common ?? [], ...lasting.values()].flat()) {
+    if (!isUndone(replacement)) continue;
+    Object.defineProperty(replacement.holder, replacement.name, replacement.replaced);
+    syncBuiltinESMExports();
+  }
 }

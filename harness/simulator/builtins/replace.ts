@@ -30,6 +30,14 @@ export function recordReplacements(replaceAll: () => void): Replacement[] {
   return replacements;
 }
 
+/** Whether the property is as it was before this replacement. Somebody's wrapper around the replacement is not. */
+export function isUndone({ holder, name, original }: Replacement): boolean {
+  const inherited = Object.getOwnPropertyDescriptor(Reflect.getPrototypeOf(holder) ?? {}, name);
+  const now = Object.getOwnPropertyDescriptor(holder, name);
+  const before = original ?? inherited;
+  return now === undefined || (now.value === before?.value && now.get === before?.get);
+}
+
 /** Redefines a property for all callers, with or without a host. */
 export function define(holder: object, name: PropertyKey, property: PropertyDescriptor): void {
   const original = Object.getOwnPropertyDescriptor(holder, name);

@@ -2,9 +2,9 @@
 import dgram from 'node:dgram';
 import http2 from 'node:http2';
 import inspector from 'node:inspector';
-import { syncBuiltinESMExports } from 'node:module';
 import net from 'node:net';
 import tls from 'node:tls';
+import { installOnce } from '../install.ts';
 import { refuse, replaceForApplications as replace } from '../replace.ts';
 import { replaceDns } from './dns.ts';
 import { replaceHttp } from './http.ts';
@@ -25,15 +25,14 @@ const REFUSED: readonly (readonly [holder: object, prefix: string, names: string
   [inspector, 'inspector.', ['open'], 'that is a real socket'],
 ];
 
-let isInstalled = false;
-
 export function installNetwork(): void {
-  if (isInstalled) return;
-  isInstalled = true;
+  installOnce(replaceNetwork);
+}
+
+function replaceNetwork(): void {
   replaceNet();
   replaceDns();
   replaceHttp();
   for (const [holder, prefix, names, why] of REFUSED)
     for (const name of names) replace(holder, name, (host) => refuse(host, `${prefix}${name}()`, why));
-  syncBuiltinESMExports();
 }

@@ -7,6 +7,7 @@ import { once } from 'node:events';
 import os from 'node:os';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { text } from 'node:stream/consumers';
+import { mock } from 'node:test';
 import timers from 'node:timers/promises';
 import { promisify } from 'node:util';
 import v8 from 'node:v8';
@@ -67,6 +68,25 @@ describe('simulator: time of an application', () => {
       ];
       assert.deepEqual(new Set(passed.map(Math.round)), new Set([2000]));
     }));
+
+  it("should take the clock again after a mock has put back Node's own", async () => {
+    const read = (): Promise<number> =>
+      onHost(() => timers.setTimeout(2000).then(() => Math.round(performance.now())));
+    assert.equal(await read(), 2000);
+    Reflect.deleteProperty(performance, 'now');
+    assert.equal(await read(), 2000);
+    performance.now = Reflect.get(Reflect.getPrototypeOf(performance), 'now');
+    assert.equal(await read(), 2000);
+  });
+
+  it("should keep somebody's wrapper around its clock", async () => {
+    await onHost(() => undefined);
+    const wrapper = mock.method(performance, 'now');
+    await onHost(() => undefined);
+    const { value } = Object.getOwnPropertyDescriptor(performance, 'now');
+    wrapper.mock.restore();
+    assert.equal(value, wrapper);
+  });
 
   it('should let a busy wait end, and not turn the clock back after it', () =>
     onHost(async () => {
