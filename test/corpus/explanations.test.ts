@@ -9,7 +9,7 @@ import { formatDetails } from '../../harness/cli/check/output.ts';
 import type { History } from '../../harness/history/operation.ts';
 import { createRandom } from '../../harness/base/random.ts';
 import { readCorpus, type Recorded } from '../tools/bench/checkers/recorded.ts';
-import { whileBusy } from '../unit/checkers/linearizable/busy-clock.ts';
+import { whileBusy } from '../support/clock.ts';
 import { describeCorpus } from './corpus.ts';
 
 const CHECKS = 8;

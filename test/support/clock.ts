@@ -3,6 +3,7 @@
  * globals of this thread only. Sockets, processes and `setImmediate` stay real.
  */
 import { Socket } from 'node:net';
+import { createRandom } from '../../harness/base/random.ts';
 import { drainLoopback } from './until.ts';
 
 /** Runs `work` on a clock that advances by `tickMs` each time that it is read. With 0 it stands still. */
@@ -13,18 +14,34 @@ export async function onCountingClock<Result>(
   // Other threads keep the real clock, and must not find that a deadline of this one has passed.
   const begunMs = Math.ceil(performance.now()) + 3_600_000;
   let tookMs = 0;
-  performance.now = () => begunMs + (tookMs += tickMs);
+  const result = await onClock(() => begunMs + (tookMs += tickMs), work);
+  return { result, tookMs };
+}
+
+/** Runs `work` as on a busy machine: each look at the clock loses up to this many milliseconds. */
+export function whileBusy<Result>(
+  lostMs: number,
+  seed: string,
+  work: () => Promise<Result>,
+): Promise<Result> {
+  const random = createRandom(`busy ${seed}`);
+  const now = performance.now.bind(performance);
+  let lost = 0;
+  return onClock(() => now() + (lost += random.next() * lostMs), work);
+}
+
+async function onClock<Result>(now: () => number, work: () => Result | Promise<Result>): Promise<Result> {
+  replace(performance, 'now', now);
   try {
-    return { result: await work(), tookMs };
+    return await work();
   } finally {
-    // Removes the own property that hides the prototype's method.
-    Reflect.deleteProperty(performance, 'now');
+    restoreClock();
   }
 }
 
 const restorers: (() => void)[] = [];
 
-/** Ends a `FakeClock`. hooks.ts calls it after each test, because a test that times out never disposes of its clock. */
+/** Ends any of these clocks. hooks.ts calls it after each test, because a test that times out never does. */
 export function restoreClock(): void {
   for (const restore of restorers.splice(0).reverse()) restore();
 }

@@ -9,7 +9,7 @@ import type { Reduction } from '../../../../checkers/linearizable/search.ts';
 import { oneOf } from '../../../../checkers/models/model.ts';
 import type { Json } from '../../../../harness/base/json.ts';
 import { alone, history, type Entry } from '../histories.ts';
-import { whileBusy } from './busy-clock.ts';
+import { whileBusy } from '../../../support/clock.ts';
 
 const LIMITS = { remainingMs: () => 5000, memoryBytes: 2 ** 28 };
 

@@ -18,7 +18,7 @@ import { randomHistory } from '../../../../tools/fuzz/random-history.ts';
 import { alone, history } from '../../histories.ts';
 import { isPossibleBeside } from '../beside.ts';
 import { isLinearizable } from '../oracle.ts';
-import { whileBusy } from '../busy-clock.ts';
+import { whileBusy } from '../../../../support/clock.ts';
 import { play, withAnswer } from '../plays.ts';
 import { operationOf, replay, statesAfter, wrongWitness } from '../orders.ts';
 import { SUBJECTS, type Subject } from '../subjects.ts';
