@@ -1,6 +1,6 @@
 /**
- * Fails a test file that leaves a simulated cluster running, and names the line that started it. All test files of a
- * process share its thread, so a cluster left running would slow down every later file.
+ * Fails a test file that leaves a simulated cluster running, and names the line that started it. Test files may
+ * share a process, so a cluster left running would slow down every later file.
  */
 import { flushCompileCache } from 'node:module';
 import { relative } from 'node:path';

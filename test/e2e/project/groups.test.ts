@@ -19,12 +19,14 @@ const FILES = {
   hook: "describe('a', () => { before(() => { throw new Error('bad hook'); }); it('b', () => {}); });",
   load: "throw new Error('bad import');",
   exits: "it('leaves', () => process.exit(0));",
+  leaves: "it('leaves a global', () => { globalThis.left = true; });",
+  finds: "it('finds no global', () => { if (globalThis.left) throw new Error('left behind'); });",
 };
 
 describe('a run of groups', () => {
   const project = temporaryDirectory();
   before(() => {
-    const groups = {};
+    const groups = { both: { jobs: 1, spec: ['leaves.js', 'finds.js'] } };
     for (const [name, code] of Object.entries(FILES)) {
       writeFileSync(join(project.path, `${name}.js`), code);
       groups[name] = { jobs: 1, spec: [`${name}.js`] };
@@ -62,10 +64,16 @@ describe('a run of groups', () => {
     assert.match(stdout, /one[^]*two[^]*bad hook[^]*bad import[^]*\n1 passed, 4 failed, 0 skipped/);
   });
 
+  it('should keep what a file leaves in its process from the next file', () => {
+    const { status, stdout, stderr } = run('both');
+    assert.equal(status, 0, stdout + stderr);
+    assert.match(stdout, /\n2 passed, 0 failed/);
+  });
+
   it('should fail if no test ran, or if a group does not exist', () => {
     assert.equal(run('skips').status, 1);
     const { status, stderr } = run('passes', 'typo');
     assert.equal(status, 1);
-    assert.match(stderr, /Expected groups: passes, skips/);
+    assert.match(stderr, /Expected groups: both, passes, skips/);
   });
 });

@@ -1,9 +1,10 @@
 /**
- * Decides which worker runs which test file. Every worker loads and optimises the code that it tests, which takes much
- * of a unit test's time. So a worker stays with one folder of test/unit, such as `checkers`. Other files start in the
- * given order.
+ * Decides which worker runs which test file. Loading and optimising the tested code takes much of a unit test's time.
+ * So a worker stays with one folder of test/unit, such as `checkers`. Other files start in the given order.
  */
-const findArea = (file: string): string => /^test\/unit\/[^/]+\//.exec(file)?.[0] ?? file;
+
+/** The files of an area may share a process. */
+export const findArea = (file: string): string => /^test\/unit\/[^/]+\//.exec(file)?.[0] ?? file;
 
 export class FileQueue {
   /** The files that have not started, by area. */
