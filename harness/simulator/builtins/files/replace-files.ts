@@ -4,7 +4,7 @@
  */
 import fs from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import type { Host } from '../../guard/host.ts';
+import { type Host, runOnHost } from '../../guard/host.ts';
 import { withoutWarnings } from '../internals.ts';
 import { asBytes } from '../randomness.ts';
 import { type AnyFunction, refuse, replaceForApplications as replace } from '../replace.ts';
@@ -44,7 +44,10 @@ export function replaceFiles(): void {
   // These reach the kernel in other ways.
   replace(fs, 'opendirSync', (host, [path, options]) => openDirectory(host, path as string, options));
   replace(fs, 'cpSync', (host, [from, to, options], _, real) =>
-    mounts.has(host) ? copyTree(host, toPath(from), toPath(to), options ?? {}) : real(from, to, options),
+    mounts.has(host)
+      ? copyTree(host, toPath(from), toPath(to), options ?? {})
+      : // Node.js keeps the `opendirSync` of its first copy, which may be the real one.
+        runOnHost(undefined, () => real(from, to, options)),
   );
   for (const name of ['readFile', 'opendir', 'cp']) replace(fs, name, bySyncTwin(fs, name));
   for (const name of ['opendir', 'cp'] as const)

@@ -1,5 +1,6 @@
 /** The real file system is the oracle for a node's files. */
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import fs from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -124,6 +125,18 @@ describe('simulator: files of an application', () => {
       );
       return [seen, (await fs.promises.statfs(cwd)).bavail > 0];
     }));
+
+  it('should let the harness copy a tree in a process that has copied before its first simulation', () => {
+    const script = `
+      import fs from 'node:fs';
+      import { onHost } from ${JSON.stringify(import.meta.resolve('./on-host.ts'))};
+      const copy = (to) => fs.cpSync('from', to, { recursive: true, filter: () => true });
+      fs.mkdirSync('from/inner', { recursive: true });
+      copy('before');
+      await onHost(() => copy('inside'), { isHarness: true });`;
+    execFileSync(process.execPath, ['--input-type=module', '--eval', script], { cwd, stdio: 'pipe' });
+    assert.deepEqual(fs.readdirSync(at('inside')), ['inner']);
+  });
 
   it('should list a tree in all three styles, through links and with types', () =>
     assertAsReal(async () => {
