@@ -18,8 +18,8 @@ const REAL_RUNS = ['test/e2e/alone/demo.test.ts', 'test/integration/serial/docke
 
 /**
  * Groups run one after another (test/tools/groups), with `jobs` files at a time. Files start in the order of `spec`, so
- * the slowest are named first: otherwise one of them would run alone at the end. The files of test/unit are shared out
- * by folder (test/tools/groups/queue.ts).
+ * the slowest are named first: otherwise one of them would run alone at the end. The files of test/unit run in batches
+ * (test/tools/groups/batches.ts).
  */
 export const GROUPS = {
   unit: { jobs: 3, spec: [...MAIN_PATHS, 'test/unit/**/*.test.ts'] },

@@ -1,31 +1,28 @@
-/** Mocha's pool gives a file to any idle worker. This one takes its place, and asks a `FileQueue`. */
+/** Mocha's pool gives a file to any idle process. This one takes its place, and starts a process for each batch. */
 import { relative } from 'node:path';
 import { BufferedWorkerPool } from 'mocha/lib/nodejs/buffered-worker-pool.cjs';
-import { FileQueue, findArea } from './queue.ts';
+import { splitIntoBatches } from './batches.ts';
 import type { GroupTiming } from './timing.ts';
-
-const createWorker = (): BufferedWorkerPool => new BufferedWorkerPool({ maxWorkers: 1 });
 
 /** Applies to the next run of Mocha, which must have these files. */
 export function assignWorkers(files: readonly string[], jobs: number, timing: GroupTiming): void {
-  const queue = new FileQueue(files);
-  const workers = Array.from({ length: jobs }, createWorker);
+  const waiting = splitIntoBatches(files);
+  const workers = new Set<BufferedWorkerPool>();
   const starts = new Map<string, (worker: BufferedWorkerPool) => Promise<unknown>>();
   let isTerminated = false;
 
-  async function work(number: number): Promise<void> {
-    let area: string | undefined;
-    for (let file = queue.take(number); file !== undefined; file = queue.take(number)) {
-      const begunMs = performance.now();
-      // Timing decides which file comes next, so nothing that the last one has left may reach it.
-      if (area !== findArea(file)) {
-        await workers[number].terminate();
-        workers[number] = createWorker();
+  async function work(): Promise<void> {
+    for (let batch = waiting.shift(); batch !== undefined; batch = waiting.shift()) {
+      const worker = new BufferedWorkerPool({ maxWorkers: 1 });
+      workers.add(worker);
+      for (const file of batch) {
+        if (isTerminated) return;
+        const begunMs = performance.now();
+        await starts.get(file)(worker);
+        timing.noteEnd(file, performance.now() - begunMs);
       }
-      if (isTerminated) return;
-      area = findArea(file);
-      await starts.get(file)(workers[number]);
-      timing.noteEnd(file, performance.now() - begunMs);
+      // If a worker is terminated twice, the first call never resolves.
+      if (workers.delete(worker) && !isTerminated) await worker.terminate();
     }
   }
 
@@ -34,11 +31,11 @@ export function assignWorkers(files: readonly string[], jobs: number, timing: Gr
     run: (path: string, options: object) =>
       new Promise((resolve, reject) => {
         starts.set(relative('.', path), (worker) => worker.run(path, options).then(resolve, reject));
-        if (starts.size === files.length) void Promise.all(workers.map((_, number) => work(number)));
+        if (starts.size === files.length) void Promise.all(Array.from({ length: jobs }, work));
       }),
     terminate(force: boolean) {
       isTerminated = true;
-      return Promise.all(workers.map((worker) => worker.terminate(force)));
+      return Promise.all([...workers].map((worker) => worker.terminate(force)));
     },
     // Only for Mocha's debug output.
     stats: () => ({}),
