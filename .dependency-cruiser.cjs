@@ -18,14 +18,15 @@ const only = (name, comment, from, allowed) => ({
  */
 const LAYERS = {
   harness:
-    'base history node cluster platform programs simulator client generator external ' +
+    'base history node cluster platform programs simulator client generator external races ' +
     'store run explore stock plan suite tasks api',
   'harness/base': 'threads',
   'harness/cli': 'common',
   'harness/platform': 'docker',
   'harness/explore': 'coverage evaluate shrink',
   'harness/history/formats': 'entries',
-  'harness/external': 'statements strace pods app http invariants',
+  'harness/external': 'statements strace origins pods app http invariants changes',
+  'harness/races': 'judge record',
   'harness/simulator/builtins': 'modules',
   'harness/run': 'faults checks application phases',
   'harness/simulator': 'guard builtins',

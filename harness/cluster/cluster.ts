@@ -220,6 +220,8 @@ export interface ClusterPlan {
    * so do the roles that come after it.
    */
   readonly trial?: { readonly alone?: NodeId | undefined };
+  /** Whether an application's Node instances can be asked for the lines behind their statements. */
+  readonly tracesOrigins?: boolean;
 }
 
 export function requireProgram({ nodeModule }: ClusterPlan): string {

@@ -1,0 +1,6 @@
+import type { DatabaseAddress } from '../../cluster/application.ts';
+import type { ServiceLog } from './change.ts';
+
+export function openMockLog({ name }: DatabaseAddress): Promise<ServiceLog> {
+  throw new Error(`${name}: not written yet`);
+}

@@ -1,0 +1,114 @@
+/**
+ * What a search for races was asked to do, and what it found. The history of such a run has the report as one entry.
+ * A checker turns it into a verdict, and the pages draw it.
+ */
+import type { JsonObject } from '../../base/json.ts';
+import type { CodePlace } from '../code-place.ts';
+
+/** The name of the workload, of its checker, and of the report's entry in the history. */
+export const RACES = 'races';
+
+export interface RaceSettings {
+  readonly budgetMs: number;
+  /** Present if the requests are recorded: the shell command that sends them, or `true` if a person does. */
+  readonly record?: string | true;
+  /** Only these pairs are tried. A list with one name stands for the broken connections of that request. */
+  readonly only?: readonly (readonly string[])[];
+  /** Only this part of the pairs is tried. `index` begins at 1. */
+  readonly part?: { readonly index: number; readonly count: number };
+  /** Whether warnings fail the run. */
+  readonly strict?: boolean;
+}
+
+export interface RequestOutcome {
+  readonly type: 'ok' | 'refused' | 'failed';
+  /** Why it was refused, or has failed. */
+  readonly message?: string;
+}
+
+export interface RaceStatement {
+  /** The position of its request among those of the trial. Absent for background work. */
+  readonly by?: number;
+  readonly instance: string;
+  readonly service: string;
+  /** Shortened, and without passwords. */
+  readonly text: string;
+  /** The reply in a few words: `UPDATE 1`, `error: deadlock detected`. */
+  readonly outcome: string;
+  /**
+   * `held`: it was held while the other request ran, and stands where it was let go. `held inside`: it had written
+   * before the other request ran, and committed afterwards. `waited`: it waited for a lock. `broken`: its connection
+   * was broken before it arrived.
+   */
+  readonly event?: 'held' | 'held inside' | 'waited' | 'broken';
+  /** The user's line that sent it. Only a Node application tells. */
+  readonly place?: CodePlace;
+}
+
+/** The rows of one table in which a trial differs from the nearest serial order. Secrets are hidden. */
+export interface RowDifference {
+  readonly service: string;
+  readonly table: string;
+  /** The rows as the trial has left them. */
+  readonly found: readonly JsonObject[];
+  /** The rows as the serial order has left them. */
+  readonly expected: readonly JsonObject[];
+  /** The columns that differ, if both have the same rows. */
+  readonly columns: readonly string[];
+}
+
+/** What is wrong with one trial. Trials with the same `kind` and `origin` have one cause. */
+export interface Anomaly {
+  readonly severity: 'failure' | 'warning';
+  /** Such as `lost update`. */
+  readonly kind: string;
+  /** Where the data is wrong, such as `account.balance`. It has no values, and no text of a statement. */
+  readonly origin: string;
+  /** One line: "pay and pay at once left 2 rows in `payment`; one after the other, they leave 1". */
+  readonly sentence: string;
+  /** The usual fix for this pattern, in a sentence or two. */
+  readonly remedy: string;
+  readonly rows: readonly RowDifference[];
+}
+
+/** An anomaly that has occurred again after a fresh start. Its name is `races: <kind> [<origin>]`. */
+export interface RaceFinding extends Anomaly {
+  /** The requests of the trial that is shown: two, or one whose connection was broken. */
+  readonly requests: readonly string[];
+  readonly outcomes: readonly RequestOutcome[];
+  /** In the order in which they reached the services. */
+  readonly statements: readonly RaceStatement[];
+  /** All pairs, or single requests, that have shown it. */
+  readonly pairs: readonly (readonly string[])[];
+}
+
+export interface PairResult {
+  readonly requests: readonly [string, string];
+  /** `independent`: no statement of one conflicts with the other in a way that an order could show. */
+  readonly state: 'passed' | 'independent' | 'warned' | 'failed' | 'unknown';
+  /** The schedules in which a request was held as planned. */
+  readonly schedules: number;
+}
+
+/** Why the search cannot pass. */
+export interface RaceDoubt {
+  /** Empty if it concerns the whole search. */
+  readonly requests: readonly string[];
+  /** Names the requests, the likely cause and the remedy. */
+  readonly sentence: string;
+}
+
+export interface RaceReport {
+  readonly requests: readonly string[];
+  /** The pairs that were to be tried. One for which the budget was too short is `unknown`. */
+  readonly pairs: readonly PairResult[];
+  /** The trials in which a connection was broken. */
+  readonly breaks: number;
+  /** In the order in which they were found. */
+  readonly findings: readonly RaceFinding[];
+  readonly doubts: readonly RaceDoubt[];
+  /** The columns that differ between equal serial runs, as `table.column`. */
+  readonly noise: readonly string[];
+  /** What limits a pass without changing it. */
+  readonly notes: readonly string[];
+}
