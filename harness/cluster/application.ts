@@ -2,6 +2,7 @@
  * The contract of an application: a system in which some nodes, its *instances*, depend on others, its *databases*.
  * Faults and the phases of a run see it through this file. harness/external/app implements it.
  */
+import type { Statement } from '../history/external/statement.ts';
 import type { NodeId } from '../node/program.ts';
 
 /** What a database speaks. `bytes` is any other protocol: the proxy then knows requests and replies, but no more. */
@@ -53,6 +54,40 @@ export interface StatementTally {
   readonly wasUsed: boolean;
 }
 
+/** Names one statement that is still to come, and says what its proxy does to it before it arrives. */
+export interface Cue {
+  readonly service: NodeId;
+  readonly template: string;
+  /** Among the statements with this template from now on. The first is 1. */
+  readonly occurrence: number;
+  readonly action: 'hold' | 'break';
+}
+
+export interface TracedStatement extends Statement {
+  /** Unique in its proxy. */
+  readonly id: number;
+  /** The text without its values (external/statements/steering.ts). Empty if the statement runs nothing. */
+  readonly template: string;
+  /** PostgreSQL's process for the connection. */
+  readonly backend?: number | undefined;
+  /** The port at the instance's end of the connection. */
+  readonly port: number;
+  /** The bytes that the connection had carried before the chunk in which the statement ends, and with that chunk. */
+  readonly bytes: readonly [number, number];
+  readonly isCued: boolean;
+  /** Whether it awaits its reply. */
+  readonly isOpen: boolean;
+}
+
+export interface Trace {
+  /** Those that are open, or have ended since the last trace. */
+  readonly statements: readonly TracedStatement[];
+  /** The id of the latest statement of each open transaction. */
+  readonly uncommitted: readonly number[];
+  /** Whether more has been sent on the connection of a statement that is held. */
+  readonly hasQueue: boolean;
+}
+
 export interface Application {
   /** With the workers. */
   readonly instances: readonly NodeId[];
@@ -71,6 +106,10 @@ export interface Application {
   listUsedServices(): Promise<NodeId[]>;
   /** Resets the instance's connections to all databases, and gives its drivers time to reconnect. Returns how many. */
   resetConnections(instance: NodeId): Promise<number>;
+  /** Releases any statement that is held, and sets the next cue. From the first call on, statements are not saved. */
+  steer(cue?: Cue): Promise<void>;
+  /** What has passed since `steer`, for each of `services`. */
+  takeTraces(): Promise<Trace[]>;
   /** Whether the code of any instance has called `step()` yet. */
   hasSteps(): Promise<boolean>;
   /**

@@ -13,7 +13,10 @@ export type RaceRequest = (instance: Access) => unknown;
 export interface RequestsContext extends Access {
   /** Calls the functions that the application's `start` has returned: `operations.buy({ value: 'tea' })`. */
   readonly operations: Readonly<
-    Record<string, <Result = Json>(call?: { readonly key?: string; readonly value?: Json }) => Promise<Result>>
+    Record<
+      string,
+      <Result = Json>(call?: { readonly key?: string; readonly value?: Json }) => Promise<Result>
+    >
   >;
 }
 

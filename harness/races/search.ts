@@ -1,7 +1,36 @@
+/**
+ * The search for races. An application is its own model: two requests that run at once must leave the data as one of
+ * their serial orders would. This is the idea of Line-Up (Burckhardt and others, PLDI 2010), applied to databases.
+ *
+ * - The target's `requests` (send.ts), or a recording (record/), give starting states with their pairs.
+ * - scene.ts tries them on a running application (stage.ts), with the holds that points.ts has picked.
+ * - judge/ compares each trial with the serial runs, and findings.ts repeats what differs after a fresh start.
+ */
+import assert from 'node:assert/strict';
+import { UsageError, didYouMean } from '../base/errors.ts';
+import { fnv1a } from '../base/fnv.ts';
+import { formatDuration, timerMs } from '../base/time.ts';
+import { formatList } from '../base/words.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { DataInvariant } from '../external/invariants/invariant.ts';
+import { CREDENTIALS } from '../history/external/background.ts';
 import type { RaceFinding, RaceReport, RaceSettings } from '../history/external/races.ts';
-import type { Requests } from './requests.ts';
+import { Findings } from './findings.ts';
+import { Noise } from './judge/noise.ts';
+import { Points } from './points.ts';
+import { recordRequests } from './record/record.ts';
+import type { Requests, Scene } from './requests.ts';
+import { SceneSearch, type Selection } from './scene.ts';
+import { prepareRequests } from './send.ts';
+import { Habits, PATIENT_MS, Stage } from './stage.ts';
+import { Tally, namePair } from './tally.ts';
+
+/** The least time that `requests` gets. */
+const PREPARE_MS = 120_000;
+/** Fresh starts take at most one part of the time in this many, except for the first and the last. */
+const CONFIRM_SHARE = 6;
+/** The silence after which the work of a recorded request is over, without and with background work. */
+const RECORD_QUIET_MS = { plain: 5, background: 250 };
 
 export interface RaceSearch {
   /** A started application. Its plan has `tracesOrigins`. */
@@ -29,6 +58,228 @@ export interface RaceSearch {
 }
 
 /** Rejects with a UsageError if the target's `requests` or invariants are wrong. */
-export function searchRaces(_search: RaceSearch): Promise<RaceReport> {
-  throw new Error('not written yet');
+export function searchRaces(search: RaceSearch): Promise<RaceReport> {
+  return new Search(search).run();
+}
+
+class OutOfTime extends Error {}
+
+class Search {
+  readonly #search: RaceSearch;
+  readonly #noise = new Noise();
+  readonly #habits = new Habits();
+  readonly #tally = new Tally();
+  readonly #findings: Findings;
+  #deadlineMs: number;
+  #confirmAfterMs = 0;
+  /** An anomaly is repeated even after the budget, because it may turn an unknown verdict into a failure. */
+  #isConfirming = false;
+
+  constructor(search: RaceSearch) {
+    this.#search = search;
+    this.#findings = new Findings(this.#noise, search.onFinding);
+    this.#deadlineMs = search.begunMs + search.settings.budgetMs;
+  }
+
+  async run(): Promise<RaceReport> {
+    const { cluster, settings, signal } = this.#search;
+    const tally = this.#tally;
+    try {
+      await (settings.record === undefined
+        ? this.#withWritten(cluster, true, (stage, scene) => this.#searchScenes(stage, [scene]))
+        : this.#searchRecorded(settings.record));
+    } catch (error) {
+      if (signal.aborted) tally.doubt([], 'The search was interrupted');
+      else if (error instanceof OutOfTime)
+        tally.doubt(
+          [],
+          `The budget of ${formatDuration(settings.budgetMs)} ended with ${tally.describeRest()}. Raise --budget`,
+        );
+      else throw error;
+    }
+    return tally.toReport(this.#findings.confirmed, this.#findings.doubts, this.#noise.columns);
+  }
+
+  /** Runs the target's `requests` on a cluster that has just started. */
+  async #withWritten(
+    cluster: Cluster,
+    isFirst: boolean,
+    work: (stage: Stage, scene: Scene) => Promise<void>,
+  ): Promise<void> {
+    const { requests: prepare, timeoutMs, say } = this.#search;
+    assert(
+      prepare !== undefined && cluster.system !== undefined,
+      'the target is an application with requests',
+    );
+    if (isFirst) say('making the starting state', 'routine');
+    const { requests, successes } = await prepareRequests(
+      prepare,
+      cluster.system,
+      Math.max(PREPARE_MS, timeoutMs),
+    );
+    await this.#withStage(cluster, async (stage) => {
+      await (isFirst
+        ? stage.watchIdle()
+        : stage.settle(this.#habits.hasBackground ? PATIENT_MS : RECORD_QUIET_MS.background));
+      const names = Object.keys(requests);
+      const pairs = names.flatMap((first, at) => names.slice(at).map((second) => [first, second] as const));
+      const scene = { start: await stage.log.mark(), requests, pairs };
+      const violation = (await stage.enter(scene, successes)).at(0);
+      if (violation !== undefined)
+        throw new UsageError(
+          `the invariant "${violation.invariant}": it is violated in the starting state, by ${JSON.stringify(violation.rows[0])}`,
+        );
+      await work(stage, scene);
+    });
+  }
+
+  async #searchRecorded(command: string | true): Promise<void> {
+    const { cluster, directory, say, signal, onCredentials } = this.#search;
+    await this.#withStage(cluster, async (stage) => {
+      await stage.watchIdle();
+      const begunMs = performance.now();
+      const budget =
+        command === true
+          ? []
+          : [AbortSignal.timeout(timerMs(Math.max(0, Math.ceil(this.#deadlineMs - begunMs))))];
+      const quietMs = RECORD_QUIET_MS[this.#habits.hasBackground ? 'background' : 'plain'];
+      const { scenes, doubts, notes, secrets } = await recordRequests({
+        command,
+        directory,
+        system: stage.system,
+        log: stage.log,
+        settle: () => stage.settle(quietMs),
+        say,
+        signal: AbortSignal.any([signal, ...budget]),
+      });
+      onCredentials(secrets);
+      if (command === true) this.#deadlineMs += performance.now() - begunMs;
+      for (const doubt of doubts) this.#tally.doubt([], doubt);
+      for (const note of notes) this.#tally.note(note);
+      await stage.settle(PATIENT_MS / 2);
+      await this.#searchScenes(stage, scenes);
+    });
+  }
+
+  async #withStage(cluster: Cluster, work: (stage: Stage) => Promise<void>): Promise<void> {
+    const { invariants, timeoutMs, signal } = this.#search;
+    const checkTime = (): void => {
+      signal.throwIfAborted();
+      if (!this.#isConfirming && performance.now() > this.#deadlineMs) throw new OutOfTime();
+    };
+    const stage = await Stage.open(cluster, {
+      invariants,
+      timeoutMs,
+      signal,
+      checkTime,
+      habits: this.#habits,
+      noise: this.#noise,
+    });
+    await work(stage).finally(() => stage.close());
+  }
+
+  async #searchScenes(stage: Stage, scenes: readonly Scene[]): Promise<void> {
+    const { settings, say } = this.#search;
+    const tally = this.#tally;
+    const broken = new Set<string>();
+    const selections = scenes.map((scene) => select(scene, settings, broken));
+    for (const { pairs, breaks } of selections) tally.plan(pairs, breaks);
+    this.#assertSelected(scenes);
+    const context = {
+      stage,
+      tally,
+      habits: this.#habits,
+      noise: this.#noise,
+      findings: this.#findings,
+      points: new Points(stage.log.postgres, this.#noise),
+      isPart: settings.part !== undefined,
+      afterStep: async (): Promise<void> => {
+        say(`racing: ${tally.progress}`, 'routine');
+        // A restart in the middle of a recorded scene could end the sessions that it needs.
+        if (settings.record === undefined && performance.now() > this.#confirmAfterMs)
+          await this.#confirm(stage);
+      },
+    };
+    say('running each request alone', 'routine');
+    for (const [at, scene] of scenes.entries()) {
+      const selection = selections[at];
+      if (selection.pairs.length + selection.breaks.length === 0) continue;
+      if (scene.recorded !== undefined) await stage.enter(scene);
+      await SceneSearch.run(scene, selection, context).catch(async (error: unknown) => {
+        if (error instanceof OutOfTime) await this.#confirm(stage);
+        throw error;
+      });
+      await this.#confirm(stage);
+    }
+    this.#noteLimits(stage);
+  }
+
+  /** A recording cannot be made again, so there a fresh start is a restart of the instances. */
+  async #confirm(stage: Stage): Promise<void> {
+    const { settings, withFreshCluster, onCredentials, say } = this.#search;
+    if (!this.#findings.hasPending) return;
+    const begunMs = performance.now();
+    say(`repeating a finding after a fresh start; ${this.#tally.progress}`, 'routine');
+    this.#isConfirming = true;
+    if (settings.record === undefined)
+      await withFreshCluster(async (cluster) => {
+        cluster.system?.listen?.(({ f, value }) => {
+          if (f === CREDENTIALS) onCredentials((value as { secret: string[] }).secret);
+        });
+        await this.#withWritten(cluster, false, (fresh) => this.#findings.confirm(fresh));
+      });
+    else await stage.restart().then(() => this.#findings.confirm(stage));
+    this.#isConfirming = false;
+    this.#confirmAfterMs = begunMs + CONFIRM_SHARE * (performance.now() - begunMs);
+  }
+
+  #assertSelected(scenes: readonly Scene[]): void {
+    const { only = [], record, part } = this.#search.settings;
+    const names = [...new Set(scenes.flatMap(({ requests }) => Object.keys(requests)))];
+    const unknown = only.flat().find((name) => !names.includes(name));
+    const owner = record === undefined ? 'the target has' : 'the recording has';
+    if (unknown !== undefined && names.length > 0)
+      throw new UsageError(
+        `${owner} no request "${unknown}"${didYouMean(unknown, names)}; it has ${names.join(', ')}`,
+      );
+    for (const requests of part === undefined ? only : [])
+      if (!this.#tally.has(requests))
+        this.#tally.doubt(requests, `The recording no longer has ${requests.join(' near ')}`);
+  }
+
+  #noteLimits({ system, log }: Stage): void {
+    const { restarts, isPinned } = this.#habits;
+    const { part, only = [] } = this.#search.settings;
+    const tally = this.#tally;
+    if (!tally.hasEffect && !tally.isEmpty && part === undefined)
+      tally.doubt([], 'No request changed any data, so nothing was tested. Race requests that write');
+    for (const requests of part === undefined ? only : [])
+      if (!tally.has(requests))
+        tally.doubt(requests, `${requests.join(' and ')} no longer succeed from one state`);
+    if (system.entries.length === 1)
+      tally.note('There was one instance, so a mutex inside its process may hide a race.');
+    else if (isPinned)
+      tally.note(
+        'A request ignored the instance that it was given, so a mutex inside a process may hide a race.',
+      );
+    if (restarts.size > 0)
+      tally.note(
+        `The instances remember ${formatList([...restarts])}, so they were restarted for each such trial.`,
+      );
+    if (log.unlogged.length > 0)
+      tally.note(`The data of ${formatList(log.unlogged)} was neither compared nor taken back.`);
+  }
+}
+
+/** @param broken the requests whose connections an earlier scene breaks */
+function select(scene: Scene, { only, part }: RaceSettings, broken: Set<string>): Selection {
+  const wanted = only && new Set(only.map(namePair));
+  // A hash of the names, because the recordings of two shards need not agree in anything else.
+  const isSelected = (requests: readonly string[]): boolean =>
+    wanted?.has(namePair(requests)) !== false &&
+    (part === undefined || (fnv1a(namePair(requests)) >>> 8) % part.count === part.index - 1);
+  const names = scene.recorded === undefined ? Object.keys(scene.requests) : [scene.recorded];
+  const breaks = names.filter((name) => isSelected([name]) && !broken.has(name));
+  for (const name of breaks) broken.add(name);
+  return { pairs: scene.pairs.filter(isSelected), breaks };
 }

@@ -29,6 +29,7 @@ export class Relay extends ProxyConnection {
   route: Route;
   #pumps: readonly BytePump[] = [];
   #isUnanswered = false;
+  #isHeld = false;
 
   /** @param inbound paused, and allowed to be half open */
   constructor(inbound: Socket, route: Route) {
@@ -65,6 +66,12 @@ export class Relay extends ProxyConnection {
     for (const pump of this.#pumps) pump.proceed();
   }
 
+  /** Keeps back what the dialler sends, as a cut would, or lets it pass again. */
+  hold(isHeld: boolean): void {
+    this.#isHeld = isHeld;
+    if (!isHeld) this.proceed();
+  }
+
   /** Lets a proxy that knows the protocol shorten or delay the bytes that have just arrived. */
   protected intercept?(way: keyof Route, bytes: Buffer): Pick<Parcel, 'bytes' | 'delayMs'>;
 
@@ -82,6 +89,7 @@ export class Relay extends ProxyConnection {
     const pump = new BytePump(source, sink, {
       isCut: () => {
         if (!isAnyCut(this.route[reverse])) unacknowledged = 0;
+        if (way === 'forth' && this.#isHeld) return true;
         return isAnyCut(this.route[way]) || unacknowledged >= WINDOW_BYTES;
       },
       bucket: () => this.route[way].find(({ bucket }) => bucket !== undefined)?.bucket,

@@ -10,9 +10,11 @@ import { sleep } from '../../base/time.ts';
 import type { Access } from '../../cluster/access.ts';
 import type {
   Application,
+  Cue,
   DatabaseAddress,
   StatementTally,
   StatementTrouble,
+  Trace,
 } from '../../cluster/application.ts';
 import type { Remote } from '../../platform/agents/agent.ts';
 import { STATEMENTS_FILE } from '../../history/external/statement.ts';
@@ -97,6 +99,15 @@ export class ApplicationControl implements Application {
       sum(await this.#atEachProxy((proxy) => proxy('countWorking', instance))) >= count;
     await eventually(isBack, RECONNECT);
     return count;
+  }
+
+  async steer(cue?: Cue): Promise<void> {
+    const { proxy } = this.#options;
+    await Promise.all(this.services.map((one) => proxy(one)('steer', one === cue?.service ? cue : null)));
+  }
+
+  takeTraces(): Promise<Trace[]> {
+    return this.#atEachProxy((proxy) => proxy('takeTrace'));
   }
 
   async hasSteps(): Promise<boolean> {

@@ -15,6 +15,12 @@ export class CookieJar {
   /** By name and path, oldest first. */
   readonly #cookies = new Map<string, Cookie>();
 
+  copy(): CookieJar {
+    const copy = new CookieJar();
+    for (const [key, cookie] of this.#cookies) copy.#cookies.set(key, cookie);
+    return copy;
+  }
+
   /** Takes a `Set-Cookie` header of the response to a request for this path. */
   store(header: string, requestPath: string): void {
     const [[name, value], ...rest] = header.split(';').map(splitPair);

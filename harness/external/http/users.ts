@@ -41,6 +41,8 @@ export interface Visit {
   harmless: number;
   /** Set when the operation was recorded as having no effect. It must then send nothing more. */
   isOver?: boolean;
+  /** If present, the visit works on copies of the users' cookies, and so leaves no trace in later visits. */
+  readonly jars?: Map<UserSession, CookieJar>;
 }
 
 const visits = new AsyncLocalStorage<Visit>();
@@ -98,7 +100,7 @@ interface Outgoing extends UserRequest {
 
 class User implements UserSession {
   headers: UserSession['headers'] = {};
-  readonly #jar = new CookieJar();
+  readonly #ownJar = new CookieJar();
   readonly #credentials = new Set<string>();
   readonly #options: UsersOptions;
 
@@ -127,6 +129,11 @@ class User implements UserSession {
   /** An operation may return its user, and the history must not get the headers. */
   toJSON(): string {
     return 'a session';
+  }
+
+  get #jar(): CookieJar {
+    const jars = visits.getStore()?.jars;
+    return jars === undefined ? this.#ownJar : getOrInsert(jars, this, () => this.#ownJar.copy());
   }
 
   #helperFor(method: string): UserSession['post'] {
@@ -214,7 +221,7 @@ class User implements UserSession {
 }
 
 /** The secret words of a header. A server often keeps a signed cookie without its signature, so parts count too. */
-function listCredentials([name, header]: readonly [string, string]): string[] {
+export function listCredentials([name, header]: readonly [string, string]): string[] {
   if (!SECRET_HEADER.test(name)) return [];
   const values = header.replaceAll(name === 'cookie' ? /(?:^|;)[^=;]*=/g : /^\w+ /g, ' ').split(' ');
   return values

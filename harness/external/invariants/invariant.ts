@@ -104,6 +104,11 @@ export class InvariantReader {
       : { outcome: 'unclear', why: doubt };
   }
 
+  /** Call after an undo, which also takes back what a mock has received. */
+  forget(): void {
+    this.#lessons.clear();
+  }
+
   close(): void {
     this.#sessions.close();
   }

@@ -15,6 +15,7 @@ import { HttpFraming } from './http.ts';
 import { MysqlFraming } from './mysql.ts';
 import { PostgresFraming } from './postgres.ts';
 import { RedisFraming } from './redis.ts';
+import type { Steerable, Steering } from './steering.ts';
 
 export const FRAMINGS: Readonly<Record<Wire, new (getEffects?: GetEffects) => Framing>> = {
   postgres: PostgresFraming,
@@ -40,6 +41,7 @@ export interface ConnectionOptions {
   readonly route: Route;
   readonly random: Random;
   readonly getEffects: GetEffects;
+  readonly getSteering: () => Steering | undefined;
   /** The trouble of this kind that takes the occasion, if there is one. A commit comes with its shape. */
   readonly take: (
     kind: StatementTrouble['kind'],
@@ -52,7 +54,7 @@ export interface ConnectionOptions {
 
 const now = (): number => performance.timeOrigin + performance.now();
 
-export class DatabaseConnection extends Relay {
+export class DatabaseConnection extends Relay implements Steerable {
   readonly from: NodeId;
   /** When the database last sent anything. */
   heardMs: number | undefined;
@@ -72,14 +74,24 @@ export class DatabaseConnection extends Relay {
     this.#options = options;
     this.from = options.from;
     this.#framing = new FRAMINGS[options.wire](options.getEffects);
-    void this.closed.then(() => this.flush());
+    void this.closed.then(() => {
+      this.flush();
+      options.getSteering()?.forget(this);
+    });
+  }
+
+  get isInTransaction(): boolean {
+    return this.#framing.isInTransaction && !(this.#framing instanceof ByteFraming);
+  }
+
+  get hasQueue(): boolean {
+    return this.inbound.readableLength > 0;
   }
 
   /** Whether the connection has been used, and waits for its next statement outside a transaction. */
   get isIdle(): boolean {
     if (this.#isEnding || this.heardMs === undefined) return false;
-    const isBetween = this.#framing instanceof ByteFraming || !this.#framing.isInTransaction;
-    return isBetween && (this.#open.length === 0 || now() - this.#activeMs > SILENT_MS);
+    return !this.isInTransaction && (this.#open.length === 0 || now() - this.#activeMs > SILENT_MS);
   }
 
   /** Tells one type of transaction from another, as in `BEGIN SELECT UPDATE`. Empty while none is open. */
@@ -101,7 +113,7 @@ export class DatabaseConnection extends Relay {
   flush(): void {
     for (const { statement, end } of this.#open.splice(0)) {
       const outcome = end > this.#forwardedBytes ? 'never arrived' : 'no reply';
-      this.#options.record({ ...statement, outcome });
+      this.#options.record(Object.assign(statement, { outcome }));
     }
   }
 
@@ -120,17 +132,22 @@ export class DatabaseConnection extends Relay {
   }
 
   #passRequest(bytes: Buffer): { bytes: Buffer; delayMs: number } {
-    const { from, number: connection, take, random } = this.#options;
+    const { from, number: connection, take, random, getSteering } = this.#options;
     const texts = this.#read((framing) => framing.sent(bytes));
     const isInside = this.#framing.isInTransaction;
-    const isBroken = texts.length > 0 && isInside && take('transaction') !== undefined;
+    let isBroken = texts.length > 0 && isInside && take('transaction') !== undefined;
     const delayMs = texts.length === 0 || isBroken ? 0 : random.next() * (take('delay')?.delayMs ?? 0);
     const fault = isBroken ? 'connection broken' : delayMs >= 1 ? describeDelay(delayMs) : '';
-    const continues = isInside && !(this.#framing instanceof ByteFraming);
-    this.#arrivedBytes += bytes.length;
-    for (const text of texts) {
+    const continues = this.isInTransaction;
+    const span = [this.#arrivedBytes, (this.#arrivedBytes += bytes.length)] as const;
+    const steering = getSteering();
+    for (const [at, text] of texts.entries()) {
       const statement = { atMs: now(), from, connection, text, outcome: '', continues, fault };
       this.#open.push({ statement, end: this.#arrivedBytes });
+      if (steering === undefined) continue;
+      const { sources, backend } = this.#framing;
+      const sent = { source: sources?.[at], backend, port: this.inbound.remotePort ?? 0, bytes: span };
+      if (steering.begin(statement, sent, this)) isBroken = true;
     }
     if (!isBroken) return { bytes, delayMs };
     this.break();
@@ -152,7 +169,8 @@ export class DatabaseConnection extends Relay {
     const fault = isLost ? 'reply lost' : isCut ? 'reply cut' : undefined;
     for (const { outcome } of replies) {
       const statement = this.#open.shift()?.statement;
-      if (statement !== undefined) record({ ...statement, outcome, fault: fault ?? statement.fault });
+      if (statement !== undefined)
+        record(Object.assign(statement, { outcome, fault: fault ?? statement.fault }));
     }
     if (fault === undefined) return { bytes, delayMs: 0 };
     this.#isEnding = true;

@@ -29,6 +29,10 @@ export interface Framing {
   received(bytes: Buffer): Reply[];
   /** Whether the replies so far leave the connection inside a transaction. */
   readonly isInTransaction: boolean;
+  /** PostgreSQL: the SQL of each statement that `sent` has just returned. One that is too long ends with `…`. */
+  readonly sources?: readonly (string | undefined)[];
+  /** PostgreSQL: the id of the server's process. */
+  readonly backend?: number | undefined;
 }
 
 /**

@@ -24,6 +24,8 @@ const UNTAGGED: Readonly<Partial<Record<string, string>>> = { I: 'ok', s: 'suspe
 
 interface Sql {
   readonly text: string;
+  /** As it was sent, so it may hold secrets. */
+  readonly source?: string;
   readonly suspects?: Suspects;
   /** The names of each parameter, if any may be a secret. */
   readonly names?: ReadonlyMap<string, string>;
@@ -40,6 +42,8 @@ interface Request {
 
 export class PostgresFraming implements Framing {
   isInTransaction = false;
+  sources: (string | undefined)[] = [];
+  backend: number | undefined;
   readonly #client = new Messages(false);
   readonly #server = new Messages(true);
   readonly #writes: PostgresWrites;
@@ -62,7 +66,7 @@ export class PostgresFraming implements Framing {
   }
 
   sent(bytes: Buffer): string[] {
-    const statements: string[] = [];
+    const statements: Sql[] = [];
     for (const [given, body] of this.#client.read(bytes)) {
       const type = given === 'f' ? COPY_END : given;
       if (this.#isCopying && (type === 'S' || type === COPY_END)) {
@@ -71,9 +75,10 @@ export class PostgresFraming implements Framing {
       }
       const sql = this.#readRequest(type, body);
       if (/^[PBCDEQFSc]$/.test(type)) this.#requests.push({ type, sql });
-      if (sql !== undefined) statements.push(sql.text.slice(0, TEXT_MAX));
+      if (sql !== undefined) statements.push(sql);
     }
-    return statements;
+    this.sources = statements.map(({ source }) => source);
+    return statements.map(({ text }) => text.slice(0, TEXT_MAX));
   }
 
   received(bytes: Buffer): Reply[] {
@@ -113,6 +118,7 @@ export class PostgresFraming implements Framing {
     while (this.#requests.at(this.#answered)?.type === COPY_END) this.#answered++;
     const request = this.#requests.at(this.#answered);
     if (type === 'Z') return this.#finish(request, body.toString() !== 'I');
+    if (type === 'K') this.backend = body.readInt32BE(0);
     if (request === undefined) return [];
     if (type === 'D' && this.#firstValue === '' && body.readInt16BE(0) > 0)
       this.#firstValue = `: ${readValues(body, 0).slice(0, 4).join(', ')}`;
@@ -179,6 +185,7 @@ function readSql(sql: string, isCut: boolean): Sql {
   for (const value of values) names.set(value.text, `${names.get(value.text) ?? ''} ${value.names}`);
   return {
     text: hidePasswords(hideInSql(toOneLine(sql))),
+    source: isCut ? `${sql}…` : sql,
     suspects: findSuspects(sql, isCut),
     ...(values.length > 0 && { names }),
     secrets: values.flatMap(({ literal = '', names: own }) => (isSecret(own, literal) ? literal : [])),
@@ -187,7 +194,12 @@ function readSql(sql: string, isCut: boolean): Sql {
 
 /** A statement or a portal that was made in SQL, with PREPARE or DECLARE. Any of its values may be a secret. */
 function byName(name: string): Sql {
-  return { text: name, suspects: { clauses: ['execute'], functions: [] }, names: new Map() };
+  return {
+    text: name,
+    source: 'execute',
+    suspects: { clauses: ['execute'], functions: [] },
+    names: new Map(),
+  };
 }
 
 /** The columns of a row have no names here, so any text among them could be a secret. */

@@ -11,7 +11,14 @@
  */
 import type { Socket } from 'node:net';
 import { createRandom, type Random } from '../../base/random.ts';
-import type { Catalog, StatementTally, StatementTrouble, Wire } from '../../cluster/application.ts';
+import type {
+  Catalog,
+  Cue,
+  StatementTally,
+  StatementTrouble,
+  Trace,
+  Wire,
+} from '../../cluster/application.ts';
 import type { Relay, Route } from '../../cluster/links/relay.ts';
 import { TcpProxy } from '../../cluster/links/tcp-proxy.ts';
 import type { Statement } from '../../history/external/statement.ts';
@@ -19,6 +26,7 @@ import type { Address } from '../../node/config.ts';
 import type { NodeId } from '../../node/program.ts';
 import { DatabaseConnection } from './connection.ts';
 import type { Effects } from './framing.ts';
+import { Steering } from './steering.ts';
 import { Turns } from './turns.ts';
 
 /** The least time between two broken connections of one trouble, so that drivers can reconnect and get work done. */
@@ -60,6 +68,7 @@ export class StatementProxy {
   readonly #statements: Statement[] = [];
   readonly #callers = new Set<NodeId>();
   #effects: Effects | undefined;
+  #steering: Steering | undefined;
   #hasWrites = false;
   #connections = 0;
   #isOpen = false;
@@ -161,6 +170,14 @@ export class StatementProxy {
     return this.#statements.splice(0);
   }
 
+  steer(cue: Cue | null): void {
+    (this.#steering ??= new Steering(this.#wire)).setCue(cue ?? undefined);
+  }
+
+  takeTrace(): Trace {
+    return (this.#steering ??= new Steering(this.#wire)).take();
+  }
+
   close(): void {
     for (const id of this.#active.keys()) this.end(id);
     this.#proxy.close();
@@ -183,9 +200,11 @@ export class StatementProxy {
       route,
       random: this.#random,
       getEffects: () => this.#effects,
+      getSteering: () => this.#steering,
       take: (kind, shape, doubt) => this.#take(kind, from, shape, doubt),
       record: (statement) => {
-        this.#statements.push(statement);
+        if (this.#steering === undefined) this.#statements.push(statement);
+        else this.#steering.end(statement);
         this.follower?.record(statement);
       },
     });

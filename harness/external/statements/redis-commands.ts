@@ -40,6 +40,12 @@ export function findEffect({ name, words }: Command, isNil: boolean, effects: Ef
   return { isCommit: false, doubt: SCRIPTS.test(name) ? `${name} ${words.at(0)}` : name };
 }
 
+/** Whether a command may change data, as far as its name tells. Undefined if it does not touch any. */
+export function guessEffect(name: string): 'read' | 'write' | undefined {
+  if (SESSION.test(name)) return undefined;
+  return LIKE_READS.test(name) && !UNLIKE_READS.test(name) ? 'read' : 'write';
+}
+
 /** Whether the reply can be a secret. */
 export function mentionsSecret({ name, words }: Command): boolean {
   return LOGINS.test(name) || words.some(namesSecret);

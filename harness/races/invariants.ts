@@ -1,0 +1,82 @@
+/** The target's own invariants, checked on the data that each trial leaves. */
+import { HarnessError, UsageError, messageOf } from '../base/errors.ts';
+import { type Json, isJsonObject } from '../base/json.ts';
+import { hidePasswords, hideSecrets } from '../base/passwords.ts';
+import { poll } from '../base/polling.ts';
+import type { DatabaseAddress } from '../cluster/application.ts';
+import { type DataInvariant, InvariantReader, type Look } from '../external/invariants/invariant.ts';
+import type { Anomaly } from '../history/external/races.ts';
+import type { Success } from './send.ts';
+
+const TIMEOUT_MS = 30_000;
+/** The application has become quiet before the first look. */
+const EVENTUALLY = { withinMs: 3000, everyMs: 100 };
+const ROWS_MAX = 5;
+
+export interface Violation {
+  readonly invariant: string;
+  readonly rows: readonly Json[];
+}
+
+export class Invariants {
+  readonly #all: { readonly name: string; readonly reader: InvariantReader; readonly isEventual: boolean }[];
+
+  constructor(
+    invariants: readonly (readonly [string, DataInvariant])[],
+    databases: readonly DatabaseAddress[],
+  ) {
+    this.#all = invariants.map(([name, invariant]) => ({
+      name,
+      reader: new InvariantReader(
+        typeof invariant === 'object' ? invariant.eventually : invariant,
+        databases,
+      ),
+      isEventual: typeof invariant === 'object',
+    }));
+  }
+
+  /** Rejects with a UsageError if an invariant is wrong, or gives no answer. */
+  async check(successes: readonly Success[]): Promise<Violation[]> {
+    const succeeded = successes.map(
+      (one, index) => ({ index, time: 0, process: 0, type: 'ok', ...one }) as const,
+    );
+    const violations: Violation[] = [];
+    for (const { name, reader, isEventual } of this.#all) {
+      const blame = (why: unknown): string => `the invariant "${name}": ${hidePasswords(messageOf(why))}`;
+      const look = (): Promise<Look> =>
+        reader
+          .look({ succeeded, wantsDigest: false, phase: 'during', timeoutMs: TIMEOUT_MS })
+          .catch((error: unknown) => {
+            throw new UsageError(blame(error), { cause: error });
+          });
+      reader.forget();
+      const found = isEventual
+        ? await poll(look, ({ outcome }) => outcome === 'held', EVENTUALLY)
+        : await look();
+      if ('why' in found)
+        throw new (found.outcome === 'unclear' ? UsageError : HarnessError)(blame(found.why));
+      if (found.isSilent) throw new UsageError(blame('it returned nothing; return a boolean or a list'));
+      if (found.outcome === 'violated')
+        violations.push({ invariant: name, rows: found.violations.slice(0, ROWS_MAX).map(hideSecrets) });
+    }
+    return violations;
+  }
+
+  close(): void {
+    for (const { reader } of this.#all) reader.close();
+  }
+}
+
+/** @param trial what has run, such as `pay and pay at once` */
+export function describeViolation({ invariant, rows }: Violation, trial: string): Anomaly {
+  const found = rows.flatMap((row) => (row === false ? [] : isJsonObject(row) ? row : { value: row }));
+  return {
+    severity: 'failure',
+    kind: 'violated invariant',
+    origin: invariant,
+    sentence: `${trial} violated the invariant "${invariant}"`,
+    remedy:
+      'Check the condition in the transaction that writes, under a row lock, or let a constraint enforce it.',
+    rows: found.length === 0 ? [] : [{ service: '', table: invariant, found, expected: [], columns: [] }],
+  };
+}

@@ -1,0 +1,208 @@
+/** Tries all that belongs to one starting state: each request alone, each pair, and each broken connection. */
+import { type Findings, listOrders } from './findings.ts';
+import type { Point } from './points.ts';
+import type { Scene } from './requests.ts';
+import type { Plan } from './sending.ts';
+import type { Care, Trial } from './stage.ts';
+import { type Survey, type SurveyContext, USUAL_CAUSES, findDifference, surveyRequests } from './survey.ts';
+import type { Tally } from './tally.ts';
+
+/** A pair gets a second try, because one stray write of a timer is enough to spoil the first. */
+const ATTEMPTS: readonly Care[] = [{}, {}, { restarts: true }, { restarts: true, isPatient: true }];
+
+export interface SceneContext extends SurveyContext {
+  readonly findings: Findings;
+  readonly tally: Tally;
+  /** Whether other runs try the other pairs. */
+  readonly isPart: boolean;
+  /** Called after each pair and each request. */
+  readonly afterStep: () => Promise<void>;
+}
+
+/** What is tried in a scene. */
+export interface Selection {
+  readonly pairs: Scene['pairs'];
+  readonly breaks: readonly string[];
+}
+
+export class SceneSearch {
+  readonly #scene: Scene;
+  readonly #context: SceneContext;
+  readonly #survey: Survey;
+  /** The requests that have succeeded in any serial run. */
+  readonly #succeeded = new Set<string>();
+
+  private constructor(scene: Scene, survey: Survey, context: SceneContext) {
+    this.#scene = scene;
+    this.#survey = survey;
+    this.#context = context;
+  }
+
+  static async run(scene: Scene, selection: Selection, context: SceneContext): Promise<void> {
+    const names = [...new Set([...selection.pairs.flat(), ...selection.breaks])];
+    await new SceneSearch(scene, await surveyRequests(names, context), context).#run(selection);
+  }
+
+  async #run({ pairs, breaks }: Selection): Promise<void> {
+    const { tally, afterStep } = this.#context;
+    const { alone, obstacles } = this.#survey;
+    for (const [name, obstacle] of obstacles) if (this.#isRequired(name)) tally.doubt([name], obstacle);
+    for (const trial of alone.values()) this.#noteSerial({ order: [0] }, trial);
+    // Most races are between a request and its own repetition.
+    const sorted = pairs.toSorted((a, b) => Number(b[0] === b[1]) - Number(a[0] === a[1]));
+    for (const pair of sorted) {
+      await this.#tryPair(pair);
+      await afterStep();
+    }
+    const revived = await this.#revive();
+    for (const pair of sorted.filter((names) => names.some((name) => revived.includes(name))))
+      await this.#tryPair(pair);
+    for (const name of breaks) {
+      await this.#tryBreaks(name);
+      await afterStep();
+    }
+  }
+
+  #isRequired(name: string): boolean {
+    return (this.#scene.recorded ?? name) === name;
+  }
+
+  #noteSerial(plan: Plan, trial: Trial): void {
+    const { findings, noise, tally } = this.#context;
+    const hasEffect = noise.hasEffect(trial);
+    tally.hasEffect ||= hasEffect;
+    // A recorded request has written once. If it does not again, something has remembered it.
+    for (const [at, name] of trial.requests.entries())
+      if (trial.outcomes[at].type === 'ok' && (hasEffect || name !== this.#scene.recorded))
+        this.#succeeded.add(name);
+    findings.add({ plan, trial, orders: [], alone: [] });
+  }
+
+  async #tryPair(pair: readonly [string, string]): Promise<void> {
+    const { tally } = this.#context;
+    const alone = pair.flatMap((name) => this.#survey.alone.get(name) ?? []);
+    if (alone.length < 2) {
+      if (!pair.every((name) => this.#survey.alone.has(name) || this.#isRequired(name))) tally.drop(pair);
+      return;
+    }
+    let difference: string | undefined;
+    for (const care of ATTEMPTS) {
+      difference = await this.#attemptPair(pair, alone, care);
+      if (difference === undefined) return;
+    }
+    const lead = `${pair.join(' and ')} do not repeat one after the other, even after a restart`;
+    tally.doubt(pair, `${lead}: ${difference}. ${USUAL_CAUSES}`);
+  }
+
+  /** The serial orders run before and after the schedules. Returns how they differ; the schedules then prove nothing. */
+  async #attemptPair(
+    pair: readonly [string, string],
+    alone: readonly Trial[],
+    care: Care,
+  ): Promise<string | undefined> {
+    const { stage, noise, points, findings, tally } = this.#context;
+    const serial = listOrders(pair).map((order): Plan => ({ order }));
+    const orders: Trial[] = [];
+    for (const plan of serial) orders.push(await stage.run(pair, plan, care));
+    for (const [first, { outcomes }] of orders.entries())
+      if (outcomes[first].type !== alone[first].outcomes[0].type)
+        return `${pair[first]} ended otherwise than at first (${outcomes[first].message ?? 'it succeeded'})`;
+    const isIdle = (name: string, at: number): boolean =>
+      orders.every(({ outcomes }) => outcomes[at].type !== 'ok');
+    if (pair.some((name, at) => !this.#isRequired(name) && isIdle(name, at))) return void tally.drop(pair);
+
+    const plans = serial.flatMap(({ order }, first) =>
+      points
+        .listHolds(first === 0 ? orders : orders.toReversed(), first)
+        .map((point): Plan => ({ order, point, usual: orders })),
+    );
+    const trials: Trial[] = [];
+    for (const plan of plans) trials.push(await this.#runToPoint(pair, plan, care));
+    for (const [at, plan] of plans.length > 0 ? serial.entries() : []) {
+      const difference = findDifference(
+        [orders[at], await stage.run(pair, plan, care)],
+        noise,
+        care.isPatient,
+      );
+      if (difference !== undefined) return difference;
+    }
+
+    for (const [at, plan] of serial.entries()) this.#noteSerial(plan, orders[at]);
+    for (const [at, trial] of trials.entries())
+      if (trial.hold === 'reached') findings.add({ plan: plans[at], trial, orders, alone });
+    // A statement that may write need not, and can then not be held inside.
+    const holds = trials.flatMap(({ hold }, at) =>
+      hold === 'missed' && plans[at].point?.isInside ? [] : [hold],
+    );
+    tally.finish(pair, holds.filter((hold) => hold === 'reached').length);
+    if (holds.includes('queued'))
+      tally.doubt(
+        pair,
+        `${pair.join(' and ')} share one connection, so one cannot be held while the other runs. Use two instances`,
+      );
+    else if (holds.includes('missed'))
+      tally.doubt(
+        pair,
+        `${pair.join(' and ')} could not be held before a write that comes only sometimes. A cache is the usual cause; turn it off for the test`,
+      );
+    return undefined;
+  }
+
+  /** A pool may still have a connection that the trial before has broken. */
+  async #runToPoint(
+    names: readonly string[],
+    plan: Plan & { point?: Point },
+    care: Care = {},
+  ): Promise<Trial> {
+    const trial = await this.#context.stage.run(names, plan, care);
+    return trial.hold === 'missed' ? this.#context.stage.run(names, plan, care) : trial;
+  }
+
+  async #tryBreaks(name: string): Promise<void> {
+    const { points, findings, tally } = this.#context;
+    const alone = this.#survey.alone.get(name);
+    for (const point of alone?.outcomes[0].type === 'ok' ? points.listBreaks(alone) : []) {
+      const plan = { order: [0], point };
+      const trial = await this.#runToPoint([name], plan);
+      if (alone === undefined || trial.hold !== 'reached') continue;
+      tally.breaks++;
+      findings.add({ plan, trial, orders: [], alone: [alone] });
+    }
+    tally.finishBreaks();
+  }
+
+  /** Gives the requests that have never succeeded a restart, in case a cache refuses them. Returns those that it helps. */
+  async #revive(): Promise<string[]> {
+    const { stage, habits, tally } = this.#context;
+    const revived: string[] = [];
+    for (const [name, { outcomes }] of this.#survey.alone) {
+      if (!this.#isRequired(name)) continue;
+      if (this.#succeeded.has(name) || (await this.#succeedsAfterAnother(name))) {
+        if (outcomes[0].type !== 'ok')
+          tally.note(
+            `${name} succeeds only after another request, so its races with the rest were not tested.`,
+          );
+        continue;
+      }
+      const again = await stage.run([name], { order: [0] }, { restarts: true });
+      this.#noteSerial({ order: [0] }, again);
+      if (this.#succeeded.has(name)) {
+        habits.restarts.add(name);
+        this.#survey.alone.set(name, again);
+        revived.push(name);
+      } else {
+        const why = again.outcomes[0].message ?? 'it no longer writes';
+        tally.doubt([name], `${name} never succeeded (${why}). Give it a starting state in which it can`);
+      }
+    }
+    return revived;
+  }
+
+  /** The pair in which the request succeeds may belong to another part. */
+  async #succeedsAfterAnother(name: string): Promise<boolean> {
+    const { stage, isPart } = this.#context;
+    for (const other of isPart && this.#scene.recorded === undefined ? Object.keys(this.#scene.requests) : [])
+      if ((await stage.run([other, name], { order: [0, 1] })).outcomes[1].type === 'ok') return true;
+    return false;
+  }
+}

@@ -1,0 +1,242 @@
+/**
+ * One start of the application, on which trials run. A trial sends one or two requests by a plan, reads what they have
+ * changed, and takes that back. The instances and their pools keep running, so a trial takes milliseconds.
+ */
+import assert from 'node:assert/strict';
+import { HarnessError, UsageError } from '../base/errors.ts';
+import { describeThrown } from '../base/mistake.ts';
+import { settleAll } from '../base/settle.ts';
+import type { SystemAccess } from '../cluster/access.ts';
+import type { Application } from '../cluster/application.ts';
+import type { Cluster } from '../cluster/cluster.ts';
+import { ChangeLog } from '../external/changes/change-log.ts';
+import type { DataInvariant } from '../external/invariants/invariant.ts';
+import { Invariants, type Violation } from './invariants.ts';
+import type { Noise } from './judge/noise.ts';
+import type { Traced } from './points.ts';
+import type { Scene } from './requests.ts';
+import type { Success } from './send.ts';
+import { Traffic } from './traffic.ts';
+import { type Hold, type Plan, Sending, isBreak } from './sending.ts';
+
+/** Work that begins later than this after a response, or after the work before it, goes unnoticed. */
+export const PATIENT_MS = 1500;
+/** Longer than a second, so that times in whole seconds differ. */
+export const GAP_MS = 1100;
+/** How long work may go on after a response. */
+const SETTLE_LIMIT_MS = 5000;
+const LAG_MIN_MS = 25;
+const LEAK_TRIES = 3;
+
+/** What the search has learned about the application. It holds for all its starts. */
+export class Habits {
+  /** See `Traffic.learnRoutine`. */
+  readonly routine = new Set<string>();
+  /** The longest pause in the routine. A worker may take that long to notice a job. */
+  routineGapMs = 0;
+  /** Whether anything has been seen to happen outside a request. */
+  hasBackground = false;
+  /** For each request that goes on after its response: the silence after which it is done. */
+  readonly lags = new Map<string, number>();
+  /** The requests that repeat only on instances that have just started. */
+  readonly restarts = new Set<string>();
+  /** Whether a request has ignored the instance that it was given. */
+  isPinned = false;
+}
+
+export interface StageOptions {
+  readonly invariants: readonly (readonly [string, DataInvariant])[];
+  readonly timeoutMs: number;
+  readonly signal: AbortSignal;
+  readonly habits: Habits;
+  readonly noise: Noise;
+  /** Called before each trial. Throws to end the search. */
+  readonly checkTime: () => void;
+}
+
+/** More care than `Habits` ask for. */
+export interface Care {
+  readonly isPatient?: boolean;
+  readonly restarts?: boolean;
+}
+
+export interface Trial extends Traced {
+  /** Absent if the plan has no point. */
+  readonly hold: Hold | undefined;
+  readonly tookMs: number;
+  /** False if statements kept coming, or a transaction stayed open. */
+  readonly isSettled: boolean;
+  readonly hasCrashed: boolean;
+  readonly violations: readonly Violation[];
+}
+
+export class Stage {
+  readonly cluster: Cluster;
+  readonly system: SystemAccess;
+  readonly application: Application;
+  readonly log: ChangeLog;
+  readonly traffic: Traffic;
+  readonly #options: StageOptions;
+  readonly #invariants: Invariants;
+  #scene: Scene | undefined;
+  #successes: readonly Success[] = [];
+  /** Whether no request has run since the instances were restarted. */
+  #isFresh = false;
+
+  private constructor(cluster: Cluster, log: ChangeLog, options: StageOptions) {
+    const { system } = cluster;
+    assert(system?.application !== undefined, 'the cluster is that of an application');
+    const databases = system.databases?.() ?? [];
+    const wires = system.application.services.map(
+      (id) => databases.find(({ address }) => address === cluster.endpoint(id))?.wire ?? 'bytes',
+    );
+    this.cluster = cluster;
+    this.system = system;
+    this.application = system.application;
+    this.log = log;
+    this.traffic = new Traffic(system.application, wires, options.habits.routine);
+    this.#options = options;
+    this.#invariants = new Invariants(options.invariants, databases);
+  }
+
+  /** From now on, changes are logged. */
+  static async open(cluster: Cluster, options: StageOptions): Promise<Stage> {
+    const stage = new Stage(cluster, await ChangeLog.open(cluster.system?.databases?.() ?? []), options);
+    await stage.application.steer();
+    return stage;
+  }
+
+  async close(): Promise<void> {
+    this.#invariants.close();
+    await this.log.close();
+  }
+
+  /** Watches the application while no request runs, to tell its routine from the work of requests. */
+  async watchIdle(): Promise<void> {
+    const { habits, noise } = this.#options;
+    if (await this.staysSilent(GAP_MS)) return;
+    habits.hasBackground = true;
+    if (await this.traffic.settle(PATIENT_MS, PATIENT_MS)) return;
+    const since = await this.log.mark();
+    await this.staysSilent(2 * PATIENT_MS);
+    const times = this.traffic.statements.map(({ atMs }) => atMs).sort((a, b) => a - b);
+    habits.routineGapMs = Math.max(0, ...times.slice(1).map((atMs, at) => atMs - times[at]));
+    this.traffic.learnRoutine();
+    for (const { service, table } of await this.log.read(since)) noise.ignore(service, table);
+  }
+
+  /** Waits, and returns whether nothing but the routine has come meanwhile. */
+  async staysSilent(ms: number): Promise<boolean> {
+    await this.traffic.poll();
+    this.traffic.clear();
+    await this.traffic.until(() => this.#options.signal.aborted, ms);
+    return this.traffic.statements.length === 0;
+  }
+
+  /** Waits for the work of requests that were sent outside a trial. */
+  async settle(quietMs: number): Promise<void> {
+    await this.traffic.settle(quietMs, SETTLE_LIMIT_MS);
+    this.traffic.clear();
+  }
+
+  /** Takes the data to the scene's starting state. Returns the invariants that are violated there. */
+  async enter(scene: Scene, successes: readonly Success[] = []): Promise<Violation[]> {
+    this.#scene = scene;
+    this.#successes = successes;
+    await this.log.undo(scene.start);
+    return this.#invariants.check(successes);
+  }
+
+  undo(): Promise<void> {
+    return this.log.undo(this.#currentScene.start);
+  }
+
+  /** Empties the memory of the instances. */
+  async restart(): Promise<void> {
+    if (this.#isFresh) return;
+    const { cluster, log } = this;
+    const { signal, habits } = this.#options;
+    const { instances } = this.application;
+    const { start } = this.#currentScene;
+    await settleAll(instances.map((instance) => cluster.kill(instance)));
+    await log.undo(start);
+    await settleAll(instances.map((instance) => cluster.restart(instance)));
+    const trouble = await cluster.awaitReady?.(signal);
+    signal.throwIfAborted();
+    if (trouble !== undefined) throw new HarnessError(`the application did not start again: ${trouble}`);
+    await this.settle(habits.hasBackground ? PATIENT_MS : LAG_MIN_MS);
+    await log.undo(start);
+    this.#isFresh = true;
+  }
+
+  /** Runs a trial, and repeats it if some of its work came only after its data was read. */
+  async run(names: readonly string[], plan: Plan, care: Care = {}): Promise<Trial> {
+    const { lags } = this.#options.habits;
+    for (let tries = 1; ; tries++) {
+      const trial = await this.#runOnce(names, plan, care);
+      await this.traffic.poll();
+      if (this.traffic.statements.length === 0) return trial;
+      for (const name of names) lags.set(name, Math.min(PATIENT_MS, LAG_MIN_MS + 2 * (lags.get(name) ?? 0)));
+      await this.settle(this.#findLag(names));
+      await this.undo();
+      if (tries === LEAK_TRIES) return { ...trial, isSettled: false };
+    }
+  }
+
+  async #runOnce(names: readonly string[], plan: Plan, care: Care): Promise<Trial> {
+    const { habits, timeoutMs, checkTime } = this.#options;
+    const { start, requests } = this.#currentScene;
+    checkTime();
+    if (care.restarts === true || names.some((name) => habits.restarts.has(name))) await this.restart();
+    this.#isFresh = false;
+    const sending = new Sending(this, plan, {
+      requests: names.map((name) => [name, requests[name]]),
+      timeoutMs,
+      quietMs: care.isPatient === true ? PATIENT_MS : this.#findLag(names),
+      settleLimitMs: SETTLE_LIMIT_MS,
+    });
+    const { responses, lateGapMs, isPinned, ...performed } = await sending.run();
+    const wrong = responses.findIndex(({ bug }) => bug !== undefined);
+    if (wrong >= 0 && names.length === 1 && plan.point === undefined)
+      throw new UsageError(`the request "${names[wrong]}": ${describeThrown(responses[wrong].bug)}`);
+    habits.isPinned ||= isPinned;
+    if (lateGapMs !== undefined && plan.point === undefined) this.#learnLag(names, lateGapMs);
+
+    const isLost = responses.some((response) => response.isLost);
+    const hasCrashed = (isLost || isBreak(plan)) && (await this.#hasCrashed(isLost));
+    const changes = await this.log.read(start);
+    const violations = await this.#invariants.check([
+      ...this.#successes,
+      ...responses.flatMap((one) => one.successes),
+    ]);
+    // A request that is still at work would spoil the next trial, and its locks would block the undo.
+    if (hasCrashed || !performed.isSettled || performed.tookMs >= timeoutMs) await this.restart();
+    else await this.log.undo(start);
+    const outcomes = responses.map(({ outcome }) => outcome);
+    return { requests: names, outcomes, changes, violations, hasCrashed, ...performed };
+  }
+
+  /** @param isLikely whether to wait a moment, because the exit of a process is noticed later than that of its sockets */
+  async #hasCrashed(isLikely: boolean): Promise<boolean> {
+    const isAnyDown = async (): Promise<boolean> =>
+      (await Promise.all(this.application.instances.map((one) => this.cluster.state(one)))).includes('down');
+    return this.traffic.until(isAnyDown, isLikely ? 4 * LAG_MIN_MS : 0);
+  }
+
+  #findLag(names: readonly string[]): number {
+    return Math.max(...names.map((name) => this.#options.habits.lags.get(name) ?? 0));
+  }
+
+  /** In a pair, the late work is that of a request that is known for it, if there is one. */
+  #learnLag(names: readonly string[], gapMs: number): void {
+    const { lags, routineGapMs } = this.#options.habits;
+    const lagMs = Math.min(2 * PATIENT_MS, LAG_MIN_MS + 2 * Math.max(gapMs, routineGapMs));
+    const known = names.filter((name) => lags.has(name));
+    for (const name of known.length > 0 ? known : names) lags.set(name, Math.max(lagMs, lags.get(name) ?? 0));
+  }
+
+  get #currentScene(): Scene {
+    assert(this.#scene !== undefined, 'a scene has been entered');
+    return this.#scene;
+  }
+}

@@ -1,0 +1,112 @@
+/**
+ * Runs each request alone, to learn its noise and whether it can be tested at all. An undo takes back only the data.
+ * A cache that outlives it can turn every later trial into a refusal, and the pair would pass untested. So the very
+ * first run is kept, and later ones must repeat it.
+ *
+ * A quick survey is enough for most applications. If anything in it looks wrong, a patient one follows, which waits for
+ * background work. A request that still does not repeat gets instances that have just started for each of its trials.
+ */
+import type { Noise } from './judge/noise.ts';
+import type { Points } from './points.ts';
+import { GAP_MS, type Habits, type Stage, type Trial } from './stage.ts';
+
+export interface Survey {
+  /** A run of each request that repeats. */
+  readonly alone: Map<string, Trial>;
+  /** For each other request: why it cannot be tested. */
+  readonly obstacles: Map<string, string>;
+}
+
+export interface SurveyContext {
+  readonly stage: Stage;
+  readonly habits: Habits;
+  readonly noise: Noise;
+  readonly points: Points;
+}
+
+export const USUAL_CAUSES =
+  'Background work, a file or another store that splitbrain cannot take back is the usual cause; turn it off for the test';
+
+export async function surveyRequests(names: readonly string[], context: SurveyContext): Promise<Survey> {
+  const { stage, habits } = context;
+  const isPatient = habits.hasBackground;
+  let { runs, wasSilent } = await runPasses(names, isPatient, stage);
+  const isUnsteady = (own: readonly Trial[]): boolean =>
+    findDifference(own, context.noise) !== undefined || differsInWrites(own, context.points);
+  if (!isPatient && (!wasSilent || runs.some(isUnsteady))) {
+    habits.hasBackground ||= !wasSilent;
+    await stage.restart();
+    ({ runs, wasSilent } = await runPasses(names, true, stage));
+  }
+  const survey: Survey = { alone: new Map(), obstacles: new Map() };
+  for (const [at, name] of names.entries()) {
+    const found = await stabilize(name, runs[at], context);
+    if (typeof found === 'string') survey.obstacles.set(name, found);
+    else survey.alone.set(name, found);
+  }
+  return survey;
+}
+
+/** The second pass goes backwards, so that late work lands in other trials, and to another instance. */
+async function runPasses(
+  names: readonly string[],
+  isPatient: boolean,
+  stage: Stage,
+): Promise<{ runs: Trial[][]; wasSilent: boolean }> {
+  const runs = names.map((): Trial[] => []);
+  const positions = [...names.keys()];
+  for (const at of positions) runs[at].push(await stage.run([names[at]], { order: [0] }, { isPatient }));
+  for (const at of positions.toReversed())
+    runs[at].push(await stage.run([names[at]], { order: [0], instance: 1 }));
+  const wasSilent = await stage.staysSilent(GAP_MS);
+  if (!wasSilent) await stage.undo();
+  for (const at of positions) runs[at].push(await stage.run([names[at]], { order: [0] }));
+  return { runs, wasSilent };
+}
+
+/** Returns a run that repeats, or else why the request cannot be tested. */
+async function stabilize(
+  name: string,
+  runs: readonly Trial[],
+  context: SurveyContext,
+): Promise<Trial | string> {
+  const { stage, habits, noise, points } = context;
+  const [first] = runs;
+  if (runs.every(({ isSettled }) => !isSettled))
+    return `${name} leaves a transaction open, or work that does not end. Make it end for the test`;
+  if (noise.hasEffect(first) && !points.hasWrite(first))
+    return (
+      `${name} changes data, but none of its writes could be read at the proxy. ` +
+      'Make the application use the addresses that it is given, without TLS'
+    );
+  if (findDifference(runs, noise) === undefined) return first;
+  const care = { restarts: true, isPatient: habits.hasBackground };
+  const restarted = [
+    await stage.run([name], { order: [0] }, care),
+    await stage.run([name], { order: [0] }, care),
+  ];
+  const needsRestart = findDifference(restarted, noise) === undefined;
+  // A number that differs even now is random, and not from a cache.
+  const difference = needsRestart ? undefined : findDifference(restarted, noise, true);
+  if (difference !== undefined)
+    return `${name} does not repeat, even after a restart: ${difference}. ${USUAL_CAUSES}`;
+  if (findDifference([...restarted, ...runs], noise) !== undefined) habits.restarts.add(name);
+  return restarted[0];
+}
+
+export function findDifference(
+  [first, ...others]: readonly Trial[],
+  noise: Noise,
+  anyNumber = false,
+): string | undefined {
+  return others.map((again) => noise.compare(first, again, anyNumber)).find((found) => found !== undefined);
+}
+
+/** The late work of one request shows among the statements of another, even if it finds no row to change. */
+function differsInWrites(runs: readonly Trial[], points: Points): boolean {
+  const listWrites = (run: Trial): string =>
+    [...new Set(points.listBreaks(run).map(({ template }) => template.replace(/^EVALSHA/, 'EVAL')))]
+      .sort()
+      .join();
+  return new Set(runs.map(listWrites)).size > 1;
+}

@@ -1,0 +1,120 @@
+/** Counts what a search has tried, and makes its report. */
+import { plural } from '../base/words.ts';
+import type { PairResult, RaceDoubt, RaceFinding, RaceReport } from '../history/external/races.ts';
+
+type Pair = readonly [string, string];
+
+interface Entry {
+  readonly requests: Pair;
+  /** A recording may have one pair in several starting states. */
+  planned: number;
+  finished: number;
+  schedules: number;
+}
+
+export const namePair = (requests: readonly string[]): string => JSON.stringify(requests.toSorted());
+
+export class Tally {
+  breaks = 0;
+  /** Whether any request has changed data. */
+  hasEffect = false;
+  readonly #pairs = new Map<string, Entry>();
+  readonly #doubts = new Map<string, RaceDoubt>();
+  readonly #notes = new Set<string>();
+  readonly #requests = new Set<string>();
+  #breaksLeft = 0;
+
+  get progress(): string {
+    const entries = [...this.#pairs.values()];
+    const finished = entries.filter((entry) => entry.finished >= entry.planned).length;
+    const schedules = entries.reduce((sum, entry) => sum + entry.schedules, 0);
+    const breaks = this.breaks === 0 ? '' : `, ${plural(this.breaks, 'broken connection')}`;
+    return `${finished} of ${plural(entries.length, 'pair')}, ${plural(schedules, 'schedule')}${breaks}`;
+  }
+
+  get isEmpty(): boolean {
+    return this.#requests.size === 0;
+  }
+
+  plan(pairs: readonly Pair[], breaks: readonly string[]): void {
+    for (const name of [...breaks, ...pairs.flat()]) this.#requests.add(name);
+    this.#breaksLeft += breaks.length;
+    for (const requests of pairs) {
+      const entry = this.#pairs.get(namePair(requests)) ?? {
+        requests,
+        planned: 0,
+        finished: 0,
+        schedules: 0,
+      };
+      this.#pairs.set(namePair(requests), { ...entry, planned: entry.planned + 1 });
+    }
+  }
+
+  finish(pair: Pair, schedules: number): void {
+    const entry = this.#pairs.get(namePair(pair));
+    if (entry !== undefined)
+      Object.assign(entry, { finished: entry.finished + 1, schedules: entry.schedules + schedules });
+  }
+
+  finishBreaks(): void {
+    this.#breaksLeft--;
+  }
+
+  /** For a recorded pair whose requests do not work from one state. */
+  drop(pair: Pair): void {
+    const entry = this.#pairs.get(namePair(pair));
+    if (entry !== undefined && --entry.planned === 0) this.#pairs.delete(namePair(pair));
+  }
+
+  has(requests: readonly string[]): boolean {
+    return requests.length === 1 ? this.#requests.has(requests[0]) : this.#pairs.has(namePair(requests));
+  }
+
+  /** @param sentence without its full stop */
+  doubt(requests: readonly string[], sentence: string): void {
+    this.#doubts.set(sentence, { requests, sentence: `${sentence.replace(/\.$/, '')}.` });
+  }
+
+  note(sentence: string): void {
+    this.#notes.add(sentence);
+  }
+
+  /** What is left to try, in words. */
+  describeRest(): string {
+    const left = [...this.#pairs.values()].filter(({ planned, finished }) => finished < planned);
+    if (left.length === 0) return `the broken connections of ${plural(this.#breaksLeft, 'request')} untried`;
+    return `${plural(left.length, 'pair')} untried, such as ${left[0].requests.join(' and ')}`;
+  }
+
+  toReport(
+    findings: readonly RaceFinding[],
+    unconfirmed: readonly RaceDoubt[],
+    noise: readonly string[],
+  ): RaceReport {
+    const doubts = [...this.#doubts.values(), ...unconfirmed];
+    const findState = ({ requests, planned, finished, schedules }: Entry): PairResult['state'] => {
+      const isThis = (other: readonly string[]): boolean => namePair(other) === namePair(requests);
+      const own = findings.filter(({ pairs }) => pairs.some(isThis));
+      if (own.some(({ severity }) => severity === 'failure')) return 'failed';
+      const isDoubted = ({ requests: named }: RaceDoubt): boolean =>
+        named.length === 1 ? requests.includes(named[0]) : isThis(named);
+      if (finished < planned || doubts.some(isDoubted)) return 'unknown';
+      if (own.length > 0) return 'warned';
+      return schedules === 0 ? 'independent' : 'passed';
+    };
+    const pairs = [...this.#pairs.values()].map((entry) => ({
+      requests: entry.requests,
+      state: findState(entry),
+      schedules: entry.schedules,
+    }));
+    return {
+      requests: [...this.#requests],
+      pairs,
+      breaks: this.breaks,
+      findings,
+      doubts,
+      noise,
+      notes: [...this.#notes],
+    };
+  }
+}
