@@ -1,6 +1,172 @@
+/**
+ * The log of a PostgreSQL server: one for each of its databases (postgres-database.ts), with common positions. A table
+ * or database that appears later is logged from the next position on, and no read or undo may reach back beyond that.
+ */
+import type pg from 'pg';
+import { HarnessError, UsageError, messageOf } from '../../base/errors.ts';
+import { oneAtATime, settleAll } from '../../base/settle.ts';
+import { hostAndPort } from '../../cluster/access.ts';
 import type { DatabaseAddress } from '../../cluster/application.ts';
-import type { PostgresLog } from './change.ts';
+import { type Change, type PostgresLog, SEQUENCES_FROM, type Schema } from './change.ts';
+import { DatabaseLog } from './postgres-database.ts';
+import { DATABASES, HOLD_LOCK, INSTALL, MOVABLE_SEQUENCES, SESSION } from './postgres-sql.ts';
 
-export function openPostgresLog({ name }: DatabaseAddress): Promise<PostgresLog> {
-  throw new Error(`${name}: not written yet`);
+const MAIN_DATABASE = 'postgres';
+/** All ranges fit into an `integer`, because a sequence of `bigint` often fills such a column. */
+const RANGES = { size: 1_000_000, count: 1000 };
+const IS_BLOCKED = `
+  SELECT FROM unnest($1::int[]) pid WHERE pg_blocking_pids(pid) || pg_safe_snapshot_blocking_pids(pid) <> '{}'`;
+
+/** `lockTimeoutMs` is how long the log waits for a transaction of the application. */
+export async function openPostgresLog(service: DatabaseAddress, lockTimeoutMs = 10_000): Promise<PostgresLog> {
+  const log = new ServerLog(service, lockTimeoutMs);
+  try {
+    await log.mark();
+  } catch (error) {
+    await log.close();
+    throw error;
+  }
+  return log;
+}
+
+class ServerLog implements PostgresLog {
+  schema: Schema = describeSchema([]);
+  readonly #service: DatabaseAddress;
+  readonly #lockTimeoutMs: number;
+  readonly #clients: pg.Client[] = [];
+  readonly #databases = new Map<string, DatabaseLog>();
+  readonly #inTurn = oneAtATime();
+  /** The database that was found last, and the first position at which it was logged. */
+  #newest = { name: MAIN_DATABASE, position: 0 };
+  #movedSequences = 0;
+
+  constructor(service: DatabaseAddress, lockTimeoutMs: number) {
+    this.#service = service;
+    this.#lockTimeoutMs = lockTimeoutMs;
+  }
+
+  get #position(): number {
+    return Math.max(this.#newest.position, ...[...this.#databases.values()].map(({ end }) => end));
+  }
+
+  mark(): Promise<number> {
+    return this.#update('log changes', Infinity, () => this.#position);
+  }
+
+  read(since: number): Promise<Change[]> {
+    return this.#update('read changes', since, () =>
+      [...this.#databases].flatMap(([name, database]) =>
+        database.read(since).map((change) => ({
+          service: this.#service.name,
+          ...change,
+          table: name === MAIN_DATABASE ? change.table : `${name}.${change.table}`,
+        })),
+      ),
+    );
+  }
+
+  undo(to: number): Promise<void> {
+    return this.#update('undo changes', to, () => settleAll([...this.#databases.values()].map((log) => log.undo(to))));
+  }
+
+  async isBlocked(backends: readonly number[]): Promise<boolean> {
+    const [main] = this.#databases.values();
+    return (await main.query(IS_BLOCKED, [backends])).length > 0;
+  }
+
+  async holdCommit(backend: number): Promise<() => Promise<void>> {
+    // An advisory lock belongs to one database.
+    const databases = [...this.#databases.values()];
+    const call = async (name: string): Promise<void> => {
+      await Promise.all(databases.map((database) => database.query(`SELECT ${name}(${HOLD_LOCK}, $1)`, [backend])));
+    };
+    await call('pg_advisory_lock');
+    let released: Promise<void> | undefined;
+    return () => (released ??= call('pg_advisory_unlock'));
+  }
+
+  close(): Promise<void> {
+    for (const client of this.#clients.splice(0)) {
+      // A paused server would never respond to an orderly end.
+      void client.end().catch(() => undefined);
+      client.connection.stream.destroy();
+    }
+    return Promise.resolve();
+  }
+
+  /** Catches up with the server, and then does the work, which reaches back to the position. */
+  #update<T>(purpose: string, position: number, work: () => T | Promise<T>): Promise<T> {
+    const { name } = this.#service;
+    return this.#inTurn(async () => {
+      await this.#catchUp();
+      if (position >= this.#newest.position) return work();
+      throw new UsageError(
+        `${name}: the application created the database ${this.#newest.name}, which cannot be undone; ` +
+          'create it in a migration, or leave out the request that does it',
+      );
+    }).catch((error: unknown) => {
+      if (error instanceof UsageError) throw error;
+      const reason =
+        (error as Partial<pg.DatabaseError>).code === '55P03'
+          ? `a transaction of the application still holds a lock after ${this.#lockTimeoutMs} ms; ` +
+            'look for a path on which it neither commits nor rolls back'
+          : messageOf(error);
+      throw new HarnessError(`${name}: could not ${purpose}: ${reason}`, { cause: error });
+    });
+  }
+
+  async #catchUp(): Promise<void> {
+    const position = this.#position;
+    const main = this.#databases.get(MAIN_DATABASE) ?? (await this.#connect(MAIN_DATABASE));
+    for (const { datname: name } of await main.query<{ datname: string }>(DATABASES)) {
+      if (this.#databases.has(name)) continue;
+      await this.#connect(name);
+      this.#newest = { name, position: position + 1 };
+    }
+    const databases = [...this.#databases.values()];
+    await Promise.all(databases.map((database) => database.drain(position)));
+    for (const database of databases.filter(({ isStale }) => isStale)) {
+      await database.attach();
+      await this.#moveSequences(database);
+      this.schema = describeSchema(databases);
+    }
+  }
+
+  async #connect(name: string): Promise<DatabaseLog> {
+    const { Client } = (await import('pg')).default;
+    const login = { user: 'postgres', database: name, ssl: false, options: '-c application_name=splitbrain' };
+    const client = new Client({ ...hostAndPort(this.#service.address), ...login }).on('error', () => undefined);
+    this.#clients.push(client);
+    await client.connect();
+    await client.query(`${SESSION} SET lock_timeout = ${this.#lockTimeoutMs}`);
+    await client.query(INSTALL);
+    const database = new DatabaseLog(this.#service.name, client);
+    this.#databases.set(name, database);
+    return database;
+  }
+
+  async #moveSequences(database: DatabaseLog): Promise<void> {
+    const limits = [SEQUENCES_FROM, SEQUENCES_FROM + RANGES.size * RANGES.count];
+    for (const { name } of await database.query<{ name: string }>(MOVABLE_SEQUENCES, limits)) {
+      const start = SEQUENCES_FROM + RANGES.size * (this.#movedSequences++ % RANGES.count);
+      // Unlike `setval`, this also discards the values that sessions have cached.
+      await database.query(`ALTER SEQUENCE ${name} RESTART WITH ${start}`);
+      // Until its first use, a sequence does not tell its value.
+      await database.query('SELECT nextval($1)', [name]);
+    }
+  }
+}
+
+function describeSchema(databases: readonly DatabaseLog[]): Schema {
+  const relations = databases.flatMap((database) => [...database.relations.values()]);
+  const tables = new Map<string, string[]>();
+  for (const { kind, bareName, related } of relations)
+    if (kind === 'r' || kind === 'p') tables.set(bareName, [...new Set([...(tables.get(bareName) ?? []), ...related])]);
+  const triggered = relations.filter(({ hooks }) => hooks.length > 0);
+  return {
+    tables: Object.fromEntries(tables),
+    views: relations.filter(({ kind }) => kind !== 'r' && kind !== 'p').map(({ bareName }) => bareName),
+    functions: databases.flatMap(({ functions }) => functions),
+    triggered: [...new Set(triggered.flatMap(({ bareName, rootName }) => [bareName, rootName]))],
+  };
 }

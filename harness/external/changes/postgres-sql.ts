@@ -1,0 +1,176 @@
+/**
+ * The SQL of PostgreSQL's log. Triggers add each row that appears or disappears to a queue, which the harness empties.
+ * The application only inserts there, and the queue has no index, so transactions neither wait nor conflict over it.
+ */
+
+/** The first half of the advisory lock that holds a backend. The second is the backend's id. */
+export const HOLD_LOCK = 0x73_70_6c_74;
+/** The error of an undo that does not find a row. */
+export const ROW_IS_MISSING = 'SB001';
+
+/** With these, the text of a row is exact, and the same in every session. */
+const FORMATS = `
+  SET search_path = pg_catalog, pg_temp; SET DateStyle = 'ISO, YMD'; SET IntervalStyle = postgres; SET TimeZone = UTC;
+  SET extra_float_digits = 3; SET bytea_output = hex; SET lc_monetary = 'C';`;
+const AS_HARNESS = `LANGUAGE plpgsql SECURITY DEFINER ${FORMATS.replaceAll(';', '')} SET lock_timeout = 0`;
+const IS_USERS = `nspname !~ '^pg_' AND nspname NOT IN ('information_schema', '_splitbrain')`;
+
+/** As a replica, a session fires no ordinary triggers and rules, and checks no foreign keys. */
+export const SESSION = `${FORMATS}
+  SET session_replication_role = replica; SET splitbrain.is_harness = on; SET synchronous_commit = off;
+  SET default_transaction_isolation = 'read committed'; SET default_transaction_read_only = off;
+  SET statement_timeout = 0; SET xmloption = content; SET array_nulls = on;
+  SET plan_cache_mode = force_generic_plan; SET enable_seqscan = off; SET jit = off;`;
+
+export const INSTALL = `
+  DROP SCHEMA IF EXISTS _splitbrain CASCADE;
+  CREATE SCHEMA _splitbrain;
+  CREATE UNLOGGED TABLE _splitbrain.queue (kind text, relation oid, text text, json text, place tid)
+    WITH (autovacuum_enabled = off);
+
+  CREATE FUNCTION _splitbrain.log_rows() RETURNS trigger ${AS_HARNESS} AS $$ BEGIN
+    IF TG_OP IN ('UPDATE', 'DELETE') THEN
+      INSERT INTO _splitbrain.queue VALUES ('removed', TG_RELID, OLD::text, to_json(OLD), OLD.ctid);
+    END IF;
+    IF TG_OP IN ('UPDATE', 'INSERT') THEN
+      INSERT INTO _splitbrain.queue VALUES ('added', TG_RELID, NEW::text, to_json(NEW), NEW.ctid);
+    END IF;
+    IF TG_OP = 'TRUNCATE' THEN
+      EXECUTE format('INSERT INTO _splitbrain.queue
+        SELECT ''removed'', tableoid, (r.*)::text, to_json(r.*), ctid FROM ONLY %s r', TG_RELID::regclass);
+      INSERT INTO _splitbrain.queue SELECT 'sequence', objid, pg_sequence_last_value(objid)
+        FROM pg_depend JOIN pg_sequence ON seqrelid = objid AND seqincrement > 0
+        WHERE classid = 'pg_class'::regclass AND refclassid = classid
+          AND refobjid IN (TG_RELID, pg_partition_root(TG_RELID));
+    END IF;
+    -- The lock is not kept, so that a hold can also begin in the middle of a transaction.
+    PERFORM pg_advisory_lock_shared(${HOLD_LOCK}, pg_backend_pid()),
+      pg_advisory_unlock_shared(${HOLD_LOCK}, pg_backend_pid());
+    RETURN NULL;
+  END $$;
+
+  CREATE FUNCTION _splitbrain.log_ddl() RETURNS event_trigger ${AS_HARNESS} AS $$ BEGIN
+    IF TG_EVENT = 'sql_drop' THEN
+      INSERT INTO _splitbrain.queue SELECT 'ddl', NULL, 'DROP TABLE ' || object_identity
+        FROM pg_event_trigger_dropped_objects() WHERE object_type = 'table' AND NOT is_temporary;
+    ELSE
+      INSERT INTO _splitbrain.queue SELECT 'ddl', NULL, command_tag || ' ' || object_identity
+        FROM pg_event_trigger_ddl_commands()
+        WHERE object_type IN ('table', 'table column') AND schema_name !~ '^pg_temp' AND command_tag <> 'COMMENT';
+    END IF;
+  END $$;
+  CREATE EVENT TRIGGER splitbrain_ddl ON ddl_command_end EXECUTE FUNCTION _splitbrain.log_ddl();
+  CREATE EVENT TRIGGER splitbrain_drop ON sql_drop EXECUTE FUNCTION _splitbrain.log_ddl();
+
+  CREATE FUNCTION _splitbrain.drain() RETURNS SETOF _splitbrain.queue LANGUAGE plpgsql AS $$ BEGIN
+    -- Deleted rows would make each scan slower than the last.
+    IF pg_relation_size('_splitbrain.queue') > 256 * 1024 THEN BEGIN
+      LOCK _splitbrain.queue NOWAIT;
+      RETURN QUERY TABLE _splitbrain.queue;
+      TRUNCATE _splitbrain.queue;
+      RETURN;
+    EXCEPTION WHEN lock_not_available THEN END; END IF;
+    RETURN QUERY DELETE FROM _splitbrain.queue RETURNING *;
+  END $$;
+
+  CREATE FUNCTION _splitbrain.expect(is_found boolean, name text) RETURNS void LANGUAGE plpgsql AS $$ BEGIN
+    IF NOT is_found THEN
+      RAISE 'a row of % has changed without a trace in the log', name USING ERRCODE = '${ROW_IS_MISSING}';
+    END IF;
+  END $$;`;
+
+export const DATABASES = 'SELECT datname FROM pg_database WHERE datallowconn AND NOT datistemplate ORDER BY 1';
+
+/** A table, a partitioned table or a view. */
+export interface Relation {
+  readonly oid: number;
+  readonly kind: 'r' | 'p' | 'f' | 'v' | 'm';
+  readonly bareName: string;
+  /** Qualified and quoted. */
+  readonly sqlName: string;
+  /** As `Change.table`. */
+  readonly name: string;
+  readonly key: string[];
+  /** Quoted, and without the generated ones. */
+  readonly columns: string[];
+  /** The bare names of its ancestors, and of the tables that its foreign keys refer to. */
+  readonly related: string[];
+  readonly rootName: string;
+  /** The application's triggers and rules, such as `TRIGGER audit`. The modes `A` and `R` fire on a replica. */
+  readonly hooks: { readonly name: string; readonly mode: string }[];
+}
+
+export const RELATIONS = `
+  SELECT c.oid, c.relkind AS kind, c.relname AS "bareName", c.oid::regclass::text AS "sqlName",
+    root.relname AS "rootName",
+    concat((SELECT nullif(nspname, 'public') || '.' FROM pg_namespace WHERE oid = root.relnamespace), root.relname)
+      AS name,
+    ARRAY(SELECT attname::text FROM pg_attribute WHERE attrelid = c.oid AND attnum = ANY ((
+      SELECT conkey FROM pg_constraint WHERE conrelid = c.oid AND contype IN ('p', 'u')
+        AND NOT EXISTS (SELECT FROM pg_attribute WHERE attrelid = c.oid AND attnum = ANY (conkey) AND NOT attnotnull)
+      ORDER BY contype, conname LIMIT 1)::int2[]) ORDER BY attname) AS key,
+    ARRAY(SELECT quote_ident(attname) FROM pg_attribute
+      WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped AND attgenerated = '' ORDER BY attnum) AS columns,
+    ARRAY(SELECT relname::text FROM pg_class WHERE oid <> c.oid AND oid = ANY (root.oid || ARRAY(
+      SELECT confrelid FROM pg_constraint WHERE conrelid = c.oid
+      UNION SELECT inhparent FROM pg_inherits WHERE inhrelid = c.oid)) ORDER BY 1) AS related,
+    (SELECT coalesce(json_agg(hook), '[]') FROM (
+      SELECT format('TRIGGER %I', tgname) AS name, tgenabled AS mode FROM pg_trigger
+        WHERE tgrelid = c.oid AND NOT tgisinternal AND tgname !~ '^~splitbrain'
+      UNION ALL SELECT format('RULE %I', rulename), ev_enabled FROM pg_rewrite
+        WHERE ev_class = c.oid AND ev_type <> '1') hook) AS hooks
+  FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
+    JOIN pg_class root ON root.oid = coalesce(pg_partition_root(c.oid), c.oid)
+  WHERE c.relkind IN ('r', 'p', 'f', 'v', 'm') AND ${IS_USERS} ORDER BY 4`;
+
+export const FUNCTIONS = `
+  SELECT DISTINCT proname FROM pg_proc p JOIN pg_namespace n ON n.oid = pronamespace WHERE ${IS_USERS}
+    AND NOT EXISTS (SELECT FROM pg_depend WHERE classid = p.tableoid AND objid = p.oid AND deptype = 'e')`;
+
+/**
+ * The sequences below $1 that can reach $2. One that fills a narrow column, or a default that computes something from
+ * it such as a padded invoice number, stays where it is.
+ */
+export const MOVABLE_SEQUENCES = `
+  SELECT seqrelid::regclass::text AS name
+  FROM pg_sequence JOIN pg_class c ON c.oid = seqrelid JOIN pg_namespace n ON n.oid = relnamespace
+  WHERE ${IS_USERS} AND seqincrement > 0 AND seqmax >= $2
+    AND CASE WHEN relpersistence <> 't' THEN coalesce(pg_sequence_last_value(seqrelid), seqstart) < $1 END
+    AND NOT EXISTS (
+      SELECT FROM pg_depend JOIN pg_attrdef d ON classid = d.tableoid AND objid = d.oid
+        JOIN pg_attribute ON attrelid = adrelid AND attnum = adnum
+      WHERE refclassid = c.tableoid AND refobjid = seqrelid
+        AND (atttypmod <> -1 OR attlen = 2 OR pg_get_expr(adbin, adrelid) !~ '^nextval\\(.*::regclass\\)$'))
+  ORDER BY 1`;
+
+/** Triggers fire by name, and a TRUNCATE must be logged after the application's own triggers have written. */
+export function writeTriggers({ sqlName }: Relation): string {
+  const action = `WHEN (current_setting('splitbrain.is_harness', true) IS NULL) EXECUTE FUNCTION _splitbrain.log_rows()`;
+  return `
+    DROP TRIGGER IF EXISTS "~splitbrain" ON ${sqlName};
+    DROP TRIGGER IF EXISTS "~splitbrain truncate" ON ${sqlName};
+    CREATE TRIGGER "~splitbrain" AFTER INSERT OR UPDATE OR DELETE ON ${sqlName} FOR EACH ROW ${action};
+    CREATE TRIGGER "~splitbrain truncate" BEFORE TRUNCATE ON ${sqlName} ${action};
+    ALTER TABLE ONLY ${sqlName} ENABLE ALWAYS TRIGGER "~splitbrain", ENABLE ALWAYS TRIGGER "~splitbrain truncate"`;
+}
+
+/** Deletes one row for each of the texts $1. It looks only at the places $2, unless it scans the table. */
+export function writeDelete({ sqlName, columns }: Relation, name: string, scans: boolean): string {
+  const number = (alias: string): string => {
+    const text = `ROW(${columns.map((column) => `${alias}.${column}`).join()})::text COLLATE "C"`;
+    return `${text} AS text, row_number() OVER (PARTITION BY ${text}) AS copy`;
+  };
+  return `
+    WITH deleted AS (
+      DELETE FROM ONLY ${sqlName} WHERE ctid = ANY (ARRAY(
+        SELECT place FROM (SELECT ${number('w')} FROM unnest($1::${sqlName}[]) w) wanted NATURAL JOIN (
+          SELECT ctid AS place, ${number('r')} FROM ONLY ${sqlName} r ${scans ? '' : 'WHERE ctid = ANY ($2)'}) found))
+      RETURNING 1)
+    SELECT _splitbrain.expect(count(*) = cardinality($1), ${name}) FROM deleted`;
+}
+
+/** Inserts the texts $1. */
+export function writeInsert({ sqlName, columns }: Relation): string {
+  const target = columns.length === 0 ? '' : `(${columns.join()}) OVERRIDING SYSTEM VALUE`;
+  return `INSERT INTO ${sqlName} ${target} SELECT ${columns.join()} FROM unnest($1::${sqlName}[]) RETURNING ctid`;
+}

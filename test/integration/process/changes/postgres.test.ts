@@ -1,0 +1,323 @@
+/** The log of changes of PostgreSQL. All cases share a real server, and each begins with an empty schema. */
+import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { chmodSync } from 'node:fs';
+import pg from 'pg';
+import { choosePort } from '../../../../harness/cluster/ports.ts';
+import { postgres } from '../../../../harness/external/app/databases/postgres.ts';
+import { SEQUENCES_FROM } from '../../../../harness/external/changes/change.ts';
+import { openPostgresLog } from '../../../../harness/external/changes/postgres.ts';
+import { findLocalUser } from '../../../../harness/platform/process/user.ts';
+import { temporaryDirectory } from '../../../support/e2e/cli.ts';
+import { requirePrograms } from '../../../support/programs.ts';
+import { until } from '../../../support/until.ts';
+
+describe('the log of changes of PostgreSQL', () => {
+  const directory = temporaryDirectory();
+  const opened = [];
+  let port, stop, app;
+
+  async function connect(login = {}) {
+    const client = new pg.Client({ host: '127.0.0.1', port, user: 'postgres', database: 'postgres', ...login });
+    await client.connect();
+    opened.push(() => client.end());
+    const run = async (text) => [await client.query({ text, rowMode: 'array' })].flat().at(-1).rows.flat();
+    return Object.assign(run, { backend: client.processID });
+  }
+
+  async function open(setup, lockTimeoutMs = 120_000) {
+    await app(setup);
+    const log = await openPostgresLog({ name: 'db', wire: 'postgres', address: `127.0.0.1:${port}` }, lockTimeoutMs);
+    opened.push(() => log.close());
+    return log;
+  }
+
+  /** The exact text of all rows. */
+  const dump = () =>
+    app(`SELECT query_to_xml(format('SELECT (r.*)::text FROM ONLY %s r ORDER BY 1', oid::regclass), true, true, '')
+      FROM pg_class WHERE relkind = 'r' AND relpersistence = 'p' AND oid >= 16384 ORDER BY oid`);
+
+  /** Returns the changes of the statements, and asserts that an undo takes them back. */
+  async function tryOut(log, statements, client = app) {
+    const [start, position] = [await dump(), await log.mark()];
+    await client(statements);
+    assert.notDeepEqual(await dump(), start);
+    const changes = await log.read(position);
+    await log.undo(position);
+    assert.deepEqual(await dump(), start);
+    assert.deepEqual(await log.read(position), []);
+    return changes.map(({ table, before, after }) => [table, before, after]);
+  }
+
+  before(async function () {
+    requirePrograms(this, 'pg_createcluster');
+    chmodSync(directory.path, 0o777);
+    port = await choosePort();
+    const reach = { db: `127.0.0.1:${port}` };
+    const system = postgres({ settings: { fsync: 'off', autovacuum: 'off' } });
+    const { args, user } = system.locate();
+    const node = { listen: reach, data: directory.path };
+    const env = { PATH: process.env.PATH, ...system.env(node) };
+    const server = spawn('sh', args(node), { ...findLocalUser(user), env, cwd: '/', stdio: 'ignore' });
+    const exit = once(server, 'exit');
+    stop = () => server.kill('SIGINT') && exit;
+    await until(() => system.ready({ reach, timeoutMs: 60_000 }).catch(() => false));
+  });
+  beforeEach(async () => {
+    app = await connect();
+    await app('DROP SCHEMA IF EXISTS _splitbrain, public, "Odd ""one" CASCADE; CREATE SCHEMA public');
+  });
+  afterEach(() => Promise.all(opened.splice(0).map((close) => close())));
+  after(() => stop?.());
+  after(directory.remove);
+
+  it('should report the net effect on each row, and nothing of a rollback', async () => {
+    const log = await open("CREATE TABLE t (id int PRIMARY KEY, v text); INSERT INTO t VALUES (1, 'a'), (2, 'b'), (3, 'c')");
+    const position = await log.mark();
+    await app(`BEGIN; DELETE FROM t; ROLLBACK;
+      UPDATE t SET v = 'x' WHERE id < 3; UPDATE t SET v = 'b' WHERE id = 2; UPDATE t SET id = 4 WHERE id = 3;
+      INSERT INTO t VALUES (5); DELETE FROM t WHERE id = 5`);
+    const common = { service: 'db', table: 't', key: ['id'] };
+    assert.deepEqual(await log.read(position), [
+      { ...common, before: { id: 1, v: 'a' }, after: { id: 1, v: 'x' } },
+      { ...common, before: { id: 3, v: 'c' }, after: null },
+      { ...common, before: null, after: { id: 4, v: 'c' } },
+    ]);
+  });
+
+  it('should undo to many positions in descending order, without a key and without a scan', async () => {
+    const log = await open('CREATE TABLE t (n int); INSERT INTO t VALUES (0), (0), (1)');
+    const states = [];
+    for (const statement of [
+      'INSERT INTO t VALUES (0), (2), (2)',
+      'UPDATE t SET n = n + 1',
+      'DELETE FROM t WHERE n = 3',
+      'UPDATE t SET n = n',
+      'UPDATE t SET n = 0',
+    ]) {
+      states.unshift([await log.mark(), await dump()]);
+      await app(statement);
+    }
+    // A transaction's counters are exact. A check constraint sees them in the undo, when a row comes back.
+    for (const [position, state] of states) {
+      await log.undo(position);
+      assert.deepEqual(await dump(), state);
+      assert.equal((await tryOut(log, 'INSERT INTO t VALUES (0), (0)')).length, 2);
+    }
+  });
+
+  it('should find rows that VACUUM FULL has moved', async () => {
+    const log = await open('CREATE TABLE t (n int); INSERT INTO t VALUES (1), (2)');
+    const position = await log.mark();
+    await app('UPDATE t SET n = 3');
+    await app('VACUUM FULL t');
+    await log.undo(position);
+    assert.deepEqual(await app('SELECT n FROM t ORDER BY 1'), [1, 2]);
+  });
+
+  it('should undo swapped unique values and cascades, in tables with odd names', async () => {
+    const log = await open(`CREATE SCHEMA "Odd ""one";
+      CREATE TABLE "Odd ""one"."it's $1; %s" (r int PRIMARY KEY, "w ""x" int UNIQUE, gone int, text text, place int);
+      ALTER TABLE "Odd ""one"."it's $1; %s" DROP gone;
+      CREATE TABLE child (id int REFERENCES "Odd ""one"."it's $1; %s" ON DELETE CASCADE); CREATE TABLE nothing ();
+      INSERT INTO "Odd ""one"."it's $1; %s" VALUES (1, 1), (2, 2), (3, 3); INSERT INTO child VALUES (1), (3);
+      INSERT INTO nothing DEFAULT VALUES; CREATE VIEW v AS TABLE "Odd ""one"."it's $1; %s"`);
+    const changes = await tryOut(
+      log,
+      `DELETE FROM v WHERE r = 3; UPDATE v SET "w ""x" = NULL; UPDATE v SET "w ""x" = 3 - r;
+      INSERT INTO nothing DEFAULT VALUES`,
+    );
+    const odd = `Odd "one.it's $1; %s`;
+    assert.deepEqual(changes.map(([table]) => table).sort(), [odd, odd, odd, 'child', 'nothing']);
+    await tryOut(log, 'TRUNCATE "Odd ""one"."it\'s $1; %s", nothing CASCADE');
+  });
+
+  it('should name a partition by its root, and keep an heir apart from its parent', async () => {
+    const log = await open(`CREATE TABLE p (id int, zone int) PARTITION BY LIST (zone);
+      CREATE TABLE p1 PARTITION OF p (PRIMARY KEY (id)) FOR VALUES IN (1);
+      CREATE TABLE p2 (zone int, id int PRIMARY KEY); ALTER TABLE p ATTACH PARTITION p2 FOR VALUES IN (2);
+      CREATE TABLE parent (n int); CREATE TABLE heir (m int) INHERITS (parent);
+      INSERT INTO p VALUES (7, 1); INSERT INTO parent VALUES (1); INSERT INTO heir VALUES (1, 2)`);
+    assert.deepEqual(await tryOut(log, 'UPDATE p SET zone = 2'), [['p', { id: 7, zone: 1 }, { id: 7, zone: 2 }]]);
+    assert.deepEqual(await tryOut(log, 'TRUNCATE p, parent'), [
+      ['p', { id: 7, zone: 1 }, null],
+      ['parent', { n: 1 }, null],
+      ['heir', { n: 1, m: 2 }, null],
+    ]);
+    await tryOut(log, 'UPDATE parent SET n = 5');
+  });
+
+  it('should restore generated columns, and never repeat an id, also after RESTART IDENTITY', async () => {
+    const log = await open(`CREATE TABLE t (id int GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
+      twice bigint GENERATED ALWAYS AS (id * 2::bigint) STORED); INSERT INTO t DEFAULT VALUES`);
+    const insert = 'INSERT INTO t DEFAULT VALUES';
+    assert.equal((await tryOut(log, insert))[0][2].id, SEQUENCES_FROM + 1);
+    await tryOut(log, `TRUNCATE t RESTART IDENTITY`);
+    assert.equal((await tryOut(log, insert))[0][2].id, SEQUENCES_FROM + 2);
+  });
+
+  it('should move only the sequences that have room, each to its own range', async () => {
+    const log = await open(`CREATE SEQUENCE high START 3000000000; CREATE SEQUENCE down INCREMENT -1;
+      CREATE SEQUENCE narrow; CREATE SEQUENCE padded; CREATE SEQUENCE cached CACHE 10; SELECT nextval('cached');
+      CREATE TABLE t (a serial, b int DEFAULT nextval('cached'), c smallserial, d bigint DEFAULT nextval('high'),
+        e int DEFAULT nextval('down'), f smallint DEFAULT nextval('narrow'),
+        g text DEFAULT lpad(nextval('padded')::text, 3, '0'))`);
+    const [[, , row]] = await tryOut(log, 'INSERT INTO t DEFAULT VALUES');
+    assert.deepEqual(row, { a: 1_001_000_001, b: 1_000_000_011, c: 1, d: 3e9, e: -1, f: 1, g: '001' });
+  });
+
+  it("should log what the application's triggers and rules write, and fire none in an undo", async () => {
+    const log = await open(`CREATE TABLE t (id int PRIMARY KEY, n int); CREATE TABLE audit (what text);
+      INSERT INTO t VALUES (1, 0);
+      CREATE FUNCTION note() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+        INSERT INTO public.audit VALUES (TG_NAME); UPDATE public.t SET n = 2 WHERE n = 1; RETURN NULL; END $$;
+      CREATE TRIGGER plain AFTER INSERT OR DELETE ON t FOR EACH ROW EXECUTE FUNCTION note();
+      CREATE TRIGGER always AFTER INSERT OR DELETE ON t FOR EACH ROW EXECUTE FUNCTION note();
+      CREATE TRIGGER replica AFTER INSERT OR DELETE ON t EXECUTE FUNCTION note();
+      CREATE RULE keep AS ON DELETE TO t DO INSTEAD NOTHING;
+      CREATE RULE skip AS ON INSERT TO t DO INSTEAD NOTHING;
+      ALTER TABLE t ENABLE ALWAYS TRIGGER always, ENABLE REPLICA TRIGGER replica, ENABLE ALWAYS RULE keep,
+        ENABLE REPLICA RULE skip`);
+    for (let trial = 0; trial < 2; trial++)
+      assert.deepEqual(await tryOut(log, 'INSERT INTO t VALUES (2, 1); DELETE FROM t'), [
+        ['audit', null, { what: 'always' }],
+        ['audit', null, { what: 'plain' }],
+        ['t', null, { id: 2, n: 2 }],
+      ]);
+    await tryOut(log, 'UPDATE t SET n = 5');
+    await tryOut(log, 'SET LOCAL session_replication_role = replica; UPDATE t SET n = 5');
+  });
+
+  it('should restore values exactly, whatever the role and the settings of the application', async () => {
+    const log = await open(`CREATE EXTENSION citext; CREATE DOMAIN positive AS int NOT NULL CHECK (VALUE > 0);
+      CREATE TABLE t (id citext PRIMARY KEY, big bigint, exact numeric, price numeric, f float8, z float4, b bytea,
+        j json, jb jsonb, nothing jsonb, list int[], p positive, at timestamptz, span interval, s text, n int);
+      INSERT INTO t VALUES ('A', 9007199254740993, 0.10000000000000000001, 1.50, 0.1::float8 + 0.2, '-0', '\\x00ff',
+        '{"a":  1, "a": "\\u0000"}', 'null', NULL, '[0:1]={1,NULL}', 1, '2020-03-04 05:06:07.000008Z',
+        '-1 day -2 hours', E'\\\\" 12345678901234567890 ''é\\n', 0);
+      ALTER TABLE t ENABLE ROW LEVEL SECURITY; CREATE POLICY own ON t USING (n < 5);
+      CREATE ROLE ann LOGIN; GRANT USAGE ON SCHEMA public TO ann; GRANT ALL ON t TO ann`);
+    const ann = await connect({ user: 'ann' });
+    await ann(`SET DateStyle = 'SQL, DMY'; SET TimeZone = 'Asia/Kolkata'; SET IntervalStyle = sql_standard;
+      SET extra_float_digits = -5; SET bytea_output = escape`);
+    const [[, before, after]] = await tryOut(log, 'UPDATE t SET big = big - 1', ann);
+    assert.deepEqual([before.big, after.big], ['9007199254740993', '9007199254740992']);
+    assert.deepEqual(
+      [after.exact, after.price, after.f, after.at, after.s],
+      ['0.10000000000000000001', 1.5, 0.1 + 0.2, '2020-03-04T05:06:07.000008+00:00', '\\" 12345678901234567890 \'é\n'],
+    );
+    await tryOut(log, "UPDATE t SET jb = NULL, nothing = 'null'", ann);
+  });
+
+  it('should refuse to reach back beyond a new or altered table, and log it from then on', async () => {
+    const log = await open('CREATE TABLE t (n int)');
+    await tryOut(
+      log,
+      `CREATE TABLE IF NOT EXISTS t (n int); CREATE TEMP TABLE scratch AS SELECT 1; ALTER TABLE scratch ADD m serial;
+      DROP TABLE scratch; INSERT INTO t VALUES (1)`,
+    );
+    for (const [statement, named] of [
+      ['CREATE TABLE late AS SELECT 1 AS n', 'CREATE TABLE AS public.late'],
+      ['ALTER TABLE late ADD m int', 'ALTER TABLE public.late'],
+      ['DROP TABLE t', 'DROP TABLE public.t'],
+    ]) {
+      const position = await log.mark();
+      await app(statement);
+      const refusal = { name: 'UsageError', message: new RegExp(`^db: the application ran ${named}, `) };
+      await assert.rejects(log.read(position), refusal);
+      await assert.rejects(log.undo(position), refusal);
+      await tryOut(log, 'UPDATE late SET n = 2');
+    }
+  });
+
+  it('should keep its queue small', async () => {
+    const log = await open('CREATE TABLE t (n int)');
+    assert.equal((await tryOut(log, 'INSERT INTO t SELECT generate_series(1, 5000)')).length, 5000);
+    assert.deepEqual(await app("SELECT pg_relation_size('_splitbrain.queue')::int"), [0]);
+  });
+
+  it('should neither cause nor hide a serialization failure', async () => {
+    const log = await open('CREATE TABLE a (n int); CREATE TABLE b (n int)');
+    const other = await connect();
+    const overlap = async (first, second) => {
+      await app(`BEGIN ISOLATION LEVEL SERIALIZABLE; TABLE ${first}; INSERT INTO a VALUES (1)`);
+      await other(`BEGIN ISOLATION LEVEL SERIALIZABLE; TABLE ${second}; INSERT INTO b VALUES (1)`);
+      await app('COMMIT');
+      await log.mark();
+      await other('COMMIT');
+    };
+    await overlap('a', 'b');
+    await assert.rejects(overlap('b', 'a'), { code: '40001' });
+  });
+
+  it('should give up an undo that waits for an open transaction, and succeed once that has ended', async () => {
+    const log = await open('CREATE TABLE t (n int); INSERT INTO t VALUES (0)', 50);
+    const position = await log.mark();
+    await app('UPDATE t SET n = 1');
+    await app('BEGIN; UPDATE t SET n = 2');
+    await assert.rejects(log.undo(position), {
+      name: 'HarnessError',
+      message: /^db: could not undo changes: a transaction of the application still holds a lock after 50 ms/,
+    });
+    await app('COMMIT');
+    await log.undo(position);
+    assert.deepEqual(await app('TABLE t'), [0]);
+  });
+
+  it('should also undo a write that commits while the undo waits for it', async () => {
+    const log = await open('CREATE TABLE t (n int); INSERT INTO t VALUES (0)');
+    const position = await log.mark();
+    await app('UPDATE t SET n = 1');
+    await app('BEGIN; UPDATE t SET n = 2');
+    const undone = log.undo(position);
+    await until(async () => (await app('SELECT 1 FROM pg_locks WHERE NOT granted')).length > 0);
+    await app('COMMIT');
+    await undone;
+    assert.deepEqual(await app('TABLE t'), [0]);
+  });
+
+  it('should hold one backend between its write and its commit', async () => {
+    const log = await open('CREATE TABLE t (n int)');
+    const held = await connect();
+    await held('SET lock_timeout = 1');
+    const release = await log.holdCommit(held.backend);
+    assert.equal(await log.isBlocked([held.backend]), false);
+    const written = held('INSERT INTO t VALUES (1)');
+    await until(() => log.isBlocked([app.backend, held.backend]));
+    assert.deepEqual(await app('INSERT INTO t VALUES (2); TABLE t'), [2]);
+    await release();
+    await written;
+    assert.deepEqual(await app('TABLE t'), [1, 2]);
+  });
+
+  it('should describe the schema', async () => {
+    const { schema } = await open(`CREATE EXTENSION citext; CREATE TABLE a (id int PRIMARY KEY);
+      CREATE TABLE p (a int REFERENCES a) PARTITION BY LIST (a); CREATE TABLE p1 PARTITION OF p DEFAULT;
+      CREATE VIEW v AS TABLE a; CREATE FUNCTION f() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NULL; END';
+      CREATE TRIGGER t AFTER INSERT ON p1 FOR EACH ROW EXECUTE FUNCTION f()`);
+    assert.deepEqual(schema, {
+      tables: { a: [], p: ['a'], p1: ['a', 'p'] },
+      views: ['v'],
+      functions: ['f'],
+      triggered: ['p1', 'p'],
+    });
+  });
+
+  // The database stays, so this case is the last.
+  it('should log every database, and refuse to reach back beyond a new one', async () => {
+    const log = await open('SELECT');
+    const start = await log.mark();
+    await app('CREATE DATABASE shop');
+    const shop = await connect({ database: 'shop' });
+    await shop('CREATE TABLE t (n int)');
+    await assert.rejects(log.read(start), { name: 'UsageError', message: /created the database shop/ });
+    const position = await log.mark();
+    await shop('INSERT INTO t VALUES (1)');
+    assert.deepEqual(await log.read(position), [
+      { service: 'db', table: 'shop.t', key: [], before: null, after: { n: 1 } },
+    ]);
+    await log.undo(position);
+    assert.deepEqual(await shop('TABLE t'), []);
+  });
+});
