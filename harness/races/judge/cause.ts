@@ -1,0 +1,179 @@
+/**
+ * Names the cause of a race by its pattern and its table. Wrong data spreads: a voucher that is redeemed twice also
+ * leaves two gifts and two lines of an audit. So each difference gives a suspect, and the table that the requests have
+ * read to make their decision is preferred.
+ */
+import type { RaceStatement } from '../../history/external/races.ts';
+import type { Observation } from '../observation.ts';
+import { isCall, isRedisKey, isSameTable, type Mismatch, type Row, type State } from './state.ts';
+import { isNumber } from './words.ts';
+
+/** The remedy for each kind, from the most telling kind to the least. */
+const REMEDIES = {
+  'orphaned row': (table) =>
+    `Give ${table} a foreign key to its parent, or lock the parent (SELECT … FOR SHARE) while writing the row.`,
+  'used twice': (table) =>
+    `Claim the row of ${table} first, with a conditional UPDATE or DELETE, and go on only if that changed a row.`,
+  'stale check': (table) =>
+    `Repeat the check in a conditional update of ${table} (UPDATE … WHERE), or lock the row (SELECT … FOR UPDATE).`,
+  'lost update': (table) =>
+    `Lock the row of ${table} when reading it (SELECT … FOR UPDATE), or change only what must change, in one ` +
+    'atomic statement (SET n = n + 1).',
+  'limit exceeded': (table) =>
+    `Check the limit and write ${table} under one lock (a row lock on the parent, or an advisory lock), or in one ` +
+    'conditional update, or use SERIALIZABLE.',
+  'duplicate row': (table) =>
+    `Add a unique constraint to ${table}, and handle the conflict (INSERT … ON CONFLICT).`,
+  'write skew': (table) =>
+    `Use SERIALIZABLE, or lock all rows of ${table} that the decision depends on (SELECT … FOR UPDATE).`,
+  'repeated call': (table) =>
+    `Send an idempotency key with ${table}, or claim the work with a lock or a conditional update before the call.`,
+  'inconsistent data': (table) =>
+    `Read and write ${table} in one transaction, and lock the rows that it depends on, or use SERIALIZABLE.`,
+} satisfies Record<string, (table: string) => string>;
+
+type Kind = keyof typeof REMEDIES;
+const KINDS = Object.keys(REMEDIES);
+
+export interface Cause {
+  readonly kind: Kind;
+  readonly row: Row;
+  readonly column?: string;
+}
+
+export interface Evidence {
+  readonly trial: Observation;
+  readonly orders: readonly Observation[];
+  readonly found: State;
+  readonly alone: readonly State[];
+  /** With the nearest serial order. */
+  readonly mismatches: readonly Mismatch[];
+}
+
+export function formatOrigin({ row, column }: Cause): string {
+  return column === undefined || isRedisKey(row) || isCall(row) ? row.table : `${row.table}.${column}`;
+}
+
+export function suggestRemedy({ kind, row }: Cause): string {
+  if (!isRedisKey(row)) return REMEDIES[kind](`\`${row.table}\``);
+  return `Change \`${row.table}\` with one atomic command (INCR, RPUSH, SET NX, GETDEL), a script, or under a lock.`;
+}
+
+/** Undefined only if there is no mismatch, and no row that both requests claim. */
+export function findCause(evidence: Evidence): Cause | undefined {
+  const { trial, orders, mismatches } = evidence;
+  // The last read of a request that is refused in a serial order is the check that the race has got around.
+  const checks = orders.flatMap(({ outcomes, statements }) =>
+    outcomes.flatMap(({ type }, at) =>
+      type === 'ok' ? [] : (statements.findLast((one) => one.by === at && isRead(one)) ?? []),
+    ),
+  );
+  const reads = trial.statements.filter(isRead);
+  const isRefused = orders.some(({ outcomes }) => countSuccesses(outcomes) < countSuccesses(trial.outcomes));
+  const isRepeated = mismatches.some(
+    ({ found, expected }) => found?.before === null && expected === undefined,
+  );
+  const onlyCalls = mismatches.length > 0 && mismatches.every(isCall);
+  const suspects = [
+    ...((isRefused || isRepeated) && !onlyCalls ? listClaims(evidence) : []),
+    ...mismatches.map((mismatch) =>
+      classify(mismatch, evidence, isRefused, checks.length > 0 ? checks : reads),
+    ),
+  ];
+  const rank = ({ kind, row }: Cause): number => {
+    const isChecked = kind === 'orphaned row' || checks.some((one) => mentions(one, row));
+    const isKnown = isRedisKey(row) || reads.some((one) => mentions(one, row));
+    return (isChecked ? 0 : isKnown ? 1 : 2) * KINDS.length + KINDS.indexOf(kind);
+  };
+  const ranked = suspects.map((cause) => ({ cause, rank: rank(cause), origin: formatOrigin(cause) }));
+  return ranked
+    .sort((a, b) => a.rank - b.rank || Number(a.origin > b.origin) - Number(a.origin < b.origin))
+    .at(0)?.cause;
+}
+
+/** The rows that each request alone uses up or moves to another state. The data may look right afterwards. */
+function listClaims({ alone }: Evidence): Cause[] {
+  const others = Map.groupBy(alone[1], (row) => row.id);
+  return alone[0].flatMap((row): Cause[] => {
+    const other = others.get(row.id)?.find((each) => isSameTable(each, row));
+    if (row.before === null || other === undefined) return [];
+    if (row.after === null || other.after === null)
+      return [{ kind: row.after === other.after ? 'used twice' : 'stale check', row }];
+    return [...row.cells.keys()].flatMap((column): Cause[] => {
+      const was = row.before?.[column];
+      if (!other.cells.has(column)) return [];
+      if (was === null || typeof was === 'boolean') return [{ kind: 'used twice', row, column }];
+      return typeof was === 'string' && !isNumber(was) && /^[\w -]*$/.test(was)
+        ? [{ kind: 'stale check', row, column }]
+        : [];
+    });
+  });
+}
+
+function classify(
+  { found, expected, columns }: Mismatch,
+  evidence: Evidence,
+  isRefused: boolean,
+  checks: readonly RaceStatement[],
+): Cause {
+  const row = (found ?? expected) as Row;
+  if (isCall(row)) return { kind: expected === undefined ? 'repeated call' : 'inconsistent data', row };
+  if (found !== undefined && isOrphan(found, evidence)) return { kind: 'orphaned row', row };
+  if (row.before === null && expected === undefined) {
+    const isCounted = checks.some((one) => mentions(one, row) && /\b(?:count|sum)\s*\(/i.test(one.text));
+    return { kind: isCounted && isRefused ? 'limit exceeded' : 'duplicate row', row };
+  }
+  if (row.id === undefined) {
+    const twins = evidence.found.filter(
+      (each) => each !== found && isSameTable(each, row) && each.before === null,
+    );
+    const column = columns.find((name) => twins.some((each) => each.cells.get(name) === row.cells.get(name)));
+    return { kind: column === undefined ? 'inconsistent data' : 'duplicate row', row };
+  }
+  const writes = evidence.alone.flatMap(
+    (state) => state.find((each) => each.id === row.id && isSameTable(each, row)) ?? [],
+  );
+  if (writes.length < 2)
+    return {
+      kind: isRefused ? 'write skew' : 'inconsistent data',
+      row,
+      ...(columns.length > 0 && { column: columns[0] }),
+    };
+  const column = columns.find((name) => writes.every((each) => each.cells.has(name)));
+  // Which column is lost when a whole row is saved depends on the schedule.
+  if (column === undefined) return { kind: columns.length > 0 ? 'lost update' : 'inconsistent data', row };
+  const isOverwritten = writes.some((each) => each.cells.get(column) === found?.cells.get(column));
+  return { kind: isRefused && !isOverwritten ? 'limit exceeded' : 'lost update', row, column };
+}
+
+/** Whether one request has made the row refer to a row that the other has deleted. */
+function isOrphan(row: Row, { found, alone }: Evidence): boolean {
+  const references = [...row.cells.keys()].filter(
+    (column) => /id$/i.test(column) && !row.key.every((name) => name === column),
+  );
+  return found.some(
+    (parent) =>
+      parent.after === null &&
+      parent.key.length === 1 &&
+      references.some((column) => row.after?.[column] === parent.before?.[parent.key[0]]) &&
+      alone.some(
+        (state) =>
+          state.some((each) => isSameTable(each, row) && each.after !== null) &&
+          !state.some((each) => each.text === parent.text),
+      ),
+  );
+}
+
+function countSuccesses(outcomes: Observation['outcomes']): number {
+  return outcomes.filter(({ type }) => type === 'ok').length;
+}
+
+function isRead({ text }: RaceStatement): boolean {
+  return /\bselect\b/i.test(text);
+}
+
+export function mentions({ service, text }: RaceStatement, row: Row): boolean {
+  const name = row.table.slice(row.table.lastIndexOf('.') + 1).toLowerCase();
+  const tables = [...text.matchAll(/\b(?:from|join|into|update)\s+(?:"?\w+"?\.)?"?(\w+)/gi)];
+  return service === row.service && tables.some((match) => match[1].toLowerCase() === name);
+}

@@ -1,0 +1,101 @@
+/** Puts differences into words and rows for people. Reports get published, so secrets are hidden and tokens cut. */
+import { isJsonObject, type Json, type JsonObject } from '../../base/json.ts';
+import { HIDDEN, hidePasswords, hideSecrets, namesSecret } from '../../base/passwords.ts';
+import { formatCount, plural, printable } from '../../base/words.ts';
+import type { RequestOutcome, RowDifference } from '../../history/external/races.ts';
+import { isCall, isRedisKey, isSameTable, type Mismatch, type Row, type State } from './state.ts';
+import { looksRandom, openJson, parseTime, WORD } from './words.ts';
+
+const SHOWN_MAX = { tables: 6, rows: 5, inRow: 200, inSentence: 60 };
+/** A random word of this length may open a door, whatever its column is called. Its beginning tells rows apart. */
+const TOKEN = { lengthMin: 20, shown: 6 };
+
+export function toLine(text: string): string {
+  return printable(text).replaceAll(/[\u2028\u2029]/g, ' ');
+}
+
+export function describeOutcome({ type, message }: RequestOutcome): string {
+  const verb = { ok: 'succeeded', refused: 'was refused', failed: 'failed' }[type];
+  if (message === undefined) return verb;
+  return `${verb} (${shorten(cutTokens(hidePasswords(message.split('\n', 1)[0])), SHOWN_MAX.inRow)})`;
+}
+
+/** What one run did and what the other has instead: "left `account.balance` at 90" and "80". */
+export function describeMismatch(mismatch: Mismatch, found: State, expected: State): [string, string] {
+  const { table, columns } = mismatch;
+  const row = (mismatch.found ?? mismatch.expected) as Row;
+  const noun = isRedisKey(row) ? 'key' : 'row';
+  if (columns.length > 0) {
+    const [column] = columns;
+    const [one, other] = [mismatch.found, mismatch.expected].map((side) => {
+      const value = showRow(side ?? row, side?.after ?? row.before)[column];
+      const text = JSON.stringify(openJson(value ?? null));
+      return shorten(
+        typeof value === 'string' && /^-?[\d.]+$/.test(value) ? value : text,
+        SHOWN_MAX.inSentence,
+      );
+    });
+    const what = isCall(row) ? `called \`${table}\` with \`${column}\`` : `left \`${table}.${column}\` at`;
+    return [`${what} ${one}`, one === other ? 'another value' : other];
+  }
+  const isNew = row.before === null;
+  const [count, other] = [found, expected].map(
+    (state) =>
+      state.filter((each) => isSameTable(each, row) && (isNew ? each.before : each.after) === null).length,
+  );
+  const some = (word: string): string => (count === 0 ? `no ${word}` : plural(count, word));
+  const instead = other === 0 ? 'none' : other === count ? 'another' : formatCount(other);
+  if (isCall(row)) return [`made ${some('call')} to \`${table}\``, instead];
+  return [isNew ? `left ${some(noun)} in \`${table}\`` : `deleted ${some(noun)} of \`${table}\``, instead];
+}
+
+/** The tables keep the order of their first mismatch. */
+export function showRows(mismatches: readonly Mismatch[], found: State, expected: State): RowDifference[] {
+  const tables = Map.groupBy(mismatches, ({ service, table }) => `${service}\n${table}`);
+  return [...tables.values()].slice(0, SHOWN_MAX.tables).map((differing) => {
+    const show = (side: 'found' | 'expected', state: State): JsonObject[] => {
+      const shown = differing.slice(0, SHOWN_MAX.rows);
+      const own = shown.flatMap((each) => {
+        const row = (each[side] ?? each.found ?? each.expected) as Row;
+        const values = each[side] === undefined ? row.before : row.after;
+        return values === null ? [] : [showRow(row, values)];
+      });
+      if (shown.every(({ columns }) => columns.length > 0)) return own;
+      // A duplicate makes sense only beside the row that it repeats.
+      const listed = new Set(differing.map((each) => each[side]));
+      const beside = state.filter(
+        (row) => isSameTable(row, shown[0]) && row.before === null && !listed.has(row),
+      );
+      const room = SHOWN_MAX.rows - own.length;
+      return [...beside.slice(0, room).map((row) => showRow(row, row.after)), ...own];
+    };
+    const { service, table } = differing[0];
+    const columns = [...new Set(differing.flatMap((each) => each.columns))];
+    return { service, table, found: show('found', found), expected: show('expected', expected), columns };
+  });
+}
+
+function showRow(row: Row, values: JsonObject | null): JsonObject {
+  // In Redis, it is the key that names the value.
+  const isSecretKey = isRedisKey(row) && namesSecret(row.table);
+  const entries = Object.entries(values ?? {}).map(([column, value]): [string, Json] => {
+    const shown = (hideSecrets({ [column]: openJson(value) }) as JsonObject)[column];
+    if (isSecretKey && column === 'key') return [column, row.table];
+    if (isSecretKey && column === 'value') return [column, HIDDEN];
+    if (typeof shown === 'string') return [column, shorten(cutTokens(shown), SHOWN_MAX.inRow)];
+    if (!isJsonObject(shown) && !Array.isArray(shown)) return [column, shown];
+    return [column, openJson(shorten(cutTokens(JSON.stringify(shown)), SHOWN_MAX.inRow))];
+  });
+  return Object.fromEntries(entries);
+}
+
+function cutTokens(text: string): string {
+  return text.replaceAll(WORD, (word) => {
+    const isToken = word.length >= TOKEN.lengthMin && looksRandom(word) && parseTime(word) === undefined;
+    return isToken ? `${word.slice(0, TOKEN.shown)}…` : word;
+  });
+}
+
+function shorten(text: string, lengthMax: number): string {
+  return text.length > lengthMax ? `${text.slice(0, lengthMax - 1).toWellFormed()}…` : text;
+}
