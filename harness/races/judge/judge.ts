@@ -114,11 +114,12 @@ function reportSuccess(evidence: Evidence): Anomaly {
   const { trial, found } = evidence;
   const cause = findCause(evidence);
   const winners = trial.requests.filter((_, at) => isOk(trial.outcomes[at]));
-  const claim = winners.length === 2 ? 'both succeeded' : `let ${winners[0]} succeed`;
+  const [claim, loser] =
+    winners.length === 2 ? ['both succeeded', 'one'] : [`let ${winners[0]} succeed`, 'it'];
   return warn(
     'unexplained success',
     cause === undefined ? (found.at(0)?.table ?? listNames(trial)) : formatOrigin(cause),
-    `${namePair(trial)} ${claim}, but left the data of an order in which ${winners.length === 2 ? 'one' : 'it'} does not`,
+    `${namePair(trial)} ${claim}, but left the data of an order in which ${loser} does not`,
     'If only one may succeed, write with a condition (UPDATE … WHERE), and refuse if that changed no row.',
   );
 }
@@ -137,10 +138,11 @@ function reportError({ trial, orders, found, alone }: Evidence): Anomaly | undef
   ];
   const written = [...alone[at], ...found];
   const table = suspects.flatMap((one) => written.find((row) => mentions(one, row)) ?? []).at(0)?.table;
+  const outcome = `${trial.requests[at]} ${describeOutcome(trial.outcomes[at])}`;
   return warn(
     'concurrent error',
     table ?? trial.requests[at],
-    `with ${namePair(trial)}, ${trial.requests[at]} ${describeOutcome(trial.outcomes[at])}; one after the other, it does not`,
+    `with ${namePair(trial)}, ${outcome}; one after the other, it does not`,
     'Handle the conflict: retry after a deadlock or a serialization failure, and respond to a duplicate with a 4xx.',
   );
 }
@@ -181,7 +183,7 @@ export function judgeBreak(trial: Observation, alone: Observation, noise: Noise)
     severity: lost === undefined ? 'warning' : 'failure',
     kind: lost === undefined ? 'other data after an error' : 'lost write',
     origin: shown.table,
-    remedy: `Let an error in writing \`${shown.table}\` fail the request, also one of the COMMIT, or retry the whole transaction.`,
+    remedy: `Let an error in writing \`${shown.table}\` or in the COMMIT fail the request, or retry the transaction.`,
   });
 }
 

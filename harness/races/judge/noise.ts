@@ -23,7 +23,7 @@ interface NoisyPlace {
 type Mask = (word: string, place: string, before: Json | undefined) => string;
 
 const HOUR_MS = 3_600_000;
-/** Two runs do not generate such a word twice. They can generate a longer one twice: a hash or signature of the time. */
+/** Two runs do not generate the same such word. A longer one can be a hash or a signature of the same second. */
 const ID = /^[\w-]{6,36}$/;
 /** Shorter words are equal by chance too often to say where they come from. */
 const OLD_LENGTH_MIN = 4;
@@ -157,7 +157,7 @@ function maskTime(word: string, before: Json | undefined): string | undefined {
   const shift = time - (typeof before === 'object' ? NaN : (parseTime(String(before)) ?? NaN));
   const isDate = /^\d{4}-\d\d-\d\d$/.test(word);
   // A date moves by one day at midnight.
-  if (shift % HOUR_MS === 0 && shift > (isDate ? 24 * HOUR_MS : 0)) return `<later by ${shift}>`;
+  if (shift % HOUR_MS === 0 && shift > (isDate ? 24 * HOUR_MS : 0)) return `<${shift / HOUR_MS} hours later>`;
   return shift < -HOUR_MS ? '<earlier>' : '<time>';
 }
 

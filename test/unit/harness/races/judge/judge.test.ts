@@ -1,0 +1,224 @@
+import assert from 'node:assert/strict';
+import { createRandom } from '../../../../../harness/base/random.ts';
+import { judgeBreak, judgeSchedule } from '../../../../../harness/races/judge/judge.ts';
+import { Noise } from '../../../../../harness/races/judge/noise.ts';
+import { call, insert, remove, run, setKey, update } from './runs.ts';
+
+/** Each serial run is a function, so that it can be repeated with fresh ids. */
+function judge(trial, orders, first, second = first) {
+  const noise = new Noise();
+  for (const make of [...orders, first, second]) assert.equal(noise.compare(make(), make()), undefined);
+  return judgeSchedule(trial, { orders: orders.map((make) => make()), alone: [first(), second()] }, noise);
+}
+
+const name = (anomaly) => anomaly && `${anomaly.severity}: ${anomaly.kind} [${anomaly.origin}]`;
+const balance = (value) => update('account', { balance: 100 }, { balance: value });
+const BOTH = 'a:ok a:ok';
+const ONE = 'a:ok a:refused';
+
+/** A request with itself, of which a serial order refuses the second after the statement `check`. */
+function judgeOnce(trial, write, check = 'SELECT 1') {
+  return judge(trial, [() => run(ONE, write(), [[1, check]])], () => run('a:ok', write()));
+}
+
+describe('judgeSchedule', () => {
+  const pay = (trial) =>
+    judge(
+      trial,
+      [
+        () =>
+          run('pay:ok pay:ok', [balance(80), insert('audit', { left: 90 }), insert('audit', { left: 80 })]),
+      ],
+      () => run('pay:ok', [balance(90), insert('audit', { left: 90 })]),
+    );
+  const audit = (...amounts) => amounts.map((left) => insert('audit', { left }));
+
+  it('should fail a lost update, and name its column and not the audit', () => {
+    const anomaly = pay(run('pay:ok pay:ok', [...audit(90, 90), balance(90)]));
+    assert.equal(name(anomaly), 'failure: lost update [account.balance]');
+    assert.equal(
+      anomaly.sentence,
+      'pay and pay at once left `account.balance` at 90; one after the other, they leave 80',
+    );
+    assert.match(anomaly.remedy, /`account`.*FOR UPDATE/);
+    assert.deepEqual(anomaly.rows[0], {
+      service: 'db',
+      table: 'account',
+      found: [{ id: 1, balance: 90 }],
+      expected: [{ id: 1, balance: 80 }],
+      columns: ['balance'],
+    });
+    assert.equal(pay(run('pay:ok pay:ok', [...audit(80, 90), balance(80)])), undefined);
+  });
+
+  it('should accept clean refusals, but not one that has committed a part', () => {
+    assert.equal(pay(run('pay:refused pay:ok', [balance(90), ...audit(90)])), undefined);
+    assert.equal(pay(run('pay:refused pay:refused')), undefined);
+    assert.equal(pay(run('pay:refused pay:ok', [balance(80), ...audit(90)])).severity, 'failure');
+  });
+
+  it('should demand that a usual refusal counts its attempt', () => {
+    const attempts = (count) => [update('user', { attempts: 0 }, { attempts: count })];
+    const guess = (trial) =>
+      judge(trial, [() => run('a:refused:wrong a:refused:wrong', attempts(2))], () =>
+        run('a:refused:wrong', attempts(1)),
+      );
+    assert.equal(
+      name(guess(run('a:refused:wrong a:refused:wrong', attempts(1)))),
+      'failure: lost update [user.attempts]',
+    );
+    assert.equal(guess(run('a:refused:busy a:refused:wrong', attempts(1))), undefined);
+  });
+
+  it('should warn about an error that no serial order has', () => {
+    const write = () => [insert('member')];
+    const failed = run('a:failed:500 a:ok', write(), [
+      [0, 'INSERT INTO "member" VALUES (1)', 'error: duplicate'],
+    ]);
+    assert.equal(name(judgeOnce(failed, write)), 'warning: concurrent error [member]');
+    assert.equal(
+      judge(failed, [() => run('a:ok a:failed', write())], () => run('a:ok', write())),
+      undefined,
+    );
+  });
+
+  it('should warn about a success that the data does not explain, whichever request won', () => {
+    const write = () => [update('voucher', { used: false }, { used: true })];
+    assert.equal(name(judgeOnce(run(BOTH, write()), write)), 'warning: unexplained success [voucher.used]');
+    assert.equal(judgeOnce(run('a:refused a:ok', write()), write), undefined);
+  });
+
+  it('should tell a duplicate from an exceeded limit', () => {
+    const write = () => [insert('booking')];
+    const trial = run(BOTH, [...write(), ...write()]);
+    const duplicate = judgeOnce(trial, write, 'SELECT id FROM booking');
+    assert.equal(name(duplicate), 'failure: duplicate row [booking]');
+    assert.equal(
+      duplicate.sentence,
+      'a and a at once left 2 rows in `booking`; one after the other, they leave 1',
+    );
+    assert.deepEqual([duplicate.rows[0].found.length, duplicate.rows[0].expected.length], [2, 1]);
+    assert.equal(
+      name(judgeOnce(trial, write, 'SELECT count(*) FROM booking')),
+      'failure: limit exceeded [booking]',
+    );
+  });
+
+  it('should blame the row that was used twice, although it looks right', () => {
+    const write = () => [remove('voucher'), insert('gift')];
+    const anomaly = judgeOnce(run(BOTH, [...write(), insert('gift')]), write, 'SELECT * FROM voucher');
+    assert.equal(name(anomaly), 'failure: used twice [voucher]');
+  });
+
+  it('should name a repeated call', () => {
+    const write = () => [call('POST /charges', { amount: 30 })];
+    const anomaly = judgeOnce(run(BOTH, [...write(), ...write()]), write);
+    assert.equal(name(anomaly), 'failure: repeated call [POST /charges]');
+    assert.match(anomaly.sentence, /made 2 calls to `POST \/charges`; one after the other, they make 1$/);
+  });
+
+  it('should name write skew', () => {
+    const leave = (id) => update('shift', { id, on: true }, { on: false });
+    const orders = [() => run('a:ok b:refused', [leave(1)]), () => run('a:refused b:ok', [leave(2)])];
+    const alone = [() => run('a:ok', [leave(1)]), () => run('b:ok', [leave(2)])];
+    assert.equal(
+      name(judge(run('a:ok b:ok', [leave(1), leave(2)]), orders, ...alone)),
+      'failure: write skew [shift.on]',
+    );
+  });
+
+  it('should name an orphaned row', () => {
+    const comment = () => insert('comment', { post_id: 1 });
+    const orders = ['a:ok b:ok', 'a:refused b:ok'].map((outcomes) => () => run(outcomes, [remove('post')]));
+    const alone = [() => run('a:ok', [comment()]), () => run('b:ok', [remove('post')])];
+    const anomaly = judge(run('a:ok b:ok', [comment(), remove('post')]), orders, ...alone);
+    assert.equal(name(anomaly), 'failure: orphaned row [comment]');
+  });
+
+  it('should give a lost update in Redis a remedy of Redis', () => {
+    const cart = (...items) => [setKey('cart:*', 'cart:7', JSON.stringify(items))];
+    const anomaly = judge(run(BOTH, cart('tea')), [() => run(BOTH, cart('tea', 'tea'))], () =>
+      run('a:ok', cart('tea')),
+    );
+    assert.equal(name(anomaly), 'failure: lost update [cart:*]');
+    assert.match(anomaly.remedy, /INCR/);
+  });
+
+  it('should show no secrets, and keep a sentence on one line', () => {
+    const token = 'k3J9xQ2mZ8pLZq81LmN0a7Rt';
+    const write = (n) => [
+      update(
+        'a\nb',
+        { password: 'old', note: '' },
+        { password: `hunter${n}`, note: `\u001B${'x '.repeat(999)}${n}` },
+      ),
+      setKey('session:*', `session:${token}`, JSON.stringify({ apiKey: `hunter${n}`, n })),
+      setKey('token:*', 'token:hunter', `hunter${n}`),
+    ];
+    const anomaly = judge(run(BOTH, write(1)), [() => run(BOTH, write(2))], () => run('a:ok', write(1)));
+    assert.equal(anomaly.rows.length, 3);
+    assert.doesNotMatch(JSON.stringify(anomaly), new RegExp(`hunter|${token}|(x ){200}`));
+    assert.doesNotMatch(anomaly.sentence + anomaly.origin + anomaly.remedy, /\p{Cc}/u);
+  });
+
+  it('should pass each shuffled serial order with fresh noise, and fail it after any damage', () => {
+    for (let seed = 0; seed < 100; seed++) {
+      const random = createRandom(seed);
+      const token = () => `7f${Array.from({ length: 30 }, () => random.int(16).toString(16)).join('')}`;
+      const time = () => new Date(1e12 + random.int(1e6)).toISOString();
+      const plan = Array.from({ length: 1 + random.int(6) }, (_, id) => ({
+        id,
+        shape: random.int(4),
+        n: random.int(3),
+      }));
+      const write = ({ id, shape, n }) =>
+        [
+          insert('row', { n, token: token(), at: time() }),
+          update('row', { id, n: 9, at: '2001-09-09T01:46:40.000Z' }, { n, at: time() }),
+          setKey('job:*', `job:${token()}`, JSON.stringify({ n, [token()]: [time()] })),
+          call('POST /mail', { text: `${n} cups, see /orders/${token()}` }),
+        ][shape];
+      const make = (steps) => run(BOTH, random.shuffle(steps).map(write));
+      const verdict = (steps) => judge(make(steps), [() => make(plan)], () => run('a:ok'))?.severity;
+      const [first, ...rest] = plan;
+      assert.equal(verdict(plan), undefined, `seed ${seed}`);
+      for (const damaged of [rest, [{ ...first, n: 5 }, ...rest], [{ ...first, id: 99 }, ...plan]])
+        assert.equal(verdict(damaged), 'failure', `seed ${seed}`);
+    }
+  });
+});
+
+describe('judgeBreak', () => {
+  const cached = setKey('cache:*', 'cache:1', 'x', true);
+  const all = () => [balance(90), insert('payment'), cached];
+  function judgeBroken(outcome, changes) {
+    const noise = new Noise();
+    noise.compare(run('pay:ok', all()), run('pay:ok', all()));
+    return judgeBreak(run(`pay:${outcome}`, changes), run('pay:ok', all()), noise);
+  }
+
+  it('should accept all or nothing', () => {
+    assert.equal(judgeBroken('ok', all()), undefined);
+    assert.equal(judgeBroken('failed', all()), undefined);
+    assert.equal(judgeBroken('failed', []), undefined);
+    assert.equal(
+      judgeBroken('failed', [cached, setKey('lock', 'lock', '1', true), insert('error')]),
+      undefined,
+    );
+  });
+
+  it('should fail a success whose row or update is missing', () => {
+    assert.equal(name(judgeBroken('ok', [balance(90), cached])), 'failure: lost write [payment]');
+    assert.equal(name(judgeBroken('ok', [insert('payment'), cached])), 'failure: lost write [account]');
+  });
+
+  it('should only warn about a success with other data, or without a key that expires', () => {
+    for (const changes of [all().slice(0, 2), [...all(), insert('payment')], all().with(0, balance(80))])
+      assert.equal(judgeBroken('ok', changes).severity, 'warning');
+  });
+
+  it('should warn about a request that commits in parts, under one name', () => {
+    for (const part of [balance(90), insert('payment')])
+      assert.equal(name(judgeBroken('failed', [part])), 'warning: commits in parts [pay]');
+  });
+});
