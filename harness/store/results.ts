@@ -8,6 +8,7 @@ import type { SimEntry } from '../simulator/observer.ts';
 import type { History, OutcomeCounts } from '../history/operation.ts';
 import { problemKind, problemSentence } from '../history/problem-kind.ts';
 import { ASSERTIONS } from '../history/assertions.ts';
+import type { RaceSettings } from '../history/external/races.ts';
 import type { Habits } from '../history/habits.ts';
 import { PROGRESS } from '../history/progress.ts';
 import { RECOVERY } from '../history/recovery.ts';
@@ -69,6 +70,8 @@ export interface RunFields {
   readonly rarePaths?: number;
   /** How the clients crowd, pace themselves and lose patience; default: as the workload says. */
   readonly habits?: Habits;
+  /** Present if the run is a search for races. It then has no clients and no faults. */
+  readonly races?: RaceSettings;
 }
 
 /** A plan's command as data: its name, and the flags that it has. The demo and searches stop early without a flag. */

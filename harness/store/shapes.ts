@@ -7,6 +7,7 @@ import { z } from 'zod';
 import { UsageError } from '../base/errors.ts';
 import { readJson } from '../base/files/json-file.ts';
 import type { FaultEffect } from '../cluster/fault.ts';
+import type { RaceSettings } from '../history/external/races.ts';
 import type { Habits } from '../history/habits.ts';
 import { certainShape, needShape } from './diagnosis.ts';
 import type { FieldShapes } from './field-shapes.ts';
@@ -84,6 +85,17 @@ const habitsShape = z.strictObject({
   impatience: z.strictObject({ share: z.number().min(0).max(1), lateMs: z.number().min(0) }).exactOptional(),
 } satisfies FieldShapes<Habits>);
 
+const racesShape = z.strictObject({
+  budgetMs: z.number().positive(),
+  record: z.union([z.string().min(1), z.literal(true)]).exactOptional(),
+  only: z.array(z.array(z.string()).min(1).max(2)).min(1).exactOptional(),
+  part: z
+    .strictObject({ index: z.int().min(1), count: z.int().min(1) })
+    .refine(({ index, count }) => index <= count, '"index" must not be greater than "count"')
+    .exactOptional(),
+  strict: z.boolean().exactOptional(),
+} satisfies FieldShapes<RaceSettings>);
+
 /** A scenario is stricter about the sizes, because it will be run. A stored plan must load whatever the limits are. */
 export const runFieldShapes = {
   target: z.string(),
@@ -110,6 +122,7 @@ export const runFieldShapes = {
   options: z.record(z.string(), z.json()).exactOptional(),
   rarePaths: z.number().min(0).max(1).exactOptional(),
   habits: habitsShape.exactOptional(),
+  races: racesShape.exactOptional(),
 };
 
 const planShape = z.object({
