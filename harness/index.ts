@@ -81,6 +81,7 @@ export { postgres } from './external/app/databases/postgres.ts';
 export { redis } from './external/app/databases/redis.ts';
 export type { DataInvariant } from './external/invariants/invariant.ts';
 export type { Database } from './external/invariants/reads.ts';
+export type { RaceRequest, Requests, RequestsContext } from './races/requests.ts';
 export type { Random } from './base/random.ts';
 export type {
   Background,

@@ -6,6 +6,7 @@ import { assertions } from './assertions.ts';
 import { errors } from './errors.ts';
 import { invariants } from './invariants.ts';
 import { logPatterns } from './log-patterns.ts';
+import { races } from './races.ts';
 import { recovery } from './recovery.ts';
 import { startup } from './startup.ts';
 import { stats } from './stats.ts';
@@ -22,4 +23,5 @@ export const standardCheckers: readonly Checker[] = [
   logPatterns(),
   recovery,
   startup,
+  races,
 ];

@@ -10,6 +10,7 @@ import { groupOptions, listCommandsFirst } from './common/help.ts';
 const EXAMPLES = `
 Examples:
   splitbrain demo                                       see how it works: a correct Raft passes, a broken one is caught
+  splitbrain races ./shop.ts                            find the race conditions of your application
   splitbrain test raft --nemesis partition,kill,pause   test five Raft nodes in containers under these faults
   splitbrain test ./my-target.ts --runtime process      test your own target, without Docker
   splitbrain suite                                      run all tests in splitbrain.config.ts
@@ -33,6 +34,7 @@ const GROUPS: Readonly<Record<string, Record<string, () => Promise<Command>>>> =
   'Get started:': {
     demo: async () => (await import('./demo.ts')).demoCommand(),
     init: async () => (await import('./init.ts')).initCommand(),
+    races: async () => (await import('./races.ts')).racesCommand(),
     list: async () => (await import('./list.ts')).listCommand(),
     faults: async () => (await import('./faults.ts')).faultsCommand(),
   },

@@ -136,7 +136,7 @@ export function assertTargetMatches({ file, scenario }: StoredRun, testbed: Test
     );
   }
   const workloads = target.workloads.map(({ name }) => name);
-  if (!workloads.includes(scenario.workload)) {
+  if (scenario.races === undefined && !workloads.includes(scenario.workload)) {
     throw new UsageError(
       `${file}: workload: ${target.name} has no workload "${scenario.workload}" now; it has ${workloads.join(', ')}`,
     );

@@ -89,9 +89,13 @@ export class OutsideCluster implements Cluster {
   #starting: Promise<void> | undefined;
   /** Work that goes on until the cluster stops, and then what `onStop` has asked for. */
   readonly #beforeStop: (() => Promise<unknown>)[] = [];
-  /** Events that came before the first listener. */
-  readonly #earlyEvents: BackgroundEvent[] = [];
-  #report = (event: BackgroundEvent): void => void this.#earlyEvents.push(event);
+  /** Events that came before the first listener. Undefined from then on. */
+  #earlyEvents: BackgroundEvent[] | undefined = [];
+  readonly #listeners = new Set<(event: BackgroundEvent) => void>();
+  readonly #report = (event: BackgroundEvent): void => {
+    this.#earlyEvents?.push(event);
+    for (const listener of this.#listeners) listener(event);
+  };
   /** Whether a program has been started. The statement proxies are open by then. */
   #hasLaunched = false;
   /** Whether all nodes have been ready once. A trial of one instance ends there, and cannot show a later exit. */
@@ -169,9 +173,11 @@ export class OutsideCluster implements Cluster {
       operator: this.#operator,
       databases: () => this.#listDatabases(),
       listen: (listener) => {
-        this.#report = listener;
-        for (const event of this.#earlyEvents.splice(0)) listener(event);
-        return () => (this.#report = () => undefined);
+        const early = this.#earlyEvents ?? [];
+        this.#earlyEvents = undefined;
+        this.#listeners.add(listener);
+        for (const event of early) listener(event);
+        return () => this.#listeners.delete(listener);
       },
       onStop: (close) => this.#beforeStop.push(close),
     };

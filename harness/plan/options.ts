@@ -7,7 +7,7 @@ import { LIMITS } from '../base/limits.ts';
 import { quoted } from '../base/shell.ts';
 import * as types from './option-types.ts';
 
-export type RunCommand = 'test' | 'explore' | 'cap';
+export type RunCommand = 'test' | 'explore' | 'cap' | 'races';
 
 /** Whose defaults apply. `real` is a search on real clusters, and `property` is `clusterProperty`. */
 export type Mode = RunCommand | 'real' | 'property';
@@ -42,15 +42,17 @@ const TIME_LIMITS = { test: '30s', simulated: '20s', real: '25s' } as const;
 export const RUN_OPTIONS = {
   variant: {
     type: types.text('<name>'),
+    commands: ['test', 'explore', 'races'],
     help: 'run this variant (a version with a deliberate bug) of the target',
   },
   param: {
     type: types.PARAM,
+    commands: ['test', 'explore', 'races'],
     help: 'set a parameter that the target declares; repeat the option, or write a=1,b=2',
   },
   runtime: {
     type: types.text('<name>'),
-    commands: ['test', 'explore', 'cap'],
+    commands: ['test', 'explore', 'cap', 'races'],
     help:
       'where the nodes run: docker, process or sim, the simulator ' +
       '(default: docker if the target supports it; an application prefers process)',
@@ -58,6 +60,7 @@ export const RUN_OPTIONS = {
       explore:
         'where the nodes run: sim, docker or process (default: sim for a node program, otherwise as in test)',
       cap: 'where the nodes run: sim, or for a single target also process or docker (default: sim)',
+      races: 'where the application runs: process or docker (default: process, if it can)',
     },
   },
   workload: {
@@ -136,11 +139,14 @@ export const RUN_OPTIONS = {
   operationTimeout: {
     group: 'Client',
     type: types.DURATION,
-    commands: ['test', 'explore', 'cap'],
+    commands: ['test', 'explore', 'cap', 'races'],
     help: 'how long a client waits for one operation',
-    helpIn: { cap: 'request timeout; a slower request counts as unavailable' },
+    helpIn: {
+      cap: 'request timeout; a slower request counts as unavailable',
+      races: 'how long one request may take',
+    },
     default: '3s',
-    defaultIn: { cap: '1s', property: '1s' },
+    defaultIn: { cap: '1s', property: '1s', races: '10s' },
   },
   finalTimeout: {
     group: 'Client',
@@ -166,7 +172,7 @@ export const RUN_OPTIONS = {
     help:
       'how long the system may take to respond again after all faults are healed, which happens when ' +
       'clients stall and at the end of a run; 0 disables the check (default: 1m, or a longer readyTimeoutMs)',
-    defaultIn: { cap: '0', property: '0' },
+    defaultIn: { cap: '0', property: '0', races: '0' },
   },
   checkLimit: {
     group: 'Checking',

@@ -13,7 +13,13 @@ import { listSettings } from '../external/operator.ts';
 import type { Requirement } from '../run/checks/requirements.ts';
 import { nodesOn } from '../run/cluster-nodes.ts';
 import { type Kind, findKind } from '../run/kind.ts';
-import { findWorkload, isPath, requireFamilies, requireOperations } from '../run/load-target.ts';
+import {
+  findWorkload,
+  isPath,
+  requireFamilies,
+  requireOperations,
+  requireWorkloads,
+} from '../run/load-target.ts';
 import { canProveProgress } from '../run/phases/progress.ts';
 import { defaultRecoveryMs } from '../run/phases/recovery.ts';
 import type { FixedFields, Scenario } from '../run/repro/scenario.ts';
@@ -80,6 +86,7 @@ export function createPlan<In extends Mode>(
   const { variant, param, workload, claims, sim } = values;
   requireFamilies(target, families);
   requireVariant(target, variant);
+  if (mode !== 'races') requireWorkloads(target, workload);
   const usesAll = workload === undefined && (mode === 'explore' || mode === 'real');
   const workloads = usesAll ? target.workloads : [findWorkload(target, workload)];
   for (const one of workloads) requireOperations(target, one, variant);

@@ -24,6 +24,8 @@ interface PlannedFaults {
 export interface PlannedTest extends Runs, PlannedFaults {
   /** The command that repeats the run with this seed. */
   readonly command: (seed?: string) => string;
+  /** When the budget of a search for races began, by `performance.now()`. Default: with the run. */
+  readonly begunMs?: number;
 }
 
 /** Throws a UsageError that names the flag. */

@@ -16,13 +16,21 @@ import { LIMITS, atMost } from '../base/limits.ts';
 import { UsageError, didYouMean, ParamError } from '../base/errors.ts';
 import { isOfPackage, pathOf } from '../base/stack.ts';
 import type { Checker } from '../history/checker.ts';
+import { RACES } from '../history/external/races.ts';
 import { operationsOf } from '../external/client.ts';
 import { placeRoles } from '../external/roles.ts';
 import { FUNCTION, SYSTEM, only } from '../external/shape.ts';
 import type { System } from '../external/system.ts';
 import { optionRangesShape } from './search-options.ts';
 import { checkTargetFields } from './target-fields.ts';
-import type { DefinedTarget, ProgramTarget, Target, Variant, Workload } from './target.ts';
+import {
+  type DefinedTarget,
+  type ProgramTarget,
+  RACES_WORKLOAD,
+  type Target,
+  type Variant,
+  type Workload,
+} from './target.ts';
 
 /** Whether a reference to a target or model is the path of a module rather than a registered name. */
 export function isPath(name: string): boolean {
@@ -199,6 +207,8 @@ const VARIANT = only({
 const outsideShape = only({
   ...shape.shape,
   ...DRIVER,
+  workloads: z.array(shape.shape.workloads.element),
+  requests: FUNCTION.optional(),
   mayMiss: FUNCTION.optional(),
   nodesMin: z.int().optional(),
   checkers: z.array(z.unknown()).optional(),
@@ -319,11 +329,25 @@ export function requireFamilies({ name, claims }: Target, known: readonly { read
   }
 }
 
+/** Throws a UsageError if clients have nothing to do with this target, or with the workload of this name. */
+export function requireWorkloads(target: Target, name?: string): void {
+  if (target.workloads.length > 0) {
+    if (findWorkload(target, name) !== RACES_WORKLOAD) return;
+    throw new UsageError(`--workload: ${target.name} has no workload "${RACES}"; run splitbrain races`);
+  }
+  const flag = target.requests === undefined ? ' with --record' : '';
+  const races = target.system && hasDatabase(target.system) ? `, or run splitbrain races${flag}` : '';
+  throw new UsageError(
+    `${target.name} has no workloads; add workloads: […] and a client for their operations to the target${races}`,
+  );
+}
+
 /** The workload of this name, or the target's first. Throws a UsageError that lists the names. */
 export function findWorkload(target: Target, name: string | undefined): Workload {
   const found =
     name === undefined ? target.workloads[0] : target.workloads.find((workload) => workload.name === name);
   if (found !== undefined) return found;
+  if (name === RACES) return RACES_WORKLOAD;
   const names = target.workloads.map((workload) => workload.name);
   throw new UsageError(
     `--workload: ${target.name} has no workload "${name ?? ''}"${didYouMean(name ?? '', names)}; ` +

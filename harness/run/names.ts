@@ -14,7 +14,7 @@ export const FAULT_NAMES = [
 
 // prettier-ignore
 export const STANDARD_CHECKER_NAMES = [
-  'assertions', 'uncaught', 'invariants', 'stats', 'errors', 'log-patterns', 'recovery', 'startup',
+  'assertions', 'uncaught', 'invariants', 'stats', 'errors', 'log-patterns', 'recovery', 'startup', 'races',
 ] as const;
 
 type FaultName = (typeof FAULT_NAMES)[number];

@@ -3,7 +3,8 @@
  *
  * - the plan and the fault schedule are written down (faults/schedule.ts has generated the faults);
  * - the cluster starts (start.ts), and must be healthy (cluster-health.ts);
- * - clients work on it while the nemesis injects faults; then everything is healed (drive/);
+ * - clients work on it while the nemesis injects faults; then everything is healed (drive/). Or a search for races
+ *   takes their place (application/races.ts);
  * - logs and disks are collected, and the cluster goes down whatever happened;
  * - checkers read the history, and their verdicts and the claims give the verdict of the run (checks/);
  * - reports are written (reports/).
@@ -25,6 +26,7 @@ import { openTrace } from '../store/load.ts';
 import { areLogsComplete, readNodeLogs } from '../store/node-logs.ts';
 import { releaseDiskSpace, reserveDiskSpace } from '../store/running.ts';
 import { saveRun, saveWarnings } from '../store/save.ts';
+import { driveRaces } from './application/races.ts';
 import {
   ALL_CHECKERS,
   CHECK_LIMIT_MS,
@@ -66,6 +68,8 @@ export interface TestRequest extends RunSetup {
   readonly standardModule: string;
   readonly reporters: readonly Reporter[];
   readonly trace?: Pick<TraceWriter, 'begin' | 'close'> | undefined;
+  /** When the budget of a search for races began, by `performance.now()`. */
+  readonly begunMs: number;
   /** Checks a complete run in place of the checkers' own process. */
   readonly checkHere?: (run: RunToCheck) => Promise<readonly CheckResult[]>;
 }
@@ -217,6 +221,7 @@ async function withCluster(
     ...clusterNodes(plan, request.target, needed),
     seed: plan.seed,
     ...defined({ settings: plan.settings }),
+    ...(plan.races && { tracesOrigins: true }),
     directory,
     progress: (line) => log.phase(line, findKind(request.target).warnsAtStart ? undefined : 'routine'),
   };
@@ -246,6 +251,8 @@ async function withCluster(
     // For people who want to query a node themselves, with curl or a browser.
     log.phase(`the nodes listen at ${plan.nodes.map((node) => cluster.endpoint(node)).join(' ')}`, 'routine');
     await assertHealthy(cluster);
+    if (plan.races !== undefined)
+      return await driveRaces({ ...request, settings: plan.races, clusterPlan, log }, cluster, recorder);
     trace?.begin(cluster.time.now());
     return await drive({ ...request, observer: log, note: log.note.bind(log), follower }, cluster, recorder);
   } finally {
@@ -259,12 +266,12 @@ function familiesThatRemoveNodes({ plan, families = [] }: TestRequest): NemesisP
   return removing.map((family) => ({ family, kinds: Object.keys(family.kinds) }));
 }
 
-/** Every check's result. An interrupted run is not checked. */
+/** Every check's result. An interrupted run is not checked, unless a search has done that work already. */
 async function check(
   { plan, targetModule, workload, standardModule, signal }: TestRequest,
   recorded: Pick<CheckRequest, 'history' | 'logs' | 'faults' | 'startedMs' | 'watched' | 'gaps'>,
 ): Promise<readonly CheckResult[]> {
-  if (signal.aborted) {
+  if (signal.aborted && plan.races === undefined) {
     const why = 'the run was interrupted; `splitbrain check` can check what was recorded';
     return [unfinishedResult(ALL_CHECKERS, why, 0)];
   }

@@ -6,6 +6,7 @@ import type { ClientFactory } from '../client/client.ts';
 import type { Membership } from '../cluster/membership.ts';
 import type { Generator } from '../generator/generator.ts';
 import type { AllowedErrors, CheckContext, Checker } from '../history/checker.ts';
+import { RACES } from '../history/external/races.ts';
 import type { History } from '../history/operation.ts';
 import type { TagsOf } from '../history/tag.ts';
 import type { Json, JsonObject } from '../base/json.ts';
@@ -14,6 +15,7 @@ import { forwardToInstance } from '../external/app/instance-client.ts';
 import type { DataInvariant } from '../external/invariants/invariant.ts';
 import { type Driver, type Operations, clientOf } from '../external/client.ts';
 import type { Role, System } from '../external/system.ts';
+import type { Requests } from '../races/requests.ts';
 import type { CheckResult, FaultRecord } from '../store/results.ts';
 import type { Complete, DeclaredBy, Fits, Replacing, Takes } from './client-types.ts';
 import type { Among, Faults, StandardCheckerName } from './names.ts';
@@ -230,7 +232,21 @@ export interface DefinedTarget {
    * first.
    */
   readonly membership?: Membership;
+  /**
+   * For `splitbrain races` on an application: runs once, and returns the requests to race by name. The data that it
+   * leaves is the starting state. A target with it needs no `client`, `workloads` or `invariants`.
+   */
+  readonly requests?: Requests;
 }
+
+/** Stands for the workload in a search for races, which has no clients. No target lists it. */
+export const RACES_WORKLOAD: Workload = {
+  name: RACES,
+  summary: 'pairs of requests at once',
+  operations: {},
+  generator: () => null,
+  checkers: [],
+};
 
 type OfBothKinds = 'name' | 'nodesMin' | 'mayMiss' | 'nemesis' | 'workloads' | 'checkers' | 'allowedErrors';
 
@@ -241,7 +257,7 @@ export interface ProgramTarget extends DefinedTarget {
 /** A server or an application, as `defineTarget` makes it. */
 interface ExternalFields extends Pick<
   DefinedTarget,
-  OfBothKinds | 'summary' | 'nodes' | 'claims' | 'client'
+  OfBothKinds | 'summary' | 'nodes' | 'claims' | 'client' | 'requests'
 > {
   readonly system: System;
   readonly invariants?: Readonly<Record<string, DataInvariant>>;
@@ -266,7 +282,7 @@ interface OutsideParts<Connection, Port extends string> extends Driver<Connectio
 
 /** A target whose system was not written for splitbrain: see docs/guides/external-systems.md. */
 export interface OutsideTarget<Connection = unknown, Port extends string = string>
-  extends OutsideParts<Connection, Port>, Pick<DefinedTarget, OfBothKinds> {
+  extends OutsideParts<Connection, Port>, Pick<DefinedTarget, OfBothKinds | 'requests'> {
   /** A one-sentence description of the target. */
   readonly summary?: string;
   /** The number of nodes. Default: 3. Roles, a compose file and a running cluster name their nodes themselves. */
@@ -308,7 +324,7 @@ type CheckerOf<
 /** The fields in which both kinds of target name checkers and faults. */
 interface Naming<Workloads, Checkers, CheckerName, Family, Nemesis> {
   /** `Workload` refuses a misspelt field. `[]` keeps a list that begins with a spread a tuple. */
-  readonly workloads: (Workloads & readonly Workload[]) | readonly [];
+  readonly workloads?: (Workloads & readonly Workload[]) | readonly [];
   readonly checkers?: Checkers;
   readonly claims?: readonly Claim<CheckerName, Family>[];
   readonly nemesis?: Nemesis;
@@ -335,7 +351,11 @@ type Parts<Declared, Client, Own, Connection, Port extends string, Module, Check
   | (Omit<Unnamed<OutsideTarget<Connection, Port>>, 'client' | 'invariants'> & {
       readonly client?: ClientFor<Declared, Client, Complete<Declared, Client>, Connection, Port>;
     })
-  | (Omit<Unnamed<DefinedTarget>, 'invariants'> & { readonly nodeModule: Module; readonly claims: unknown })
+  | (Omit<Unnamed<DefinedTarget>, 'invariants'> & {
+      readonly nodeModule: Module;
+      readonly claims: unknown;
+      readonly workloads: unknown;
+    })
 ) & {
   // In the union above, a function would get the parameters of neither kind.
   readonly invariants?: Readonly<Record<string, [Module] extends [never] ? DataInvariant : Invariant>>;
@@ -400,7 +420,7 @@ function completeExternal(target: OutsideTarget): ExternalTarget {
     ([name, variant]) => [name, withClient(variant, target)] as const,
   );
   const { count = 3 } = target.system as { count?: number };
-  const defaults = { summary: 'an external system', nodes: count, claims: [] };
+  const defaults = { summary: 'an external system', nodes: count, workloads: [], claims: [] };
   return { ...defaults, ...withClient(target, target), variants: Object.fromEntries(variants) };
 }
 

@@ -41,6 +41,8 @@ export interface WriteRunOptions {
   readonly checkLimitMs?: number | undefined;
   /** For an application's run that a pool has checked: no checker hangs on it, so they need no process of their own. */
   readonly wasChecked?: boolean;
+  /** When the budget of a search for races began, by `performance.now()`. Default: now. */
+  readonly begunMs?: number | undefined;
   /** Whether to write `trace.jsonl`; only the simulator can. */
   readonly trace?: boolean;
   readonly signal?: AbortSignal;
@@ -83,6 +85,7 @@ export async function writeRun(
     observer,
     operations,
     trace,
+    begunMs: options.begunMs ?? performance.now(),
     ...(options.wasChecked && {
       checkHere: async (recorded) => (await checkHere(recorded, testbed, CHECK_LIMIT_MS)).map(asJson),
     }),

@@ -72,6 +72,8 @@ export interface RunFields {
   readonly habits?: Habits;
   /** Present if the run is a search for races. It then has no clients and no faults. */
   readonly races?: RaceSettings;
+  /** The directory in which the command of `races.record` runs, relative to that of the target's file. */
+  readonly recordedIn?: string;
 }
 
 /** A plan's command as data: its name, and the flags that it has. The demo and searches stop early without a flag. */

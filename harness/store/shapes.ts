@@ -123,6 +123,7 @@ export const runFieldShapes = {
   rarePaths: z.number().min(0).max(1).exactOptional(),
   habits: habitsShape.exactOptional(),
   races: racesShape.exactOptional(),
+  recordedIn: z.string().exactOptional(),
 };
 
 const planShape = z.object({

@@ -95,7 +95,7 @@ export interface App<Names extends string = string> extends Pick<
   readonly instances?: number;
   /**
    * Runs once in each process. It creates the drivers and workers, and returns a function for each operation. If the
-   * target has a `client`, it listens on `port` instead.
+   * target has a `client`, or sends its `requests` over HTTP, it listens on `port` instead.
    */
   start?(this: void, instance: InstanceContext<Names>): StartResult | Promise<StartResult>;
   /** The command-line arguments of `command`. */

@@ -5,7 +5,7 @@ import { dirname } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import { inspect } from 'node:util';
-import { UsageError, messageOf } from '../../base/errors.ts';
+import { UsageError, didYouMean, messageOf } from '../../base/errors.ts';
 import type { Json } from '../../base/json.ts';
 import { importUserModule } from '../../base/loading/loader.ts';
 import { loadWithParameters } from '../../base/loading/parameters.ts';
@@ -94,17 +94,14 @@ export async function runInstance(
     ran: (job: Json) => report(RAN, job),
     step: () => (isSpared() ? Promise.resolve() : instance.step()),
   } as never);
-  if (forwardsOperations(target, variant)) {
+  if (forwardsOperations(target, variant) && target.workloads.length > 0)
     assertOperations(operations, target);
-    instance.operations = operations;
-  }
+  // A target's `requests` may call them too.
+  instance.operations = Object(operations) as InstanceOperations;
   await once(server.listen(controlPort, place.host), 'listening');
 }
 
-function assertOperations(
-  returned: unknown,
-  { workloads }: LoadedTarget,
-): asserts returned is InstanceOperations {
+function assertOperations(returned: unknown, { workloads }: LoadedTarget): void {
   if (typeof returned !== 'object' || returned === null)
     throw new UsageError(
       `it returned ${describeValue(returned)}; return an object with a function for each operation, ` +
@@ -170,6 +167,15 @@ class Instance {
   }
 
   async #perform({ f, key, value, isDetached }: Request): Promise<Outcome> {
+    const known = (name: string): boolean =>
+      typeof this.operations[name] === 'function' && this.operations[name] !== Reflect.get({}, name);
+    if (!known(f)) {
+      const names = Object.keys(this.operations).filter(known);
+      const message =
+        `the application's start returned no function "${f}"${didYouMean(f, names)}; ` +
+        `it returned ${names.join(', ') || 'none'}`;
+      return { type: 'bug', message };
+    }
     const call = async (): Promise<Outcome> => {
       try {
         const given = structuredClone(value);

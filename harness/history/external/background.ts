@@ -7,6 +7,7 @@ import type { Json } from '../../base/json.ts';
 import { ASSERTIONS } from '../assertions.ts';
 import { ANSWER } from '../errors.ts';
 import type { History, Operation } from '../operation.ts';
+import { RACES } from './races.ts';
 
 /** A job has done its work. The value is that of its `enqueue`. */
 export const RAN = 'ran';
@@ -101,7 +102,9 @@ export function isApplicationRun(history: History): boolean {
 
 /** Entries that share the process `nemesis`, though they say what the system did and not what was done to it. */
 // prettier-ignore
-const OBSERVATIONS = [RAN, HOLDING, UNCAUGHT, EXITED, DRAINED, INVARIANTS, SERVICES, CREDENTIALS, ANSWER, ASSERTIONS];
+const OBSERVATIONS = [
+  RAN, HOLDING, UNCAUGHT, EXITED, DRAINED, INVARIANTS, SERVICES, CREDENTIALS, ANSWER, ASSERTIONS, RACES,
+];
 
 /** Whether the entry belongs to a fault, or to the recovery from it. */
 export function isNemesisAction({ process, f }: Operation): boolean {

@@ -8,6 +8,7 @@ import { defined, isJsonObject } from '../../base/json.ts';
 import { NANOS_PER_MS, type Time, formatDuration } from '../../base/time.ts';
 import { formatCount } from '../../base/words.ts';
 import type { SystemAccess } from '../../cluster/access.ts';
+import type { Application } from '../../cluster/application.ts';
 import {
   type BackgroundEvent,
   DRAINED,
@@ -16,6 +17,7 @@ import {
   type Holding,
   INVARIANTS,
   SERVICES,
+  type ServiceUse,
   roleOf,
   UNCAUGHT,
 } from '../../history/external/background.ts';
@@ -50,6 +52,13 @@ export interface BackgroundOptions {
   readonly stopEarly: (violation: Omit<EarlyStop, 'time'>) => void;
   readonly mistake: (error: UsageError) => void;
   readonly progress: (line: string) => void;
+}
+
+export async function findServiceUse(application: Application | undefined): Promise<ServiceUse | undefined> {
+  if (application === undefined) return undefined;
+  const used = await application.listUsedServices().catch((): NodeId[] => []);
+  const byRole = [...Map.groupBy(application.services, roleOf)];
+  return Object.fromEntries(byRole.map(([role, nodes]) => [role, nodes.some((node) => used.includes(node))]));
 }
 
 export class BackgroundWork {
@@ -136,13 +145,8 @@ export class BackgroundWork {
       const due = this.#invariants.filter((invariant) => invariant.isEventual === isEventual);
       if (due.length > 0) await Promise.all(due.map((invariant) => invariant.finish(signal)));
     }
-    const used = await system.application?.listUsedServices().catch((): NodeId[] => []);
-    if (used === undefined) return;
-    const byRole = Map.groupBy(system.application?.services ?? [], roleOf);
-    const value = [...byRole].map(
-      ([role, nodes]) => [role, nodes.some((node) => used.includes(node))] as const,
-    );
-    record({ f: SERVICES, value: Object.fromEntries(value) });
+    const value = await findServiceUse(system.application);
+    if (value !== undefined) record({ f: SERVICES, value });
   }
 
   async stop(): Promise<void> {

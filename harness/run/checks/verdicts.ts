@@ -15,6 +15,7 @@
 import { defined } from '../../base/json.ts';
 import { ASSERTIONS } from '../../history/assertions.ts';
 import { type CheckContext, type Problem, type Validity, worst } from '../../history/checker.ts';
+import { RACES } from '../../history/external/races.ts';
 import { countOutcomes, type History } from '../../history/operation.ts';
 import { PROGRESS } from '../../history/progress.ts';
 import { RECOVERY } from '../../history/recovery.ts';
@@ -56,7 +57,7 @@ import type { Target } from '../target.ts';
 export interface Evidence {
   readonly plan: ClaimsRequest['plan'] &
     ServiceRequest['plan'] &
-    Pick<TestPlan, 'scheduleFile' | 'requires' | 'known' | 'runtime'> & {
+    Pick<TestPlan, 'scheduleFile' | 'requires' | 'known' | 'runtime' | 'races'> & {
       /** False if shrinking has removed the final operations. */
       readonly final?: boolean;
     };
@@ -86,14 +87,23 @@ export interface Judgement {
   readonly shown: Shown;
 }
 
+const NO_CLIENTS: ReturnType<typeof judgeService> = {
+  service: { successes: { before: 0, during: 0, between: 0, after: 0 }, stalledNs: 0, prolongedNs: 0 },
+};
+
 /** Judges a run. A check does not count if the target makes none of its claims under the run's faults. */
 export function judgeRun(evidence: Evidence): Judgement {
   const { plan, target, history, faults, stopped } = evidence;
   const hadFinalReads = plan.final !== false && stopped === undefined;
   const checks = hadFinalReads ? evidence.checks.map(requireReadBack) : evidence.checks;
   const workload = target.workloads.find(({ name }) => name === plan.workload);
-  const claims = judgeClaims({ ...evidence, checks, faults: faults.filter(({ confirmed }) => confirmed) });
-  const { service, doubt: poorService } = judgeService({ plan, history, faults, mayFail: workload?.mayFail });
+  // Claims and service are about clients under faults, and a search for races has neither.
+  const claims = plan.races
+    ? []
+    : judgeClaims({ ...evidence, checks, faults: faults.filter(({ confirmed }) => confirmed) });
+  const { service, doubt: poorService } = plan.races
+    ? NO_CLIENTS
+    : judgeService({ plan, history, faults, mayFail: workload?.mayFail });
   const targetCheckers = collectCheckers(target, workload ?? { checkers: [] }).map(({ name }) => name);
   const unproven = findUnconfirmedStop(stopped, checks);
   const isKnown = evidence.problems.some(({ title }) => title === unproven?.title);
@@ -199,6 +209,7 @@ function explainNothingTested(
   claims: readonly ClaimResult[],
   targetCheckers: readonly string[],
 ): string | undefined {
+  if (plan.races !== undefined) return checks.length > 0 ? undefined : 'the search for races left no report';
   const hasClaim =
     claims.length === 0 || claims.some(({ claimed, untested }) => claimed === 'yes' && !untested);
   const ran = checks.filter(({ checker }) => targetCheckers.includes(checker));
@@ -274,6 +285,9 @@ export function summarize(
 ): string {
   const name =
     plan.variant === undefined ? plan.targetName : `${plan.targetName} (broken variant ${plan.variant})`;
+  const raced = results.checks.find(({ checker }) => checker === RACES);
+  if (plan.races !== undefined && raced !== undefined && results.valid !== 'unknown')
+    return `The search ${results.valid ? 'found no race' : 'found a bug'} in ${name}. ${raced.summary}`;
   switch (results.valid) {
     case true:
       return summarizePass(name, plan.variant !== undefined, results);

@@ -160,6 +160,7 @@ export function toScenario(plan: StoredPlan, file: string, history?: History): S
 
 /** The scenario that repeats a run on real nodes. */
 export function asItRan(scenario: Scenario, history: History): Scenario {
+  if (scenario.races !== undefined) return scenario;
   // A run that never recovered keeps its generator: recorded operations cannot go on until the system recovers.
   const isStuck = waitsIn(history).some(({ value }) => value.stuck !== undefined);
   return isStuck ? scenario : asRecorded(scenario, history);

@@ -80,16 +80,17 @@ export async function runSeries(test: PlannedTest, settings: SeriesSettings, wat
 
 /** Makes the run with this seed, and follows up a failure. */
 export async function runOnce(
-  { testbed, runtime, requested, values, createScenario, command, invocation }: PlannedTest,
+  { testbed, runtime, requested, values, createScenario, command, invocation, begunMs }: PlannedTest,
   seed: string,
   { store, shrinkMs }: RunSettings,
   watch: Watch,
 ): Promise<WrittenRun> {
   const scenario = createScenario(seed);
-  const options = { store, runtime, requested, invocation, checkLimitMs: values.checkLimit };
+  const options = { store, runtime, requested, invocation, begunMs, checkLimitMs: values.checkLimit };
   const run = await runAndStore(scenario, testbed, { ...options, command: command(seed) }, watch);
   const failure = findDecidingCheck(run.record.results, false);
-  if (failure === undefined || watch.signal.aborted) return run;
+  // A search for races has repeated its findings, and a pair of requests is minimal.
+  if (failure === undefined || watch.signal.aborted || scenario.races !== undefined) return run;
   const stored = { ...run, scenario, failure };
   const quick = findKind(testbed.target).isCostly ? QUICK_COSTLY : QUICK;
   const budget = shrinkMs === undefined && runtime.simulates ? quick : { budgetMs: shrinkMs || undefined };

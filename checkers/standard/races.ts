@@ -1,0 +1,101 @@
+/**
+ * The verdict of `splitbrain races`. The search has compared the data already, and has left its report in the history.
+ * A finding fails the run. Without one, the run passes only if the search has tried something, and has no doubt.
+ */
+import { sum } from '../../harness/base/collections.ts';
+import { capitalized, formatCount, plural } from '../../harness/base/words.ts';
+import type { Checker, Problem, Verdict } from '../../harness/history/checker.ts';
+import { SERVICES, type ServiceUse, backgroundEntries } from '../../harness/history/external/background.ts';
+import {
+  type RaceEntry,
+  findRaceEntry,
+  listFailingFindings,
+  nameFinding,
+} from '../../harness/history/external/race-entry.ts';
+import { RACES, type RaceFinding } from '../../harness/history/external/races.ts';
+import type { History } from '../../harness/history/operation.ts';
+
+const withFullStop = (sentence: string): string => sentence.replace(/(?<![.!?])$/, '.');
+
+/** Fails if a search for races has a finding. It applies only to the run of such a search. */
+export const races: Checker = {
+  name: RACES,
+  prefixClosed: true,
+  applies: (history) => findRaceEntry(history) !== undefined,
+  check(history) {
+    const entry = findRaceEntry(history);
+    return entry === undefined ? withhold(['The search for races left no report.']) : judge(entry, history);
+  },
+};
+
+function judge(entry: RaceEntry, history: History): Verdict {
+  const failing = listFailingFindings(entry);
+  const doubts = listDoubts(entry, history);
+  const warnings = entry.findings
+    .filter((finding) => !failing.includes(finding))
+    .map((finding) => `Warning: ${withFullStop(finding.sentence)} (${nameFinding(finding)})`);
+  const notes = [...warnings, ...entry.notes];
+  if (failing.length > 0) {
+    const more = failing.length === 1 ? '' : ` The search has ${plural(failing.length - 1, 'more finding')}.`;
+    const summary = withFullStop(failing[0].sentence) + more;
+    return { valid: false, summary, problems: failing.map(explain), notes: [...doubts, ...notes] };
+  }
+  if (doubts.length > 0) return { ...withhold(doubts), notes };
+  const judged = entry.pairs.length + entry.breaks;
+  // A shard that has got nothing passes, or a suite with few pairs could not.
+  const examined = judged > 0 && { examined: { judged, what: 'pairs and broken connections' } };
+  return { valid: true, summary: describeCoverage(entry), problems: [], notes, ...examined };
+}
+
+function explain({ kind, origin, sentence, remedy, statements }: RaceFinding): Problem {
+  const place = statements.find(({ event }) => event !== undefined && event !== 'waited')?.place;
+  return {
+    title: origin === '' ? capitalized(kind) : `${capitalized(kind)}: ${origin}`,
+    kind,
+    origin,
+    sentence: withFullStop(sentence),
+    explanation: remedy,
+    ...(place && { place }),
+  };
+}
+
+function withhold(doubts: readonly string[]): Verdict {
+  const more = doubts.length === 1 ? '' : ` The search has ${plural(doubts.length - 1, 'more doubt')}.`;
+  const title = 'The search is incomplete';
+  const problems = doubts.map((sentence) => ({ title, sentence, explanation: sentence }));
+  return { valid: 'unknown', summary: doubts[0] + more, problems };
+}
+
+/** The search's own doubts. If it has none, any other reason why its report proves nothing. */
+function listDoubts(entry: RaceEntry, history: History): string[] {
+  const { doubts, requests, pairs, breaks, findings, only, part } = entry;
+  if (doubts.length > 0) return doubts.map(({ sentence }) => withFullStop(sentence));
+  const open = pairs.find(
+    ({ state }) => state === 'unknown' || (state === 'failed' && findings.length === 0),
+  );
+  if (open !== undefined) return [`The pair ${open.requests.join(' and ')} has no verdict.`];
+  if (findings.length > 0) return [];
+  const isShard = part !== undefined && part.count > 1 && requests.length > 0;
+  if (pairs.length + breaks === 0)
+    return isShard ? [] : ['No pair of requests was tried. The search needs a request that writes.'];
+  const services = backgroundEntries<ServiceUse>(history, SERVICES).at(0)?.value ?? {};
+  if (!Object.values(services).includes(true))
+    return ['No instance connected to a service. Make the application use the addresses that it is given.'];
+  if (countSchedules(entry) + breaks === 0 && !isShard && only === undefined)
+    return ['No request was ever held, so nothing was tested. The search needs a request that writes.'];
+  return [];
+}
+
+function countSchedules({ pairs }: RaceEntry): number {
+  return sum(pairs.map(({ schedules }) => schedules));
+}
+
+function describeCoverage(entry: RaceEntry): string {
+  const { pairs, breaks, noise } = entry;
+  const independent = pairs.filter(({ state }) => state === 'independent').length;
+  return (
+    `Tried ${plural(pairs.length, 'pair')} of requests (${formatCount(independent)} independent) in ` +
+    `${plural(countSchedules(entry), 'schedule')}, and broke ${plural(breaks, 'connection')}. ` +
+    (noise.length === 0 ? 'No column was treated as noise.' : `Treated as noise: ${noise.join(', ')}.`)
+  );
+}

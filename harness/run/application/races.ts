@@ -1,0 +1,124 @@
+/**
+ * The time with the cluster in a run of `splitbrain races`, in place of drive.ts. The search (harness/races) sends the
+ * requests. The history gets only the users' credentials, which reports must know to hide them, and the report.
+ */
+import { existsSync } from 'node:fs';
+import { dirname, resolve } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { attempt } from '../../base/attempt.ts';
+import { HarnessError, UsageError, messageOf } from '../../base/errors.ts';
+import { type Json, defined } from '../../base/json.ts';
+import { hideInTexts } from '../../base/passwords.ts';
+import { quoted } from '../../base/shell.ts';
+import { fromNow } from '../../base/time.ts';
+import type { Cluster, ClusterPlan, Runtime } from '../../cluster/cluster.ts';
+import { NotStarted, startUnlessAborted } from '../../cluster/not-started.ts';
+import { CREDENTIALS, SERVICES } from '../../history/external/background.ts';
+import { RACES, type RaceFinding, type RaceReport, type RaceSettings } from '../../history/external/races.ts';
+import type { Recorder } from '../../history/recorder.ts';
+import { findSecretsOfRun } from '../../store/secrets.ts';
+import { assertHealthy } from '../cluster-health.ts';
+import type { DriveOutcome, RunSetup } from '../drive/request.ts';
+import type { RunLog } from '../run-log.ts';
+import { listDataInvariants } from '../target.ts';
+import { findServiceUse } from './background.ts';
+
+export interface RaceRun extends Pick<RunSetup, 'plan' | 'target' | 'signal'> {
+  readonly settings: RaceSettings;
+  readonly targetModule: string;
+  readonly runtime: Runtime;
+  readonly clusterPlan: ClusterPlan;
+  readonly log: RunLog;
+  /** When the budget began, by `performance.now()`. */
+  readonly begunMs: number;
+}
+
+const NOTHING_TRIED = { requests: [], pairs: [], breaks: 0, noise: [], notes: [] };
+
+export async function driveRaces(run: RaceRun, cluster: Cluster, recorder: Recorder): Promise<DriveOutcome> {
+  const { plan, target, settings, log } = run;
+  const { searchRaces } = await import('../../races/search.ts');
+  const time = fromNow(cluster.time);
+  const startedMs = cluster.time.wall();
+  log.note({ startedMs });
+  const record = (f: string, value: unknown): unknown =>
+    recorder.record({ process: 'nemesis', type: 'info', f, time: time.now(), value: value as Json });
+  const recordReport = (report: RaceReport): unknown =>
+    record(RACES, {
+      ...report,
+      ...defined({ only: settings.only, part: settings.part, strict: settings.strict }),
+    });
+  // If the history cannot be written, the entry waits in memory, and the report ends the run.
+  const recordCredentials = (value: Json): unknown => attempt(() => record(CREDENTIALS, value));
+  const stopListening = cluster.system?.listen?.(
+    ({ f, value }) => f === CREDENTIALS && recordCredentials(value),
+  );
+  const say = (line: string, kind?: 'routine'): void =>
+    log.phase(kind === 'routine' ? line : hideInTexts(line, findSecretsOfRun(recorder.operations)), kind);
+  const findings: RaceFinding[] = [];
+  let clusters = 0;
+  try {
+    const report = await searchRaces({
+      cluster,
+      withFreshCluster: (work) => withFreshCluster(run, ++clusters, work),
+      requests: target.requests,
+      invariants: listDataInvariants(target),
+      settings: withRecordingDirectory(run),
+      begunMs: run.begunMs,
+      timeoutMs: plan.operationTimeoutMs,
+      directory: run.clusterPlan.directory,
+      signal: run.signal,
+      say,
+      onCredentials: (secret) => recordCredentials({ secret }),
+      onFinding(finding) {
+        findings.push(finding);
+        say(`${finding.severity === 'failure' ? 'found' : 'warning'}: ${finding.sentence}`);
+      },
+    });
+    recordReport(report);
+  } catch (error) {
+    // What the user has been told stands.
+    const doubts = [{ requests: [], sentence: `The search ended early: ${messageOf(error)}` }];
+    if (findings.length > 0) recordReport({ ...NOTHING_TRIED, findings, doubts });
+    throw error;
+  } finally {
+    stopListening?.();
+  }
+  record(SERVICES, (await findServiceUse(cluster.system?.application)) ?? {});
+  return { startedMs, faults: [], happened: [], problems: [], notes: cluster.notes ?? [], keyPrefix: '' };
+}
+
+/** The command that sends the requests runs where it first ran, wherever its run is repeated from. */
+function withRecordingDirectory({ settings, plan, targetModule }: RaceRun): RaceSettings {
+  if (typeof settings.record !== 'string' || plan.recordedIn === undefined) return settings;
+  const directory = resolve(dirname(fileURLToPath(targetModule)), plan.recordedIn);
+  if (directory === process.cwd()) return settings;
+  if (!existsSync(directory))
+    throw new UsageError(
+      `recordedIn: there is no directory ${directory} to run "${settings.record}" in; ` +
+        "set this field to that directory's path from the target's file",
+    );
+  return { ...settings, record: `cd ${quoted(directory)}; ${settings.record}` };
+}
+
+async function withFreshCluster<T>(
+  { runtime, clusterPlan, signal, log }: RaceRun,
+  number: number,
+  work: (cluster: Cluster) => Promise<T>,
+): Promise<T> {
+  const runId = `${clusterPlan.runId}-fresh${number}`;
+  const cluster = runtime.create({ ...clusterPlan, runId, directory: '', progress: () => undefined });
+  try {
+    await startUnlessAborted(cluster, signal).catch((error: unknown) => {
+      // The first cluster has shown that the target is right.
+      if (!(error instanceof NotStarted)) throw error;
+      throw new HarnessError(`a second cluster did not start beside the first: ${error.message}`, {
+        cause: error,
+      });
+    });
+    await assertHealthy(cluster);
+    return await work(cluster);
+  } finally {
+    await log.attempt('A fresh cluster could not be stopped', () => cluster.stop());
+  }
+}
