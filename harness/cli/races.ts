@@ -69,13 +69,9 @@ export function racesCommand(): Command {
     });
 }
 
-function parseSettings({ budget, record, only, shard, strict, json }: RacesOptions): RaceSettings {
+function parseSettings({ budget, record, only, shard, strict }: RacesOptions): RaceSettings {
   if (record !== true && record?.trim() === '')
     throw new UsageError("--record: expected a command, such as 'npm run test:e2e', got an empty one");
-  if (record === true && json === true)
-    throw new UsageError(
-      '--record: --json hides the address to send requests to; omit it, or give a command',
-    );
   const part = shard === undefined ? undefined : parseShard(shard);
   return {
     budgetMs: duration('--budget', budget),

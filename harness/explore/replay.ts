@@ -21,6 +21,7 @@ import { loadRun } from '../store/load.ts';
 import type { Failure } from './evaluate/evaluate.ts';
 import { type RunResults, type TestPlan, findDecidingCheck } from '../store/results.ts';
 import type { Testbed } from '../run/testbed.ts';
+import { listFindings } from '../run/repro/race-repro.ts';
 import { readRepro, type Repro } from '../run/repro/repro.ts';
 import { storedRepro } from '../run/repro/run-repro.ts';
 import { toScenario, type RequestedFaults, type Scenario } from '../run/repro/scenario.ts';
@@ -38,6 +39,8 @@ export interface StoredRun {
   readonly failure?: Failure | undefined;
   /** The `repro.json` itself, or the one in the run's directory. */
   readonly repro?: Repro | undefined;
+  /** The findings that have failed a search for races. */
+  readonly findings?: Repro['findings'];
   /** The results of the run in the directory. */
   readonly results?: RunResults;
   /** The `test` or `explore` command that made the run, if it was simulated. */
@@ -90,12 +93,13 @@ async function readRunDirectory(directory: string): Promise<StoredRun> {
     runtime: plan.runtime,
     results,
     failure: findDecidingCheck(results, false),
-    requested: asksForFaults(plan) ? pickRequestedFaults(plan) : undefined,
+    findings: listFindings(run.history),
+    requested: asksForFaults(plan) || plan.races ? pickRequestedFaults(plan) : undefined,
     history: simulated ? readHistoryText(directory) : undefined,
     madeBy: simulated && invocation?.name !== 'replay' ? { command, ...defined({ invocation }) } : undefined,
     repro: storedRepro(directory),
     complete: complete && results.gaps?.includes('history') !== true,
-    notes: simulated ? notes : [...notes, explainOtherRuntime(plan.runtime)],
+    notes: simulated || plan.races ? notes : [...notes, explainOtherRuntime(plan.runtime)],
   };
 }
 

@@ -17,12 +17,12 @@ import type { PlannedTest } from './test.ts';
 
 export const DEFAULT_RACES_BUDGET = '10m';
 
-type Place = Pick<RunOptions, 'runtime' | 'variant'>;
+type Flags = Pick<RunOptions, 'runtime' | 'variant'> & { readonly json?: boolean | undefined };
 
 /** Like `loadSubject`. It refuses first, because the runtime of a refused system may be missing too. */
 export async function loadRaceSubject(
   reference: string,
-  options: RunOptions,
+  options: RunOptions & Flags,
   races: RaceSettings,
 ): Promise<Subject> {
   const testbed = await findTestbed(reference, options.param);
@@ -70,13 +70,19 @@ export function planRaces(subject: Subject, given: RunOptions, races: RaceSettin
 }
 
 /** Throws a UsageError that names what a search for races cannot work with. */
-export function assertCanRace(target: Target, { runtime, variant }: Place, { record }: RaceSettings): void {
+export function assertCanRace(
+  target: Target,
+  { runtime, variant, json }: Flags,
+  { record }: RaceSettings,
+): void {
   const obstacle = findObstacle(findSystem(target, variant));
   if (obstacle !== undefined) throw new UsageError(`${target.name}: ${obstacle}`);
   if (runtime === 'sim')
     throw new UsageError('--runtime: races does not work in the simulator; use --runtime process');
   if (target.workloads.some(({ name }) => name === RACES))
     throw new UsageError(`${target.name}: workloads: races needs the name "${RACES}"; rename that workload`);
+  if (record === true && json === true)
+    throw new UsageError('--json: it would hide the address that you send your requests to; omit it');
   if (target.requests === undefined && record === undefined)
     throw new UsageError(
       `${target.name} has no requests to race; add requests({ session }) { … } to the target, ` +

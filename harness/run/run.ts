@@ -17,7 +17,7 @@ import { join, resolve } from 'node:path';
 import type { ClusterPlan, Runtime } from '../cluster/cluster.ts';
 import { ownMark } from '../platform/owner.ts';
 import { HarnessError, messageOf } from '../base/errors.ts';
-import { loadRunRepro } from './repro/run-repro.ts';
+import { loadRunRepro, writeRaceRepro } from './repro/run-repro.ts';
 import { type Recorder, openRecorder } from '../history/recorder.ts';
 import type { PackedHistory } from '../history/formats/packed.ts';
 import { writeRunFile } from '../base/files/run-file.ts';
@@ -142,6 +142,8 @@ export async function runTest(request: TestRequest): Promise<RunRecord> {
   );
   // The disks help to debug a failure, but only take up space after a pass.
   if (results.valid === true) discardDisks(directory, plan.nodes);
+  if (plan.races !== undefined)
+    await log.attempt('The repro could not be written', () => writeRaceRepro(directory, plan, history));
   const artifacts = { ...openTrace(directory), ...loadRunRepro(directory, { plan, results, history }) };
   const record = await save({ plan: request.plan, results, history, logs, ...artifacts }, request, log);
   if (error !== undefined && results.valid !== false) throw new UnfinishedRun(error, directory);

@@ -4,6 +4,7 @@
  */
 import type { ClientFactory } from '../client/client.ts';
 import type { Membership } from '../cluster/membership.ts';
+import { nothing } from '../generator/basic.ts';
 import type { Generator } from '../generator/generator.ts';
 import type { AllowedErrors, CheckContext, Checker } from '../history/checker.ts';
 import { RACES } from '../history/external/races.ts';
@@ -244,7 +245,7 @@ export const RACES_WORKLOAD: Workload = {
   name: RACES,
   summary: 'pairs of requests at once',
   operations: {},
-  generator: () => null,
+  generator: () => nothing,
   checkers: [],
 };
 

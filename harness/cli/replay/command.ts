@@ -23,6 +23,8 @@ processes, only the operations and the faults are repeated, in the simulator unl
 messages and delays were not recorded. Real runtimes ignore the simulator's settings (loss, delays, slow disks), and a
 fault at the leader looks up the leader again. A repro.json that was shrunk on real clusters is repeated there.
 
+After "races", one pair of requests of each finding is tried again. The command of --record runs again for that.
+
 Exit codes: 0 all runs passed, so the violation was not reproduced, 1 a run failed, 2 no run failed but one is
             unknown, 254 bad usage or configuration, 255 the harness failed.`;
 
@@ -40,9 +42,13 @@ export function replayCommand(): Command {
     .option(
       '--runs <number>',
       'number of runs; also --times ' +
-        `(default: 1 in the simulator, ${TIMES_REAL} elsewhere, more if the repro fails rarely)`,
+        `(default: 1 in the simulator and after races, ${TIMES_REAL} elsewhere, more if the repro fails rarely)`,
     )
     .addOption(runsAlias('--times'))
+    .option(
+      '--finding <name>',
+      'after races: repeat only this finding, such as "lost update [account.balance]"',
+    )
     .option(
       '--trace',
       'record every message, timer, disk write and state change, and draw the messages in the report',

@@ -4,7 +4,7 @@ import { describeRecipe } from '../../../reports/recipe.ts';
 import { verdictWords } from '../../../reports/words.ts';
 import { EXIT, UsageError } from '../../base/errors.ts';
 import { fromHere } from '../../base/shell.ts';
-import { plural } from '../../base/words.ts';
+import { plural, printable } from '../../base/words.ts';
 import {
   type StoredRun,
   readStoredRun,
@@ -13,6 +13,8 @@ import {
 } from '../../explore/replay.ts';
 import { slowDown } from '../../explore/slow-down.ts';
 import { toFlag } from '../../plan/options.ts';
+import { assertCanRace } from '../../plan/races.ts';
+import { listFindings, narrowToFindings, selectFindings } from '../../run/repro/race-repro.ts';
 import { countRepeats, summarizeRecipe } from '../../run/repro/recipe.ts';
 import { findKind } from '../../run/kind.ts';
 import type { Share } from '../../run/repro/repro.ts';
@@ -33,6 +35,7 @@ import { type DebugOptions, debug } from './debug.ts';
 
 export interface ReplayOptions extends DebugOptions, RunsOptions {
   readonly runtime?: string;
+  readonly finding?: string;
   readonly trace?: boolean;
   readonly verifyDeterminism?: boolean;
   readonly debug?: boolean;
@@ -46,22 +49,38 @@ const SIMULATOR_ONLY = ['trace', 'verifyDeterminism', 'breakAt', 'debug'] as con
 /** Returns the exit code. `realTimes` is the least default number of runs on real clusters. */
 export async function replay(path: string, options: ReplayOptions, realTimes: number): Promise<number> {
   const given = parseRuns(options);
-  const stored = await readStoredRun(path);
+  const stored = pickFindings(await readStoredRun(path), options.finding);
   const testbed = await loadStoredTestbed(stored);
+  const { races, variant } = stored.scenario;
+  if (races !== undefined) {
+    const flag = SIMULATOR_ONLY.find((one) => options[one] !== undefined);
+    if (flag !== undefined)
+      throw new UsageError(
+        `${toFlag(flag)} needs the simulator, in which races does not work; the run's report shows the statements`,
+      );
+    assertCanRace(testbed.target, { ...options, variant }, races);
+  }
   const runtime = await resolveRuntime(testbed.target, testbed.modules.targetModule, {
     runtime: options.runtime ?? defaultReplayRuntime(stored, testbed),
-    variant: stored.scenario.variant,
+    variant,
   });
   if (!runtime.simulates) refuseSimulatorFlags(options, testbed.target);
   else if (!findKind(testbed.target).prefersSimulator) assertRuntimeSupports(stored, testbed, runtime);
   for (const note of stored.notes) printNote(note);
   if (options.debug === true) return debug(stored, testbed, options);
   const times =
-    given ?? (runtime.simulates ? 1 : countRepeats(findFailureRate(stored, runtime.name), realTimes));
-  const run = runtime.simulates ? runSimulated : runOnClusters;
+    given ??
+    (runtime.simulates || races ? 1 : countRepeats(findFailureRate(stored, runtime.name), realTimes));
+  const run = runtime.simulates ? runSimulated : races ? runRaces : runOnClusters;
   return withWatch({ json: options.json, brief: !options.verbose, runtime }, (watch) =>
     run({ stored, testbed, runtime, times, store: options.out, watch }, options),
   );
+}
+
+/** Of a search for races that has failed, only the findings are repeated. */
+function pickFindings(stored: StoredRun, name: string | undefined): StoredRun {
+  const findings = selectFindings(stored.findings, name);
+  return findings ? { ...stored, ...narrowToFindings(stored, findings), requested: undefined } : stored;
 }
 
 /** A rate was measured for the repro on its runtime, and not for the whole run beside it. */
@@ -140,6 +159,25 @@ async function runOnClusters(request: Replay, { json }: ReplayOptions): Promise<
   );
   if (error) process.stderr.write(`splitbrain: ${error.message}\n`);
   if (!json) print(messages.formatFailureRate(stored.failure, runs, runtime));
+  const verdicts = runs.map(({ valid }) => valid);
+  return toExitCode(verdicts, error !== undefined, watch.signal);
+}
+
+async function runRaces(request: Replay, { json, verbose }: ReplayOptions): Promise<number> {
+  const { stored, testbed, runtime, watch } = request;
+  assertRuntimeSupports(stored, testbed, runtime);
+  const { runs, error } = await replayOnClusters(request, ({ directory, record }, number) => {
+    const { plan, results } = withoutSecrets(record);
+    const found = listFindings(record.history) ?? {};
+    const findings = Object.keys({ ...stored.findings }).map((name) => ({ name, reproduced: name in found }));
+    if (json) return print({ directory, plan, results, replay: { number, runtime: runtime.name, findings } });
+    print(terminalSummary(record, summaryOptions(directory, verbose)));
+    printLabelled(
+      'Replay',
+      findings.map(({ name, reproduced }) => `${reproduced ? '' : 'not '}reproduced: ${printable(name)}`),
+    );
+  });
+  if (error) process.stderr.write(`splitbrain: ${error.message}\n`);
   const verdicts = runs.map(({ valid }) => valid);
   return toExitCode(verdicts, error !== undefined, watch.signal);
 }

@@ -159,6 +159,7 @@ export function keepCommand(): Command {
     .description('shrink a failed run and save it as a regression test that every suite runs first')
     .argument('<run>', "the failed run's directory, or its repro.json")
     .option('--name <name>', 'name of the regression file (default: derived from the target and the failure)')
+    .option('--finding <name>', 'after races: keep only this finding (default: each in a file of its own)')
     .option('--config <file>', 'suite configuration file (default: splitbrain.config.ts)')
     .option(
       '--budget <duration>',
@@ -168,7 +169,8 @@ export function keepCommand(): Command {
     .addHelpText('after', KEEP_EXAMPLES)
     .action(async (run: string, options: KeepOptions) => {
       const interruption = 'keeping the smallest failing run so far';
-      const file = await withWatch({ interruption }, (watch) => keepRegression(run, options, watch));
-      print(`Kept as ${file}. Every suite now runs it first. Commit it:\n  git add ${quoted(file)}`);
+      const files = await withWatch({ interruption }, (watch) => keepRegression(run, options, watch));
+      for (const file of files)
+        print(`Kept as ${file}. Every suite now runs it first. Commit it:\n  git add ${quoted(file)}`);
     });
 }

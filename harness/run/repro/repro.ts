@@ -54,6 +54,8 @@ export interface Repro extends Pick<RunRepro, 'shrunk'> {
     /** In an application: the line that sends the deciding statement. */
     readonly line?: number;
   };
+  /** Of a search for races: by the name of each finding, the requests that show it. */
+  readonly findings?: Readonly<Record<string, readonly string[]>> | undefined;
   /** In a regression: the name of its failure, and the requirements that the failing run met. */
   readonly kept?: { readonly failure: string; readonly met?: readonly string[] };
   readonly versions: { readonly splitbrain: string; readonly node: string };
@@ -94,6 +96,10 @@ const shape = z.looseObject({
       line: z.int().exactOptional(),
       isAnswer: z.boolean().exactOptional(),
     })
+    .optional(),
+  findings: z
+    .record(z.string(), z.array(z.string()).max(2))
+    .refine((all) => Object.keys(all).length > 0, 'expected at least one finding')
     .optional(),
   kept: z.object({ failure: z.string(), met: z.array(z.string()).exactOptional() }).optional(),
   scenario: z.unknown(),
@@ -151,12 +157,12 @@ export function readRepro(file: string): Repro {
     );
   }
   const { target, ...scenario } = parseScenario(data.scenario, `${file}: scenario`);
-  const { runtime, fails, certain, kept, shrunk } = data;
+  const { runtime, fails, certain, findings, kept, shrunk } = data;
   return {
     scenario: { target: isPath(target) ? resolve(dirname(file), target) : target, ...scenario },
     failure: { kind: data.failure.checker, summary: data.failure.summary },
     versions: data.versions,
-    ...defined({ runtime, fails, certain, kept, shrunk }),
+    ...defined({ runtime, fails, certain, findings, kept, shrunk }),
   };
 }
 
@@ -165,9 +171,9 @@ export function repeatOn(runtime = 'sim'): string {
 }
 
 export function reproText(repro: Repro, command = repeatOn(repro.runtime)): string {
-  const { scenario, failure, runtime, shrunk, fails, certain, kept, versions } = repro;
+  const { scenario, failure, runtime, shrunk, fails, certain, findings, kept, versions } = repro;
   const { operations, faults, ...rest } = scenario;
-  const about = defined({ repeat: command, runtime, shrunk, fails, certain, kept, versions });
+  const about = defined({ repeat: command, runtime, shrunk, fails, certain, findings, kept, versions });
   const lists = operations === undefined ? { faults } : { faults, operations };
   return [
     '{',

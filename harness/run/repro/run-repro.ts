@@ -12,7 +12,8 @@ import type { RunOutline } from '../../store/load.ts';
 import type { RunRecord } from '../../store/reporter.ts';
 import { findDecidingCheck } from '../../store/results.ts';
 import { RUN_FILES } from '../../store/directory.ts';
-import { type Repro, readRepro, repeatOn, reproText } from './repro.ts';
+import { listFindings, narrowToFindings } from './race-repro.ts';
+import { type Repro, readRepro, repeatOn, reproText, writeRepro } from './repro.ts';
 import { toScenario } from './scenario.ts';
 
 /** The repro of a longer history omits the operations, which would fill the page. The seed generates them again. */
@@ -41,6 +42,14 @@ export function loadRunRepro(
   const text = reproText({ ...(stored ?? whole), scenario: { ...scenario, target } });
   const command = repeatOn((stored ?? plan).runtime);
   return { repro: { text, command, ...defined({ shrunk: stored?.shrunk, fails: stored?.fails }) } };
+}
+
+/** A search for races needs no shrinking for its `repro.json`. Writes nothing if the search has not failed. */
+export function writeRaceRepro(directory: string, plan: RunRecord['plan'], history: History): void {
+  const findings = listFindings(history);
+  if (findings === undefined) return;
+  const scenario = toScenario(plan, RUN_FILES.plan);
+  writeRepro(directory, narrowToFindings({ scenario, runtime: plan.runtime }, findings));
 }
 
 export function withRepro<Run extends RunOutline>(run: Run): Run & Pick<RunRecord, 'repro'> {

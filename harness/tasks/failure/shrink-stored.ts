@@ -53,6 +53,11 @@ export async function shrinkStored(
   if (options.budget !== undefined) duration('--budget', options.budget);
   const jobs = parseJobs(options.jobs);
   const stored = await readStoredRun(path);
+  if (stored.scenario.races !== undefined)
+    throw new UsageError(
+      'shrink has nothing to remove from a run of races, whose findings have at most two requests; ' +
+        'use splitbrain replay or splitbrain keep',
+    );
   const testbed = await loadStoredTestbed(stored);
   const home = statSync(stored.path).isDirectory() ? stored.path : dirname(stored.path);
   const directory = options.out === undefined ? home : prepareOutDirectory(options.out);

@@ -2,6 +2,8 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { UsageError } from '../../base/errors.ts';
+import { hidePasswords } from '../../base/passwords.ts';
+import { narrowToFindings, selectFindings } from '../../run/repro/race-repro.ts';
 import { isFatal, poolEvaluator } from '../../explore/evaluate/pool.ts';
 import { loadStoredTestbed } from '../../stock/testbed.ts';
 import { type StoredRun, readStoredRun } from '../../explore/replay.ts';
@@ -25,13 +27,17 @@ import { type Shown, type Symptoms, symptomsOf } from '../../store/results.ts';
 export interface KeepOptions {
   readonly config?: string;
   readonly name?: string;
+  readonly finding?: string;
   readonly budget: string;
 }
 
 type Kept = Omit<Repro, 'versions'>;
 
-/** Returns the path of the regression. */
-export async function keepRegression(path: string, options: KeepOptions, watch: Watch): Promise<string> {
+/** The most characters of a failure in the name of a file. */
+const NAME_MAX = 100;
+
+/** Returns the paths of the regressions. Only a search for races gives several: one for each finding. */
+export async function keepRegression(path: string, options: KeepOptions, watch: Watch): Promise<string[]> {
   const budgetMs = duration('--budget', options.budget);
   if (options.name !== undefined && !/^\w[\w.-]*$/.test(options.name))
     throw new UsageError(`--name: expected letters, digits, ".", "_" and "-", got "${options.name}"`);
@@ -42,9 +48,16 @@ export async function keepRegression(path: string, options: KeepOptions, watch: 
   });
   const stored = await readStoredRun(path);
   const testbed = await loadStoredTestbed(stored);
-  const repro = reproFor(directory, await shrinkIfSimulated(stored, testbed, budgetMs, watch));
-  const defaultName = `${testbed.target.name}-${repro.failure.kind}-${digest(repro.scenario).slice(0, 6)}`;
-  const name = `${(options.name ?? defaultName.replaceAll(/[^\w.-]+/g, '-')).replace(/\.json$/, '')}.json`;
+  const all = splitRaces(stored, options) ?? [await shrinkIfSimulated(stored, testbed, budgetMs, watch)];
+  return all.map((kept) =>
+    writeRegression(directory, reproFor(directory, kept), testbed.target.name, options.name),
+  );
+}
+
+function writeRegression(directory: string, repro: Repro, target: string, given: string | undefined): string {
+  const failure = repro.findings === undefined ? repro.failure.kind : repro.failure.summary.replace(/]$/, '');
+  const defaultName = `${target}-${failure.slice(0, NAME_MAX)}-${digest(repro.scenario).slice(0, 6)}`;
+  const name = `${(given ?? defaultName.replaceAll(/[^\w.-]+/g, '-')).replace(/\.json$/, '')}.json`;
   const file = fromHere(join(directory, name));
   const text = reproText(repro, `npx splitbrain replay ${quoted(file)}${runtimeFlag(repro.runtime)}`);
   if (existsSync(file) && readFileSync(file, 'utf8') !== text)
@@ -52,6 +65,30 @@ export async function keepRegression(path: string, options: KeepOptions, watch: 
   makeDirectory(directory);
   writeRunFile(directory, name, text);
   return file;
+}
+
+/** A regression for each finding. Undefined unless the run is a search for races that has some. */
+function splitRaces(stored: StoredRun, options: KeepOptions): Kept[] | undefined {
+  const { record } = stored.scenario.races ?? {};
+  if (record === true)
+    throw new UsageError(
+      "a suite cannot repeat the requests that a person has sent; write them into the target's requests, or into " +
+        "a test for --record '<command>', and keep that run",
+    );
+  if (record !== undefined && hidePasswords(record) !== record)
+    throw new UsageError(
+      'the command of --record has a secret, which the regression would publish; ' +
+        'put the secret into the environment, and keep a run of the command without it',
+    );
+  const selected = selectFindings(stored.findings, options.finding);
+  if (selected === undefined) return undefined;
+  const names = Object.keys(selected);
+  if (names.length > 1 && options.name !== undefined)
+    throw new UsageError(`--name: each finding gets a file; pick one with --finding ${quoted(names[0])}`);
+  return names.map((name) => ({
+    ...narrowToFindings(stored, { [name]: selected[name] }),
+    kept: { failure: name },
+  }));
 }
 
 /** Shrinks a simulated failure. A real run is kept unchanged, because the simulator may not show its failure. */
