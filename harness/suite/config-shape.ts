@@ -8,13 +8,14 @@ import { pathToFileURL } from 'node:url';
 import { inspect } from 'node:util';
 import { z } from 'zod';
 import { importUserModule, whyNotLoaded } from '../base/loading/loader.ts';
+import { isJsonObject } from '../base/json.ts';
 import { LIMITS } from '../base/limits.ts';
 import { UsageError, didYouMean } from '../base/errors.ts';
 import { isFatal } from '../explore/evaluate/pool.ts';
 import { only } from '../external/shape.ts';
 import { DURATION, FLAG, type OptionType, choice, isText } from '../plan/option-types.ts';
 import { OPTION_ROWS, type OptionName } from '../plan/options.ts';
-import type { KnownFailure, Profile, SuiteConfig, SuiteTest } from './config.ts';
+import type { KnownFailure, Profile, RaceOptions, SuiteConfig, SuiteTest } from './config.ts';
 import { checkerInName } from '../history/failure-name.ts';
 
 export const DEFAULT_PROFILE = 'default';
@@ -58,6 +59,14 @@ function optional<Field extends string>(
   return Object.fromEntries(Object.entries<z.ZodType>(fields).map(([name, type]) => [name, type.optional()]));
 }
 
+const RACE_OPTIONS = only(
+  optional<keyof RaceOptions>({
+    record: kind("the command that sends the requests, such as 'npm run test:e2e'", isText),
+    strict: single(FLAG),
+    budget: single(DURATION),
+  }),
+);
+
 const TEST = only({
   target: each("a target's name or path", isText),
   ...optional(RUN_FIELDS),
@@ -77,6 +86,12 @@ const TEST = only({
         typeof value === 'boolean' || (Array.isArray(value) && value.length > 0 && value.every(isText)),
     ),
     shrink: kind(`false or ${DURATION.expected}`, (value) => FLAG.accepts(value) || DURATION.accepts(value)),
+    races: kind(
+      "true, or options such as { record: 'npm run test:e2e' }",
+      (value) => value === true || isJsonObject(value),
+    )
+      .transform((value) => (value === true ? {} : value))
+      .pipe(RACE_OPTIONS),
   }),
 });
 

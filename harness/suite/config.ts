@@ -8,6 +8,16 @@ type Each<T> = T | readonly T[];
 /** Text with a unit: `500ms`, `30s`, `10m`, `2h`. */
 type Duration = string;
 
+/** The options of `splitbrain races`. */
+export interface RaceOptions {
+  /** A shell command whose requests are recorded and raced. It runs in the configuration's directory. */
+  readonly record?: string;
+  /** Whether warnings fail the entry. */
+  readonly strict?: boolean;
+  /** Real time for the search, in each shard. The suite's budget limits it too. */
+  readonly budget?: Duration;
+}
+
 /** The options of `splitbrain test` in camel case, and those that only a suite has. */
 export interface EntryOptions<Nemesis = unknown> extends Omit<SuiteRunOptions, 'nemesis'> {
   /** Names the entry in reports, in JUnit and in the file of durations. Default: made from its options. */
@@ -31,6 +41,8 @@ export interface EntryOptions<Nemesis = unknown> extends Omit<SuiteRunOptions, '
   readonly requireSometimes?: boolean | readonly string[];
   /** Real time for shrinking a simulated failure. Default: 20s. */
   readonly shrink?: Duration | boolean;
+  /** Searches for races, as `splitbrain races` does. Default: only if the target has `requests` and no workloads. */
+  readonly races?: true | RaceOptions;
 }
 
 export interface SuiteTest<Nemesis = unknown> extends EntryOptions<Nemesis> {

@@ -77,9 +77,19 @@ function explainUnexcused(rules: Rules, entry: number, failure: string): string 
     : 'The name in knownFailures matches several different failures. Use the full name, with its message in brackets.';
 }
 
+/** The findings of a search for races have separate causes, so each counts as a failed run of its own. */
+function splitByFinding(run: RunLine): RunLine[] {
+  const { failures, findings } = run;
+  if (failures === undefined || findings === undefined) return [run];
+  return failures.map((name) => ({ ...run, failures: [name], sentence: findings[name].sentence }));
+}
+
 export function groupFailures(given: Rules, runs: readonly RunLine[], lines: readonly Line[]): FailedRuns[] {
   const rules = withoutAmbiguous(given, runs);
-  const failed = runs.filter(({ valid }) => valid === false).map((run) => ({ run, ...leadOf(rules, run) }));
+  const failed = runs
+    .filter(({ valid }) => valid === false)
+    .flatMap(splitByFinding)
+    .map((run) => ({ run, ...leadOf(rules, run) }));
   const groups = Map.groupBy(failed, ({ run, failure, status }) => `${run.entry} ${status} ${failure}`);
   const tries = lines.filter((line) => line.line === 'base');
   return [...groups.values()].map((alike) => {

@@ -39,6 +39,8 @@ const entryShape = z.object({
   targetName: z.string(),
   variant: z.string().optional(),
   runtime: z.string(),
+  /** Each run searches a part of the pairs for races. Its seed names that part: `2/3`. */
+  isRaces: z.boolean().optional(),
   /** The checker that must catch the variant. */
   caughtBy: z.string().optional(),
   claims: texts,
@@ -121,6 +123,10 @@ const runShape = z.object({
   failures: texts.min(1).optional(),
   /** Why the run did not pass. */
   sentence: z.string().optional(),
+  /** For each failure of a search for races: its own sentence, and the pairs of requests that have shown it. */
+  findings: z.record(z.string(), z.object({ sentence: z.string(), pairs: z.array(texts) })).optional(),
+  /** Why a search for races that has failed could not have passed either. */
+  doubt: z.string().optional(),
   /** Older journals have this in place of `shown`: why the run of a regression does not count. */
   unproven: z.string().optional(),
   /** `usage`: the target cannot be run as it is written. */

@@ -46,7 +46,11 @@ export function judgeEntry(evidence: EntryEvidence): EntryVerdict {
   const succeeded = new Map<string, number>();
   for (const [f, ok] of runs.flatMap((run) => Object.entries(run.succeeded ?? {})))
     succeeded.set(f, (succeeded.get(f) ?? 0) + ok);
-  const { notes } = runs.reduce((tally, run) => tally.add(run.notes), new NoteTally());
+  // The warnings of a search for races begin alike, so a tally would keep only the first.
+  const notes =
+    entry.isRaces === true
+      ? [...new Set(runs.flatMap((run) => run.notes ?? []))]
+      : runs.reduce((tally, run) => tally.add(run.notes), new NoteTally()).notes;
   return {
     name: entry.name,
     ...(entry.kind === 'caught' ? ofVariant(evidence) : ofTest(evidence)),
@@ -106,7 +110,9 @@ function ofVariant(evidence: EntryEvidence): Ruling {
 }
 
 function failedWords(groups: readonly FailedRuns[], runs: readonly RunLine[]): string {
-  const failed = sum(groups.map((group) => group.runs.length));
+  const own = groups.flatMap((group) => group.runs);
+  // A search for races is in the group of each of its findings.
+  const failed = new Set(own.map((run) => (run.findings === undefined ? run : run.seed))).size;
   return `${failed} of ${plural(runs.length, 'run')} failed: ${groups.map(({ failure }) => failure).join('; ')}.`;
 }
 
@@ -132,7 +138,8 @@ function unmetIn({ entry, assertions }: EntryEvidence): Ruling | undefined {
 }
 
 /** Why the runs prove too little. */
-function doubtOf({ entry, runs, noTime }: EntryEvidence): Ruling | undefined {
+function doubtOf(evidence: EntryEvidence): Ruling | undefined {
+  const { entry, runs, noTime } = evidence;
   const state = 'unknown';
   if (runs.length === 0) {
     const why =
@@ -141,6 +148,7 @@ function doubtOf({ entry, runs, noTime }: EntryEvidence): Ruling | undefined {
         : 'The test did not run.';
     return { state, words: why };
   }
+  if (entry.isRaces === true) return findOpenPart(evidence);
   // The runs of a regression are too short to earn a pass each. But any of them may be the one that shows its bug.
   if (entry.kind === 'regression') {
     const words = `The time budget was too short for ${noTime} of this test's runs. Raise the budget, or add shards.`;
@@ -160,6 +168,16 @@ function doubtOf({ entry, runs, noTime }: EntryEvidence): Ruling | undefined {
     ? `The verdict is unknown for the ${plural(part.runs, 'run')} with ${part.part}.`
     : `Unknown verdict in ${unjudged.runs} of ${plural(runs.length, 'run')}: ${reason}`;
   return { state, words, command: commandFor(entry, (part?.seeds ?? seeds)[0]) };
+}
+
+/** No part of a search for races can stand in for another, because each has other pairs. */
+function findOpenPart({ entry, runs, noTime, isWhole }: EntryEvidence): Ruling | undefined {
+  const state = 'unknown';
+  const open = runs.find(({ valid, doubt }) => valid === 'unknown' || doubt !== undefined);
+  if (open !== undefined)
+    return { state, words: open.doubt ?? open.sentence ?? '', command: commandFor(entry, open.seed) };
+  if (noTime > 0) return { state, words: 'Some pairs were not tried. Raise the budget, or add shards.' };
+  return isWhole ? undefined : { state, words: 'A shard has not finished, so some pairs may be untried.' };
 }
 
 function findMissing({ entry, runs, noTime, isAll }: EntryEvidence): Ruling | undefined {
