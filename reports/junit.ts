@@ -1,6 +1,6 @@
 /**
  * junit.xml, for CI systems that gate merges. A run is one test suite, with a test case each for the verdict, every
- * claim, every check, the faults and the harness.
+ * claim, every check, the faults (or each race that was found) and the harness.
  *
  * `unknown` becomes an error, never a pass. A claim that the target does not make under the run's faults, or that
  * the run did not test, becomes skipped. So the file and the exit code always agree.
@@ -20,6 +20,7 @@ import {
   stoppedWords,
   targetWords,
 } from './words.ts';
+import { readSearch, type ShownFinding, type ShownSearch } from './races/search.ts';
 import { toShownRecord } from './shown-record.ts';
 
 export const junit: Reporter = {
@@ -42,17 +43,18 @@ export interface TestCase {
   readonly place?: CodePlace | undefined;
 }
 
-function renderJunit({ plan, results }: RunRecord): string {
+function renderJunit(record: RunRecord): string {
+  const { plan, results } = record;
+  const search = readSearch(record);
   return junitText({
     name: `splitbrain.${plan.targetName}.${plan.workload}`,
     started: plan.started,
     seconds: results.durationNs / 1e9,
-    cases: testCases(results),
+    cases: testCases(results, search),
     properties: {
       target: targetWords(plan),
       setup: setupWords(plan, results),
-      nemesis: plan.nemesis,
-      seed: plan.seed,
+      ...(search === undefined ? { nemesis: plan.nemesis, seed: plan.seed } : { tried: search.tried, noise: search.noise.join(', ') }),
       ...(results.stopped === undefined ? {} : { stopped: stoppedWords(results.stopped) }),
       ...(results.notes === undefined ? {} : { notes: results.notes.join(' ') }),
       command: plan.command,
@@ -93,7 +95,7 @@ export function junitText({ name, started, seconds, properties, cases }: TestSui
   ].join('\n');
 }
 
-function testCases(results: RunResults): TestCase[] {
+function testCases(results: RunResults, search: ShownSearch | undefined): TestCase[] {
   const claims = results.claims.map((claim): TestCase => {
     const { property, checker, valid } = claim;
     const { decides, note } = claimWords(claim);
@@ -120,9 +122,16 @@ function testCases(results: RunResults): TestCase[] {
     { name: 'verdict', seconds: results.durationNs / 1e9, outcome: verdict },
     ...claims,
     ...checks,
-    { name: 'faults confirmed', seconds: 0, outcome: faultsOutcome(results.faults) },
+    ...(search?.findings.map(findingCase) ?? [{ name: 'faults confirmed', seconds: 0, outcome: faultsOutcome(results.faults) }]),
     { name: 'harness', seconds: 0, outcome: harnessOutcome(results.harnessProblems) },
   ];
+}
+
+/** A warning passes, with its text as the output. */
+function findingCase({ name, sentence, remedy, place, fails }: ShownFinding): TestCase {
+  const text = [sentence, ...placeLines(place), remedy].join('\n');
+  const output = fails ? undefined : `Warning: ${text}`;
+  return { name, seconds: 0, outcome: outcomeOf(!fails, true, sentence, text), place, output };
 }
 
 function outcomeOf(

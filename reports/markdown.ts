@@ -2,11 +2,13 @@
  * summary.md: the first screen of the page as Markdown, for the page of a CI job. Text from a target is escaped, so it
  * can make no link, image or heading there.
  */
-import { printable, printableLines } from '../harness/base/words.ts';
-import { placeLines } from '../harness/history/code-place.ts';
+import { capitalized, plural, printable, printableLines } from '../harness/base/words.ts';
+import { placeLines, placeWords } from '../harness/history/code-place.ts';
 import { problemSentence } from '../harness/history/problem-kind.ts';
 import { callWords, nodeOf, showKey } from '../harness/history/words.ts';
 import type { Reporter, RunRecord } from '../harness/store/reporter.ts';
+import { formatProblem } from '../harness/store/results.ts';
+import { readSearch, type ShownSearch } from './races/search.ts';
 import {
   describeBrokenClaim,
   causeTitle,
@@ -23,6 +25,7 @@ import { claimsInOrder, claimWords, cut, seconds, setupWords, targetWords, verdi
 import { toShownRecord } from './shown-record.ts';
 
 const ROWS_MAX = 8;
+const FINDINGS_MAX = 50;
 /** Length limit for each escaped text, because CI servers refuse a summary of more than a megabyte. */
 const TEXT_MAX = 1000;
 const DEBUG =
@@ -36,8 +39,37 @@ export const markdown: Reporter = {
 
 function render(record: RunRecord): string {
   const { plan, results } = record;
-  const story = buildStory(record);
+  const search = readSearch(record);
   const { command, caveats } = buildRepeatCommand(record);
+  const blocks = [
+    `## ${verdictWords(results.valid).word}: ${escaped(targetWords(plan))}`,
+    ...(search === undefined ? testBlocks(record) : raceBlocks(search)),
+    paragraph('Repeat it', [`${setupWords(plan, results)}.`, ...caveats]),
+    codeBlock(command),
+    isDebuggable(record) ? DEBUG : '',
+  ];
+  return `${blocks.filter((block) => block !== '').join('\n\n')}\n`;
+}
+
+function raceBlocks({ found, tried, reason, findings, problems, doubts, noise, notes }: ShownSearch): string[] {
+  const rows = findings.slice(0, FINDINGS_MAX).map(({ fails, sentence, name, place, remedy }) => [
+    fails ? 'FAIL' : 'WARNING', sentence, name, place === undefined ? '' : placeWords(place), remedy]);
+  const first = (texts: readonly string[]): readonly string[] =>
+    texts.length <= ROWS_MAX ? texts : [...texts.slice(0, ROWS_MAX), `The report has ${texts.length - ROWS_MAX} more.`];
+  return [
+    escaped(`${capitalized(found)}. ${tried && `Tried ${tried}.`} ${reason}`),
+    table(['Verdict', 'Finding', 'Name', 'Code', 'Usual remedy'], rows),
+    findings.length > rows.length ? `The report has ${findings.length - rows.length} more.` : '',
+    paragraph('Problems of the run', first(problems.map(formatProblem))),
+    paragraph('Unknown', first(doubts.map(({ sentence }) => sentence))),
+    paragraph(`Noise (${plural(noise.length, 'column')})`, noise.length === 0 ? [] : [noise.join(', ')]),
+    paragraph('Notes', first(notes)),
+  ];
+}
+
+function testBlocks(record: RunRecord): string[] {
+  const { results } = record;
+  const story = buildStory(record);
   const claims = claimsInOrder(results).map((claim) => {
     const { word, note } = claimWords(claim);
     return [word, claim.property, note];
@@ -48,8 +80,7 @@ function render(record: RunRecord): string {
       : groupProblems(results)
           .filter(({ decides }) => decides)
           .slice(1);
-  const blocks = [
-    `## ${verdictWords(results.valid).word}: ${escaped(targetWords(plan))}`,
+  return [
     escaped(results.valid === false && story !== undefined ? describeBrokenClaim(record) : results.summary),
     ...(story === undefined ? [] : storyBlocks(story)),
     paragraph(
@@ -62,11 +93,7 @@ function render(record: RunRecord): string {
     ),
     paragraph('Notes', results.notes ?? []),
     table(['Verdict', 'Claim', 'Note'], claims),
-    paragraph('Repeat it', [`${setupWords(plan, results)}.`, ...caveats]),
-    codeBlock(command),
-    isDebuggable(record) ? DEBUG : '',
   ];
-  return `${blocks.filter((block) => block !== '').join('\n\n')}\n`;
 }
 
 function storyBlocks(story: Story): string[] {

@@ -142,7 +142,7 @@ export function buildGroupStory(group: ProblemGroup, record: RunRecord): Story {
     sentence: problemSentence(problem),
     mismatch: describeMismatch(problem),
     suspects,
-    cause: describeSuspects(scene, suspects, record),
+    cause: record.plan.races === undefined ? describeSuspects(scene, suspects, record) : [],
     isProved: false,
     run: record,
     also: describeOtherOccurrences(scene, group, record),
@@ -273,7 +273,7 @@ export function buildRepeatCommand({ plan, repro }: RunRecord): {
     caveats: [
       ...(needsRepro ? ['Download repro.json from the report first.'] : []),
       ...(checkout?.dirty === true ? ['The checkout had changes that were not committed.'] : []),
-      ...(runtime === 'sim' ? [] : ['Real nodes behave differently each time, so the result may differ.']),
+      ...(runtime === 'sim' || plan.races !== undefined ? [] : ['Real nodes behave differently each time, so the result may differ.']),
     ],
   };
 }

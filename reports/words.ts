@@ -5,6 +5,7 @@
 import type { OutcomeCounts } from '../harness/history/operation.ts';
 import { formatCount, plural } from '../harness/base/words.ts';
 import type { Problem, Validity } from '../harness/history/checker.ts';
+import type { RaceSettings } from '../harness/history/external/races.ts';
 import {
   decides,
   type CheckResult,
@@ -49,12 +50,24 @@ export function targetWords(plan: Pick<TestPlan, 'targetName' | 'variant' | 'par
 
 /** `workload kv, 5 nodes on docker, 10 clients, 30.0 s, seed 1`. */
 export function setupWords(plan: TestPlan, results: Pick<RunResults, 'stopped' | 'durationNs'>): string {
+  if (plan.races !== undefined) return describeRaceSettings(plan.races);
   return [
     `workload ${plan.workload}`,
     `${plural(plan.nodes.length, 'node')} on ${plan.runtime}`,
     plural(plan.concurrency, 'client'),
     describeLength(plan, results),
     `seed ${plan.seed}`,
+  ].join(', ');
+}
+
+/** `races of recorded requests, part 1 of 4, budget 60.0 s`. */
+function describeRaceSettings({ record, only, part, strict, budgetMs }: RaceSettings): string {
+  return [
+    record === undefined ? 'races' : 'races of recorded requests',
+    ...(only === undefined ? [] : ['selected pairs only']),
+    ...(part === undefined ? [] : [`part ${part.index} of ${part.count}`]),
+    ...(strict === true ? ['warnings fail'] : []),
+    `budget ${formatDuration(budgetMs)}`,
   ].join(', ');
 }
 

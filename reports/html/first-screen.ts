@@ -48,7 +48,7 @@ export function firstScreen(record: RunRecord): Markup {
       </div>
       ${caution(record)}
       ${story === undefined ? '' : [evidence(story), code(story)]}
-      <div class="answers">${cause(story, record)}${belief(story, record)}${repeat(record)}</div>
+      <div class="answers">${cause(story, record)}${belief(story, record)}${repeatAnswer(record)}</div>
       <div class="elsewhere">${story === undefined ? '' : elsewhere(story, record)}
         ${record.repro !== undefined && isDebuggable(record) ? DEBUG : ''}</div>
     </div>`;
@@ -94,7 +94,7 @@ function belief(story: Story | undefined, record: RunRecord): Child {
   return markup`<div id="belief"><h2>Evidence for the verdict</h2><ul>${items}</ul></div>`;
 }
 
-function repeat(record: RunRecord): Markup {
+export function repeatAnswer(record: RunRecord): Markup {
   const { command, needsRepro, caveats } = buildRepeatCommand(record);
   // The spans keep the browser from breaking a line at the hyphens of an option.
   const words = command

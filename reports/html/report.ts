@@ -7,6 +7,8 @@
  */
 import type { Reporter, RunRecord } from '../../harness/store/reporter.ts';
 import { decisionsIn } from '../decisions.ts';
+import { renderRacesPage } from '../races/report.ts';
+import { readSearch } from '../races/search.ts';
 import { verdictWords } from '../words.ts';
 import { decisionsSection } from './decisions-section.ts';
 import { firstScreen } from './first-screen.ts';
@@ -69,6 +71,8 @@ const SECTIONS: readonly (readonly [id: string, title: string])[] = [
 ];
 
 function renderPage(record: RunRecord, extras: readonly ExtraSection[]): string {
+  const search = readSearch(record);
+  if (search !== undefined) return renderRacesPage(record, search);
   const { plan, results } = record;
   const { lines, omitted } = logLines(record);
   const trace = tracePart(record);

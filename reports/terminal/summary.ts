@@ -2,9 +2,11 @@
  * The summary of a test in the terminal: the broken claim, the story that the page tells, and where to look next. It is
  * the first and often the only thing that people read, so it fits on one screen (24 lines) whatever happened.
  */
-import { fromHere } from '../../harness/base/shell.ts';
+import { fromHere, quoted } from '../../harness/base/shell.ts';
 import { printable } from '../../harness/base/words.ts';
 import type { RunRecord } from '../../harness/store/reporter.ts';
+import { type ShownSearch, readSearch } from '../races/search.ts';
+import { RACES_SHORTENED_FIRST, listRaceParts } from '../races/terminal.ts';
 import { toShownRecord } from '../shown-record.ts';
 import { buildStory, describeBrokenClaim, isDebuggable } from '../story.ts';
 import { setupWords, targetWords } from '../words.ts';
@@ -50,6 +52,8 @@ const BRIEF_SHORTENED_FIRST = ['NOT CLAIMED', 'NOT TESTED', 'Run', 'Event', ...S
 /** The terminal summary of a test, without a line break at its end. Only violated claims can exceed its lines. */
 export function terminalSummary(stored: RunRecord, options: TerminalOptions): string {
   const record = toShownRecord(stored);
+  const search = readSearch(record);
+  if (search !== undefined) return summarizeRaces(record, search, options);
   const { valid } = record.results;
   const { brief = false, colour, directory } = options;
   const room = roomIn(options);
@@ -61,7 +65,7 @@ export function terminalSummary(stored: RunRecord, options: TerminalOptions): st
     colour,
   );
   const foot = [
-    ...labelled('Report', directory === undefined ? [] : [`${printable(directory)}/report.html`]),
+    ...reportLines(directory),
     ...(directory !== undefined && isDebuggable(record) ? debugLines(fromHere(directory)) : []),
     ...(brief && valid === true ? [] : labelled('Repeat', wrapCommand(record.plan.command, room))),
   ];
@@ -72,6 +76,25 @@ export function terminalSummary(stored: RunRecord, options: TerminalOptions): st
     ? fitted(listBriefParts(subject), linesMax, BRIEF_SHORTENED_FIRST)
     : fitted(listDetailedParts(subject), linesMax, SHORTENED_FIRST);
   return [...head, ...body, ...foot].join('\n');
+}
+
+function summarizeRaces({ plan, results }: RunRecord, search: ShownSearch, options: TerminalOptions): string {
+  const { colour, directory } = options;
+  const room = roomIn(options);
+  const head = headLines(results.valid, wrap(`${targetWords(plan)}: ${search.found}`, room, 2), colour);
+  const run = directory !== undefined && results.valid === false ? printable(quoted(fromHere(directory))) : undefined;
+  const foot = [
+    ...reportLines(directory),
+    ...(run === undefined
+      ? labelled('Repeat', results.valid === true ? [] : wrapCommand(plan.command, room))
+      : [...labelled('Replay', [`npx splitbrain replay ${run}`]), ...labelled('Keep', [`npx splitbrain keep ${run}`])]),
+  ];
+  const body = fitted(listRaceParts(search, room), SCREEN_LINES - head.length - foot.length, RACES_SHORTENED_FIRST);
+  return [...head, ...body, ...foot].join('\n');
+}
+
+function reportLines(directory: string | undefined): string[] {
+  return labelled('Report', directory === undefined ? [] : [`${printable(directory)}/report.html`]);
 }
 
 function fitted(parts: readonly Part[], linesMax: number, order: readonly string[]): string[] {

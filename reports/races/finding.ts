@@ -1,0 +1,124 @@
+/** The card of one finding: what the data should have been, and the order of statements that led elsewhere. */
+import type { JsonObject } from '../../harness/base/json.ts';
+import { plural } from '../../harness/base/words.ts';
+import { placeWords } from '../../harness/history/code-place.ts';
+import type { RaceStatement, RowDifference } from '../../harness/history/external/races.ts';
+import { codeFrame } from '../html/code-frame.ts';
+import { markup, scrolling, type Child, type Markup } from '../html/markup.ts';
+import { badge, verdictClass } from '../html/sections.ts';
+import { cut } from '../words.ts';
+import { describePair, type ShownFinding } from './search.ts';
+
+const ROWS_MAX = 10;
+const VALUE_MAX = { differing: 2000, other: 60 };
+/** Shorter lists of statements are shown whole, and shorter runs within a list. */
+const UNFOLDED_MAX = { list: 16, run: 2 };
+const TRANSACTION = /^\s*(?:begin|start transaction|commit|rollback|multi|exec)\b/i;
+const EVENTS = {
+  held: 'Held before this statement, while the other request ran',
+  'held inside': 'Wrote before the other request ran, and committed afterwards',
+  waited: 'Waited for a lock',
+  broken: 'Its connection was broken before this statement arrived',
+};
+const OUTCOMES = { ok: 'succeeded', refused: 'was refused', failed: 'failed' };
+
+export function findingCard(finding: ShownFinding): Markup {
+  const { number, sentence, name, requests, pairs, rows, remedy, fails, place } = finding;
+  const others = pairs.filter((pair) => describePair(pair.toSorted()) !== describePair(requests.toSorted()));
+  const sides = requests.length === 1 ? ['Connection broken', 'Without a fault'] : ['At once', 'One after the other'];
+  return markup`
+    <article class="problem ${verdictClass(fails ? false : 'unknown')}" id="finding-${number}">
+      <h3>${number}. ${withCode(sentence)}</h3>
+      <p>${findingBadge(finding)} <code>${name}</code></p>
+      ${others.length === 0 ? '' : markup`<p>Same cause: ${others.map(describePair).join('; ')}.</p>`}
+      ${rows.map((difference) => rowsTable(difference, sides))}
+      ${statementsFigure(finding)}
+      ${codeFrame(place, Infinity, `sent the statement that was ${requests.length === 1 ? 'broken off' : 'held'}`)}
+      <p class="remedy"><strong>Usual remedy:</strong> ${withCode(remedy)}</p>
+    </article>`;
+}
+
+export function findingBadge({ fails }: ShownFinding): Markup {
+  return fails ? badge(false, true) : badge('unknown', true, 'WARNING');
+}
+
+/** Sentences have the names of tables and columns between backticks. */
+export function withCode(sentence: string): Child {
+  return sentence.split(/`([^`]+)`/).map((part, at) => (at % 2 === 0 ? part : markup`<code>${part}</code>`));
+}
+
+/** The columns that differ come right after the first, so that nobody scrolls through a wide row to find them. */
+function rowsTable({ service, table, found, expected, columns }: RowDifference, sides: readonly string[]): Markup {
+  const all = [...found, ...expected].flatMap((row) => Object.keys(row));
+  const names = [...new Set([...all.slice(0, 1), ...columns, ...all])];
+  const cell = (row: JsonObject, name: string): Markup => {
+    const text = Object.hasOwn(row, name) ? JSON.stringify(row[name]) : '';
+    return columns.includes(name)
+      ? markup`<td><mark>${cut(text, VALUE_MAX.differing)}</mark></td>`
+      : markup`<td>${cut(text, VALUE_MAX.other)}</td>`;
+  };
+  const bodies = [found, expected].map((rows, side) => {
+    const lines: Child[] = rows.slice(0, ROWS_MAX).map((row) => names.map((name) => cell(row, name)));
+    const rest = rows.length === 0 ? 'no such row' : `and ${plural(rows.length - ROWS_MAX, 'more row')}`;
+    if (rows.length === 0 || rows.length > ROWS_MAX) lines.push(markup`<td colspan="${names.length}">${rest}</td>`);
+    const head = markup`<th scope="rowgroup" rowspan="${lines.length}">${sides[side]}</th>`;
+    return markup`<tbody>${lines.map((line, at) => markup`<tr>${at === 0 ? head : ''}${line}</tr>`)}</tbody>`;
+  });
+  const heads = names.map((name) => markup`<th>${columns.includes(name) ? markup`<mark>≠ ${name}</mark>` : name}</th>`);
+  const content = markup`<table class="rows"><thead><tr><td></td>${heads}</tr></thead>${bodies}</table>`;
+  return markup`<figure><figcaption>Rows of <code>${table}</code> that differ <span class="hint">in ${service}</span>
+    </figcaption>${scrolling(`Rows of ${table}`, content)}</figure>`;
+}
+
+function statementsFigure(finding: ShownFinding): Markup {
+  const { requests, outcomes, statements } = finding;
+  const heads = requests.map((request, by) => {
+    const { type, message } = outcomes[by];
+    const instance = statements.find((statement) => statement.by === by)?.instance;
+    return markup`<p><strong>${label(by)}: ${request}</strong>${instance && ` on ${instance}`}
+      ${OUTCOMES[type]}${message && `: ${cut(message, VALUE_MAX.differing)}`}</p>`;
+  });
+  const items = splitIntoRuns(finding).map(({ isRelated, run }) => {
+    const shown = run.map(statementItem);
+    if (isRelated || run.length <= UNFOLDED_MAX.run || statements.length <= UNFOLDED_MAX.list) return shown;
+    return markup`<li class="${sideClass(run[0])} fold"><details>
+      <summary>${label(run[0].by)}: ${plural(run.length, 'other statement')}</summary><ol>${shown}</ol></details></li>`;
+  });
+  return markup`<figure class="statements ${requests.length === 1 ? '' : 'two'}">
+    <figcaption>Statements <span class="hint">in the order in which they arrived</span></figcaption>
+    <div class="sides">${heads}</div><ol>${items}</ol></figure>`;
+}
+
+/** Neighbouring statements of one request that all explain the finding, or all do not. */
+function splitIntoRuns({ statements, rows }: ShownFinding): { isRelated: boolean; run: RaceStatement[] }[] {
+  const splitWords = (text: string): string[] => text.toLowerCase().match(/[\p{L}\d_]+/gu) ?? [];
+  // A statement need not name the schema.
+  const tables = rows.map(({ table }) => splitWords(table.slice(table.indexOf('.') + 1)));
+  const runs: ReturnType<typeof splitIntoRuns> = [];
+  for (const statement of statements) {
+    const { text, event, outcome, by } = statement;
+    const words = new Set(splitWords(text));
+    const namesTable = tables.some((table) => table.every((word) => words.has(word)));
+    const isRelated = namesTable || event !== undefined || outcome.startsWith('error') || TRANSACTION.test(text);
+    const last = runs.at(-1);
+    if (last?.isRelated === isRelated && last.run[0].by === by) last.run.push(statement);
+    else runs.push({ isRelated, run: [statement] });
+  }
+  return runs;
+}
+
+function statementItem(statement: RaceStatement): Markup {
+  const { by, service, text, outcome, event, place } = statement;
+  const about = [`${service} → ${outcome || 'no reply'}`, ...(place === undefined ? [] : [placeWords(place)])];
+  return markup`<li class="${sideClass(statement)}">${event && markup`<mark>${EVENTS[event]}</mark>`}
+    <b>${label(by)}</b> <code>${text}</code> <small>${about.join(' · ')}</small></li>`;
+}
+
+/** The letters tell the two sides apart also if both have the same request, or the page is narrow. */
+function label(by: number | undefined): string {
+  return by === undefined ? 'Background' : 'AB'[by];
+}
+
+function sideClass({ by }: RaceStatement): string {
+  return `by-${label(by).toLowerCase()}`;
+}
