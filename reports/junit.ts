@@ -54,7 +54,9 @@ function renderJunit(record: RunRecord): string {
     properties: {
       target: targetWords(plan),
       setup: setupWords(plan, results),
-      ...(search === undefined ? { nemesis: plan.nemesis, seed: plan.seed } : { tried: search.tried, noise: search.noise.join(', ') }),
+      ...(search === undefined
+        ? { nemesis: plan.nemesis, seed: plan.seed }
+        : { tried: search.tried, noise: search.noise.join(', ') }),
       ...(results.stopped === undefined ? {} : { stopped: stoppedWords(results.stopped) }),
       ...(results.notes === undefined ? {} : { notes: results.notes.join(' ') }),
       command: plan.command,
@@ -117,12 +119,20 @@ function testCases(results: RunResults, search: ShownSearch | undefined): TestCa
     const place = check.problems.find((problem) => problem.place !== undefined)?.place;
     return { name: `check: ${check.checker}`, seconds: check.tookMs / 1000, outcome, place };
   });
-  const verdict = outcomeOf(results.valid, true, results.summary, results.summary);
+  const doubts = search?.doubts.map(({ sentence }) => sentence) ?? [];
+  const verdict = outcomeOf(
+    results.valid,
+    true,
+    results.summary,
+    [...new Set([results.summary, ...doubts])].join('\n'),
+  );
   return [
     { name: 'verdict', seconds: results.durationNs / 1e9, outcome: verdict },
     ...claims,
     ...checks,
-    ...(search?.findings.map(findingCase) ?? [{ name: 'faults confirmed', seconds: 0, outcome: faultsOutcome(results.faults) }]),
+    ...(search?.findings.map(findingCase) ?? [
+      { name: 'faults confirmed', seconds: 0, outcome: faultsOutcome(results.faults) },
+    ]),
     { name: 'harness', seconds: 0, outcome: harnessOutcome(results.harnessProblems) },
   ];
 }

@@ -51,11 +51,29 @@ function render(record: RunRecord): string {
   return `${blocks.filter((block) => block !== '').join('\n\n')}\n`;
 }
 
-function raceBlocks({ found, tried, reason, findings, problems, doubts, noise, notes }: ShownSearch): string[] {
-  const rows = findings.slice(0, FINDINGS_MAX).map(({ fails, sentence, name, place, remedy }) => [
-    fails ? 'FAIL' : 'WARNING', sentence, name, place === undefined ? '' : placeWords(place), remedy]);
+function raceBlocks({
+  found,
+  tried,
+  reason,
+  findings,
+  problems,
+  doubts,
+  noise,
+  notes,
+}: ShownSearch): string[] {
+  const rows = findings
+    .slice(0, FINDINGS_MAX)
+    .map(({ fails, sentence, name, place, remedy }) => [
+      fails ? 'FAIL' : 'WARNING',
+      sentence,
+      name,
+      place === undefined ? '' : placeWords(place),
+      remedy,
+    ]);
   const first = (texts: readonly string[]): readonly string[] =>
-    texts.length <= ROWS_MAX ? texts : [...texts.slice(0, ROWS_MAX), `The report has ${texts.length - ROWS_MAX} more.`];
+    texts.length <= ROWS_MAX
+      ? texts
+      : [...texts.slice(0, ROWS_MAX), `The report has ${texts.length - ROWS_MAX} more.`];
   return [
     escaped(`${capitalized(found)}. ${tried && `Tried ${tried}.`} ${reason}`),
     table(['Verdict', 'Finding', 'Name', 'Code', 'Usual remedy'], rows),

@@ -273,7 +273,9 @@ export function buildRepeatCommand({ plan, repro }: RunRecord): {
     caveats: [
       ...(needsRepro ? ['Download repro.json from the report first.'] : []),
       ...(checkout?.dirty === true ? ['The checkout had changes that were not committed.'] : []),
-      ...(runtime === 'sim' || plan.races !== undefined ? [] : ['Real nodes behave differently each time, so the result may differ.']),
+      ...(runtime === 'sim' || plan.races !== undefined
+        ? []
+        : ['Real nodes behave differently each time, so the result may differ.']),
     ],
   };
 }

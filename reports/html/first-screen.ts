@@ -96,6 +96,7 @@ function belief(story: Story | undefined, record: RunRecord): Child {
 
 export function repeatAnswer(record: RunRecord): Markup {
   const { command, needsRepro, caveats } = buildRepeatCommand(record);
+  const size = record.plan.races && 'the pairs that failed';
   // The spans keep the browser from breaking a line at the hyphens of an option.
   const words = command
     .split(/( )/)
@@ -103,15 +104,14 @@ export function repeatAnswer(record: RunRecord): Markup {
   return markup`<div id="repeat"><h2>Repeat it</h2>
     <pre id="command">${words}</pre>
     <p class="hint"><button type="button" data-copy="command">Copy the command</button> ${caveats.join(' ')}</p>
-    ${record.repro === undefined ? '' : download(record.repro, needsRepro)}</div>`;
+    ${record.repro === undefined ? '' : download(record.repro, needsRepro, size)}</div>`;
 }
 
 /** A link to download repro.json. The link embeds the file, so the page alone is enough to repeat the failure. */
-function download(repro: RunRepro, isCommandShown: boolean): Markup {
+function download(repro: RunRepro, isCommandShown: boolean, size = describeRepro(repro)): Markup {
   const { text, command } = repro;
   if (repro.hasSecrets)
     return markup`<p class="hint">This page omits repro.json, because it has secrets.</p>`;
-  const size = describeRepro(repro);
   const address = `data:application/json;base64,${Buffer.from(text).toString('base64')}`;
   const use = isCommandShown ? '' : markup` for <code>${command}</code>`;
   return markup`<p class="hint"><a download="repro.json" href="${address}">Download repro.json</a> (${size})${use}</p>`;

@@ -25,7 +25,8 @@ const OUTCOMES = { ok: 'succeeded', refused: 'was refused', failed: 'failed' };
 export function findingCard(finding: ShownFinding): Markup {
   const { number, sentence, name, requests, pairs, rows, remedy, fails, place } = finding;
   const others = pairs.filter((pair) => describePair(pair.toSorted()) !== describePair(requests.toSorted()));
-  const sides = requests.length === 1 ? ['Connection broken', 'Without a fault'] : ['At once', 'One after the other'];
+  const sides =
+    requests.length === 1 ? ['Connection broken', 'Without a fault'] : ['At once', 'One after the other'];
   return markup`
     <article class="problem ${verdictClass(fails ? false : 'unknown')}" id="finding-${number}">
       <h3>${number}. ${withCode(sentence)}</h3>
@@ -48,7 +49,10 @@ export function withCode(sentence: string): Child {
 }
 
 /** The columns that differ come right after the first, so that nobody scrolls through a wide row to find them. */
-function rowsTable({ service, table, found, expected, columns }: RowDifference, sides: readonly string[]): Markup {
+function rowsTable(
+  { service, table, found, expected, columns }: RowDifference,
+  sides: readonly string[],
+): Markup {
   const all = [...found, ...expected].flatMap((row) => Object.keys(row));
   const names = [...new Set([...all.slice(0, 1), ...columns, ...all])];
   const cell = (row: JsonObject, name: string): Markup => {
@@ -60,11 +64,14 @@ function rowsTable({ service, table, found, expected, columns }: RowDifference, 
   const bodies = [found, expected].map((rows, side) => {
     const lines: Child[] = rows.slice(0, ROWS_MAX).map((row) => names.map((name) => cell(row, name)));
     const rest = rows.length === 0 ? 'no such row' : `and ${plural(rows.length - ROWS_MAX, 'more row')}`;
-    if (rows.length === 0 || rows.length > ROWS_MAX) lines.push(markup`<td colspan="${names.length}">${rest}</td>`);
+    if (rows.length === 0 || rows.length > ROWS_MAX)
+      lines.push(markup`<td colspan="${names.length}">${rest}</td>`);
     const head = markup`<th scope="rowgroup" rowspan="${lines.length}">${sides[side]}</th>`;
     return markup`<tbody>${lines.map((line, at) => markup`<tr>${at === 0 ? head : ''}${line}</tr>`)}</tbody>`;
   });
-  const heads = names.map((name) => markup`<th>${columns.includes(name) ? markup`<mark>≠ ${name}</mark>` : name}</th>`);
+  const heads = names.map(
+    (name) => markup`<th>${columns.includes(name) ? markup`<mark>≠ ${name}</mark>` : name}</th>`,
+  );
   const content = markup`<table class="rows"><thead><tr><td></td>${heads}</tr></thead>${bodies}</table>`;
   return markup`<figure><figcaption>Rows of <code>${table}</code> that differ <span class="hint">in ${service}</span>
     </figcaption>${scrolling(`Rows of ${table}`, content)}</figure>`;
@@ -99,7 +106,8 @@ function splitIntoRuns({ statements, rows }: ShownFinding): { isRelated: boolean
     const { text, event, outcome, by } = statement;
     const words = new Set(splitWords(text));
     const namesTable = tables.some((table) => table.every((word) => words.has(word)));
-    const isRelated = namesTable || event !== undefined || outcome.startsWith('error') || TRANSACTION.test(text);
+    const isRelated =
+      namesTable || event !== undefined || outcome.startsWith('error') || TRANSACTION.test(text);
     const last = runs.at(-1);
     if (last?.isRelated === isRelated && last.run[0].by === by) last.run.push(statement);
     else runs.push({ isRelated, run: [statement] });
@@ -109,7 +117,10 @@ function splitIntoRuns({ statements, rows }: ShownFinding): { isRelated: boolean
 
 function statementItem(statement: RaceStatement): Markup {
   const { by, service, text, outcome, event, place } = statement;
-  const about = [`${service} → ${outcome || 'no reply'}`, ...(place === undefined ? [] : [placeWords(place)])];
+  const about = [
+    `${service} → ${outcome || 'no reply'}`,
+    ...(place === undefined ? [] : [placeWords(place)]),
+  ];
   return markup`<li class="${sideClass(statement)}">${event && markup`<mark>${EVENTS[event]}</mark>`}
     <b>${label(by)}</b> <code>${text}</code> <small>${about.join(' · ')}</small></li>`;
 }

@@ -35,12 +35,22 @@ export function pairsGrid(search: ShownSearch): Child {
 /** The requests that were tried, in their own order. Of too many, those with the best results are left out. */
 function chooseRequests({ requests, pairs, findings }: ShownSearch): { names: string[]; omitted: number } {
   const worstFirst = pairs.toSorted((a, b) => STATES.indexOf(a.state) - STATES.indexOf(b.state));
-  const tried = new Set([...findings.flatMap((one) => one.pairs.flat()), ...worstFirst.flatMap((one) => one.requests)]);
+  const tried = new Set([
+    ...findings.flatMap((one) => one.pairs.flat()),
+    ...worstFirst.flatMap((one) => one.requests),
+  ]);
   const shown = new Set([...tried].slice(0, REQUESTS_MAX));
-  return { names: requests.filter((name) => shown.has(name)), omitted: tried.size - shown.size };
+  return {
+    names: [...new Set([...requests, ...shown])].filter((name) => shown.has(name)),
+    omitted: tried.size - shown.size,
+  };
 }
 
-function pairCell(pair: readonly string[], results: readonly PairResult[], { findings, doubts }: ShownSearch): Markup {
+function pairCell(
+  pair: readonly string[],
+  results: readonly PairResult[],
+  { findings, doubts }: ShownSearch,
+): Markup {
   if (pair.length === 2 && results.length === 0) return markup`<td></td>`;
   const key = toKey(pair);
   const schedules = results.reduce((sum, result) => sum + result.schedules, 0);
@@ -56,7 +66,10 @@ function pairCell(pair: readonly string[], results: readonly PairResult[], { fin
   const wider = doubts.findIndex(({ requests }) => requests.every((name) => pair.includes(name)));
   const doubt = own === -1 && results.some(({ state }) => state === 'unknown') ? wider : own;
   if (doubt !== -1) links.push(link('unknown', `doubt-${doubt + 1}`));
-  const worst = results.map(({ state }) => state).sort((a, b) => STATES.indexOf(a) - STATES.indexOf(b)).at(0);
+  const worst = results
+    .map(({ state }) => state)
+    .sort((a, b) => STATES.indexOf(a) - STATES.indexOf(b))
+    .at(0);
   if (links.length > 0 || worst === undefined) return markup`<td>${links}</td>`;
   return markup`<td class="${worst}" title="${title(worst)}">${SIGNS[worst]}</td>`;
 }

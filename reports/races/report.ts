@@ -19,15 +19,19 @@ const HEADLINE_MAX = 400;
 const RULE = `Two requests that run at once must leave the data as they would one after the other, in either order.
   A schedule holds one request before a statement while the other runs. Each request also runs alone, with its
   connection broken at each write and commit. Each finding has occurred again after a fresh start.`;
-const NOISE = 'These columns differ between equal serial runs, so a race that shows only in them is not found.';
+const NOISE =
+  'These columns differ between equal serial runs, so a race that shows only in them is not found.';
 
 export function renderRacesPage(record: RunRecord, search: ShownSearch): string {
   const { plan, results } = record;
   const { findings, doubts, noise, notes } = search;
   const problems = search.problems.map(
-    (problem) => markup`<h3>${problemSentence(problem)}</h3><pre>${problem.explanation}</pre>${codeFrame(problem.place)}`,
+    (problem) =>
+      markup`<h3>${problemSentence(problem)}</h3><pre>${problem.explanation}</pre>${codeFrame(problem.place)}`,
   );
-  const doubtItems = doubts.map(({ sentence }, at) => markup`<li id="doubt-${at + 1}">${withCode(sentence)}</li>`);
+  const doubtItems = doubts.map(
+    ({ sentence }, at) => markup`<li id="doubt-${at + 1}">${withCode(sentence)}</li>`,
+  );
   const noiseItems = noise.map((column) => markup`<li><code>${column}</code></li>`);
   const all: [id: string, title: string, content: Child][] = [
     ['findings', 'Findings', findings.length === 0 ? undefined : findings.map(findingCard)],
@@ -55,7 +59,9 @@ export function renderRacesPage(record: RunRecord, search: ShownSearch): string 
 }
 
 function list(items: readonly Markup[], hint = ''): Child {
-  return items.length === 0 ? undefined : markup`${hint && markup`<p class="hint">${hint}</p>`}<ul>${items}</ul>`;
+  return items.length === 0
+    ? undefined
+    : markup`${hint && markup`<p class="hint">${hint}</p>`}<ul>${items}</ul>`;
 }
 
 function firstScreen(record: RunRecord, { findings, found, tried }: ShownSearch): Markup {

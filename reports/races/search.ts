@@ -31,7 +31,15 @@ export interface ShownSearch extends RaceReport {
   readonly reason: string;
 }
 
-const NO_REPORT: RaceReport = { requests: [], pairs: [], breaks: 0, findings: [], doubts: [], noise: [], notes: [] };
+const NO_REPORT: RaceReport = {
+  requests: [],
+  pairs: [],
+  breaks: 0,
+  findings: [],
+  doubts: [],
+  noise: [],
+  notes: [],
+};
 
 /** Takes a record from `toShownRecord`. Undefined if the run is not a search for races. */
 export function readSearch({ plan, results, history }: RunRecord): ShownSearch | undefined {
@@ -53,11 +61,12 @@ export function readSearch({ plan, results, history }: RunRecord): ShownSearch |
     group.decides && group.foundBy !== RACES ? [group.problems[0]] : [],
   );
   const isExplained = results.valid === true || failures + report.doubts.length + problems.length > 0;
+  const nothing = results.valid === true ? 'no race found' : 'the search for races has not passed';
   return {
     ...report,
     findings,
     notes: [...new Set([...report.notes, ...(results.notes ?? [])])],
-    found: formatList(counts.flatMap(([noun, count]) => (count === 0 ? [] : plural(count, noun)))) || 'no race found',
+    found: formatList(counts.flatMap(([noun, count]) => (count === 0 ? [] : plural(count, noun)))) || nothing,
     tried: entry === undefined ? '' : describeTrials(report),
     problems,
     reason: isExplained ? '' : results.summary,

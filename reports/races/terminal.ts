@@ -18,7 +18,10 @@ export function listRaceParts(search: ShownSearch, room: number): Part[] {
     listPart('Failure', failures, [Infinity, 6]),
     listPart('Warning', warnings, [Infinity, 3]),
     listPart('Problem', sentences(problems.map(formatProblem)), [6, 2]),
-    listPart('Unknown', sentences(doubts.map(({ sentence }) => sentence)), [Infinity, failures.length > 0 ? 2 : 8]),
+    listPart('Unknown', sentences(doubts.map(({ sentence }) => sentence)), [
+      Infinity,
+      failures.length > 0 ? 2 : 8,
+    ]),
     { label: 'Tried', lines: () => wrap(tried, room, 2), size: [2, 2] },
     { label: 'Noise', lines: (most) => noiseLines(noise, room, most), size: [4, 1] },
     listPart('Note', sentences(notes), [6, 1]),
@@ -36,7 +39,10 @@ function findingLines({ name, sentence, place }: ShownFinding, room: number): It
   const at = place === undefined ? [] : [`at ${printable(place.file)}:${place.line}`];
   const both = [plain(name), ...at].join(' ');
   const [first, ...rest] = both.length <= room ? [both] : [plain(name), ...at];
-  return { short: [first], long: [first, ...[...wrap(sentence, room - 2, 3), ...rest].map((line) => `  ${line}`)] };
+  return {
+    short: [first],
+    long: [first, ...[...wrap(sentence, room - 2, 3), ...rest].map((line) => `  ${line}`)],
+  };
 }
 
 /** Each item gets a line, and the first ones get what room is left. */
@@ -44,7 +50,10 @@ function listPart(label: string, items: readonly Item[], size: Part['size']): Pa
   const lines = (most: number): string[] => {
     if (items.length > most) {
       const told = items.slice(0, most - 1).flatMap(({ short }) => short);
-      return [...told, `${most === 1 ? items.length : `… and ${items.length - told.length} more`} in the report`];
+      return [
+        ...told,
+        `${most === 1 ? items.length : `… and ${items.length - told.length} more`} in the report`,
+      ];
     }
     let spare = most - items.length;
     return items.flatMap(({ short, long }) => ((spare -= long.length - 1) >= 0 ? long : short));
@@ -56,5 +65,7 @@ function noiseLines(noise: readonly string[], room: number, linesMax: number): s
   if (noise.length === 0) return [];
   const head = `${plural(noise.length, 'column')} not compared`;
   const all = wrap(`${head}: ${noise.join(', ')}`, room, Infinity);
-  return all.length <= linesMax ? all : wrap(`${head}, listed in the report: ${noise.join(', ')}`, room, linesMax);
+  return all.length <= linesMax
+    ? all
+    : wrap(`${head}, listed in the report: ${noise.join(', ')}`, room, linesMax);
 }

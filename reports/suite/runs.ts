@@ -20,6 +20,8 @@ export interface SuiteRun {
   /** The file that tells most about the run. */
   readonly report?: string | undefined;
   readonly seed?: string | undefined;
+  /** Present for a search for races, whose seed means nothing. */
+  readonly isRaces?: true;
   readonly runtime?: string | undefined;
   /** Abbreviated, with a `+` if files differed from it. */
   readonly commit?: string | undefined;
@@ -129,6 +131,11 @@ export function reportLink({ path, report, target }: SuiteRun, served: boolean):
 
 function encoded(path: string): string {
   return path.split('/').map(encodeURIComponent).join('/');
+}
+
+/** What tells the run from others of its target: `seed 7`, or `races`. */
+export function describeSeed({ seed, isRaces }: SuiteRun): string {
+  return isRaces ? 'races' : `seed ${seed ?? 'not recorded'}`;
 }
 
 /** `2026-03-01 12:00:00`, in UTC like the names of directories. */

@@ -20,6 +20,7 @@ import {
   SIGNS,
   byTarget,
   cellAttributes,
+  describeSeed,
   fileLink,
   reportLink,
   serverLink,
@@ -80,7 +81,7 @@ function runningSection(runs: readonly SuiteRun[]): Markup {
   if (runs.length === 0) return markup``;
   const lines = runs.map(
     (run) => markup`<p><a href="${serverLink('run', run.path)}">Watch ${run.target}</a>
-      <span class="hint">seed ${run.seed} on ${run.runtime}, since ${startedWords(run)}</span></p>`,
+      <span class="hint">${describeSeed(run)} on ${run.runtime}, since ${startedWords(run)}</span></p>`,
   );
   return section('running', 'Running now', lines);
 }

@@ -15,7 +15,7 @@ import {
 } from '../../harness/store/results.ts';
 import type { Gate } from '../../harness/suite/gate.ts';
 import { plural } from '../../harness/base/words.ts';
-import { NO_FAULTS, byTarget, countOf, tallyOf, type SuiteRun } from './runs.ts';
+import { NO_FAULTS, byTarget, countOf, describeSeed, tallyOf, type SuiteRun } from './runs.ts';
 
 /** A run with the facts that only the list of failures needs. */
 export interface ListedRun extends SuiteRun {
@@ -59,13 +59,14 @@ export function targetLabel(name: string, variant: string | undefined): string {
 
 export function planFacts(
   plan: TestPlan,
-): Pick<ListedRun, 'target' | 'variant' | 'started' | 'seed' | 'runtime' | 'commit'> {
+): Pick<ListedRun, 'target' | 'variant' | 'started' | 'seed' | 'isRaces' | 'runtime' | 'commit'> {
   const { targetName, variant, started, seed, runtime, checkout } = plan;
   return {
     target: targetLabel(targetName, variant),
     variant,
     started,
     seed,
+    ...(plan.races && { isRaces: true }),
     runtime,
     commit: commitLabel(checkout),
   };
@@ -185,12 +186,13 @@ export function headlineOf({ runs, failures, gate }: Suite): {
 }
 
 /** `seed 7, commit 6287a86f00`. */
-export function originWords({ seed, commit }: SuiteRun): string {
-  return `seed ${seed ?? 'not recorded'}, commit ${commit ?? 'not recorded'}`;
+export function originWords(run: SuiteRun): string {
+  return `${describeSeed(run)}, commit ${run.commit ?? 'not recorded'}`;
 }
 
-export function reproWords({ repro }: ListedRun): string {
+export function reproWords({ repro, isRaces }: ListedRun): string {
   if (repro === undefined) return 'none';
+  if (isRaces) return 'the pairs that failed';
   if (repro.shrunk === undefined) return 'not known to be shrunk';
   const { operations, faults, nodes, recipe } = repro.shrunk;
   if (recipe !== undefined) return describeRecipe(recipe);

@@ -82,14 +82,22 @@ function summarizeRaces({ plan, results }: RunRecord, search: ShownSearch, optio
   const { colour, directory } = options;
   const room = roomIn(options);
   const head = headLines(results.valid, wrap(`${targetWords(plan)}: ${search.found}`, room, 2), colour);
-  const run = directory !== undefined && results.valid === false ? printable(quoted(fromHere(directory))) : undefined;
+  const run =
+    directory !== undefined && results.valid === false ? printable(quoted(fromHere(directory))) : undefined;
   const foot = [
     ...reportLines(directory),
     ...(run === undefined
       ? labelled('Repeat', results.valid === true ? [] : wrapCommand(plan.command, room))
-      : [...labelled('Replay', [`npx splitbrain replay ${run}`]), ...labelled('Keep', [`npx splitbrain keep ${run}`])]),
+      : [
+          ...labelled('Replay', [`npx splitbrain replay ${run}`]),
+          ...labelled('Keep', [`npx splitbrain keep ${run}`]),
+        ]),
   ];
-  const body = fitted(listRaceParts(search, room), SCREEN_LINES - head.length - foot.length, RACES_SHORTENED_FIRST);
+  const body = fitted(
+    listRaceParts(search, room),
+    SCREEN_LINES - head.length - foot.length,
+    RACES_SHORTENED_FIRST,
+  );
   return [...head, ...body, ...foot].join('\n');
 }
 

@@ -6,6 +6,7 @@ import { element, make } from '../../html/page/dom.ts';
 import {
   byTarget,
   cellAttributes,
+  describeSeed,
   matches,
   reportLink,
   serverLink,
@@ -145,9 +146,10 @@ export class SuitePage {
   }
 }
 
-function seedWords({ path, seed, count }: SuiteRun): string {
+function seedWords(run: SuiteRun): string {
+  const { path, seed, count } = run;
   if (seed === undefined) return path;
-  if (count === undefined) return `seed ${seed}`;
+  if (count === undefined) return describeSeed(run);
   return `seed ${seed}${count === 1 ? '' : ` and ${count - 1} more`}, not stored`;
 }
 

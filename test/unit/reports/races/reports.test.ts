@@ -1,0 +1,130 @@
+import assert from 'node:assert/strict';
+import { html } from '../../../../reports/html/report.ts';
+import { terminalSummary } from '../../../../reports/index.ts';
+import { junit } from '../../../../reports/junit.ts';
+import { markdown } from '../../../../reports/markdown.ts';
+import { originWords, planFacts } from '../../../../reports/suite/suite.ts';
+import { crowdedRecord, racesRecord, sampleFinding, statement } from './sample.ts';
+
+const terminal = (record) => terminalSummary(record, { colour: false, width: 100, directory: 'store/run' });
+const page = (record) => /<body>.*<\/main>/s.exec(html.render(record))[0];
+const renderAll = (record) => [terminal(record), page(record), markdown.render(record), junit.render(record)];
+const warning = sampleFinding({
+  severity: 'warning',
+  kind: 'server error',
+  sentence: 'pay failed',
+  statements: [],
+});
+
+describe('the reports of a search for races', () => {
+  it('should list failures before warnings in the terminal, with their names, lines and commands', () => {
+    assert.deepEqual(terminal(racesRecord(false, { findings: [warning, sampleFinding()] })).split('\n'), [
+      'FAIL        shop: 1 failure and 1 warning',
+      'Failure     races: duplicate row [payment] at src/pay.ts:12',
+      '              pay and pay at once left 2 rows in `payment`; one after the other, they leave 1',
+      'Warning     races: server error [payment]',
+      '              pay failed',
+      'Tried       3 pairs of 2 requests (1 independent), 7 schedules, 5 broken connections',
+      'Noise       1 column not compared: payment.created_at',
+      'Report      store/run/report.html',
+      'Replay      npx splitbrain replay store/run',
+      'Keep        npx splitbrain keep store/run',
+    ]);
+  });
+
+  it('should say what a pass has tried, and nothing of faults, clients or seeds', () => {
+    for (const text of renderAll(racesRecord(true, {}))) {
+      assert.match(text, /3 pairs of 2 requests \(1 independent\), 7 schedules, 5 broken connections/);
+      assert.match(text, /payment\.created\\?_at/);
+      assert.doesNotMatch(text, /fault|nemesis|client|seed|latency|timeline/i);
+    }
+    assert.equal(originWords(planFacts(racesRecord(true, {}).plan)), 'races, commit not recorded');
+  });
+
+  it('should fit a screen, and say where the rest is', () => {
+    for (const width of [80, 100]) {
+      const lines = terminalSummary(crowdedRecord(), { colour: false, width, directory: 'run' }).split('\n');
+      assert.equal(lines.length, 24);
+      assert.ok(lines.every((line) => line.length <= width));
+      const named = lines.filter((line) => line.includes('races: duplicate row')).length;
+      const [failures, warnings] = [...lines.join().matchAll(/and (\d+) more in the report/g)];
+      assert.equal(named + Number(failures[1]) + Number(warnings[1]), 30);
+      assert.match(lines.join(), /200 columns not compared, listed in the report/);
+    }
+  });
+
+  it('should fail a warning in JUnit only if the search is strict', () => {
+    const lax = junit.render(racesRecord(true, { findings: [warning] }));
+    assert.match(lax, /failures="0".*name="races: server error \[payment\]"[^>]*>\s*<system-out>Warning: /s);
+    const strict = junit.render(racesRecord(false, { findings: [warning] }, { strict: true }));
+    assert.match(strict, /name="races: server error \[payment\]"[^>]*>\s*<failure message="pay failed"/);
+  });
+
+  it('should explain a run that ended before its report, or that has doubts or other problems', () => {
+    for (const text of renderAll(racesRecord('unknown'))) {
+      assert.match(text, /The summary of the check/);
+      assert.doesNotMatch(text, /Tried|[Nn]o race found/);
+    }
+    const doubts = [{ requests: ['pay'], sentence: 'pay never succeeded' }];
+    const record = racesRecord('unknown', { doubts });
+    record.results.harnessProblems = [{ title: 'The database went away', explanation: 'It was killed.' }];
+    for (const text of renderAll(record)) assert.match(text, /pay never succeeded/);
+    for (const text of renderAll(record)) assert.match(text, /The database went away/);
+  });
+
+  it('should keep the text of an application as text, and hide its credentials', () => {
+    const text = '<img src=x>\u001b[2J s3cr3tCookie';
+    const finding = sampleFinding({
+      ...Object.fromEntries(['kind', 'origin', 'sentence', 'remedy'].map((field) => [field, `\`${text}\``])),
+      requests: [text, text],
+      pairs: [[text, text], [text]],
+      outcomes: [{ type: 'ok' }, { type: 'failed', message: text }],
+      statements: [statement(0, text, { outcome: text, event: 'held', place: { file: text, line: 1 } })],
+      rows: [{ service: text, table: text, found: [{ '<img>': text }], expected: [], columns: ['<img>'] }],
+    });
+    const doubts = [{ requests: [text], sentence: text }];
+    const record = racesRecord(false, {
+      requests: [text],
+      findings: [finding],
+      doubts,
+      noise: [text],
+      notes: [text],
+    });
+    const credentials = {
+      process: 'nemesis',
+      type: 'info',
+      f: 'credentials',
+      value: { secret: ['s3cr3tCookie'] },
+    };
+    for (const shown of renderAll(record)) assert.match(shown, /s3cr3tCookie/);
+    const [screen, ...files] = renderAll({ ...record, history: [credentials, ...record.history] });
+    for (const shown of [screen, ...files])
+      assert.ok(!shown.includes('s3cr3tCookie') && !shown.includes('\u001b'));
+    for (const shown of files) assert.doesNotMatch(shown, /(?<!\\)<img/);
+  });
+
+  it('should fold unrelated statements only in a long list', () => {
+    const unrelated = (length) => Array.from({ length }, () => statement(0, 'SELECT 1 FROM payment_method'));
+    const withMore = (count) => {
+      const statements = [...unrelated(count), ...sampleFinding().statements];
+      return page(racesRecord(false, { findings: [sampleFinding({ statements })] }));
+    };
+    assert.doesNotMatch(withMore(5), /<details/);
+    assert.deepEqual(withMore(100).match(/<summary>.*?</g), ['<summary>A: 100 other statements<']);
+  });
+
+  it('should draw only the pairs that were tried, each with its worst state', () => {
+    const pairs = [
+      { requests: ['a', 'c'], state: 'passed', schedules: 1 },
+      { requests: ['c', 'a'], state: 'unknown', schedules: 1 },
+      { requests: ['c', 'c'], state: 'passed', schedules: 1 },
+    ];
+    const doubts = [{ requests: [], sentence: 'The budget ended.' }];
+    const grid = /<tbody>.*<\/tbody>/s.exec(
+      page(racesRecord('unknown', { requests: ['a', 'b', 'c'], pairs, doubts })),
+    );
+    const cells = [...grid[0].matchAll(/<td.*?<\/td>/g)].map(([cell]) => cell.replaceAll(/<.*?>/g, ''));
+    assert.deepEqual(cells, ['', '', '?', '', '?', '✓']);
+    assert.match(grid[0], /href="#doubt-1"/);
+  });
+});
