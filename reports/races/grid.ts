@@ -9,9 +9,9 @@ const REQUESTS_MAX = 80;
 /** The worst state first. */
 const SIGNS = { failed: '✗', unknown: '?', warned: '!', passed: '✓', independent: '○' };
 const STATES = Object.keys(SIGNS);
-const LEGEND = `✗ failed, ! warned, ? unknown, ✓ passed, ○ independent: their statements do not conflict. An empty cell
-  was not tried. A number after a sign is that of a finding. "Alone" has what concerns one request, such as a broken
-  connection.`;
+const LEGEND = `✗ failed, ! warned, ? unknown, ✓ passed, ○ independent (their statements do not conflict).
+  A pair without a sign was not tried. A number after a sign is that of a finding. "Alone" has the findings and doubts
+  about a single request.`;
 
 const toKey = (names: readonly string[]): string => JSON.stringify(names.toSorted());
 
@@ -27,7 +27,8 @@ export function pairsGrid(search: ShownSearch): Child {
       ${cell(name)}${names.map((other) => cell(name, other))}</tr>`,
   );
   const table = markup`<table class="pairs">
-    <thead><tr><th scope="col">Request</th><th scope="col">Alone</th>${heads}</tr></thead><tbody>${rows}</tbody></table>`;
+    <thead><tr><th scope="col">Request</th><th scope="col">Alone</th>${heads}</tr></thead>
+    <tbody>${rows}</tbody></table>`;
   const rest = omitted === 0 ? '' : ` Not shown: ${plural(omitted, 'request')}; history.jsonl has all pairs.`;
   return markup`<p class="hint">${LEGEND}${rest}</p>${scrolling('Grid of pairs', table)}`;
 }

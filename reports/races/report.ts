@@ -50,7 +50,8 @@ export function renderRacesPage(record: RunRecord, search: ShownSearch): string 
     banner: markup`${firstScreen(record, search)}<nav aria-label="On this page"><ul>${links}</ul></nav>`,
     main: sections.map(
       ([id, title, content]) =>
-        markup`<section id="${id}" aria-labelledby="${id}-title"><h2 id="${id}-title">${title}</h2>${content}</section>`,
+        markup`<section id="${id}" aria-labelledby="${id}-title">
+          <h2 id="${id}-title">${title}</h2>${content}</section>`,
     ),
     style: STORY_STYLE + RACES_STYLE,
     footer: `Made by splitbrain ${plan.versions.splitbrain} from the files in the run's directory. Works offline.`,

@@ -1,7 +1,7 @@
 /** The style of the page of races. Each state and side has a sign or a letter besides its colour. */
 export const RACES_STYLE = `
-main, .index { overflow-wrap: anywhere; } :is(h1, h3, figcaption) code { font-size: .92em; font-weight: inherit; }
-.index { margin: 12px 0 0; padding-left: 28px; } .index li { margin: 4px 0; } .index .badge { margin-right: 6px; }
+main, .problem, .index { overflow-wrap: anywhere; } :is(h1, h3, figcaption) code { font-size: .92em; font-weight: inherit; }
+.index { margin: 12px 0 0; padding-left: 28px; } .index li { margin: 4px 0; } .index .badge { min-width: 88px; }
 .remedy { margin: 12px 0 0; } li:target { outline: 2px solid var(--doubt); outline-offset: 2px; }
 #noise ul { columns: 280px; } #doubts li, #notes li { margin-bottom: 6px; max-width: 110ch; }
 .rows mark, .statements mark { color: inherit; font-weight: 700; padding: 1px 4px; border-radius: 3px;
@@ -15,13 +15,15 @@ main, .index { overflow-wrap: anywhere; } :is(h1, h3, figcaption) code { font-si
 .statements li, .sides p { margin: 0 0 3px; padding: 3px 8px; border-left: 3px solid var(--ok); max-width: none; }
 .statements li { background: var(--page); } .statements :is(small, mark) { display: block; }
 .statements code { font-size: 12px; } .statements mark { margin: 1px 0 3px -4px; }
-.statements .by-b, .sides p + p { border-color: var(--fault); } .statements .by-background { border-color: var(--fail); }
-.statements .fold { background: none; border-left-style: dotted; } .fold li { border: 0; } .fold summary { font-size: 13px; }
+.statements .by-b, .sides p + p { border-color: var(--fault); }
+.statements .by-background { border-color: var(--fail); } .fold summary { font-size: 13px; }
+.statements .fold { background: none; border-left-style: dotted; } .fold li { border: 0; }
 .sides { display: flex; gap: 12px; margin-bottom: 4px; font-size: 14px; } .sides p { flex: 1 1 0; }
 .two { --aside: calc(50% + 6px); } .two > ol > .by-a { margin-right: var(--aside); }
 .two > ol > .by-b { margin-left: var(--aside); }
 #pairs .scroll { max-height: 90vh; overflow-y: auto; } .pairs { width: auto; font-size: 13px; overflow-wrap: normal; }
-.pairs :is(th, td) { border: 1px solid var(--line); padding: 0; min-width: 24px; text-align: center; line-height: 24px; }
+.pairs :is(th, td) { border: 1px solid var(--line); padding: 0; min-width: 24px; text-align: center;
+  line-height: 24px; }
 .pairs thead th { position: sticky; top: 0; z-index: 1; background: var(--panel); padding: 0 2px; font-size: 12px; }
 .pairs tr > :first-child { text-align: left; font-weight: 400; padding: 0 8px 0 2px; white-space: nowrap; }
 .pairs thead tr > :first-child { z-index: 2; } .pairs tbody tr:hover > * { background: var(--page); }
