@@ -23,7 +23,7 @@ const FRAMES_MAX = 100;
 const HARNESS = fileURLToPath(new URL('..', import.meta.url));
 
 /** The frames that led to the running call of `callee`, innermost first. */
-function captureCallSites(callee: (...given: never[]) => unknown): NodeJS.CallSite[] {
+export function captureCallSites(callee: (...given: never[]) => unknown): NodeJS.CallSite[] {
   const before = {
     prepare: Reflect.get(Error, 'prepareStackTrace') as unknown,
     limit: Error.stackTraceLimit,

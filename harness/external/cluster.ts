@@ -167,6 +167,7 @@ export class OutsideCluster implements Cluster {
       troubles: this.#proxies,
       application: this.#application,
       operator: this.#operator,
+      origins: deployment.origins,
       databases: () => this.#listDatabases(),
       listen: (listener) => {
         this.#report = listener;

@@ -1,6 +1,6 @@
 /**
  * A place in a target's code, and its code frame as text. A place carries its own lines of source, so a report needs no
- * checkout, and stays true when the file changes. harness/run/checks/places.ts makes places.
+ * checkout, and stays true when the file changes. harness/platform/read-place.ts makes places.
  */
 import { printable } from '../base/words.ts';
 

@@ -8,7 +8,7 @@ import { readFileSync } from 'node:fs';
 import { Session, type Profiler } from 'node:inspector';
 import { pathOf, sourceOf } from '../../base/stack.ts';
 import type { CodePlace } from '../../history/code-place.ts';
-import { placeAt } from '../../run/checks/places.ts';
+import { placeAt } from '../../platform/read-place.ts';
 import { getCompiledSource } from '../../base/loading/loader.ts';
 import { hasSimulatedTwin } from '../../simulator/builtins/modules/scripts.ts';
 import type { SimJournal } from '../../simulator/world.ts';

@@ -1,5 +1,12 @@
+/**
+ * Finds the user's line behind each statement of a Node application. The proxy knows which bytes of a connection a
+ * statement was, and a script in the instances knows the line behind those bytes (writes.ts).
+ */
+import { SCRIPT } from '../../base/loading/compile.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
 import type { CodePlace } from '../../history/code-place.ts';
+import { placeAt, withoutPasswords } from '../../platform/read-place.ts';
+import { findCommonFrame } from './frames.ts';
 
 /** A statement as the proxy has seen it. */
 export interface Sent {
@@ -16,8 +23,21 @@ export interface Sent {
  * function that finds those lines. Needs a cluster whose plan has `tracesOrigins`.
  */
 export async function withOrigins<T>(
-  _cluster: Cluster,
+  cluster: Cluster,
   work: () => Promise<T>,
 ): Promise<[T, (sent: Sent) => CodePlace | undefined]> {
-  return [await work(), () => undefined];
+  const origins = cluster.system?.origins;
+  await origins?.begin();
+  const working = work();
+  await Promise.allSettled([working]);
+  const writes = (await origins?.end()) ?? [];
+  const find = ({ from, port, bytes: [before, after] }: Sent): CodePlace | undefined => {
+    const inChunk = writes.filter(
+      (write) => write.from === from && write.port === port && write.start < after && write.end > before,
+    );
+    const frame = findCommonFrame(inChunk.map((write) => write.frame));
+    // Reports get published, and a source map can name any file.
+    return frame !== undefined && SCRIPT.test(frame.file) ? withoutPasswords(placeAt(frame)) : undefined;
+  };
+  return [await working, find];
 }

@@ -19,6 +19,7 @@ import type { NodeId } from '../../node/program.ts';
 import type { Addresses, NodeAddresses } from '../../cluster/access.ts';
 import type { Deployment, Site } from '../deployment.ts';
 import { FIRST_STAGE, type Stage, atStage, launchOf, portNames } from '../launch.ts';
+import { OriginTracer } from '../origins/tracer.ts';
 import { Power } from '../power.ts';
 import {
   type PlacedRole,
@@ -57,6 +58,7 @@ export class ProcessDeployment extends NodeGroup<Member> implements Deployment {
   readonly disks: Parts['disks'];
   readonly fileCalls: FileCalls;
   readonly power: Power;
+  readonly origins: OriginTracer | undefined;
   readonly entries: readonly NodeId[];
   readonly bystanders: readonly NodeId[];
   readonly shutdowns: Parts['shutdowns'] = {
@@ -79,6 +81,7 @@ export class ProcessDeployment extends NodeGroup<Member> implements Deployment {
     this.#roles = roles;
     this.entries = listClientNodes(roles);
     this.bystanders = listNodes(roles, isBystander);
+    this.origins = plan.tracesOrigins === true ? new OriginTracer() : undefined;
     this.#plan = plan;
     this.#site = site;
     this.#marks = new RunMarks(plan.runId);
@@ -107,6 +110,7 @@ export class ProcessDeployment extends NodeGroup<Member> implements Deployment {
     for (const { id, role } of members)
       await this.#add(containers.get(id) ?? this.#createNode(id, role), role);
     await this.#pings.open();
+    await this.origins?.open();
     for (const { id, role } of members) await this.#openStatementProxy(this.member(id), role);
     for (const { id, role } of members) await this.#prepare(this.member(id), role);
     await settleAll(this.#all.map((node) => this.#site.launch(node.id, () => node.start())));
@@ -162,6 +166,7 @@ export class ProcessDeployment extends NodeGroup<Member> implements Deployment {
       this.#marks.remove();
     } finally {
       this.#pings.close();
+      this.origins?.close();
       for (const proxy of this.#statementProxies.values()) proxy.close();
       for (const port of this.#entrances.values()) port.release();
       await this.links.close();
@@ -223,7 +228,9 @@ export class ProcessDeployment extends NodeGroup<Member> implements Deployment {
   #install(node: NodeId, stage: Stage): void {
     const { role, placement } = requireNode(this.#placed, node);
     const launch = launchOf(atStage(role.spec, stage), { ...placement, rejoins: stage.rejoins });
-    this.#local(node).install(launch, stage.isUpgraded ? role.upgraded : undefined);
+    const isInstance = splitApplication(this.#roles)?.instances.includes(node) === true;
+    const traced = isInstance ? this.origins?.addPreload(launch, node, placement.config) : undefined;
+    this.#local(node).install(traced ?? launch, stage.isUpgraded ? role.upgraded : undefined);
   }
 
   async #openStatementProxy({ id: to, ports }: Member, { spec: { protocol } }: LocalRole): Promise<void> {

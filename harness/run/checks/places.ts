@@ -5,30 +5,23 @@
  * that the target imports, or for an uncaught error one of an installed package. No other file is opened. Finding these
  * scripts takes a moment, which a run spends only if it has a problem with a stack.
  */
-import { readFileSync, statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Plugin } from 'esbuild';
 import { getOrInsert } from '../../base/collections.ts';
 import { SCRIPT } from '../../base/loading/compile.ts';
 import { definitionOf } from '../../base/mistake.ts';
-import { hidePasswords } from '../../base/passwords.ts';
-import { fromHere } from '../../base/shell.ts';
 import { framesIn, isOfHarness, isOfPackage, pathOf, type StackFrame } from '../../base/stack.ts';
 import { brokenTitle } from '../../history/assertions.ts';
 import { UNCAUGHT_KIND } from '../../history/external/background.ts';
 import type { Problem } from '../../history/checker.ts';
-import type { CodePlace } from '../../history/code-place.ts';
 import { STARTUP } from '../../history/external/startup.ts';
+import { placeAt, withoutPasswords } from '../../platform/read-place.ts';
 import type { CheckResult, TestPlan } from '../../store/results.ts';
 import type { Target } from '../target.ts';
 
 /** The folder of the stock targets, and of the library on which users' programs build. */
 const STOCK = fileURLToPath(new URL('../../../targets/', import.meta.url));
-/** Lines of source around a place. The condition that led there stands before it. */
-const AROUND = { before: 3, after: 2 };
-/** Characters of a line of source. A minified file is one line. */
-const LINE_MAX = 200;
 
 export interface TargetCode {
   readonly target: Target;
@@ -70,10 +63,7 @@ async function placeUncaught(
   const scripts = await findScripts(run);
   const frame = listScriptFrames(stack).find((one) => scripts.has(one.file) || isOfPackage(one));
   if (frame === undefined) return {};
-  const { source, ...place } = placeAt(frame, Date.parse(run.plan.started));
-  return {
-    place: { ...place, ...(source && { source: { ...source, lines: source.lines.map(hidePasswords) } }) },
-  };
+  return { place: withoutPasswords(placeAt(frame, Date.parse(run.plan.started))) };
 }
 
 function listScriptFrames(stack: string): StackFrame[] {
@@ -153,40 +143,4 @@ async function scriptsOf({ target, targetModule }: TargetCode): Promise<Readonly
     plugins: [noting],
   }).catch(() => undefined);
   return scripts;
-}
-
-/**
- * The place of a frame, with its lines of source. This reads the file, so a frame from a log must come from
- * `ownFrames`.
- *
- * @param startedMs when the run began. A file that has changed since then may have other code at that line.
- */
-export function placeAt(
-  { file, line, column = 0, function: name = '' }: Omit<StackFrame, 'function'> & Partial<StackFrame>,
-  startedMs = Infinity,
-  around = AROUND,
-): CodePlace {
-  const firstLine = Math.max(1, line - around.before);
-  const lines = linesOf(file, startedMs)
-    .slice(firstLine - 1, line + around.after)
-    .map((text) => (text.length > LINE_MAX ? `${text.slice(0, LINE_MAX)}…` : text));
-  return {
-    file: fromHere(file),
-    line,
-    ...(column > 0 && { column }),
-    ...(name !== '' && !name.includes('<') && { function: name.replace(/^Object\./, '').slice(0, LINE_MAX) }),
-    ...(firstLine + lines.length > line && { source: { firstLine, lines } }),
-  };
-}
-
-function linesOf(file: string, startedMs: number): string[] {
-  try {
-    if (Math.floor(statSync(file).mtimeMs) > startedMs) return [];
-    return readFileSync(file, 'utf8')
-      .trimEnd()
-      .split(/\r\n|[\n\r\u2028\u2029]/);
-  } catch {
-    // File and line help without the source too.
-    return [];
-  }
 }

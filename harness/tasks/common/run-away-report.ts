@@ -7,7 +7,7 @@ import { writeSync } from 'node:fs';
 import { framesIn } from '../../base/stack.ts';
 import { printableLines } from '../../base/words.ts';
 import { placeLines } from '../../history/code-place.ts';
-import { placeAt } from '../../run/checks/places.ts';
+import { placeAt } from '../../platform/read-place.ts';
 import { formatAnnotations } from './annotations.ts';
 import { isAlive, markOf } from '../../platform/owner.ts';
 import { onRunAway } from '../../simulator/guard/run-away.ts';

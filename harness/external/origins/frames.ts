@@ -1,0 +1,92 @@
+/**
+ * Picks the frame that a user wants to see for a call, in the original source. It runs in the instance, because only
+ * there are the source maps of code that a loader has compiled in memory.
+ */
+import { readFileSync } from 'node:fs';
+import { SourceMap, type SourceMapPayload, findSourceMap } from 'node:module';
+import { isAbsolute } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { getOrInsert } from '../../base/collections.ts';
+import { type StackFrame, isOfHarness, isOfPackage, pathOf } from '../../base/stack.ts';
+
+/** The making of a promise, or a write. */
+export interface Call {
+  readonly order: number;
+  readonly sites: readonly NodeJS.CallSite[];
+  /** The making of the promise whose continuation was running. */
+  readonly parent: Call | undefined;
+}
+
+/** Drivers, pools and query builders, whose lines say nothing about the application. */
+const PLUMBING =
+  /\/node_modules\/(pg(-\w+)?|postgres|(io)?redis|knex|tarn|kysely|sequelize(-pool)?|retry-as-promised|typeorm|drizzle-orm|undici|[@.](redis|prisma|mikro-orm|sequelize))\/(?!.*node_modules)/;
+
+const maps = new Map<string, { readonly map: SourceMap; readonly url: URL } | undefined>();
+
+/** The nearest frame of the user's. If there is none, the nearest one of a library that is not plumbing. */
+export function findFrame(start: Call): StackFrame | undefined {
+  let ofLibrary: StackFrame | undefined;
+  try {
+    for (let call: Call | undefined = start; call !== undefined; call = call.parent)
+      for (const site of call.sites) {
+        const frame = locate(site);
+        if (frame === undefined || isOfHarness(frame)) continue;
+        if (!isOfPackage(frame)) return frame;
+        if (!PLUMBING.test(frame.file)) ofLibrary ??= frame;
+      }
+  } catch {
+    // The line of the nearest frame is unknown, and a farther one would mislead.
+    return undefined;
+  }
+  return ofLibrary;
+}
+
+/** The first frame, if all are on the same line. */
+export function findCommonFrame(frames: readonly (StackFrame | undefined)[]): StackFrame | undefined {
+  const first = frames.at(0);
+  return frames.every((frame) => frame?.file === first?.file && frame?.line === first?.line)
+    ? first
+    : undefined;
+}
+
+/** Undefined for Node's frames and this script's. Throws if the code was compiled, and no map tells its source. */
+function locate(site: NodeJS.CallSite): StackFrame | undefined {
+  const script = site.getFileName() ?? '';
+  const file = pathOf(script);
+  if (!isAbsolute(file) || file === __filename) return undefined;
+  const line = site.getLineNumber() ?? 1;
+  const column = site.getColumnNumber() ?? 1;
+  const frame = { function: site.getFunctionName() ?? '', file, line, column };
+  // Packages seldom include the sources that their maps name.
+  if (isOfPackage(frame)) return frame;
+  const found = getOrInsert(maps, script, () => loadMap(script, file));
+  if (found === undefined) return frame;
+  const entry = found.map.findEntry(line - 1, column - 1);
+  if (!('originalSource' in entry)) throw new Error(`${file}:${line} is not in its source map`);
+  const source = pathOf(new URL(entry.originalSource, found.url).href);
+  return { ...frame, file: source, line: entry.originalLine + 1, column: entry.originalColumn + 1 };
+}
+
+/** Node knows a file's map only if source maps are on. Turning them on would change the application's own errors. */
+function loadMap(script: string, file: string): { map: SourceMap; url: URL } | undefined {
+  const url = pathToFileURL(file);
+  const known = findSourceMap(script);
+  if (known) return { map: known, url };
+  // Node's own way to run TypeScript keeps the lines. Loaders such as ts-node do not.
+  if (
+    /\.[cm]?tsx?$/.test(file) &&
+    (!process.features.typescript || '.ts' in Reflect.get(require, 'extensions'))
+  )
+    throw new Error(`${file} has no source map`);
+  const address = /^\/\/# sourceMappingURL=(\S+)\s*$(?![^])/m.exec(readFileSync(file, 'utf8'))?.[1];
+  if (address === undefined) return undefined;
+  const inline = /^data:.*?base64,(.*)/.exec(address)?.[1];
+  const mapUrl = inline === undefined ? new URL(address, url) : url;
+  const text = inline === undefined ? readFileSync(mapUrl) : Buffer.from(inline, 'base64');
+  const payload = JSON.parse(String(text)) as SourceMapPayload;
+  const root = (payload.sourceRoot as string | undefined)?.replace(/(?<=[^/])$/, '/') ?? '';
+  return {
+    map: new SourceMap({ ...payload, sources: payload.sources.map((name) => root + name) }),
+    url: mapUrl,
+  };
+}

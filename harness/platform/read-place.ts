@@ -1,0 +1,52 @@
+/** Makes a place in code from a frame of a stack. It reads the lines of source now, so that reports need no checkout. */
+import { readFileSync, statSync } from 'node:fs';
+import { hidePasswords } from '../base/passwords.ts';
+import { fromHere } from '../base/shell.ts';
+import type { StackFrame } from '../base/stack.ts';
+import type { CodePlace } from '../history/code-place.ts';
+
+/** Lines of source around a place. The condition that led there stands before it. */
+const AROUND = { before: 3, after: 2 };
+/** Characters of a line of source. A minified file is one line. */
+const LINE_MAX = 200;
+
+/**
+ * The place of a frame, with its lines of source. This reads the file, so a frame from a log must be checked first,
+ * as run/checks/places.ts does.
+ *
+ * @param startedMs when the run began. A file that has changed since then may have other code at that line.
+ */
+export function placeAt(
+  { file, line, column = 0, function: name = '' }: Omit<StackFrame, 'function'> & Partial<StackFrame>,
+  startedMs = Infinity,
+  around = AROUND,
+): CodePlace {
+  const firstLine = Math.max(1, line - around.before);
+  const lines = linesOf(file, startedMs)
+    .slice(firstLine - 1, line + around.after)
+    .map((text) => (text.length > LINE_MAX ? `${text.slice(0, LINE_MAX)}…` : text));
+  return {
+    file: fromHere(file),
+    line,
+    ...(column > 0 && { column }),
+    ...(name !== '' && !name.includes('<') && { function: name.replace(/^Object\./, '').slice(0, LINE_MAX) }),
+    ...(firstLine + lines.length > line && { source: { firstLine, lines } }),
+  };
+}
+
+function linesOf(file: string, startedMs: number): string[] {
+  try {
+    if (Math.floor(statSync(file).mtimeMs) > startedMs) return [];
+    return readFileSync(file, 'utf8')
+      .trimEnd()
+      .split(/\r\n|[\n\r\u2028\u2029]/);
+  } catch {
+    // File and line help without the source too.
+    return [];
+  }
+}
+
+/** For the code of an external system, which may hold its passwords. */
+export function withoutPasswords({ source, ...place }: CodePlace): CodePlace {
+  return { ...place, ...(source && { source: { ...source, lines: source.lines.map(hidePasswords) } }) };
+}
