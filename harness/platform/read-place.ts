@@ -1,4 +1,4 @@
-/** Makes a place in code from a frame of a stack. It reads the lines of source now, so that reports need no checkout. */
+/** Makes a place in code from a frame of a stack. It includes the source, so that reports need no checkout. */
 import { readFileSync, statSync } from 'node:fs';
 import { hidePasswords } from '../base/passwords.ts';
 import { fromHere } from '../base/shell.ts';

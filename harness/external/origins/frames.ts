@@ -18,8 +18,10 @@ export interface Call {
 }
 
 /** Drivers, pools and query builders, whose lines say nothing about the application. */
-const PLUMBING =
-  /\/node_modules\/(pg(-\w+)?|postgres|(io)?redis|knex|tarn|kysely|sequelize(-pool)?|retry-as-promised|typeorm|drizzle-orm|undici|[@.](redis|prisma|mikro-orm|sequelize))\/(?!.*node_modules)/;
+const PLUMBING = [
+  /^(pg(-\w+)?|postgres|(io)?redis|@redis|undici|tarn|retry-as-promised)\//,
+  /^(knex|kysely|@?sequelize(-pool)?|typeorm|drizzle-orm|[@.]prisma|@mikro-orm)\//,
+];
 
 const maps = new Map<string, { readonly map: SourceMap; readonly url: URL } | undefined>();
 
@@ -32,7 +34,8 @@ export function findFrame(start: Call): StackFrame | undefined {
         const frame = locate(site);
         if (frame === undefined || isOfHarness(frame)) continue;
         if (!isOfPackage(frame)) return frame;
-        if (!PLUMBING.test(frame.file)) ofLibrary ??= frame;
+        const inPackages = frame.file.replace(/.*\/node_modules\//, '');
+        if (!PLUMBING.some((names) => names.test(inPackages))) ofLibrary ??= frame;
       }
   } catch {
     // The line of the nearest frame is unknown, and a farther one would mislead.

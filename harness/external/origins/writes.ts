@@ -5,8 +5,10 @@
  * a driver makes a promise when it is called, and settles that promise while it reads the response. So the line behind
  * a write is the one that made the promise which its response settles. If that is ambiguous, there is no line.
  */
+import { executionAsyncResource } from 'node:async_hooks';
 import { Socket } from 'node:net';
 import { promiseHooks } from 'node:v8';
+import { getOrInsert } from '../../base/collections.ts';
 import { captureCallSites } from '../../base/stack.ts';
 import type { TracedWrite } from '../../cluster/access.ts';
 import { type Call, findCommonFrame, findFrame } from './frames.ts';
@@ -15,9 +17,10 @@ import { type Call, findCommonFrame, findFrame } from './frames.ts';
 interface Exchange {
   readonly writes: { readonly start: number; readonly end: number; readonly call: Call }[];
   readonly settled: Call[];
+  /** The bytes that the socket had read before. */
+  readonly bytesRead: number;
   /** The local port, which a socket has only while it is connected. */
   port: number | undefined;
-  hasResponse?: boolean;
 }
 
 const READS = new Set<unknown>(['data', 'readable', 'error', 'close']);
@@ -26,40 +29,50 @@ const READS = new Set<unknown>(['data', 'readable', 'error', 'close']);
 export function traceWrites(): () => Omit<TracedWrite, 'from'>[] {
   const calls = new WeakMap<Promise<unknown>, Call>();
   const sockets = new Map<Socket, Exchange[]>();
+  const byHandle = new Map<unknown, Socket>();
   let count = 0;
-  let running: Call | undefined;
-  let reading: Exchange | undefined;
-  const noteCall = (): Call => ({ order: count++, sites: captureCallSites(noteCall), parent: running });
+  let running: Promise<unknown> | undefined;
+  let emitting: Socket | undefined;
+  const noteCall = (): Call => ({
+    order: count++,
+    sites: captureCallSites(noteCall),
+    parent: running && calls.get(running),
+  });
   const stopHooks = promiseHooks.createHook({
     init: (promise) => void calls.set(promise, noteCall()),
-    before: (promise) => void (running = calls.get(promise)),
+    before: (promise) => void (running = promise),
     after: () => void (running = undefined),
     settled(promise) {
+      // A socket with the option `onread` emits no events.
+      const socket = emitting ?? (running ? undefined : byHandle.get(executionAsyncResource()));
       const call = calls.get(promise);
-      if (call !== undefined && reading !== undefined && precedes(call, reading)) reading.settled.push(call);
+      if (socket === undefined || call === undefined) return;
+      // The driver may have sent its next statement during this read.
+      const exchange = sockets
+        .get(socket)
+        ?.findLast(({ bytesRead }) => bytesRead < socket.bytesRead || socket.destroyed);
+      if (exchange === undefined || !precedes(call, exchange)) return;
+      exchange.port = socket.localPort ?? exchange.port;
+      exchange.settled.push(call);
     },
   }) as () => void;
   const restoreWrite = wrapMethod('write', (socket, write) => {
-    const start = socket.bytesWritten;
+    const { bytesWritten: start, bytesRead, localPort: port } = socket;
     const result = write();
-    const exchanges = sockets.get(socket) ?? [];
-    if (exchanges.length === 0 || exchanges.at(-1)?.hasResponse === true)
-      exchanges.push({ writes: [], settled: [], port: socket.localPort });
+    const exchanges = getOrInsert(sockets, socket, () => []);
+    if (exchanges.at(-1)?.bytesRead !== bytesRead)
+      exchanges.push({ writes: [], settled: [], bytesRead, port });
     exchanges.at(-1)?.writes.push({ start, end: socket.bytesWritten, call: noteCall() });
-    sockets.set(socket, exchanges);
+    byHandle.set(Reflect.get(socket, '_handle'), socket);
     return result;
   });
   const restoreEmit = wrapMethod('emit', (socket, emit, event) => {
-    const exchange = READS.has(event) ? sockets.get(socket)?.at(-1) : undefined;
-    if (exchange === undefined) return emit();
-    const outer = reading;
-    exchange.port = socket.localPort ?? exchange.port;
-    exchange.hasResponse = true;
-    reading = exchange;
+    const outer = emitting;
+    if (READS.has(event)) emitting = socket;
     try {
       return emit();
     } finally {
-      reading = outer;
+      emitting = outer;
     }
   });
   return () => {
