@@ -69,7 +69,7 @@ export class Invariants {
 
 /** @param trial what has run, such as `pay and pay at once` */
 export function describeViolation({ invariant, rows }: Violation, trial: string): Anomaly {
-  const found = rows.flatMap((row) => (row === false ? [] : isJsonObject(row) ? row : { value: row }));
+  const found = rows.filter((row) => row !== false).map((row) => (isJsonObject(row) ? row : { value: row }));
   return {
     severity: 'failure',
     kind: 'violated invariant',

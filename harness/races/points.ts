@@ -158,7 +158,7 @@ function readFootprint(template: string, schema: Schema): Footprint {
   );
   const isUnclear = template.endsWith('…') || schema.views.some(mentions);
   return {
-    reads: isUnclear ? [ANY] : [...tables.keys().filter(mentions), ...parents],
+    reads: isUnclear ? [ANY] : [...[...tables.keys()].filter(mentions), ...parents],
     // A deletion also affects the rows that another request is about to add.
     writes: /\b(?:delete from|truncate) /.test(template) ? [...targets, ...children] : targets,
   };

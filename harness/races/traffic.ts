@@ -48,7 +48,7 @@ export class Traffic {
   }
 
   get cued(): Sent | undefined {
-    return this.#sent.values().find(({ isCued }) => isCued);
+    return [...this.#sent.values()].find(({ isCued }) => isCued);
   }
 
   clear(): void {
@@ -90,7 +90,7 @@ export class Traffic {
   /** Whether no statement or transaction of this turn, or of any, is open, and nothing has come for a while. */
   isQuiet(quietMs: number, sinceMs: number, turn?: number): boolean {
     const open = [
-      ...this.#sent.values().filter(({ isOpen }) => isOpen),
+      ...[...this.#sent.values()].filter(({ isOpen }) => isOpen),
       ...this.#uncommitted.flatMap((key) => this.#sent.get(key) ?? []),
     ];
     const isBusy = open.some((one) => (turn === undefined || one.turn === turn) && !this.#isRoutine(one));
