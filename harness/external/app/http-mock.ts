@@ -15,7 +15,7 @@ import type { System } from '../system.ts';
 import { describeUncaught } from '../uncaught.ts';
 import { INSTANCE_PORT, formatEvent } from './instance-protocol.ts';
 
-/** Followed by a number: returns the requests from that position on. */
+/** Followed by a number: returns the requests from that position on. A `DELETE` forgets them. */
 export const RECEIVED_PATH = '/_splitbrain/received/';
 /** The body goes out whole and decoded, whatever the handler's response says about it. */
 const FRAMING_HEADERS = ['content-length', 'content-encoding', 'transfer-encoding'];
@@ -75,7 +75,8 @@ async function respond(
 ): Promise<void> {
   const { method = 'GET', url: target = '/' } = incoming;
   if (target.startsWith(RECEIVED_PATH)) {
-    outgoing.end(JSON.stringify(received.slice(Number(target.slice(RECEIVED_PATH.length)))));
+    const position = Number(target.slice(RECEIVED_PATH.length));
+    outgoing.end(JSON.stringify(method === 'DELETE' ? received.splice(position) : received.slice(position)));
     return;
   }
   const bytes = await buffer(incoming).catch(() => undefined);

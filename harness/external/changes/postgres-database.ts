@@ -106,42 +106,42 @@ export class DatabaseLog {
   async #revert(entries: readonly Entry[], scans: boolean): Promise<void> {
     const effects = sumEffects(entries);
     const statements: string[] = [];
-    for (const [oid, effect] of effects) statements.push(...(await this.#writeUndo(oid, effect, scans)));
+    for (const [oid, effect] of effects) statements.push(await this.#writeUndo(oid, effect, scans));
     // After RESTART IDENTITY, a sequence would repeat the ids of the rows that come back.
     for (const { kind, relation, text } of entries)
       if (kind === 'sequence')
         statements.push(`SELECT setval(${relation}, greatest(${text}, pg_sequence_last_value(${relation})))`);
     if (statements.length === 0) return;
-    const results = [await this.#inTurn(() => this.#client.query<{ ctid: string }>(statements.join(';')))].flat();
+    const results = [
+      await this.#inTurn(() => this.#client.query<{ ctid: string }>(statements.join(';'))),
+    ].flat();
     const inserted = results.flatMap(({ command, rows }) => (command === 'INSERT' ? rows : []));
     for (const [at, row] of [...effects.values()].flatMap(({ removed }) => removed).entries())
       this.#addPlace(row, inserted[at].ctid);
     for (const { added } of effects.values())
-      for (const row of added) if (this.#places.get(identify(row))?.size === 1) this.#places.delete(identify(row));
+      for (const row of added)
+        if (this.#places.get(identify(row))?.size === 1) this.#places.delete(identify(row));
   }
 
-  async #writeUndo(oid: number, { added, removed }: Effect, scans: boolean): Promise<string[]> {
+  async #writeUndo(oid: number, { added, removed }: Effect, scans: boolean): Promise<string> {
     const table = this.#findTable(oid);
     const statements: string[] = [];
     const listTexts = (rows: readonly Row[]): string[] => rows.map(({ text }) => text);
     if (added.length > 0) {
       const places = [...new Set(added.map(identify))].flatMap((id) => [...(this.#places.get(id) ?? [])]);
       const text = sql.writeDelete(table, this.#client.escapeLiteral(table.name), scans);
-      statements.push(await this.#writeExecute(text, listTexts(added), places));
+      statements.push(await this.#writeExecute(table, text, listTexts(added), places));
     }
-    if (removed.length > 0) statements.push(await this.#writeExecute(sql.writeInsert(table), listTexts(removed)));
-    for (const { name, mode } of table.hooks) {
-      if (mode !== 'A' && mode !== 'R') continue;
-      statements.unshift(`ALTER TABLE ONLY ${table.sqlName} DISABLE ${name}`);
-      statements.push(`ALTER TABLE ONLY ${table.sqlName} ENABLE ${mode === 'A' ? 'ALWAYS' : 'REPLICA'} ${name}`);
-    }
-    return statements;
+    if (removed.length > 0)
+      statements.push(await this.#writeExecute(table, sql.writeInsert(table), listTexts(removed), []));
+    return sql.writeWithoutHooks(table, statements.join(';'));
   }
 
   /** Planning a statement would cost more than running it. */
-  async #writeExecute(text: string, rows: readonly string[], places: readonly string[] = []): Promise<string> {
+  async #writeExecute(table: sql.Relation, text: string, rows: string[], places: string[]): Promise<string> {
     const name = this.#prepared.get(text) ?? `undo_${this.#prepared.size}`;
-    if (!this.#prepared.has(text)) await this.query(`PREPARE ${name} (text[], tid[]) AS ${text}`);
+    if (!this.#prepared.has(text))
+      await this.query(sql.writeWithoutHooks(table, `PREPARE ${name} (text[], tid[]) AS ${text}`));
     this.#prepared.set(text, name);
     const lists = [rows, places].map((list) => list.map((item) => this.#client.escapeLiteral(item)).join());
     return `EXECUTE ${name} (ARRAY[${lists[0]}]::text[], ARRAY[${lists[1]}]::tid[])`;

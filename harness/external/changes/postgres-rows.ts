@@ -5,6 +5,7 @@
 import { getOrInsert } from '../../base/collections.ts';
 import { type JsonObject, canonical } from '../../base/json.ts';
 import type { Change } from './change.ts';
+import { parseExactly } from './exact-json.ts';
 import type { Relation } from './postgres-sql.ts';
 
 export interface Row {
@@ -33,8 +34,10 @@ export function sumEffects(entries: readonly Entry[]): Map<number, Effect> {
       getOrInsert(copies, identify(entry), createEffect)[entry.kind].push(entry);
   const effects = new Map<number, Effect>();
   for (const { added, removed } of copies.values()) {
-    for (const row of added.slice(removed.length)) getOrInsert(effects, row.relation, createEffect).added.push(row);
-    for (const row of removed.slice(added.length)) getOrInsert(effects, row.relation, createEffect).removed.push(row);
+    for (const row of added.slice(removed.length))
+      getOrInsert(effects, row.relation, createEffect).added.push(row);
+    for (const row of removed.slice(added.length))
+      getOrInsert(effects, row.relation, createEffect).removed.push(row);
   }
   return effects;
 }
@@ -50,7 +53,7 @@ export function listChanges(
     for (const [oid, effect] of effects) {
       const { name: table, key } = findTable(oid);
       for (const { json } of effect[kind]) {
-        const row = parseRow(json);
+        const row = parseExactly(json) as JsonObject;
         const id = canonical([table, ...key.map((column) => row[column])]);
         const deletion = deletions.get(id);
         if (kind === 'removed') {
@@ -65,19 +68,4 @@ export function listChanges(
 
 function createEffect(): Effect {
   return { added: [], removed: [] };
-}
-
-/** A number that JavaScript would round becomes a string. */
-function parseRow(json: string): JsonObject {
-  let isInString = false;
-  // One pattern for a whole string would overflow the stack on a long one.
-  const exact = json.replaceAll(/\\.|"|-?\d[\d.eE+-]*/g, (token) => {
-    if (token === '"') isInString = !isInString;
-    if (isInString || token === '"') return token;
-    const digits = token.replace(/(?:\.0+|(\.\d*[1-9])0+)$/, '$1');
-    const number = Number(digits);
-    const isExact = Math.abs(number) <= Number.MAX_SAFE_INTEGER && (digits.length <= 15 || String(number) === digits);
-    return isExact ? digits : `"${digits}"`;
-  });
-  return JSON.parse(exact) as JsonObject;
 }

@@ -79,7 +79,8 @@ export const INSTALL = `
     END IF;
   END $$;`;
 
-export const DATABASES = 'SELECT datname FROM pg_database WHERE datallowconn AND NOT datistemplate ORDER BY 1';
+export const DATABASES =
+  'SELECT datname FROM pg_database WHERE datallowconn AND NOT datistemplate ORDER BY 1';
 
 /** A table, a partitioned table or a view. */
 export interface Relation {
@@ -173,4 +174,15 @@ export function writeDelete({ sqlName, columns }: Relation, name: string, scans:
 export function writeInsert({ sqlName, columns }: Relation): string {
   const target = columns.length === 0 ? '' : `(${columns.join()}) OVERRIDING SYSTEM VALUE`;
   return `INSERT INTO ${sqlName} ${target} SELECT ${columns.join()} FROM unnest($1::${sqlName}[]) RETURNING ctid`;
+}
+
+/** Switches off the application's triggers and rules that fire even on a replica. No other session sees that. */
+export function writeWithoutHooks({ sqlName, hooks }: Relation, statements: string): string {
+  const active = hooks.filter(({ mode }) => mode === 'A' || mode === 'R');
+  const alter = `ALTER TABLE ONLY ${sqlName}`;
+  return [
+    ...active.map(({ name }) => `${alter} DISABLE ${name}`),
+    statements,
+    ...active.map(({ name, mode }) => `${alter} ENABLE ${mode === 'A' ? 'ALWAYS' : 'REPLICA'} ${name}`),
+  ].join(';');
 }

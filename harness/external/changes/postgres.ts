@@ -18,7 +18,10 @@ const IS_BLOCKED = `
   SELECT FROM unnest($1::int[]) pid WHERE pg_blocking_pids(pid) || pg_safe_snapshot_blocking_pids(pid) <> '{}'`;
 
 /** `lockTimeoutMs` is how long the log waits for a transaction of the application. */
-export async function openPostgresLog(service: DatabaseAddress, lockTimeoutMs = 10_000): Promise<PostgresLog> {
+export async function openPostgresLog(
+  service: DatabaseAddress,
+  lockTimeoutMs = 10_000,
+): Promise<PostgresLog> {
   const log = new ServerLog(service, lockTimeoutMs);
   try {
     await log.mark();
@@ -66,7 +69,9 @@ class ServerLog implements PostgresLog {
   }
 
   undo(to: number): Promise<void> {
-    return this.#update('undo changes', to, () => settleAll([...this.#databases.values()].map((log) => log.undo(to))));
+    return this.#update('undo changes', to, () =>
+      settleAll([...this.#databases.values()].map((log) => log.undo(to))),
+    );
   }
 
   async isBlocked(backends: readonly number[]): Promise<boolean> {
@@ -78,7 +83,9 @@ class ServerLog implements PostgresLog {
     // An advisory lock belongs to one database.
     const databases = [...this.#databases.values()];
     const call = async (name: string): Promise<void> => {
-      await Promise.all(databases.map((database) => database.query(`SELECT ${name}(${HOLD_LOCK}, $1)`, [backend])));
+      await Promise.all(
+        databases.map((database) => database.query(`SELECT ${name}(${HOLD_LOCK}, $1)`, [backend])),
+      );
     };
     await call('pg_advisory_lock');
     let released: Promise<void> | undefined;
@@ -135,7 +142,10 @@ class ServerLog implements PostgresLog {
   async #connect(name: string): Promise<DatabaseLog> {
     const { Client } = (await import('pg')).default;
     const login = { user: 'postgres', database: name, ssl: false, options: '-c application_name=splitbrain' };
-    const client = new Client({ ...hostAndPort(this.#service.address), ...login }).on('error', () => undefined);
+    const client = new Client({ ...hostAndPort(this.#service.address), ...login }).on(
+      'error',
+      () => undefined,
+    );
     this.#clients.push(client);
     await client.connect();
     await client.query(`${SESSION} SET lock_timeout = ${this.#lockTimeoutMs}`);
@@ -161,7 +171,8 @@ function describeSchema(databases: readonly DatabaseLog[]): Schema {
   const relations = databases.flatMap((database) => [...database.relations.values()]);
   const tables = new Map<string, string[]>();
   for (const { kind, bareName, related } of relations)
-    if (kind === 'r' || kind === 'p') tables.set(bareName, [...new Set([...(tables.get(bareName) ?? []), ...related])]);
+    if (kind === 'r' || kind === 'p')
+      tables.set(bareName, [...new Set([...(tables.get(bareName) ?? []), ...related])]);
   const triggered = relations.filter(({ hooks }) => hooks.length > 0);
   return {
     tables: Object.fromEntries(tables),

@@ -1,0 +1,175 @@
+/** The log of changes of Redis. All cases share a real server, and each begins without keys. */
+import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { Redis } from 'ioredis';
+import { choosePort } from '../../../../harness/cluster/ports.ts';
+import { redis } from '../../../../harness/external/app/databases/redis.ts';
+import { openRedisLog } from '../../../../harness/external/changes/redis.ts';
+import { temporaryDirectory } from '../../../support/e2e/cli.ts';
+import { requirePrograms } from '../../../support/programs.ts';
+import { until } from '../../../support/until.ts';
+
+describe('the log of changes of Redis', () => {
+  const directory = temporaryDirectory();
+  let address, stop, app, log;
+
+  /** Commands are separated by semicolons. Returns the last reply. */
+  async function run(commands) {
+    let reply;
+    for (const command of commands.split(';')) reply = await app.call(...command.trim().split(' '));
+    return reply;
+  }
+
+  async function open(setup) {
+    await run(setup);
+    log = await openRedisLog({ name: 'cache', wire: 'redis', address });
+  }
+
+  /** Returns the changes of the work, and asserts that an undo takes them back. */
+  async function tryOut(work) {
+    const [digest, position] = [await run('DEBUG DIGEST'), await log.mark()];
+    await (typeof work === 'string' ? run(work) : work());
+    assert.notEqual(await run('DEBUG DIGEST'), digest);
+    const changes = await log.read(position);
+    await log.undo(position);
+    assert.equal(await run('DEBUG DIGEST'), digest);
+    assert.deepEqual(await log.read(position), []);
+    return Object.fromEntries(
+      changes.map(({ table, before, after }) => [table, [before?.value, after?.value]]),
+    );
+  }
+
+  before(async function () {
+    requirePrograms(this, 'redis-server');
+    address = `127.0.0.1:${await choosePort()}`;
+    const system = redis({ settings: { appendonly: 'no', 'enable-debug-command': 'yes' } });
+    const { command, args } = system.locate();
+    const server = spawn(command, args({ listen: { db: address }, data: directory.path }), {
+      stdio: 'ignore',
+    });
+    const exit = once(server, 'exit');
+    stop = () => server.kill() && exit;
+    await until(() => system.ready({ reach: { db: address }, timeoutMs: 60_000 }).catch(() => false));
+  });
+  beforeEach(async () => {
+    app = new Redis(address, { protocol: 2 });
+    await app.flushall();
+  });
+  afterEach(async () => {
+    app?.disconnect();
+    await log?.close();
+  });
+  after(() => stop?.());
+  after(directory.remove);
+
+  it('should report the net effect on each key', async () => {
+    await open('SET cart:17 tea; SET same 1');
+    const position = await log.mark();
+    await run('EXPIRE cart:17 9000; INCR same; DECR same; SET lock 1; DEL lock');
+    const before = { key: 'cart:17', value: 'tea', expires: false };
+    assert.deepEqual(await log.read(position), [
+      { service: 'cache', table: 'cart:*', key: ['key'], before, after: { ...before, expires: true } },
+    ]);
+  });
+
+  it('should compare and restore all types', async () => {
+    await open(
+      'SET n 1; HSET h a 1; RPUSH l b; SADD s b; ZADD z 1 a; XADD x * f v; SET j {"n":9007199254740992}',
+    );
+    const changes = await tryOut(`INCR n; HSET h b 007; LPUSH l c; SADD s c a; ZADD z 0.5 b; XADD x * g w;
+      SET j {"n":9007199254740993}; SET broken {"n"`);
+    assert.deepEqual(changes, {
+      n: [1, 2],
+      h: [{ a: 1 }, { a: 1, b: '007' }],
+      l: [['b'], ['c', 'b']],
+      s: [['b'], ['a', 'b', 'c']],
+      z: [
+        [{ member: 'a', score: 1 }],
+        [
+          { member: 'b', score: 0.5 },
+          { member: 'a', score: 1 },
+        ],
+      ],
+      x: [[{ f: 'v' }], [{ f: 'v' }, { g: 'w' }]],
+      j: [{ n: '9007199254740992' }, { n: '9007199254740993' }],
+      broken: [undefined, '{"n"'],
+    });
+    const binary = await tryOut(() => app.set(Buffer.of(255), Buffer.of(254)));
+    assert.deepEqual(Object.values(binary), [[undefined, 'base64:/g==']]);
+  });
+
+  it('should follow scripts, transactions and keys that move, in all databases', async () => {
+    await open('SELECT 3; SET a 3; SELECT 0; SET a 0');
+    const script = "redis.call('SELECT', 5); redis.call('SET', 'b', 5)";
+    assert.deepEqual(await tryOut(() => app.eval(script, 0)), { 'db5.b': [undefined, 5] });
+    assert.deepEqual(await tryOut(() => app.multi().rename('a', 'b').exec()), {
+      a: [0, undefined],
+      b: [undefined, 0],
+    });
+    assert.deepEqual(await tryOut('MOVE a 1'), { a: [0, undefined], 'db1.a': [undefined, 0] });
+    assert.deepEqual(await tryOut('SWAPDB 0 3'), { a: [0, 3], 'db3.a': [3, 0] });
+    assert.deepEqual(await tryOut('FLUSHDB'), { a: [0, undefined] });
+    assert.deepEqual(await tryOut('FLUSHALL ASYNC'), { a: [0, undefined], 'db3.a': [3, undefined] });
+  });
+
+  it('should take back what a consumer group has read', async () => {
+    await open('XADD x 1-1 f v; XGROUP CREATE x workers 0');
+    const position = await log.mark();
+    for (let trial = 0; trial < 2; trial++) {
+      assert.deepEqual(await run('XREADGROUP GROUP workers one STREAMS x >'), [['x', [['1-1', ['f', 'v']]]]]);
+      await log.undo(position);
+    }
+  });
+
+  it('should undo to many positions in descending order, and read only the keys that were written', async () => {
+    await open('DEBUG POPULATE 2000; SET n 0');
+    const positions = [];
+    for (let n = 0; n < 50; n++) {
+      positions.unshift([await log.mark(), String(n)]);
+      await run('INCR n');
+    }
+    await run('CONFIG RESETSTAT');
+    for (const [position, value] of positions) {
+      await log.undo(position);
+      assert.equal(await run('GET n'), value);
+    }
+    assert.match(await run('INFO commandstats'), /cmdstat_dump:calls=1,/);
+  });
+
+  it('should not report a key that expires, and bring it back with its time to live', async () => {
+    await open('SET long 1 EX 9000');
+    let position;
+    // On a busy machine, a short life may end before the position.
+    for (let ttlMs = 200; position === undefined || (await run('EXISTS short')) === 0; ttlMs *= 2) {
+      await run(`SET short 1 PX ${ttlMs}`);
+      position = await log.mark();
+    }
+    for (let trial = 0; trial < 2; trial++) {
+      await until(async () => (await run('EXISTS short')) === 0);
+      assert.deepEqual(await log.read(position), []);
+      await run('CONFIG RESETSTAT');
+      await log.undo(position);
+      assert.match(await run('INFO commandstats'), /cmdstat_restore:calls=1,/);
+    }
+    const expiry = await run('PEXPIRETIME long');
+    await run('DEL long');
+    assert.deepEqual(
+      (await log.read(position)).map(({ table }) => table),
+      ['long'],
+    );
+    await log.undo(position);
+    assert.ok((await run('PEXPIRETIME long')) > expiry);
+    assert.ok((await run('TTL long')) <= 9000);
+  });
+
+  it('should fail when it has lost its reports', async () => {
+    await open('SET n 0');
+    const position = await log.mark();
+    await run('CLIENT KILL TYPE pubsub; INCR n');
+    await assert.rejects(log.read(position), {
+      name: 'HarnessError',
+      message: /^cache: could not read changes: /,
+    });
+  });
+});
