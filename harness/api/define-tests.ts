@@ -6,6 +6,8 @@ import { defaultRecoveryMs } from '../run/phases/recovery.ts';
 import { type Entry, entriesOf } from '../suite/entries.ts';
 import { timerMs } from '../base/time.ts';
 import { parseOptions } from '../plan/options.ts';
+import { DEFAULT_RACES_BUDGET } from '../plan/races.ts';
+import { duration } from '../plan/values.ts';
 import { Simulators } from '../tasks/suite/run.ts';
 import { type VerifyOptions, assertGreen, prepareVerification } from './verify.ts';
 import { loadInMainContext } from './sandbox.ts';
@@ -79,5 +81,7 @@ function estimateTimeout(entry: Entry): number {
     checkLimit = CHECK_LIMIT_MS,
   } = parseOptions(entry, 'test');
   const runMs = 3 * timeLimit + 2 * (recoveryLimit ?? defaultRecoveryMs(operationTimeout)) + checkLimit;
-  return timerMs(AROUND_MS + entry.runs * runMs);
+  // Only the target tells whether an entry without `races` searches for them.
+  const { budget = DEFAULT_RACES_BUDGET } = typeof entry.races === 'object' ? entry.races : {};
+  return timerMs(AROUND_MS + Math.max(entry.runs * runMs, duration('budget', budget)));
 }

@@ -45,11 +45,10 @@ export function entriesOf({ profiles: _profiles, requireSometimes, ...test }: Su
 function wordsOf(entry: Readonly<Record<string, unknown>>, fields: readonly string[]): string[] {
   const leads: Readonly<Partial<Record<string, string>>> = { target: '', variant: '/ ', runtime: 'on ' };
   const others = fields.filter((field) => leads[field] === undefined && !UNNAMED.includes(field)).sort();
-  return [...Object.keys(leads).filter((field) => fields.includes(field)), ...others].map(
-    (field) =>
-      field === 'races'
-        ? describeRaces(entry[field] as true | RaceOptions)
-        : `${leads[field] ?? `${field}=`}${String(entry[field])}`,
+  return [...Object.keys(leads).filter((field) => fields.includes(field)), ...others].map((field) =>
+    field === 'races'
+      ? describeRaces(entry[field] as true | RaceOptions)
+      : `${leads[field] ?? `${field}=`}${String(entry[field])}`,
   );
 }
 

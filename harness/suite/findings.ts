@@ -9,6 +9,7 @@ import { fromHere, quoted } from '../base/shell.ts';
 import { RUN_FILES } from '../store/directory.ts';
 import type { Finding } from './gate.ts';
 import type { BaseLine, Header, JournalEntry, KeptLine, Line, RunLine } from './journal.ts';
+import { RACES } from '../history/external/races.ts';
 import { checkerInName, isKnownFailure, omitsOrigin } from '../history/failure-name.ts';
 
 type Rules = Pick<Header, 'entries' | 'known' | 'oldFailures'>;
@@ -78,7 +79,7 @@ function explainUnexcused(rules: Rules, entry: number, failure: string): string 
 }
 
 /** The findings of a search for races have separate causes, so each counts as a failed run of its own. */
-function splitByFinding(run: RunLine): RunLine[] {
+export function splitByFinding(run: RunLine): RunLine[] {
   const { failures, findings } = run;
   if (failures === undefined || findings === undefined) return [run];
   return failures.map((name) => ({ ...run, failures: [name], sentence: findings[name].sentence }));
@@ -166,6 +167,7 @@ export function findingsOf(
       blocks,
       note,
       runs: runs.length,
+      ...(entry.isRaces && { isRaces: true }),
       entries: same.map((group) => entries[group.entry].name),
       ...exampleOf(entry, example, kept.get(keyOf(example)), store),
     };
@@ -188,6 +190,9 @@ function exampleOf(
   const isSimulated = entry.runtime === 'sim';
   const hasRepro = isSimulated && (entry.kind !== 'regression' || command === undefined);
   const replay = hasRepro ? quoted(path(RUN_FILES.repro)) : `${quoted(path(''))} --runtime ${entry.runtime}`;
+  const [name = ''] = run.failures ?? [];
+  const finding =
+    checkerInName(name) === RACES && entry.kind !== 'regression' ? ` --finding ${quoted(name)}` : '';
   return {
     sentence,
     seed,
@@ -195,7 +200,10 @@ function exampleOf(
     report: (kept?.hasReport ?? !isSimulated) ? path('report.html') : undefined,
     ...(hasRepro && { repro: path(RUN_FILES.repro) }),
     shrunk: kept?.shrunk,
-    command: hasRepro || command === undefined ? `npx splitbrain replay ${replay}` : command,
+    command:
+      hasRepro || finding !== '' || command === undefined
+        ? `npx splitbrain replay ${replay}${finding}`
+        : command,
   };
 }
 

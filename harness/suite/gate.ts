@@ -57,6 +57,8 @@ export interface Finding {
   readonly note: string;
   readonly runs: number;
   readonly entries: readonly string[];
+  /** Present if a search for races has found it. `seed` then names the part of the pairs: `2/3`. */
+  readonly isRaces?: true;
   /** This field and the following ones describe the run with the smallest repro. */
   readonly sentence: string;
   readonly place?: CodePlace | undefined;

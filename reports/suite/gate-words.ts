@@ -9,10 +9,12 @@ export function findingTitle({ targetName, variant, failure, runs }: Finding): s
 }
 
 /** The lines of a finding that may be wrapped: all but its paths and its command. */
-export function findingLines({ sentence, also, note, shrunk, seed }: Finding): string[] {
+export function findingLines({ sentence, also, note, shrunk, seed, isRaces }: Finding): string[] {
   const sizes = Object.entries(shrunk ?? {}).map(([what, count]) => plural(count, what.slice(0, -1)));
   return [
-    `${sentence} Seed ${seed}${sizes.length === 0 ? '' : `, shrunk to ${sizes.join(', ')}`}.`,
+    isRaces
+      ? sentence
+      : `${sentence} Seed ${seed}${sizes.length === 0 ? '' : `, shrunk to ${sizes.join(', ')}`}.`,
     ...(also.length === 0 ? [] : [`The same runs also show: ${also.join('; ')}.`]),
     ...(note === '' ? [] : [note]),
   ];

@@ -8,7 +8,7 @@ export function formatPlan({ header, entries }: SuitePlan, json: boolean): strin
   const listed = own.map(({ about, kind, isSearched, share, seedAt, runMs }) => ({
     name: about.name,
     runtime: about.runtime,
-    kind: kind === 'test' && isSearched === true ? 'search' : kind,
+    kind: kind !== 'test' ? kind : about.isRaces ? 'races' : isSearched === true ? 'search' : kind,
     runs: share.count,
     firstSeed: seedAt(share.first),
     runMs: Math.round(runMs),

@@ -22,11 +22,14 @@ import {
   type Telling,
 } from '../../../reports/suite/suite.ts';
 import { UsageError, messageOf } from '../../base/errors.ts';
+import { RACES } from '../../history/external/races.ts';
+import { failureName } from '../../history/failure-name.ts';
 import { readRepro } from '../../run/repro/repro.ts';
 import { withRepro } from '../../run/repro/run-repro.ts';
 import { RUN_FILES } from '../../store/directory.ts';
 import { entriesOf, listStore, timeInName } from '../../store/list.ts';
 import { isRunning, loadOutline, loadRun, type LoadedRun } from '../../store/load.ts';
+import { withoutSecrets } from '../../store/secrets.ts';
 import { readPlan } from '../../store/shapes.ts';
 import type { Joined } from '../../suite/attempts.ts';
 import type { Gate } from '../../suite/gate.ts';
@@ -81,9 +84,11 @@ export class Catalogue {
     progress?: (line: string) => void,
   ): Promise<Suite> {
     const placed = placeRuns(all, own);
-    const stored = placed.flatMap(({ directory, failure }, place) => {
+    const stored = placed.flatMap(({ directory, failure, run }, place) => {
       progress?.(`reading run ${place + 1} of ${placed.length}`);
-      return directory === undefined ? [] : { ...this.#run(directory), failure };
+      return directory === undefined
+        ? []
+        : { ...this.#run(directory), failure, ...(run.findings && { sentence: run.sentence ?? '' }) };
     });
     const runs = [...stored, ...unstoredRows(placed)].sort(newestFirst);
     return { ...(await this.#explainFailures(runs, gateFailures(gate, runs), progress)), gate };
@@ -176,7 +181,13 @@ export class Catalogue {
         cause: ['Only the repro.json of this run is stored. Run "splitbrain replay" on it to get a report.'],
       };
     try {
-      const story = buildStory(await this.load(run));
+      const record = await this.load(run);
+      // A search for races has one story, but each of its findings is a failure of its own.
+      const finding = withoutSecrets(record)
+        .results.checks.flatMap(({ checker, problems }) => (checker === RACES ? problems : []))
+        .find((problem) => failureName(RACES, problem) === run.failure);
+      if (finding !== undefined) return { sentence, cause: [finding.explanation], place: finding.place };
+      const story = buildStory(record);
       // The cause names the nodes and times of the small run, so the sentence must be about that run too.
       const headline = story?.diagnosis === undefined ? sentence : story.sentence;
       return {

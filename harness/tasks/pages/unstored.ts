@@ -3,7 +3,7 @@ import { NO_FAULTS } from '../../../reports/suite/runs.ts';
 import { type ListedRun, commitLabel, targetLabel } from '../../../reports/suite/suite.ts';
 import { plural } from '../../base/words.ts';
 import type { JournalRun } from '../../suite/attempts.ts';
-import { leadOf } from '../../suite/findings.ts';
+import { leadOf, splitByFinding } from '../../suite/findings.ts';
 import type { Journal } from '../../suite/journal.ts';
 
 export interface PlacedRun extends JournalRun {
@@ -18,7 +18,8 @@ export function placeRuns(runs: readonly JournalRun[], journals: readonly Journa
   for (const { header, lines } of journals)
     for (const line of lines)
       if (line.line === 'kept') kept.set(`${header.id} ${line.entry} ${line.seed}`, line.directory);
-  return runs.map(({ header, run }) => ({
+  const split = runs.flatMap(({ header, run }) => splitByFinding(run).map((one) => ({ header, run: one })));
+  return split.map(({ header, run }) => ({
     header,
     run,
     directory:

@@ -48,7 +48,8 @@ export async function tryOnBase(
   // The failure that a regression guards against always blocks. Its simulated neighbours may also find an older one.
   const groups = groupFailures(header, runs, []).filter(({ blocks, entry, failure }) => {
     const { about } = entries[entry];
-    return blocks && (about.kind === 'test' || (about.runtime === 'sim' && !isKept(about, failure)));
+    const mayFindOthers = about.runtime === 'sim' || about.isRaces === true;
+    return blocks && (about.kind === 'test' || (mayFindOthers && !isKept(about, failure)));
   });
   const { signal } = watch;
   const scratch = realpathSync(mkdtempSync(join(tmpdir(), 'splitbrain-base-')));
@@ -126,6 +127,9 @@ async function tryRun(
       ...(made === undefined ? [fatalName(RUN_AWAY, error)] : (symptomsOf(made.results)?.names ?? [])),
     );
     if (seen.includes(failure)) break;
+    // A search that could not try its pairs does not show that the failure is new.
+    if (entry.about.isRaces === true && made?.results.valid === 'unknown')
+      throw new HarnessError(made.results.summary.replace(/\.$/, ''));
   }
   return seen;
 }
@@ -133,13 +137,21 @@ async function tryRun(
 /** The commands that repeat a run. A shrunk run is tried too, because a short run survives more changes to the code. */
 function listRepeatCommands(
   entry: PlannedEntry,
-  { seed, directory }: RunLine,
+  { seed, directory, failures = [], findings }: RunLine,
   request: BaseRequest,
 ): string[][] {
   if (entry.createScenario === undefined) return Array.from({ length: REAL_TRIES }, () => entry.words(seed));
+  const own = entry.createScenario(seed);
+  if (own.races !== undefined) {
+    // Only the pairs of this finding are tried. A failure without pairs, such as a failed start, needs the whole part.
+    const { part: _part, ...settings } = own.races;
+    const only = findings?.[failures[0]].pairs ?? [];
+    const scenario = only.length === 0 ? own : { ...own, races: { ...settings, only } };
+    return [['replay', writeBaseRepro(scenario, request), `--runtime=${entry.about.runtime}`]];
+  }
   const file = directory === undefined ? '' : join(request.store, directory, RUN_FILES.repro);
   const repro = existsSync(file) ? readRepro(file) : undefined;
-  const scenarios = [entry.createScenario(seed), ...(repro?.shrunk === undefined ? [] : [repro.scenario])];
+  const scenarios = [own, ...(repro?.shrunk === undefined ? [] : [repro.scenario])];
   return scenarios.map((scenario) => ['replay', writeBaseRepro(scenario, request), '--runtime=sim']);
 }
 

@@ -29,10 +29,11 @@ export interface PlannedEntry {
   readonly seedAt: (run: number) => string;
   /** Estimated real time of one run. */
   readonly runMs: number;
-  /** Present for simulated runs and for regressions. Other runs start the command in `words`. */
+  /** Present for simulated runs, regressions and races. Only the first two do not start the command in `words`. */
   readonly createScenario?: ((seed: string) => Scenario) | undefined;
   readonly extras?: Extras;
-  readonly words: (seed: string) => string[];
+  /** `leftMs` is what remains of the suite's budget. */
+  readonly words: (seed: string, leftMs?: number) => string[];
   /** As in the plan of a test. */
   readonly known?: readonly string[] | undefined;
   readonly isSearched?: boolean;

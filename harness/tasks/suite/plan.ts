@@ -27,6 +27,7 @@ import {
   toJournalRequirements,
   resolveTarget,
 } from './entry.ts';
+import { isRaceEntry, planRaceEntry } from './races.ts';
 import { findRegressions, planRegression } from './regressions.ts';
 
 export interface SuiteSource {
@@ -62,7 +63,7 @@ interface Candidate {
   readonly name: string;
   /** The inputs that decide what this entry tests, except the modules that its target imports. */
   readonly content: unknown;
-  readonly plan: (seed: string) => Promise<PlannedEntry>;
+  readonly plan: (seed: string, shard: Shard) => Promise<PlannedEntry>;
 }
 
 const DURATIONS = 'splitbrain.durations.json';
@@ -193,10 +194,14 @@ function listTests({ config, home, place }: SuiteSource, profile: string, { scal
         );
       places.set(name, index);
       const files = [resolveTarget(home, target), schedule && resolve(home, schedule)].map(readSource);
-      const plan = (seed: string): Promise<PlannedEntry> =>
-        planEntry(entry, home, seed).catch((error: unknown) => {
-          throw rewriteForFields(error, (field) => at([field]));
-        });
+      const plan: Candidate['plan'] = (seed, { count }) =>
+        isRaceEntry(entry, home)
+          .then((isRaces) =>
+            isRaces ? planRaceEntry(entry, test, home, count) : planEntry(entry, home, seed),
+          )
+          .catch((error: unknown) => {
+            throw rewriteForFields(error, (field) => at([field]));
+          });
       return { name, content: [entry, files], plan };
     });
   });
@@ -204,15 +209,16 @@ function listTests({ config, home, place }: SuiteSource, profile: string, { scal
 
 async function choose(
   candidates: readonly Candidate[],
-  { grep, runtime, only }: Selection,
+  { grep, runtime, only, shard }: Selection,
   seed: string,
 ): Promise<{ readonly entry: PlannedEntry; readonly content: unknown }[]> {
   const chosen = [];
   for (const { name, content, plan } of candidates) {
     if (grep?.test(name) === false || only?.has(name) === false) continue;
-    const entry = await plan(seed);
+    const entry = await plan(seed, shard);
     if (runtime !== undefined && entry.about.runtime !== runtime) continue;
-    const seeds = entry.about.kind === 'test' ? (only?.get(name) ?? []) : [];
+    // All parts of a search for races are repeated, because a change may move a pair into another part.
+    const seeds = entry.about.kind === 'test' && !entry.about.isRaces ? (only?.get(name) ?? []) : [];
     // A repetition of some seeds can show only the faults of those seeds.
     const planned = seeds.map((one) => entry.createScenario && plannedFaults(entry.createScenario(one)));
     const requires = entry.about.requires?.filter((one) =>

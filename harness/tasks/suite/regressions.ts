@@ -54,9 +54,13 @@ export async function planRegression(file: string, name: string): Promise<Planne
   const { name: runtime } = await resolveRuntime(testbed.target, testbed.modules.targetModule, choice, 'sim');
   const isSimulated = runtime === 'sim';
   const words = ['replay', relative('', file), ...(isSimulated ? [] : ['--runtime', runtime])];
-  const { replays, neighbours } = isSimulated
-    ? { replays: 1, neighbours: countNeighbours(scenario) }
-    : { ...REAL_RUNS, replays: countRepeats(stored.repro?.fails, REAL_RUNS.replays) };
+  // A search for races tries all schedules of its pair, and doubts by itself whatever keeps it from doing so.
+  const isRaces = scenario.races !== undefined;
+  const { replays, neighbours } = isRaces
+    ? { replays: 1, neighbours: 0 }
+    : isSimulated
+      ? { replays: 1, neighbours: countNeighbours(scenario) }
+      : { ...REAL_RUNS, replays: countRepeats(stored.repro?.fails, REAL_RUNS.replays) };
   // The usual neighbours would slow down the load that a recipe needs.
   const isRecipe = !isSimulated && scenario.operations === undefined;
   const createScenario = (seed: string): Scenario =>
@@ -66,7 +70,8 @@ export async function planRegression(file: string, name: string): Promise<Planne
   return {
     about: {
       ...describeTarget(scenario.target, testbed, scenario.variant),
-      ...toJournalRequirements(regressionRequirements({ ...stored.repro, scenario })),
+      ...toJournalRequirements(isRaces ? [] : regressionRequirements({ ...stored.repro, scenario })),
+      ...(isRaces && { isRaces }),
       name,
       kind: 'regression',
       runtime,
@@ -75,7 +80,7 @@ export async function planRegression(file: string, name: string): Promise<Planne
     },
     testbed,
     runs: replays + neighbours,
-    runMs: estimateRunMs(runtime, scenario.timeLimitMs) + 1,
+    runMs: estimateRunMs(runtime, isRaces ? 0 : scenario.timeLimitMs) + 1,
     seedAt: (run) => (run < replays ? scenario.seed : `${scenario.seed}-${run - replays + 1}`),
     createScenario,
     words: () => words,

@@ -11,7 +11,7 @@ import type { TestbedModules } from '../../run/testbed.ts';
 import { plural, printable } from '../../base/words.ts';
 import { nameSimulator } from '../../run/repro/repro.ts';
 import { createRun } from '../../run/run.ts';
-import { leadOf } from '../../suite/findings.ts';
+import { leadOf, splitByFinding } from '../../suite/findings.ts';
 import { type Journal, JournalWriter, type RunLine } from '../../suite/journal.ts';
 import { RunQueue, type QueuedRun } from '../../suite/queue.ts';
 import { formatDuration } from '../../base/time.ts';
@@ -23,6 +23,7 @@ import { type FirstFailure, followUpFirstFailures } from './failures.ts';
 import { launch } from './launch.ts';
 import { type RunFacts, inStore, launchedFacts, simulatedFacts, troubleFacts } from './lines.ts';
 import type { SuitePlan } from './plan.ts';
+import { readRaceFacts, withinBudget } from './races.ts';
 import { writeReplay } from './regressions.ts';
 
 /**
@@ -149,8 +150,14 @@ class ShardRun {
     const { about, known } = entry;
     const scenario = entry.createScenario?.(seed);
     if (scenario === undefined || about.runtime !== 'sim') {
-      const words = scenario === undefined ? entry.words(seed) : writeReplay(scenario, about, store);
-      return launchedFacts(about, await launch(words, { store, known, signal: watch.signal }), store);
+      const words =
+        scenario !== undefined && about.kind === 'regression'
+          ? writeReplay(withinBudget(scenario, this.#leftMs), about, store)
+          : entry.words(seed, this.#leftMs);
+      const launched = await launch(words, { store, known, signal: watch.signal });
+      const facts = launchedFacts(about, launched, store);
+      const hasFindings = about.isRaces === true && launched.run?.results.valid === false;
+      return hasFindings ? { ...facts, ...(await readRaceFacts(launched.run.directory)) } : facts;
     }
     const evaluator = simulators.get(entry.testbed.modules, entry.extras?.counted !== undefined);
     const outcome = await evaluator.evaluate(scenario, entry.extras);
@@ -193,11 +200,13 @@ class ShardRun {
       if (line.trouble !== undefined) this.#say(`${name}: could not be run`);
       return;
     }
-    const { failure, status } = leadOf(this.#plan.header, line);
-    if (status === 'failed') this.#failed++;
-    const words = printable(`${name}: ${status}: ${failure}`);
-    if (!this.#announced.has(words)) this.#say(`${words}, seed ${line.seed}`);
-    this.#announced.add(words);
+    if (leadOf(this.#plan.header, line).status === 'failed') this.#failed++;
+    for (const run of splitByFinding(line)) {
+      const { failure, status } = leadOf(this.#plan.header, run);
+      const words = printable(`${name}: ${status}: ${failure}`);
+      if (!this.#announced.has(words)) this.#say(run.findings ? words : `${words}, seed ${line.seed}`);
+      this.#announced.add(words);
+    }
   }
 
   #say(line: string): void {
