@@ -1,0 +1,152 @@
+/**
+ * Turns each exchange into a *step*: a request with a name, and with what relates it to others. A replay records again
+ * and picks its pairs by name, so a name has nothing that differs between two recordings.
+ */
+import { attempt } from '../../base/attempt.ts';
+import { type JsonObject, listScalars } from '../../base/json.ts';
+import { isSecret } from '../../base/passwords.ts';
+import type { HttpResponse } from '../../cluster/access.ts';
+import type { Position } from '../../external/changes/change-log.ts';
+import type { Change } from '../../external/changes/change.ts';
+import { toRoute } from '../../external/changes/route.ts';
+import { listCredentials } from '../../external/http/users.ts';
+import {
+  type Field,
+  findGraphqlError,
+  findOperation,
+  listRequestFields,
+  listResponseFields,
+} from './contents.ts';
+import type { Exchange, SentRequest } from './proxy.ts';
+
+/** Older ids are forgotten. */
+const IDS_MAX = 100_000;
+/** A shorter secret is hidden only under its name, because it would match too much. */
+const SECRET_MIN = 6;
+const ID_FIELD = /(?:^|[_-])(?:id|uuid|slug|key|code|sku|(?:user)?name|login|handle|email)$|[a-z](?:Id|ID)$/;
+/** A date with a time, or the seconds or milliseconds since 1970 of a day after 2017. */
+const TIME = /\d{4}-\d\d-\d\d[T ][\d:.]+|\b(?:1[5-9]|2\d)\d{8}(?:\d{3})?(?:\.\d+)?\b/g;
+
+export interface Step {
+  readonly index: number;
+  readonly name: string;
+  readonly request: SentRequest;
+  readonly start: Position;
+  /** `unfinished`: it was too large, or lost its turn. */
+  readonly outcome: 'ok' | 'refused' | 'failed' | 'unfinished';
+  /** Whether it has written, or looks as if it might in another state. */
+  readonly mayWrite: boolean;
+  /** The tables that it has written to. */
+  readonly tables: readonly string[];
+  /** What it has written, without the values. */
+  readonly effect: string;
+  /** The ids that it has sent, and those in the rows that it has written. */
+  readonly ids: ReadonlySet<string>;
+  /** The credentials in its headers. */
+  readonly user: string;
+  /** The index of the latest step that has made an id or a token that this one sends, or -1. */
+  readonly needs: number;
+}
+
+export class StepReader {
+  readonly secrets = new Set<string>();
+  /** Each id, with the index of the step for which the application has made it up, or -1. */
+  readonly #ids = new Map<string, number>();
+  /** The tables in which reads change times, such as that of sessions. */
+  readonly #touched = new Set<string>();
+  #count = 0;
+
+  read({ request, response }: Exchange, start: Position, changes: readonly Change[]): Step {
+    const index = this.#count++;
+    const operation = findOperation(request);
+    const isRead = operation ? !operation.isMutation : ['GET', 'HEAD', 'OPTIONS'].includes(request.method);
+    if (isRead) for (const { table } of changes.filter(changesOnlyTimes)) this.#touched.add(table);
+    const writes = changes.filter((change) => !(this.#touched.has(change.table) && changesOnlyTimes(change)));
+
+    const segments = request.path.split('?', 1)[0].split('/');
+    const fields = listRequestFields(request);
+    const credentials = Object.entries(request.headers).flatMap(listCredentials);
+    const sent = new Set([...segments.map(decode), ...fields.map(([, value]) => value), ...credentials]);
+    const needs = [...sent].reduce((latest, value) => Math.max(latest, this.#ids.get(value) ?? -1), -1);
+    for (const word of credentials) this.secrets.add(word);
+    for (const field of fields) this.#learnSecret(field);
+    if (response !== undefined) this.#learnFromResponse(response);
+    const written = writes.flatMap((change) => this.#learnFromRow(change, index, sent));
+
+    const route = segments.map((each) => (this.#isId(decode(each)) ? ':id' : each)).join('/');
+    const isRefused =
+      operation !== undefined && response !== undefined && findGraphqlError(response) !== undefined;
+    return {
+      index,
+      name: [request.method, toRoute(route), operation?.name].filter(Boolean).join(' '),
+      request,
+      start,
+      outcome: isRefused ? 'refused' : classify(response),
+      mayWrite: !isRead || writes.length > 0,
+      tables: [...new Set(writes.map(({ service, table }) => `${service} ${table}`))],
+      effect: [...new Set(writes.map(describeEffect))].sort().join(),
+      ids: new Set([...sent, ...written].filter((value) => this.#ids.has(value))),
+      user: credentials.join(),
+      needs,
+    };
+  }
+
+  #isId(value: string): boolean {
+    return this.#ids.has(value) || this.secrets.has(value);
+  }
+
+  #learnFromResponse(response: HttpResponse): void {
+    for (const [name, value] of Object.entries(response.headers))
+      for (const text of [value ?? []].flat()) {
+        const header: Field = name === 'set-cookie' ? ['cookie', text.split(';', 1)[0]] : [name, text];
+        for (const word of listCredentials(header)) this.secrets.add(word);
+      }
+    for (const field of listResponseFields(response)) {
+      this.#learnSecret(field);
+      if (ID_FIELD.test(field[0])) this.#learnId(field[1], -1);
+    }
+  }
+
+  /** Returns the ids in the row. */
+  #learnFromRow({ key, before, after }: Change, index: number, sent: ReadonlySet<string>): string[] {
+    return listScalars(after ?? before).flatMap(([column, value]) => {
+      const identifies = this.#learnSecret([column, value]) || key.includes(column);
+      if (!identifies && !ID_FIELD.test(column)) return [];
+      this.#learnId(value, identifies && before === null && !sent.has(value) ? index : -1);
+      return [value];
+    });
+  }
+
+  #learnId(value: string, madeBy: number): void {
+    // The response has shown a new id just before its row.
+    if (value !== '' && (this.#ids.get(value) ?? -1) === -1) this.#ids.set(value, madeBy);
+    if (this.#ids.size > IDS_MAX) this.#ids.delete(this.#ids.keys().next().value as string);
+  }
+
+  #learnSecret([name, value]: Field): boolean {
+    const isOne = value.length >= SECRET_MIN && isSecret(name, value);
+    if (isOne) this.secrets.add(value);
+    return isOne;
+  }
+}
+
+function classify(response: HttpResponse | undefined): Step['outcome'] {
+  if (response === undefined) return 'unfinished';
+  return response.status < 400 ? 'ok' : response.status < 500 ? 'refused' : 'failed';
+}
+
+function changesOnlyTimes({ before, after }: Change): boolean {
+  const withoutTimes = (row: JsonObject | null): string => JSON.stringify(row).replaceAll(TIME, '');
+  return withoutTimes(before) === withoutTimes(after);
+}
+
+function describeEffect({ table, before, after }: Change): string {
+  if (before === null || after === null) return `${before === null ? 'insert' : 'delete'} ${table}`;
+  const differs = (column: string): boolean =>
+    JSON.stringify(before[column]) !== JSON.stringify(after[column]);
+  return `update ${table} ${Object.keys(after).filter(differs).join(' ')}`;
+}
+
+function decode(segment: string): string {
+  return attempt(() => decodeURIComponent(segment)) ?? segment;
+}

@@ -1,0 +1,184 @@
+import assert from 'node:assert/strict';
+import { Refusal } from '../../../../../harness/node/program.ts';
+import { PAIRS_MAX, ScenePicker } from '../../../../../harness/races/record/scenes.ts';
+import { StepReader } from '../../../../../harness/races/record/steps.ts';
+
+const insert = (table, after) => ({ service: 'db', table, key: ['id'], before: null, after });
+const update = (table, before, after) => ({ ...insert(table, { ...before, ...after }), before });
+const toText = (body) => (typeof body === 'string' ? body : JSON.stringify(body));
+
+/** Each exchange is `[line, details]`, and its position is its index. */
+function record(exchanges) {
+  const reader = new StepReader();
+  const picker = new ScenePicker();
+  const names = exchanges.map(([line, details = {}], index) => {
+    const { body = '', headers = {}, status = 200, reply = '', replyHeaders = {}, writes = [] } = details;
+    const [method, path] = line.split(' ');
+    const request = { method, path, headers, body: Buffer.from(toText(body)) };
+    const response = { status, headers: replyHeaders, text: toText(reply) };
+    const step = reader.read({ request, response }, [index], writes);
+    picker.add(step);
+    return step.name;
+  });
+  const scenes = picker.finish('http');
+  const pairs = scenes.flatMap(({ start, pairs: each }) =>
+    each.map((pair) => `${start}: ${pair.join(' + ')}`),
+  );
+  return { names, scenes, pairs, secrets: [...reader.secrets], isFull: picker.isFull };
+}
+
+describe('the names in a recording', () => {
+  it('have no ids that rows or responses have shown, and no secrets', () => {
+    const { names } = record([
+      ['POST /shops/corner/open?page=2'],
+      ['GET /shops', { reply: [{ slug: 'corner', state: 'open' }] }],
+      ['POST /shops/corner/open'],
+      ['PUT /items/green%20tea', { writes: [insert('item', { id: 'green tea' })] }],
+      ['POST /invitations', { reply: { token: 'opensesame' } }],
+      ['POST /join/opensesame/12'],
+    ]);
+    assert.deepEqual(names, [
+      'POST /shops/corner/open',
+      'GET /shops',
+      'POST /shops/:id/open',
+      'PUT /items/:id',
+      'POST /invitations',
+      'POST /join/:id/:id',
+    ]);
+  });
+
+  it('have the operation of GraphQL', () => {
+    const { names } = record([
+      ['POST /graphql', { body: { operationName: 'Pay', query: 'query A { a } mutation Pay { pay }' } }],
+      ['POST /graphql', { body: { operationName: null, query: '# why\nmutation Ship($id: ID) { ship }' } }],
+      ['POST /graphql', { body: { query: 'mutation { cancel(id: 1) }' } }],
+      ['POST /search', { body: { query: 'green tea' } }],
+    ]);
+    assert.deepEqual(names, [
+      'POST /graphql Pay',
+      'POST /graphql Ship',
+      'POST /graphql cancel',
+      'POST /search',
+    ]);
+  });
+});
+
+describe('the secrets of a recording', () => {
+  it('come from headers, queries, forms, responses and rows', () => {
+    const form = { 'content-type': 'application/x-www-form-urlencoded' };
+    const part = (name, value) => `--b\r\nContent-Disposition: form-data; name="${name}"\r\n\r\n${value}\r\n`;
+    const { secrets } = record([
+      [
+        'GET /?api_key=in-query&q=visible',
+        { headers: { authorization: 'Bearer in-header', accept: 'text/plain' } },
+      ],
+      ['POST /', { headers: form, body: 'name=visible&password=in+form' }],
+      ['POST /', { body: part('name', 'visible') + part('password', 'in-part') }],
+      ['POST /', { replyHeaders: { 'set-cookie': ['sid=in-cookie; Path=/visible-path'] } }],
+      ['POST /', { replyHeaders: { location: '/back#access_token=in-redirect' } }],
+      ['POST /', { reply: { user: { name: 'visible', token: 'in-response' } } }],
+      ['POST /', { writes: [insert('reset', { id: 'visible', token: 'in-row' })] }],
+    ]);
+    const expected = 'in-header,in-query,in form,in-part,in-cookie,in-redirect,in-response,in-row';
+    assert.deepEqual(secrets, expected.split(','));
+  });
+});
+
+describe('the scenes of a recording', () => {
+  const create = (id) => ['POST /orders', { writes: [insert('orders', { id })] }];
+  const move = (id, verb) => [
+    `POST /orders/${id}/${verb}`,
+    { writes: [update('orders', { id, state: 'open' }, { state: verb })] },
+  ];
+
+  it('pair a request with a refused neighbour, but not with one that needs an id from later', () => {
+    const { pairs } = record([create(7), move(7, 'pay'), ['POST /orders/7/cancel', { status: 409 }]]);
+    assert.deepEqual(pairs, [
+      '1: POST /orders/:id/pay + POST /orders/:id/pay',
+      '1: POST /orders/:id/cancel + POST /orders/:id/pay',
+      '1: POST /orders + POST /orders/:id/pay',
+      '0: POST /orders + POST /orders',
+    ]);
+  });
+
+  it('pair requests of one user, and none that have nothing in common', () => {
+    const write = (table, user) => [
+      `POST /${table}`,
+      { headers: { cookie: `sid=session-of-${user}` }, writes: [insert(table, {})] },
+    ];
+    assert.ok(record([write('a', 'ann'), write('b', 'ann')]).pairs.includes('0: POST /a + POST /b'));
+    assert.deepEqual(record([write('a', 'ann'), write('b', 'bob')]).pairs, [
+      '1: POST /b + POST /b',
+      '0: POST /a + POST /a',
+    ]);
+  });
+
+  it('prefer the neighbour with the same resource', async () => {
+    const { scenes } = record([create(7), create(8), move(7, 'pay'), move(8, 'ship'), move(7, 'ship')]);
+    const { requests } = scenes.find(({ recorded }) => recorded.endsWith('pay'));
+    const path = await requests['POST /orders/:id/ship']({ request: (_port, sent) => sent });
+    assert.equal(path, '/orders/7/ship');
+  });
+
+  it('begin before the last request that a limit allows', () => {
+    const book = (user, details) => ['POST /bookings', { body: { user }, ...details }];
+    const writes = [insert('booking', {})];
+    const { pairs } = record([book('a', { writes }), book('b', { writes }), book('c', { status: 409 })]);
+    assert.deepEqual(pairs.sort(), [
+      '1: POST /bookings + POST /bookings',
+      '1: POST /bookings + another POST /bookings',
+    ]);
+  });
+
+  it('are few for 5,000 requests, with a second occurrence only if it wrote something else', () => {
+    const exchanges = Array.from({ length: 2500 }, (_, id) => [create(id), move(id, 'pay')]).flat();
+    const payWith = (table) => ['POST /orders/1/pay', { writes: [insert(table, {})] }];
+    const { scenes, pairs } = record([...exchanges, payWith('refund'), payWith('fee')]);
+    assert.ok(scenes.length <= 6, `${scenes.length} scenes`);
+    const twice = (name) =>
+      pairs.filter((pair) => pair.endsWith(`: ${name} + ${name}`)).map((pair) => parseInt(pair));
+    assert.deepEqual(twice('POST /orders'), [0]);
+    assert.deepEqual(twice('POST /orders/:id/pay'), [5000, 1]);
+  });
+
+  it('tell when there are too many pairs', () => {
+    const toWord = (number) => String(number).replaceAll(/\d/g, (digit) => 'klmnopqrst'[digit]);
+    const distinct = (length) =>
+      Array.from({ length }, (_, at) => [`POST /${toWord(at)}`, { writes: [insert(toWord(at), {})] }]);
+    assert.equal(record(distinct(PAIRS_MAX)).isFull, false);
+    assert.equal(record(distinct(PAIRS_MAX + 1)).isFull, true);
+  });
+
+  it('leave out requests that only touch a session, but not a POST that changes another time', () => {
+    const touch = (table) =>
+      update(
+        table,
+        { at: '2026-01-01T10:00:00.1+00:00', ms: 1767261600000 },
+        { at: '2026-01-01T10:00:07+00:00', ms: 1767261607000 },
+      );
+    const { scenes } = record([
+      ['GET /page', { writes: [touch('session')] }],
+      ['POST /search', { writes: [touch('session')] }],
+      ['POST /postpone', { writes: [touch('session'), touch('meeting')] }],
+      ['GET /confirm', { writes: [update('user', { at: null }, { at: '2026-01-01T10:00:07+00:00' })] }],
+    ]);
+    assert.deepEqual(
+      scenes.map(({ recorded }) => recorded),
+      ['GET /confirm', 'POST /postpone'],
+    );
+  });
+
+  it('take errors of GraphQL for a refusal, in the recording and in a trial', async () => {
+    const errors = { errors: [{ message: 'paid already' }] };
+    const mutate = (field, reply) => [
+      'POST /graphql',
+      { body: { query: `mutation { ${field} }` }, reply, writes: [insert(field, {})] },
+    ];
+    const { scenes, pairs } = record([mutate('pay', { data: 1 }), mutate('ship', errors)]);
+    assert.deepEqual(pairs, ['0: POST /graphql pay + POST /graphql pay']);
+    const send = (reply) =>
+      scenes[0].requests['POST /graphql pay']({ request: () => ({ status: 200, text: toText(reply) }) });
+    assert.equal((await send({ data: 1 })).status, 200);
+    await assert.rejects(send(errors), Refusal);
+  });
+});
