@@ -4,7 +4,7 @@
  */
 import { HarnessError, messageOf } from '../../base/errors.ts';
 import { canonical, defined } from '../../base/json.ts';
-import { oneAtATime } from '../../base/settle.ts';
+import { asPromise, oneAtATime } from '../../base/settle.ts';
 import type { DatabaseAddress } from '../../cluster/application.ts';
 import { RECEIVED_PATH, type ReceivedRequest } from '../app/http-mock.ts';
 import { HttpClient } from '../http/client.ts';
@@ -63,6 +63,6 @@ export function openMockLog({ name, address }: DatabaseAddress): Promise<Service
         await send('DELETE', to);
         for (const { identity } of effects.splice(to)) identities.delete(identity);
       }),
-    close: () => Promise.resolve(client.close()),
+    close: () => asPromise(() => client.close()),
   });
 }

@@ -47,6 +47,7 @@ export class DatabaseLog {
 
   /** Puts the triggers on all tables. One transaction for all could deadlock with the application. */
   async attach(): Promise<void> {
+    await this.query(sql.WIDEN_SEARCH_PATH);
     const relations = await this.query<sql.Relation>(sql.RELATIONS);
     for (const table of relations) if (table.kind === 'r') await this.query(sql.writeTriggers(table));
     this.relations = new Map(relations.map((relation) => [relation.oid, relation]));
@@ -62,10 +63,8 @@ export class DatabaseLog {
       if (entry.kind === 'added') this.#addPlace(entry, entry.place);
       if (entry.kind === 'ddl') this.isStale = true;
     }
-    for (const entry of entries) {
-      const places = entry.kind === 'removed' ? this.#places.get(identify(entry)) : undefined;
-      if (places?.delete(entry.place) === true && places.size === 0) this.#places.delete(identify(entry));
-    }
+    for (const entry of entries)
+      if (entry.kind === 'removed') this.#removePlaces(identify(entry), new Set([entry.place]));
     return entries.length > 0;
   }
 
@@ -112,15 +111,16 @@ export class DatabaseLog {
       if (kind === 'sequence')
         statements.push(`SELECT setval(${relation}, greatest(${text}, pg_sequence_last_value(${relation})))`);
     if (statements.length === 0) return;
-    const results = [
-      await this.#inTurn(() => this.#client.query<{ ctid: string }>(statements.join(';'))),
-    ].flat();
-    const inserted = results.flatMap(({ command, rows }) => (command === 'INSERT' ? rows : []));
-    for (const [at, row] of [...effects.values()].flatMap(({ removed }) => removed).entries())
-      this.#addPlace(row, inserted[at].ctid);
-    for (const { added } of effects.values())
-      for (const row of added)
-        if (this.#places.get(identify(row))?.size === 1) this.#places.delete(identify(row));
+    const sent = this.#inTurn(() =>
+      this.#client.query<{ ctid?: string; freed?: string[] }>(statements.join(';')),
+    );
+    const results = [await sent].flat().flatMap(({ rows }) => rows);
+    const freed = results.flatMap((result) => (result.freed === undefined ? [] : new Set(result.freed)));
+    const filled = results.flatMap(({ ctid }) => ctid ?? []);
+    const all = [...effects.values()];
+    for (const [at, { added }] of all.filter((effect) => effect.added.length > 0).entries())
+      for (const id of new Set(added.map(identify))) this.#removePlaces(id, freed[at]);
+    for (const [at, row] of all.flatMap(({ removed }) => removed).entries()) this.#addPlace(row, filled[at]);
   }
 
   async #writeUndo(oid: number, { added, removed }: Effect, scans: boolean): Promise<string> {
@@ -149,6 +149,12 @@ export class DatabaseLog {
 
   #addPlace(row: Row, place: string): void {
     getOrInsert(this.#places, identify(row), () => new Set<string>()).add(place);
+  }
+
+  #removePlaces(id: string, freed: ReadonlySet<string>): void {
+    const places = this.#places.get(id) ?? new Set();
+    for (const place of places.size < freed.size ? places : freed) if (freed.has(place)) places.delete(place);
+    if (places.size === 0) this.#places.delete(id);
   }
 
   #findTable(oid: number): sql.Relation {

@@ -10,9 +10,10 @@ export const ROW_IS_MISSING = 'SB001';
 
 /** With these, the text of a row is exact, and the same in every session. */
 const FORMATS = `
-  SET search_path = pg_catalog, pg_temp; SET DateStyle = 'ISO, YMD'; SET IntervalStyle = postgres; SET TimeZone = UTC;
+  SET DateStyle = 'ISO, YMD'; SET IntervalStyle = postgres; SET TimeZone = UTC;
   SET extra_float_digits = 3; SET bytea_output = hex; SET lc_monetary = 'C';`;
-const AS_HARNESS = `LANGUAGE plpgsql SECURITY DEFINER ${FORMATS.replaceAll(';', '')} SET lock_timeout = 0`;
+const AS_HARNESS = `LANGUAGE plpgsql SECURITY DEFINER ${FORMATS.replaceAll(';', '')}
+  SET search_path = pg_catalog, pg_temp SET lock_timeout = 0`;
 const IS_USERS = `nspname !~ '^pg_' AND nspname NOT IN ('information_schema', '_splitbrain')`;
 
 /** As a replica, a session fires no ordinary triggers and rules, and checks no foreign keys. */
@@ -79,6 +80,12 @@ export const INSTALL = `
     END IF;
   END $$;`;
 
+/** An undo evaluates checks and indexes, whose functions may rely on the search path of the application's session. */
+export const WIDEN_SEARCH_PATH = `
+  SELECT set_config('search_path',
+    concat_ws(',', current_setting('search_path'), string_agg(quote_ident(nspname), ',')), false)
+  FROM pg_namespace WHERE ${IS_USERS} AND nspname <> ALL (current_schemas(false))`;
+
 export const DATABASES =
   'SELECT datname FROM pg_database WHERE datallowconn AND NOT datistemplate ORDER BY 1';
 
@@ -102,7 +109,7 @@ export interface Relation {
 }
 
 export const RELATIONS = `
-  SELECT c.oid, c.relkind AS kind, c.relname AS "bareName", c.oid::regclass::text AS "sqlName",
+  SELECT c.oid, c.relkind AS kind, c.relname AS "bareName", format('%I.%I', nspname, c.relname) AS "sqlName",
     root.relname AS "rootName",
     concat((SELECT nullif(nspname, 'public') || '.' FROM pg_namespace WHERE oid = root.relnamespace), root.relname)
       AS name,
@@ -133,7 +140,7 @@ export const FUNCTIONS = `
  * it such as a padded invoice number, stays where it is.
  */
 export const MOVABLE_SEQUENCES = `
-  SELECT seqrelid::regclass::text AS name
+  SELECT format('%I.%I', nspname, relname) AS name
   FROM pg_sequence JOIN pg_class c ON c.oid = seqrelid JOIN pg_namespace n ON n.oid = relnamespace
   WHERE ${IS_USERS} AND seqincrement > 0 AND seqmax >= $2
     AND CASE WHEN relpersistence <> 't' THEN coalesce(pg_sequence_last_value(seqrelid), seqstart) < $1 END
@@ -146,7 +153,8 @@ export const MOVABLE_SEQUENCES = `
 
 /** Triggers fire by name, and a TRUNCATE must be logged after the application's own triggers have written. */
 export function writeTriggers({ sqlName }: Relation): string {
-  const action = `WHEN (current_setting('splitbrain.is_harness', true) IS NULL) EXECUTE FUNCTION _splitbrain.log_rows()`;
+  const action = `WHEN (current_setting('splitbrain.is_harness', true) IS NULL)
+    EXECUTE FUNCTION _splitbrain.log_rows()`;
   return `
     DROP TRIGGER IF EXISTS "~splitbrain" ON ${sqlName};
     DROP TRIGGER IF EXISTS "~splitbrain truncate" ON ${sqlName};
@@ -166,8 +174,8 @@ export function writeDelete({ sqlName, columns }: Relation, name: string, scans:
       DELETE FROM ONLY ${sqlName} WHERE ctid = ANY (ARRAY(
         SELECT place FROM (SELECT ${number('w')} FROM unnest($1::${sqlName}[]) w) wanted NATURAL JOIN (
           SELECT ctid AS place, ${number('r')} FROM ONLY ${sqlName} r ${scans ? '' : 'WHERE ctid = ANY ($2)'}) found))
-      RETURNING 1)
-    SELECT _splitbrain.expect(count(*) = cardinality($1), ${name}) FROM deleted`;
+      RETURNING ctid)
+    SELECT _splitbrain.expect(count(*) = cardinality($1), ${name}), array_agg(ctid::text) AS freed FROM deleted`;
 }
 
 /** Inserts the texts $1. */

@@ -63,8 +63,7 @@ export function toText(bytes: Buffer): string {
   return isUtf8(bytes) ? bytes.toString() : `base64:${bytes.toString('base64')}`;
 }
 
-export function toRow(key: StoredKey | undefined): JsonObject | null {
-  if (key === undefined) return null;
+export function toRow(key: StoredKey): JsonObject {
   return { key: toText(toBytes(key.name)), value: toValue(key), expires: key.expiresAt < Infinity };
 }
 

@@ -29,6 +29,10 @@ interface Entry extends Place {
 
 const identify = ({ database, name }: Place): string => `${database} ${name}`;
 
+/** Redis reports that a key has expired only some time later. */
+const isAlive = (key: StoredKey | undefined, time: number): key is StoredKey =>
+  key !== undefined && key.expiresAt > time;
+
 export async function openRedisLog({ name, address }: DatabaseAddress): Promise<ServiceLog> {
   const { Redis: Client } = await import('ioredis');
   const settings = {
@@ -97,8 +101,11 @@ class RedisLog implements ServiceLog {
   read(since: number): Promise<Change[]> {
     return this.#attempt('read changes', async () => {
       await this.#catchUp();
+      const { time } = this.#positions[since];
       return [...this.#sumEntries(since).values()].flatMap(({ database, name, ...entry }) => {
-        const [before, after] = [entry.before, entry.after].map(toRow);
+        const [before, after] = [entry.before, entry.after].map((key) =>
+          isAlive(key, time) ? toRow(key) : null,
+        );
         const table = `${database === 0 ? '' : `db${database}.`}${toKeyPattern(toText(toBytes(name)))}`;
         return equal(before, after) ? [] : { service: this.#service, table, key: ['key'], before, after };
       });
@@ -115,8 +122,9 @@ class RedisLog implements ServiceLog {
         if (key.expiresAt < now + RENEW_WITHIN_MS)
           getOrInsert(targets, identify(key), () => ({ ...key, before: key, after: key }));
       const renewed = [...targets.values()].map(({ database, name, before }): Entry => {
-        const isAlive = before !== undefined && before.expiresAt > time;
-        const after = isAlive ? { ...before, expiresAt: before.expiresAt + now - time } : undefined;
+        const after = isAlive(before, time)
+          ? { ...before, expiresAt: before.expiresAt + now - time }
+          : undefined;
         return { database, name, before, after };
       });
       await this.#write(renewed, now);
@@ -125,7 +133,8 @@ class RedisLog implements ServiceLog {
       for (const entry of renewed) {
         this.#store(entry, entry.after);
         // The next undo must count from the time at which the key was to expire at first.
-        if (entry.after !== undefined && entry.after.expiresAt < Infinity) this.#entries.push(entry);
+        if (entry.before !== undefined && entry.before.expiresAt < Infinity)
+          this.#entries.push({ ...entry, after: entry.before });
       }
     });
   }
@@ -158,7 +167,7 @@ class RedisLog implements ServiceLog {
         const [before, after] = [this.#keys, found].map((keys) => keys.get(identify({ database, name })));
         if (before === undefined && after === undefined) continue;
         // To expire is nobody's change. The entry only makes an undo bring the key back.
-        const hasExpired = after === undefined && Number(before?.expiresAt) <= performance.now();
+        const hasExpired = after === undefined && !isAlive(before, performance.now());
         this.#entries.push({ database, name, before, after: hasExpired ? before : after });
         this.#store({ database, name }, after);
       }

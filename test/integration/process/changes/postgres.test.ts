@@ -97,7 +97,7 @@ describe('the log of changes of PostgreSQL', () => {
     ]);
   });
 
-  it('should undo to many positions in descending order, without a key and without a scan', async () => {
+  it('should undo to many positions in descending order, with duplicate rows', async () => {
     const log = await open('CREATE TABLE t (n int); INSERT INTO t VALUES (0), (0), (1)');
     const states = [];
     for (const statement of [
@@ -110,12 +110,36 @@ describe('the log of changes of PostgreSQL', () => {
       states.unshift([await log.mark(), await dump()]);
       await app(statement);
     }
-    // A transaction's counters are exact. A check constraint sees them in the undo, when a row comes back.
     for (const [position, state] of states) {
       await log.undo(position);
       assert.deepEqual(await dump(), state);
       assert.equal((await tryOut(log, 'INSERT INTO t VALUES (0), (0)')).length, 2);
     }
+  });
+
+  it('should not scan a table without a key, also for a row that an undo has moved', async () => {
+    const log = await open(`CREATE TABLE t (n int); CREATE INDEX ON t (n);
+      INSERT INTO t SELECT generate_series(1, 1000); SET enable_seqscan = off`);
+    const first = await log.mark();
+    await app('UPDATE t SET n = 0 WHERE n < 3');
+    const second = await log.mark();
+    await app('UPDATE t SET n = -1 WHERE n = 0');
+    await log.undo(second);
+    await log.undo(first);
+    // A backend publishes its counters when it ends.
+    await log.close();
+    const read = () =>
+      app("SELECT seq_tup_read::int FROM pg_stat_user_tables WHERE relname = 't' AND n_tup_del = 4");
+    await until(async () => (await read()).length > 0);
+    assert.deepEqual(await read(), [0]);
+  });
+
+  it("should restore a row whose check needs the application's search path", async () => {
+    const log = await open(`CREATE SCHEMA "Odd ""one"; SET search_path = "Odd ""one";
+      CREATE FUNCTION least_n() RETURNS int LANGUAGE sql AS 'SELECT 0';
+      CREATE FUNCTION is_valid(n int) RETURNS boolean LANGUAGE sql AS 'SELECT n > least_n()';
+      CREATE TABLE t (n int CHECK (is_valid(n))); INSERT INTO t VALUES (1)`);
+    await tryOut(log, 'DELETE FROM t');
   });
 
   it('should find rows that VACUUM FULL has moved', async () => {

@@ -21,6 +21,9 @@ describe('the log of changes of Redis', () => {
     return reply;
   }
 
+  const countCalls = async (command) =>
+    Number(new RegExp(`cmdstat_${command}:calls=(\\d+)`).exec(await run('INFO commandstats'))?.[1] ?? 0);
+
   async function open(setup) {
     await run(setup);
     log = await openRedisLog({ name: 'cache', wire: 'redis', address });
@@ -129,12 +132,12 @@ describe('the log of changes of Redis', () => {
       positions.unshift([await log.mark(), String(n)]);
       await run('INCR n');
     }
-    await run('CONFIG RESETSTAT');
+    const dumps = await countCalls('dump');
     for (const [position, value] of positions) {
       await log.undo(position);
       assert.equal(await run('GET n'), value);
     }
-    assert.match(await run('INFO commandstats'), /cmdstat_dump:calls=1,/);
+    assert.equal(await countCalls('dump'), dumps + 1);
   });
 
   it('should not report a key that expires, and bring it back with its time to live', async () => {
@@ -148,19 +151,17 @@ describe('the log of changes of Redis', () => {
     for (let trial = 0; trial < 2; trial++) {
       await until(async () => (await run('EXISTS short')) === 0);
       assert.deepEqual(await log.read(position), []);
-      await run('CONFIG RESETSTAT');
+      const restores = await countCalls('restore');
       await log.undo(position);
-      assert.match(await run('INFO commandstats'), /cmdstat_restore:calls=1,/);
+      assert.equal(await countCalls('restore'), restores + 1);
     }
-    const expiry = await run('PEXPIRETIME long');
     await run('DEL long');
     assert.deepEqual(
       (await log.read(position)).map(({ table }) => table),
       ['long'],
     );
     await log.undo(position);
-    assert.ok((await run('PEXPIRETIME long')) > expiry);
-    assert.ok((await run('TTL long')) <= 9000);
+    assert.equal(Math.round((await run('TTL long')) / 1000), 9);
   });
 
   it('should fail when it has lost its reports', async () => {
