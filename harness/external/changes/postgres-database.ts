@@ -19,6 +19,8 @@ const UNDO_ATTEMPTS = 10;
 export class DatabaseLog {
   relations: ReadonlyMap<number, sql.Relation> = new Map();
   functions: readonly string[] = [];
+  /** Of the whole server, at the last `drain`. */
+  databaseNames: readonly string[] = [];
   /** Whether a table has been created or altered since `attach`. */
   isStale = true;
   readonly #service: string;
@@ -57,7 +59,9 @@ export class DatabaseLog {
 
   /** Fetches what has been committed, and returns whether there was anything. */
   async drain(position: number): Promise<boolean> {
-    const entries = await this.query<Entry>('SELECT * FROM _splitbrain.drain()');
+    const { rows } = await this.#inTurn(() => this.#client.query<Entry>({ name: 'drain', text: sql.DRAIN }));
+    this.databaseNames = rows.flatMap(({ kind, text }) => (kind === 'database' ? text : [])).sort();
+    const entries = rows.filter(({ kind }) => kind !== 'database');
     for (const entry of entries) {
       this.#entries.push({ ...entry, position });
       if (entry.kind === 'added') this.#addPlace(entry, entry.place);

@@ -16,8 +16,8 @@ export interface Row {
 }
 
 export interface Entry extends Row {
-  /** The text of a `sequence` is its value before a TRUNCATE, and that of `ddl` names the command and the table. */
-  readonly kind: 'added' | 'removed' | 'sequence' | 'ddl';
+  /** The text of a `sequence` is its value before a TRUNCATE. That of `ddl` and `database` names what was found. */
+  readonly kind: 'added' | 'removed' | 'sequence' | 'ddl' | 'database';
   /** The row's `ctid`. */
   readonly place: string;
 }

@@ -86,8 +86,10 @@ export const WIDEN_SEARCH_PATH = `
     concat_ws(',', current_setting('search_path'), string_agg(quote_ident(nspname), ',')), false)
   FROM pg_namespace WHERE ${IS_USERS} AND nspname <> ALL (current_schemas(false))`;
 
-export const DATABASES =
-  'SELECT datname FROM pg_database WHERE datallowconn AND NOT datistemplate ORDER BY 1';
+/** No trigger fires for a new database, so each round trip lists them all. */
+export const DRAIN = `
+  SELECT * FROM _splitbrain.drain()
+  UNION ALL SELECT 'database', oid, datname, NULL, NULL FROM pg_database WHERE datallowconn AND NOT datistemplate`;
 
 /** A table, a partitioned table or a view. */
 export interface Relation {

@@ -9,7 +9,7 @@ import { hostAndPort } from '../../cluster/access.ts';
 import type { DatabaseAddress } from '../../cluster/application.ts';
 import { type Change, type PostgresLog, SEQUENCES_FROM, type Schema } from './change.ts';
 import { DatabaseLog } from './postgres-database.ts';
-import { DATABASES, HOLD_LOCK, INSTALL, MOVABLE_SEQUENCES, SESSION } from './postgres-sql.ts';
+import { HOLD_LOCK, INSTALL, MOVABLE_SEQUENCES, SESSION } from './postgres-sql.ts';
 
 const MAIN_DATABASE = 'postgres';
 /** All ranges fit into an `integer`, because a sequence of `bigint` often fills such a column. */
@@ -125,13 +125,13 @@ class ServerLog implements PostgresLog {
   async #catchUp(): Promise<void> {
     const position = this.#position;
     const main = this.#databases.get(MAIN_DATABASE) ?? (await this.#connect(MAIN_DATABASE));
-    for (const { datname: name } of await main.query<{ datname: string }>(DATABASES)) {
+    await Promise.all([...this.#databases.values()].map((database) => database.drain(position)));
+    for (const name of main.databaseNames) {
       if (this.#databases.has(name)) continue;
       await this.#connect(name);
       this.#newest = { name, position: position + 1 };
     }
     const databases = [...this.#databases.values()];
-    await Promise.all(databases.map((database) => database.drain(position)));
     for (const database of databases.filter(({ isStale }) => isStale)) {
       await database.attach();
       await this.#moveSequences(database);
