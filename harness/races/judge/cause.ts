@@ -5,7 +5,7 @@
  */
 import type { RaceStatement } from '../../history/external/races.ts';
 import type { Observation } from '../observation.ts';
-import { isCall, isRedisKey, isSameTable, type Mismatch, type Row, type State } from './state.ts';
+import { isCall, isRedisKey, isSameTable, pickRow, type Mismatch, type Row, type State } from './state.ts';
 import { isNumber } from './words.ts';
 
 /** The remedy for each kind, from the most telling kind to the least. */
@@ -22,6 +22,8 @@ const REMEDIES = {
   'limit exceeded': (table) =>
     `Check the limit and write ${table} under one lock (a row lock on the parent, or an advisory lock), or in one ` +
     'conditional update, or use SERIALIZABLE.',
+  'phantom row': (table) =>
+    `A DELETE misses the rows of ${table} that come later. Lock their parent row in both requests, or use SERIALIZABLE.`,
   'duplicate row': (table) =>
     `Add a unique constraint to ${table}, and handle the conflict (INSERT … ON CONFLICT).`,
   'write skew': (table) =>
@@ -111,34 +113,33 @@ function listClaims({ alone }: Evidence): Cause[] {
 }
 
 function classify(
-  { found, expected, columns }: Mismatch,
+  mismatch: Mismatch,
   evidence: Evidence,
   isRefused: boolean,
   checks: readonly RaceStatement[],
 ): Cause {
-  const row = (found ?? expected) as Row;
+  const { found, expected, columns } = mismatch;
+  const row = pickRow(mismatch);
+  const inTable = (state: State): Row[] => state.filter((each) => isSameTable(each, row));
   if (isCall(row)) return { kind: expected === undefined ? 'repeated call' : 'inconsistent data', row };
   if (found !== undefined && isOrphan(found, evidence)) return { kind: 'orphaned row', row };
   if (row.before === null && expected === undefined) {
     const isCounted = checks.some((one) => mentions(one, row) && /\b(?:count|sum)\s*\(/i.test(one.text));
-    return { kind: isCounted && isRefused ? 'limit exceeded' : 'duplicate row', row };
+    if (isCounted && isRefused) return { kind: 'limit exceeded', row };
+    const isCleared = inTable(evidence.alone.flat()).some(({ after }) => after === null);
+    return { kind: isCleared ? 'phantom row' : 'duplicate row', row };
   }
   if (row.id === undefined) {
-    const twins = evidence.found.filter(
-      (each) => each !== found && isSameTable(each, row) && each.before === null,
+    // Two new rows have got the same number.
+    const others = inTable(evidence.found).filter((each) => each !== found && each.before === null);
+    const isTaken = columns.some((name) =>
+      others.some(({ cells }) => cells.get(name) === row.cells.get(name)),
     );
-    const column = columns.find((name) => twins.some((each) => each.cells.get(name) === row.cells.get(name)));
-    return { kind: column === undefined ? 'inconsistent data' : 'duplicate row', row };
+    return { kind: isTaken ? 'duplicate row' : 'inconsistent data', row };
   }
-  const writes = evidence.alone.flatMap(
-    (state) => state.find((each) => each.id === row.id && isSameTable(each, row)) ?? [],
-  );
-  if (writes.length < 2)
-    return {
-      kind: isRefused ? 'write skew' : 'inconsistent data',
-      row,
-      ...(columns.length > 0 && { column: columns[0] }),
-    };
+  const writes = inTable(evidence.alone.flat()).filter(({ id }) => id === row.id);
+  // One rule can be broken by an update and by a deletion, so write skew has no column.
+  if (writes.length < 2) return { kind: isRefused ? 'write skew' : 'inconsistent data', row };
   const column = columns.find((name) => writes.every((each) => each.cells.has(name)));
   // Which column is lost when a whole row is saved depends on the schedule.
   if (column === undefined) return { kind: columns.length > 0 ? 'lost update' : 'inconsistent data', row };
@@ -172,7 +173,15 @@ function isRead({ text }: RaceStatement): boolean {
   return /\bselect\b/i.test(text);
 }
 
-export function mentions({ service, text }: RaceStatement, row: Row): boolean {
+/** The table at which a request has failed. One that misses its row fails after a statement that has succeeded. */
+export function findFailedTable({ trial, found, alone }: Evidence, at: number): string | undefined {
+  const own = trial.statements.filter(({ by }) => by === at);
+  const suspects = [...own.filter(({ outcome }) => outcome.startsWith('error')), ...own.toReversed()];
+  const written = [...alone[at], ...found];
+  return suspects.flatMap((one) => written.find((row) => mentions(one, row)) ?? []).at(0)?.table;
+}
+
+function mentions({ service, text }: RaceStatement, row: Row): boolean {
   const name = row.table.slice(row.table.lastIndexOf('.') + 1).toLowerCase();
   const tables = [...text.matchAll(/\b(?:from|join|into|update)\s+(?:"?\w+"?\.)?"?(\w+)/gi)];
   return service === row.service && tables.some((match) => match[1].toLowerCase() === name);

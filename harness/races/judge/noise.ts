@@ -51,8 +51,8 @@ export class Noise {
       if (this.#learn(place, words, later.get(place)?.words ?? [], anyNumber)) this.#columns.add(column);
     const [found, expected] = this.mask([first, again]);
     if (isSameState(found, expected)) return undefined;
-    const [once, then] = describeMismatch(listMismatches(found, expected)[0], found, expected);
-    return toLine(`it ${once}, and then ${then}`);
+    const { did, instead } = describeMismatch(listMismatches(found, expected)[0], found, expected);
+    return toLine(`it ${did}, and then ${instead}`);
   }
 
   /** Leaves out a table that changes while no request runs. */

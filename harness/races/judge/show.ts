@@ -3,8 +3,8 @@ import { isJsonObject, type Json, type JsonObject } from '../../base/json.ts';
 import { HIDDEN, hidePasswords, hideSecrets, namesSecret } from '../../base/passwords.ts';
 import { formatCount, plural, printable } from '../../base/words.ts';
 import type { RequestOutcome, RowDifference } from '../../history/external/races.ts';
-import { isCall, isRedisKey, isSameTable, type Mismatch, type Row, type State } from './state.ts';
-import { looksRandom, openJson, parseTime, WORD } from './words.ts';
+import { isCall, isRedisKey, isSameTable, pickRow, type Mismatch, type Row, type State } from './state.ts';
+import { isNumber, looksRandom, openJson, parseTime, WORD } from './words.ts';
 
 const SHOWN_MAX = { tables: 6, rows: 5, inRow: 200, inSentence: 60 };
 /** A random word of this length may open a door, whatever its column is called. Its beginning tells rows apart. */
@@ -20,43 +20,57 @@ export function describeOutcome({ type, message }: RequestOutcome): string {
   return `${verb} (${shorten(cutTokens(hidePasswords(message.split('\n', 1)[0])), SHOWN_MAX.inRow)})`;
 }
 
-/** What one run did and what the other has instead: "left `account.balance` at 90" and "80". */
-export function describeMismatch(mismatch: Mismatch, found: State, expected: State): [string, string] {
+/** What one run did, and what the other does instead: "left `account.balance` at 90", "80" and "leave". */
+export function describeMismatch(
+  mismatch: Mismatch,
+  found: State,
+  expected: State,
+): { did: string; instead: string; verb: string } {
   const { table, columns } = mismatch;
-  const row = (mismatch.found ?? mismatch.expected) as Row;
-  const noun = isRedisKey(row) ? 'key' : 'row';
-  if (columns.length > 0) {
-    const [column] = columns;
-    const [one, other] = [mismatch.found, mismatch.expected].map((side) => {
-      const value = showRow(side ?? row, side?.after ?? row.before)[column];
-      const text = JSON.stringify(openJson(value ?? null));
-      return shorten(
-        typeof value === 'string' && /^-?[\d.]+$/.test(value) ? value : text,
-        SHOWN_MAX.inSentence,
-      );
-    });
-    const what = isCall(row) ? `called \`${table}\` with \`${column}\`` : `left \`${table}.${column}\` at`;
-    return [`${what} ${one}`, one === other ? 'another value' : other];
-  }
+  const row = pickRow(mismatch);
+  const column = columns.at(0);
   const isNew = row.before === null;
+  const isAlike = (each: Row): boolean =>
+    column === undefined
+      ? (isNew ? each.before : each.after) === null
+      : each.cells.has(column) && each.cells.get(column) === mismatch.found?.cells.get(column);
   const [count, other] = [found, expected].map(
-    (state) =>
-      state.filter((each) => isSameTable(each, row) && (isNew ? each.before : each.after) === null).length,
+    (state) => state.filter((each) => isSameTable(each, row) && isAlike(each)).length,
   );
-  const some = (word: string): string => (count === 0 ? `no ${word}` : plural(count, word));
+  const noun = isCall(row) ? 'call' : isRedisKey(row) ? 'key' : 'row';
+  const some = count === 0 ? `no ${noun}` : plural(count, noun);
   const instead = other === 0 ? 'none' : other === count ? 'another' : formatCount(other);
-  if (isCall(row)) return [`made ${some('call')} to \`${table}\``, instead];
-  return [isNew ? `left ${some(noun)} in \`${table}\`` : `deleted ${some(noun)} of \`${table}\``, instead];
+  if (column === undefined) {
+    if (isCall(row)) return { did: `made ${some} to \`${table}\``, instead, verb: 'make' };
+    if (isNew) return { did: `left ${some} in \`${table}\``, instead, verb: 'leave' };
+    return { did: `deleted ${some} of \`${table}\``, instead, verb: 'delete' };
+  }
+  const [value, otherValue] = [mismatch.found, mismatch.expected].map((side) => {
+    const shown = showRow(row, side?.after ?? row.before)[column];
+    const text = typeof shown === 'string' && isNumber(shown) ? shown : JSON.stringify(shown ?? null);
+    return shorten(text, SHOWN_MAX.inSentence);
+  });
+  const place = isRedisKey(row) && column === 'value' ? table : `${table}.${column}`;
+  if (count > 1 && !isCall(row))
+    return { did: `left ${some} with \`${place}\` at ${value}`, instead, verb: 'leave' };
+  const did = isCall(row)
+    ? `called \`${table}\` with the ${column} ${value}`
+    : `left \`${place}\` at ${value}`;
+  return {
+    did,
+    instead: value === otherValue ? 'another value' : otherValue,
+    verb: isCall(row) ? 'send' : 'leave',
+  };
 }
 
 /** The tables keep the order of their first mismatch. */
 export function showRows(mismatches: readonly Mismatch[], found: State, expected: State): RowDifference[] {
-  const tables = Map.groupBy(mismatches, ({ service, table }) => `${service}\n${table}`);
+  const tables = Map.groupBy(new Set(mismatches), ({ service, table }) => `${service}\n${table}`);
   return [...tables.values()].slice(0, SHOWN_MAX.tables).map((differing) => {
     const show = (side: 'found' | 'expected', state: State): JsonObject[] => {
       const shown = differing.slice(0, SHOWN_MAX.rows);
       const own = shown.flatMap((each) => {
-        const row = (each[side] ?? each.found ?? each.expected) as Row;
+        const row = each[side] ?? pickRow(each);
         const values = each[side] === undefined ? row.before : row.after;
         return values === null ? [] : [showRow(row, values)];
       });

@@ -42,6 +42,10 @@ export function isRedisKey({ key, before, after }: Change): boolean {
   return key[0] === 'key' && typeof (after ?? before)?.['expires'] === 'boolean';
 }
 
+export function pickRow({ found, expected }: Pick<Mismatch, 'found' | 'expected'>): Row {
+  return (found ?? expected) as Row;
+}
+
 /** Sorted by table. */
 export function listMismatches(found: State, expected: State): Mismatch[] {
   const missing = new Map<string, Row[]>();
@@ -66,7 +70,7 @@ function subtract(rows: State, others: State): Row[] {
 }
 
 function toMismatch(found: Row | undefined, expected: Row | undefined): Mismatch {
-  const { service, table, before } = (found ?? expected) as Row;
+  const { service, table, before } = pickRow({ found, expected });
   const exists = [found, expected].every((row) => (row === undefined ? before : row.after) !== null);
   return { service, table, found, expected, columns: exists ? listColumns(found, expected) : [] };
 }

@@ -57,6 +57,23 @@ describe('judgeSchedule', () => {
     assert.equal(pay(run('pay:refused pay:ok', [balance(80), ...audit(90)])).severity, 'failure');
   });
 
+  it('should blame a request that only the race has stopped for the part that it has committed', () => {
+    const statements = [[0, 'INSERT INTO audit VALUES (80)', 'error: duplicate']];
+    const anomaly = pay(run('pay:failed:500 pay:ok', [balance(80), ...audit(90)], statements));
+    assert.equal(name(anomaly), 'failure: partial commit [audit]');
+    assert.equal(
+      anomaly.sentence,
+      'pay and pay at once left `account.balance` at 80, although pay failed (500); pay alone leaves 90',
+    );
+  });
+
+  it('should name a row that a deletion has missed', () => {
+    const orders = ['a:ok b:ok', 'a:refused b:ok'].map((outcomes) => () => run(outcomes, [remove('login')]));
+    const alone = [() => run('a:ok', [insert('login')]), () => run('b:ok', [remove('login')])];
+    const anomaly = judge(run('a:ok b:ok', [insert('login'), remove('login')]), orders, ...alone);
+    assert.equal(name(anomaly), 'failure: phantom row [login]');
+  });
+
   it('should demand that a usual refusal counts its attempt', () => {
     const attempts = (count) => [update('user', { attempts: 0 }, { attempts: count })];
     const guess = (trial) =>
@@ -123,7 +140,7 @@ describe('judgeSchedule', () => {
     const alone = [() => run('a:ok', [leave(1)]), () => run('b:ok', [leave(2)])];
     assert.equal(
       name(judge(run('a:ok b:ok', [leave(1), leave(2)]), orders, ...alone)),
-      'failure: write skew [shift.on]',
+      'failure: write skew [shift]',
     );
   });
 
