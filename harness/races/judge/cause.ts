@@ -64,12 +64,11 @@ export function suggestRemedy({ kind, row }: Cause): string {
 /** Undefined only if there is no mismatch, and no row that both requests claim. */
 export function findCause(evidence: Evidence): Cause | undefined {
   const { trial, orders, mismatches } = evidence;
-  // The last read of a request that is refused in a serial order is the check that the race has got around.
+  // A request that is refused in a serial order makes the checks that the race has got around. The last one refuses it.
   const checks = orders.flatMap(({ outcomes, statements }) =>
-    outcomes.flatMap(({ type }, at) =>
-      type === 'ok' ? [] : (statements.findLast((one) => one.by === at && isRead(one)) ?? []),
-    ),
+    outcomes.map(({ type }, at) => statements.filter((one) => type !== 'ok' && one.by === at && isRead(one))),
   );
+  const lastChecks = checks.flatMap((own) => own.slice(-1));
   const reads = trial.statements.filter(isRead);
   const isRefused = orders.some(({ outcomes }) => countSuccesses(outcomes) < countSuccesses(trial.outcomes));
   const isRepeated = mismatches.some(
@@ -78,12 +77,10 @@ export function findCause(evidence: Evidence): Cause | undefined {
   const onlyCalls = mismatches.length > 0 && mismatches.every(isCall);
   const suspects = [
     ...((isRefused || isRepeated) && !onlyCalls ? listClaims(evidence) : []),
-    ...mismatches.map((mismatch) =>
-      classify(mismatch, evidence, isRefused, checks.length > 0 ? checks : reads),
-    ),
+    ...mismatches.map((mismatch) => classify(mismatch, evidence, isRefused, checks.flat())),
   ];
   const rank = ({ kind, row }: Cause): number => {
-    const isChecked = kind === 'orphaned row' || checks.some((one) => mentions(one, row));
+    const isChecked = kind === 'orphaned row' || lastChecks.some((one) => mentions(one, row));
     const isKnown = isRedisKey(row) || reads.some((one) => mentions(one, row));
     return (isChecked ? 0 : isKnown ? 1 : 2) * KINDS.length + KINDS.indexOf(kind);
   };
