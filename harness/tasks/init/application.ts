@@ -14,8 +14,10 @@ import { findExampleFile, parseVariables, readProjectFile } from './variables.ts
 export const APPLICATION_TARGET = 'app.target';
 
 export const listApplicationTests = (target: string): string[] => [
-  '// One run of 30 s, with the faults that applications meet.',
-  `{ target: './${target}' },`,
+  '// Every pair of the requests, at once.',
+  `{ target: './${target}', races: true },`,
+  '// Once it has a client and invariants: one run of 30 s, with the faults that applications meet.',
+  `// { target: './${target}' },`,
 ];
 
 export function hasServer(project: string): boolean {
@@ -72,7 +74,16 @@ ${reads.has(SECRET) ? secret : ''}export default defineTarget({
   system: app({
     ${system.join('\n    ')}
   }),
-  // One function for each operation. Choose requests that write, and that compete for the same rows.
+  // For \`splitbrain races\`. It runs once: log in and create data, and return requests that write to the same rows.
+  async requests({ session }) {
+    // await session('ann').post('/items', { name: 'tea', stock: 1 });
+    return {
+      // buy: () => session('ann').post('/orders', { item: 'tea' }),
+      ...todo('return the requests to the application here'),
+    };
+  },
+
+  // The rest can wait until you inject faults, with \`splitbrain test\`. One function for each operation:
   client: {
     // buy: ({ session, key, value }) => session('ann').post('/orders', { id: key, amount: value }),
     buy: () => todo('send a request to the application here'),
@@ -82,7 +93,6 @@ ${reads.has(SECRET) ? secret : ''}export default defineTarget({
   // What must always be true of the data: a function, or a query for the rows that violate it.
   invariants: {
     // 'never oversold': 'SELECT * FROM item WHERE stock < 0',
-    unwritten: () => todo('say here what must be true of the data'),
   },
 });
 

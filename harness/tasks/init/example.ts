@@ -22,8 +22,9 @@ interface Example {
   readonly files: readonly Template[];
   /** The packages that the files import, beside splitbrain. */
   readonly packages: readonly string[];
-  /** Introduces the command that runs the suite. */
+  /** What to try first: a sentence, and the arguments of splitbrain that it introduces. */
   readonly sentence: string;
+  readonly command: string;
 }
 
 /**
@@ -49,6 +50,7 @@ export function createExample(project: string, template: TemplateName, manager: 
       ],
       packages: [],
       sentence: 'Run the test suite. It writes its report to store/index.html:',
+      command: 'suite',
     };
   // An application was asked for by name, so it is written beside whatever the project has.
   if (hasServer(project)) {
@@ -57,7 +59,8 @@ export function createExample(project: string, template: TemplateName, manager: 
     return {
       files: [file, configure(config, own, listApplicationTests(own))],
       packages,
-      sentence: `Fill in each TODO in ${own} (see docs/applications.md), and run the test suite:`,
+      sentence: `Fill in each TODO in ${own} (see docs/applications.md), and search for races:`,
+      command: `races ./${own}`,
     };
   }
   const shopTarget = `shop.target.${extension}`;
@@ -68,8 +71,8 @@ export function createExample(project: string, template: TemplateName, manager: 
       configure(config, shopTarget, listShopTests(shopTarget)),
     ],
     packages: SHOP_PACKAGES,
-    sentence:
-      'Run the test suite. It fails until you fix the two bugs of the shop; see docs/tutorial-app.md:',
+    sentence: 'Search for races. That finds one of the two bugs of the shop; see docs/tutorial-app.md:',
+    command: `races ./${shopTarget}`,
   };
 }
 

@@ -129,7 +129,7 @@ export function initProject(
     ...(manager.isPlugAndPlay === true ? [USE_NODE_MODULES] : []),
     ...installation,
     ...listPackageSteps(project, manager, example.packages),
-    [example.sentence, `${manager.exec} splitbrain suite`],
+    [example.sentence, `${manager.exec} splitbrain ${example.command}`],
     ...commitSteps(manager, pipeline),
   ];
 }

@@ -5,6 +5,8 @@ import type { Template } from './project.ts';
 export const SHOP_PACKAGES = ['pg', '@types/pg', 'fast-check'];
 
 export const listShopTests = (target: string): string[] => [
+  '// Every pair of the requests, at once.',
+  `{ target: './${target}', races: true },`,
   '// One run of 30 s, with the faults that applications meet.',
   `{ target: './${target}' },`,
   '// On Linux, the simulator makes many more runs in that time, and shrinks a failure:',
@@ -76,6 +78,7 @@ export function openShop(url: string, otherWork: () => Promise<void>) {
 export const createShopTarget = (path: string, shop: string): Template => ({
   path,
   text: `// Two instances of the shop on one PostgreSQL. Replace the shop with your own application.
+import { randomUUID } from 'node:crypto';
 import * as fc from 'fast-check';
 import { type InstanceCall, app, defineTarget, postgres } from 'splitbrain';
 import { randomOperations } from 'splitbrain/workloads';
@@ -97,7 +100,12 @@ export default defineTarget({
       };
     },
   }),
-  // What clients do. Each operation gets a random value, and a key of its own.
+  // For \`splitbrain races\`: it runs each of these beside each other one, and beside itself.
+  requests: ({ operations }) => ({
+    buy: () => operations.buy({ key: randomUUID(), value: { item: 'tea', amount: 2 } }),
+    restock: () => operations.restock({ value: { item: 'tea', amount: 5 } }),
+  }),
+  // For \`splitbrain test\`: what clients do under faults. Each operation gets a random value and its own key.
   workloads: [randomOperations({ buy: order, restock: order })],
   // What must always be true of the data. Each query returns the rows that violate it.
   invariants: {

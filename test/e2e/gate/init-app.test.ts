@@ -24,15 +24,16 @@ require('node:http')
   .listen(process.env.PORT);`,
 };
 
+const RACES = ['races', './app.target.mts'];
+const TEST = ['test', './app.target.mts', '--nemesis', 'none', '--time-limit', '2s'];
+
 describe("init's target for a project's own server", () => {
   const scratch = temporaryDirectory();
   const cwd = scratch.path;
   after(() => scratch.remove());
 
-  async function test(code: number, says: RegExp): Promise<void> {
-    const result = await splitbrain(['test', './app.target.mts', '--nemesis', 'none', '--time-limit', '2s'], {
-      cwd,
-    });
+  async function run(args: readonly string[], code: number, says: RegExp): Promise<void> {
+    const result = await splitbrain(args, { cwd });
     const output = (result.stdout + result.stderr).replaceAll(/\s+/g, ' ');
     assert.equal(result.code, code, output);
     assert.match(output, says);
@@ -42,8 +43,9 @@ describe("init's target for a project's own server", () => {
     requirePrograms(this, 'pg_createcluster');
     for (const [name, text] of Object.entries(FILES)) writeFileSync(join(cwd, name), text);
     symlinkSync(join(ROOT, 'node_modules'), join(cwd, 'node_modules'));
-    await splitbrain(['init', '--template', 'app'], { cwd });
-    await test(254, /TODO: check that the application gets all its addresses.*app\.target\.mts:\d+/);
+    await run(['init', '--template', 'app'], 0, /splitbrain races \.\/app\.target\.mts/);
+    for (const args of [RACES, TEST])
+      await run(args, 254, /TODO: check that the application gets all its addresses.*app\.target\.mts:\d+/);
     assert.equal(existsSync(join(cwd, 'migrated')), false);
 
     const file = join(cwd, 'app.target.mts');
@@ -51,7 +53,7 @@ describe("init's target for a project's own server", () => {
       .replaceAll(/^.*(?:\.\.\.|=> )todo\(.*/gm, '')
       .replaceAll(/\/\/ (?=buy:|'never oversold':)/g, '');
     writeFileSync(file, filled);
-    await test(1, /"never oversold" is violated/);
+    await run(TEST, 1, /"never oversold" is violated/);
     assert.equal(existsSync(join(cwd, 'migrated')), true);
     assert.match(readFileSync(join(cwd, 'store/latest/statements.jsonl'), 'utf8'), /"from":"mail_worker"/);
   });
