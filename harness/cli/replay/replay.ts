@@ -170,7 +170,10 @@ async function runRaces(request: Replay, { json, verbose }: ReplayOptions): Prom
     const { plan, results } = withoutSecrets(record);
     const found = listFindings(record.history) ?? {};
     const findings = Object.keys({ ...stored.findings }).map((name) => ({ name, reproduced: name in found }));
-    if (json) return print({ directory, plan, results, replay: { number, runtime: runtime.name, findings } });
+    if (json) {
+      print({ directory, plan, results, replay: { number, runtime: runtime.name, findings } });
+      return;
+    }
     print(terminalSummary(record, summaryOptions(directory, verbose)));
     printLabelled(
       'Replay',

@@ -10,6 +10,7 @@ import { printableLines } from '../../base/words.ts';
 import { placeLines, type CodePlace } from '../../history/code-place.ts';
 import { problemSentence } from '../../history/problem-kind.ts';
 import type { RunRecord } from '../../store/reporter.ts';
+import { withoutSecrets } from '../../store/secrets.ts';
 
 export interface Annotation {
   readonly title: string;
@@ -29,16 +30,20 @@ export function annotate(annotations: readonly Annotation[]): void {
   if (lines !== '') process.stderr.write(lines);
 }
 
-/** The problem that failed the run, and the one with a place if that is another. None if the run did not fail. */
+/**
+ * The problem that failed the run, and the one with a place if that is another; of a search for races, each finding.
+ * None if the run did not fail.
+ */
 export function createAnnotations(record: RunRecord): Annotation[] {
   const { plan, results } = record;
   if (results.valid !== false) return [];
   const story = buildStory(record);
-  const problems = new Set(story && [story.problem, findProblemWithCode(story)]);
+  const ofRaces = plan.races && withoutSecrets(record).results.checks.flatMap(({ problems }) => problems);
+  const problems = new Set(ofRaces ?? (story && [story.problem, findProblemWithCode(story)]));
   return [...problems]
     .filter((problem) => problem !== undefined)
     .map((problem) => ({
-      title: `${targetWords(plan)}, seed ${plan.seed}`,
+      title: `${targetWords(plan)}, ${plan.races ? 'races' : `seed ${plan.seed}`}`,
       sentence: problemSentence(problem),
       place: problem.place,
       command: plan.command,
