@@ -9,6 +9,7 @@ import { fromHere, quoted } from '../base/shell.ts';
 import { RUN_FILES } from '../store/directory.ts';
 import type { Finding } from './gate.ts';
 import type { BaseLine, Header, JournalEntry, KeptLine, Line, RunLine } from './journal.ts';
+import { RACES } from '../history/external/races.ts';
 import { checkerInName, isKnownFailure, omitsOrigin } from '../history/failure-name.ts';
 
 type Rules = Pick<Header, 'entries' | 'known' | 'oldFailures'>;
@@ -77,9 +78,19 @@ function explainUnexcused(rules: Rules, entry: number, failure: string): string 
     : 'The name in knownFailures matches several different failures. Use the full name, with its message in brackets.';
 }
 
+/** The findings of a search for races have separate causes, so each counts as a failed run of its own. */
+export function splitByFinding(run: RunLine): RunLine[] {
+  const { failures, findings } = run;
+  if (failures === undefined || findings === undefined) return [run];
+  return failures.map((name) => ({ ...run, failures: [name], sentence: findings[name].sentence }));
+}
+
 export function groupFailures(given: Rules, runs: readonly RunLine[], lines: readonly Line[]): FailedRuns[] {
   const rules = withoutAmbiguous(given, runs);
-  const failed = runs.filter(({ valid }) => valid === false).map((run) => ({ run, ...leadOf(rules, run) }));
+  const failed = runs
+    .filter(({ valid }) => valid === false)
+    .flatMap(splitByFinding)
+    .map((run) => ({ run, ...leadOf(rules, run) }));
   const groups = Map.groupBy(failed, ({ run, failure, status }) => `${run.entry} ${status} ${failure}`);
   const tries = lines.filter((line) => line.line === 'base');
   return [...groups.values()].map((alike) => {
@@ -156,6 +167,7 @@ export function findingsOf(
       blocks,
       note,
       runs: runs.length,
+      ...(entry.isRaces && { isRaces: true }),
       entries: same.map((group) => entries[group.entry].name),
       ...exampleOf(entry, example, kept.get(keyOf(example)), store),
     };
@@ -178,6 +190,9 @@ function exampleOf(
   const isSimulated = entry.runtime === 'sim';
   const hasRepro = isSimulated && (entry.kind !== 'regression' || command === undefined);
   const replay = hasRepro ? quoted(path(RUN_FILES.repro)) : `${quoted(path(''))} --runtime ${entry.runtime}`;
+  const [name = ''] = run.failures ?? [];
+  const finding =
+    checkerInName(name) === RACES && entry.kind !== 'regression' ? ` --finding ${quoted(name)}` : '';
   return {
     sentence,
     seed,
@@ -185,7 +200,10 @@ function exampleOf(
     report: (kept?.hasReport ?? !isSimulated) ? path('report.html') : undefined,
     ...(hasRepro && { repro: path(RUN_FILES.repro) }),
     shrunk: kept?.shrunk,
-    command: hasRepro || command === undefined ? `npx splitbrain replay ${replay}` : command,
+    command:
+      hasRepro || finding !== '' || command === undefined
+        ? `npx splitbrain replay ${replay}${finding}`
+        : command,
   };
 }
 
