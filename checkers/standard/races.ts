@@ -68,14 +68,14 @@ function withhold(doubts: readonly string[]): Verdict {
 
 /** The search's own doubts. If it has none, any other reason why its report proves nothing. */
 function listDoubts(entry: RaceEntry, history: History): string[] {
-  const { doubts, requests, pairs, breaks, findings, only, part } = entry;
+  const { doubts, pairs, breaks, findings, only, part } = entry;
   if (doubts.length > 0) return doubts.map(({ sentence }) => withFullStop(sentence));
   const open = pairs.find(
     ({ state }) => state === 'unknown' || (state === 'failed' && findings.length === 0),
   );
   if (open !== undefined) return [`The pair ${open.requests.join(' and ')} has no verdict.`];
   if (findings.length > 0) return [];
-  const isShard = part !== undefined && part.count > 1 && requests.length > 0;
+  const isShard = part !== undefined && part.count > 1;
   if (pairs.length + breaks === 0)
     return isShard ? [] : ['No pair of requests was tried. The search needs a request that writes.'];
   const services = backgroundEntries<ServiceUse>(history, SERVICES).at(0)?.value ?? {};

@@ -63,10 +63,14 @@ export function planRaces(subject: Subject, given: RunOptions, races: RaceSettin
     shard: part && `${part.index}/${part.count}`,
     record,
   });
-  // A few chosen requests need not use every service.
-  const requires = only === undefined ? (runtime.services ?? []).map((name) => `service ${name}`) : [];
-  const requested = { nemesis: 'none', intervalMs: 0, requires };
-  return { ...plan, nemesis: [], requested, requirements: requires, createScenario, command: () => command };
+  // A few chosen requests need not use every service. The shards must, but only together.
+  const requirements = only === undefined ? (runtime.services ?? []).map((name) => `service ${name}`) : [];
+  const requested = {
+    nemesis: 'none',
+    intervalMs: 0,
+    requires: (part?.count ?? 1) === 1 ? requirements : [],
+  };
+  return { ...plan, nemesis: [], requested, requirements, createScenario, command: () => command };
 }
 
 /** Throws a UsageError that names what a search for races cannot work with. */

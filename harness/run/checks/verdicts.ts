@@ -15,7 +15,6 @@
 import { defined } from '../../base/json.ts';
 import { ASSERTIONS } from '../../history/assertions.ts';
 import { type CheckContext, type Problem, type Validity, worst } from '../../history/checker.ts';
-import { RACES } from '../../history/external/races.ts';
 import { countOutcomes, type History } from '../../history/operation.ts';
 import { PROGRESS } from '../../history/progress.ts';
 import { RECOVERY } from '../../history/recovery.ts';
@@ -285,9 +284,8 @@ export function summarize(
 ): string {
   const name =
     plan.variant === undefined ? plan.targetName : `${plan.targetName} (broken variant ${plan.variant})`;
-  const raced = results.checks.find(({ checker }) => checker === RACES);
-  if (plan.races !== undefined && raced !== undefined && results.valid !== 'unknown')
-    return `The search ${results.valid ? 'found no race' : 'found a bug'} in ${name}. ${raced.summary}`;
+  if (plan.races !== undefined && results.valid !== 'unknown')
+    return `The search ${results.valid ? 'found no race' : 'found a bug'} in ${name}. ${results.checks[0].summary}`;
   switch (results.valid) {
     case true:
       return summarizePass(name, plan.variant !== undefined, results);

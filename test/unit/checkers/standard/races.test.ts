@@ -94,9 +94,9 @@ describe('the checker of races', () => {
     assert.equal(judge({ ...independent, only: [['pay', 'view']] }).valid, true);
   });
 
-  it('should pass a shard that has got no pair, unless there was no request', () => {
+  it('should pass a shard that has got no pair, unless it is the only one', () => {
     const shard = { pairs: [], breaks: 0, part: { index: 7, count: 8 } };
     assert.equal(judge(shard).valid, true);
-    assert.equal(judge({ ...shard, requests: [] }).valid, 'unknown');
+    assert.equal(judge({ ...shard, part: { index: 1, count: 1 } }).valid, 'unknown');
   });
 });

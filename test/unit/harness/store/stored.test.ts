@@ -14,6 +14,7 @@ import { simulate } from '../../../../harness/explore/evaluate/simulate.ts';
 import { readSchedule } from '../../../../harness/run/faults/schedule-file.ts';
 import { withRepro } from '../../../../harness/run/repro/run-repro.ts';
 import { loadRun } from '../../../../harness/store/load.ts';
+import { namedFailures } from '../../../../harness/store/results.ts';
 import { faults as families } from '../../../../nemesis/index.ts';
 import { reporters } from '../../../../harness/stock/reports.ts';
 
@@ -72,5 +73,29 @@ describe('a run that passed before passes needed evidence', () => {
     const earlier = await readStoredRun(directory);
     const { history } = await simulate(earlier.scenario, await loadStoredTestbed(earlier));
     assert.deepEqual(compareHistories(earlier, history), { same: true, entries: history.length });
+  });
+});
+
+describe('a stored search for races', () => {
+  const directory = join(STORED, 'races');
+
+  it('should give every report, without the cookie that its history has', async () => {
+    const run = withRepro(await loadRun(directory));
+    const cookie = /Zx81kQ9pLm22Tt70/;
+    assert.match(JSON.stringify(run.history), cookie);
+    for (const reporter of reporters) assert.doesNotMatch(await reporter.render(run), cookie, reporter.name);
+  });
+
+  it('should be judged as it was, by the checker of races alone', async () => {
+    const { valid, checks } = await recheck(directory, 60_000);
+    assert.deepEqual([valid, checks.flatMap(namedFailures)], [false, ['races: duplicate row [payment]']]);
+  });
+
+  it('should be ready to be repeated, from its directory and from its repro.json', async () => {
+    for (const path of [directory, join(directory, 'repro.json')]) {
+      const earlier = await readStoredRun(path);
+      assert.deepEqual(earlier.findings, { 'races: duplicate row [payment]': ['pay', 'pay'] });
+      assert.equal((await loadStoredTestbed(earlier)).target.name, 'payments');
+    }
   });
 });
