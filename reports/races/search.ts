@@ -2,8 +2,12 @@
 import { formatList, plural } from '../../harness/base/words.ts';
 import type { Problem } from '../../harness/history/checker.ts';
 import type { CodePlace } from '../../harness/history/code-place.ts';
+import {
+  findRaceEntry,
+  listFailingFindings,
+  nameFinding,
+} from '../../harness/history/external/race-entry.ts';
 import { RACES, type RaceFinding, type RaceReport } from '../../harness/history/external/races.ts';
-import { failureName } from '../../harness/history/failure-name.ts';
 import type { RunRecord } from '../../harness/store/reporter.ts';
 import { groupProblems } from '../story.ts';
 
@@ -44,28 +48,31 @@ const NO_REPORT: RaceReport = {
 /** Takes a record from `toShownRecord`. Undefined if the run is not a search for races. */
 export function readSearch({ plan, results, history }: RunRecord): ShownSearch | undefined {
   if (plan.races === undefined) return undefined;
-  const entry = history.findLast(({ process, f }) => process === 'nemesis' && f === RACES);
-  const report = (entry?.value ?? NO_REPORT) as unknown as RaceReport;
+  const entry = findRaceEntry(history);
+  const report = entry ?? NO_REPORT;
+  const failing = listFailingFindings(report);
   const findings = report.findings
     .toSorted((a, b) => Number(a.severity === 'warning') - Number(b.severity === 'warning'))
     .map((finding, at) => ({
       ...finding,
       number: at + 1,
-      name: failureName(RACES, { title: finding.sentence, kind: finding.kind, origin: finding.origin }),
-      fails: finding.severity === 'failure' || plan.races?.strict === true,
+      name: nameFinding(finding),
+      fails: failing.includes(finding),
       place: finding.statements.find(({ event, place }) => event && event !== 'waited' && place)?.place,
     }));
-  const failures = findings.filter(({ fails }) => fails).length;
-  const counts = Object.entries({ failure: failures, warning: findings.length - failures });
+  const counts = Object.entries({ failure: failing.length, warning: findings.length - failing.length });
   const problems = groupProblems(results).flatMap((group) =>
     group.decides && group.foundBy !== RACES ? [group.problems[0]] : [],
   );
-  const isExplained = results.valid === true || failures + report.doubts.length + problems.length > 0;
+  const isExplained = results.valid === true || failing.length + report.doubts.length + problems.length > 0;
+  // The check's notes repeat the report, for those who read only the results.
+  const repeated = results.checks.find(({ checker }) => checker === RACES)?.notes ?? [];
+  const notes = (results.notes ?? []).filter((note) => !repeated.includes(note));
   const nothing = results.valid === true ? 'no race found' : 'the search for races has not passed';
   return {
     ...report,
     findings,
-    notes: [...new Set([...report.notes, ...(results.notes ?? [])])],
+    notes: [...report.notes, ...notes],
     found: formatList(counts.flatMap(([noun, count]) => (count === 0 ? [] : plural(count, noun)))) || nothing,
     tried: entry === undefined ? '' : describeTrials(report),
     problems,

@@ -53,10 +53,17 @@ describe('the reports of a search for races', () => {
     }
   });
 
+  it('should tell a warning once, although the check has it as a note', () => {
+    const record = racesRecord(true, { findings: [warning] });
+    record.results.checks[0].notes = ['Warning: pay failed.'];
+    record.results.notes = ['Warning: pay failed.', 'The disk is slow.'];
+    assert.deepEqual(terminal(record).match(/pay failed|disk is slow/g), ['pay failed', 'disk is slow']);
+  });
+
   it('should fail a warning in JUnit only if the search is strict', () => {
     const lax = junit.render(racesRecord(true, { findings: [warning] }));
     assert.match(lax, /failures="0".*name="races: server error \[payment\]"[^>]*>\s*<system-out>Warning: /s);
-    const strict = junit.render(racesRecord(false, { findings: [warning] }, { strict: true }));
+    const strict = junit.render(racesRecord(false, { findings: [warning], strict: true }));
     assert.match(strict, /name="races: server error \[payment\]"[^>]*>\s*<failure message="pay failed"/);
   });
 

@@ -1,4 +1,5 @@
 /** Sample searches for races, for the tests of their reports. */
+import type { RaceEntry } from '../../../../harness/history/external/race-entry.ts';
 import type { RaceFinding, RaceReport } from '../../../../harness/history/external/races.ts';
 import type { RunRecord } from '../../../../harness/store/reporter.ts';
 import { sampleRecord } from '../../../support/run-record.ts';
@@ -60,7 +61,7 @@ export const PASSED: RaceReport = {
 };
 
 /** Without a report, the run was killed before it had one. */
-export function racesRecord(valid, report?: Partial<RaceReport>, settings = {}): RunRecord {
+export function racesRecord(valid, report?: Partial<RaceEntry>): RunRecord {
   const { plan, results } = sampleRecord({ valid: true, operations: 10 });
   const summary = 'The summary of the check.';
   const entry = {
@@ -79,7 +80,7 @@ export function racesRecord(valid, report?: Partial<RaceReport>, settings = {}):
       targetName: 'shop',
       workload: 'races',
       command,
-      races: { budgetMs: 60_000, ...settings },
+      races: { budgetMs: 60_000 },
     },
     results: { ...results, valid, summary, checks, claims: [], faults: [], counts: {} },
     history: report === undefined ? [] : [entry],
