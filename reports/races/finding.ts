@@ -13,7 +13,7 @@ const ROWS_MAX = 10;
 const VALUE_MAX = { differing: 2000, other: 60 };
 /** Shorter lists of statements are shown whole, and shorter runs within a list. */
 const UNFOLDED_MAX = { list: 16, run: 2 };
-const TRANSACTION = /^\s*(?:begin|start transaction|commit|rollback|multi|exec)\b/i;
+const WRITE = /^\s*(?:insert|update|delete|begin|start transaction|commit|rollback|multi|exec)\b/i;
 const EVENTS = {
   held: 'Held before this statement, while the other request ran',
   'held inside': 'Wrote before the other request ran, and committed afterwards',
@@ -61,20 +61,24 @@ function rowsTable(
       ? markup`<td><mark>${cut(text, VALUE_MAX.differing)}</mark></td>`
       : markup`<td>${cut(text, VALUE_MAX.other)}</td>`;
   };
-  const bodies = [found, expected].map((rows, side) => {
+  // The rows that an invariant has returned belong to no service, and are not compared with others.
+  const isInvariant = service === '';
+  const bodies = (isInvariant ? [found] : [found, expected]).map((rows, side) => {
     const lines: Child[] = rows.slice(0, ROWS_MAX).map((row) => names.map((name) => cell(row, name)));
     const rest = rows.length === 0 ? 'no such row' : `and ${plural(rows.length - ROWS_MAX, 'more row')}`;
     if (rows.length === 0 || rows.length > ROWS_MAX)
       lines.push(markup`<td colspan="${names.length}">${rest}</td>`);
-    const head = markup`<th scope="rowgroup" rowspan="${lines.length}">${sides[side]}</th>`;
+    const head = markup`<th scope="rowgroup" rowspan="${lines.length}">${isInvariant ? 'Found' : sides[side]}</th>`;
     return markup`<tbody>${lines.map((line, at) => markup`<tr>${at === 0 ? head : ''}${line}</tr>`)}</tbody>`;
   });
   const heads = names.map(
     (name) => markup`<th>${columns.includes(name) ? markup`<mark>≠ ${name}</mark>` : name}</th>`,
   );
   const content = markup`<table class="rows"><thead><tr><td></td>${heads}</tr></thead>${bodies}</table>`;
-  return markup`<figure><figcaption>Rows of <code>${table}</code> that differ <span class="hint">in ${service}</span>
-    </figcaption>${scrolling(`Rows of ${table}`, content)}</figure>`;
+  const caption = isInvariant
+    ? markup`Rows that violate "${table}"`
+    : markup`Rows of <code>${table}</code> that differ <span class="hint">in ${service}</span>`;
+  return markup`<figure><figcaption>${caption}</figcaption>${scrolling(`Rows of ${table}`, content)}</figure>`;
 }
 
 function statementsFigure(finding: ShownFinding): Markup {
@@ -106,8 +110,7 @@ function splitIntoRuns({ statements, rows }: ShownFinding): { isRelated: boolean
     const { text, event, outcome, by } = statement;
     const words = new Set(splitWords(text));
     const namesTable = tables.some((table) => table.every((word) => words.has(word)));
-    const isRelated =
-      namesTable || event !== undefined || outcome.startsWith('error') || TRANSACTION.test(text);
+    const isRelated = namesTable || event !== undefined || outcome.startsWith('error') || WRITE.test(text);
     const last = runs.at(-1);
     if (last?.isRelated === isRelated && last.run[0].by === by) last.run.push(statement);
     else runs.push({ isRelated, run: [statement] });

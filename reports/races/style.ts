@@ -2,7 +2,7 @@
 export const RACES_STYLE = `
 main, .problem, .index { overflow-wrap: anywhere; } :is(h1, h3, figcaption) code { font-size: .92em; font-weight: inherit; }
 .index { margin: 12px 0 0; padding-left: 28px; } .index li { margin: 4px 0; } .index .badge { min-width: 88px; }
-.remedy { margin: 12px 0 0; } li:target { outline: 2px solid var(--doubt); outline-offset: 2px; }
+.remedy { margin: 12px 0 0; max-width: none; } li:target { outline: 2px solid var(--doubt); outline-offset: 2px; }
 #noise ul { columns: 280px; } #doubts li, #notes li { margin-bottom: 6px; max-width: 110ch; }
 .rows mark, .statements mark { color: inherit; font-weight: 700; padding: 1px 4px; border-radius: 3px;
   background: color-mix(in srgb, var(--bad) 16%, transparent); }

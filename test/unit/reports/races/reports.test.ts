@@ -120,6 +120,16 @@ describe('the reports of a search for races', () => {
     assert.deepEqual(withMore(100).match(/<summary>.*?</g), ['<summary>A: 100 other statements<']);
   });
 
+  it('should compare the rows of a table with a serial order, but not those of an invariant', () => {
+    const render = (service) => {
+      const rows = [{ service, table: 'stock', found: [{ amount: -1 }], expected: [], columns: [] }];
+      return page(racesRecord(false, { findings: [sampleFinding({ rows })] }));
+    };
+    assert.match(render('db'), /At once.*-1.*One after the other.*no such row/);
+    assert.match(render(''), /Rows that violate "stock".*-1/);
+    assert.doesNotMatch(render(''), /no such row/);
+  });
+
   it('should draw only the pairs that were tried, each with its worst state', () => {
     const pairs = [
       { requests: ['a', 'c'], state: 'passed', schedules: 1 },
