@@ -27,7 +27,8 @@ const GROUPS = { Problems: 1, Faults: 2, Clients: 3, Nodes: 4 } as const;
 export const chromeTrace: Reporter = {
   name: 'chrome-trace',
   file: 'chrome-trace.json',
-  wanted: ({ results, history, logs, trace }) =>
+  wanted: ({ plan, results, history, logs, trace }) =>
+    plan.races === undefined &&
     (results.valid === false || trace !== undefined) &&
     Object.values(logs).reduce((entries, log) => entries + log.length, history.length) <= SHORT_ENTRIES,
   render: (record) => render(toShownRecord(record)),

@@ -1,7 +1,8 @@
 /**
  * `npm run pictures [-- page…]`: makes the pictures in docs/pictures again. Each is a part of the report of a
- * simulated run. The command of that run comes from the page that explains the picture, so a reader who types it gets
- * the same report. The README's run has the options of `npm start`, so it shows the same bug.
+ * run. The command of that run comes from the page that explains the picture, so a reader who types it gets the same
+ * report. The README's run has the options of `npm start`, so it shows the same bug. `races` stands for its picture of
+ * a race, which needs PostgreSQL and Redis; the other runs are simulated.
  */
 import assert from 'node:assert/strict';
 import { statSync } from 'node:fs';
@@ -32,6 +33,7 @@ const button = (name: string) => (report: Page) =>
 
 const PICTURES: Readonly<Record<string, readonly Picture[]>> = {
   'README.md': [{ name: 'demo', from: '#verdict', to: '#cause' }],
+  races: [{ name: 'race', from: '#finding-1', to: '#finding-1' }],
   'docs/tutorial.md': [{ name: 'likes', from: '#verdict', to: '.first-screen .actions' }],
   'docs/reading-a-report.md': [
     { name: 'failure', from: '#verdict', to: '#cause' },
@@ -70,6 +72,15 @@ async function runDemo(folder: string): Promise<void> {
   assert.equal(code, 1, `the demo's bug was not caught; pick another seed\n${stdout}${stderr}`);
 }
 
+/** One pair of the tests' application. It runs in that folder, so that the paths of its sources are short. */
+async function runRace(folder: string): Promise<void> {
+  const args = ['races', './target.ts', '--only', 'subscribe,subscribe', '--out', join(folder, 'store')];
+  const { code, stdout, stderr } = await splitbrain(args, {
+    cwd: join(ROOT, 'test/fixtures/external/races'),
+  });
+  assert.equal(code, 1, `the race was not found\n${stdout}${stderr}`);
+}
+
 /** Follows the page up to its first command that finds a failure. */
 async function runFirstFailure(page: string, folder: string): Promise<void> {
   const steps = sectionsOf(page).flat();
@@ -105,7 +116,8 @@ const scratch = temporaryDirectory();
 try {
   const report = await browser.newPage({ viewport: VIEWPORT, colorScheme: 'light', reducedMotion: 'reduce' });
   for (const page of pages) {
-    await (page === 'README.md' ? runDemo(scratch.path) : runFirstFailure(page, scratch.path));
+    const run = { 'README.md': runDemo, races: runRace }[page];
+    await (run?.(scratch.path) ?? runFirstFailure(page, scratch.path));
     await report.goto(pathToFileURL(join(scratch.path, 'store/latest/report.html')).href);
     for (const picture of PICTURES[page]) await take(report, picture);
   }
