@@ -39,7 +39,7 @@ export function findOperation({ path, body }: SentRequest): Operation | undefine
   const { operationName, query } = json as Partial<Record<string, Json>>;
   const match = typeof query === 'string' ? OPERATION.exec(query.replaceAll(/#.*/g, '')) : null;
   const name = typeof operationName === 'string' ? operationName : match && (match[2] || match[3]);
-  if (name === null) return undefined;
+  if (name === null || !/^\w*$/.test(name)) return undefined;
   // A persisted query has only its name, so it may be a mutation.
   return { name, isMutation: typeof query !== 'string' || /\bmutation\b/.test(query) };
 }

@@ -13,7 +13,9 @@ import type { Step } from './steps.ts';
 
 /** On each side. Parallel tests put their requests between those of one test. */
 const WINDOW = 12;
-const NEIGHBOURS_MAX = 4;
+const CLOSE_MAX = 3;
+/** Up to this score, a neighbour shares little more than the user. Such pairs are mostly independent, so one will do. */
+const LOOSE_SCORE = 2;
 const OCCURRENCES_MAX = 2;
 export const PAIRS_MAX = 1000;
 
@@ -75,8 +77,10 @@ export class ScenePicker {
       .filter(({ other, score }) => score > 0 && other.needs < recorded.index && !isSame(recorded, other))
       .filter(({ place }) => Math.abs(place - at) <= WINDOW)
       .sort((a, b) => b.score - a.score || Math.abs(a.place - at) - Math.abs(b.place - at));
-    for (const each of keepFirsts(neighbours, ({ other }) => other.name).slice(0, NEIGHBOURS_MAX))
-      this.#keep(each);
+    const best = keepFirsts(neighbours, ({ other }) => other.name);
+    const close = best.filter(({ score }) => score > LOOSE_SCORE).slice(0, CLOSE_MAX);
+    const loose = best.filter(({ score }) => score <= LOOSE_SCORE).slice(0, 1);
+    for (const each of [...close, ...loose]) this.#keep(each);
   }
 
   /** Zero if the two have nothing in common. */
