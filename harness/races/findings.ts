@@ -5,7 +5,8 @@
  */
 import { getOrInsert } from '../base/collections.ts';
 import { sleep } from '../base/time.ts';
-import { withOrigins } from '../external/origins/origins.ts';
+import { type Sent, withOrigins } from '../external/origins/origins.ts';
+import type { CodePlace } from '../history/code-place.ts';
 import type { Anomaly, RaceDoubt, RaceFinding } from '../history/external/races.ts';
 import { describeViolation } from './invariants.ts';
 import { judgeBreak, judgeSchedule } from './judge/judge.ts';
@@ -13,6 +14,7 @@ import type { Noise } from './judge/noise.ts';
 import { type Plan, isBreak } from './sending.ts';
 import { GAP_MS, type Stage, type Trial } from './stage.ts';
 import { USUAL_CAUSES, findDifference } from './survey.ts';
+import { namePair } from './tally.ts';
 
 /** Once a held request is released, both run freely, so a schedule need not end alike each time. */
 const TRIES = 3;
@@ -36,6 +38,12 @@ interface Cause {
   hasFailedToRepeat?: boolean;
 }
 
+interface Repeat {
+  readonly again: Case;
+  readonly locate: (statement: Sent) => CodePlace | undefined;
+  readonly endedMs: number;
+}
+
 const nameAnomaly = ({ severity, kind, origin }: Anomaly): string => [severity, kind, origin].join('\n');
 
 export class Findings {
@@ -49,7 +57,7 @@ export class Findings {
   }
 
   get confirmed(): RaceFinding[] {
-    return [...this.#causes.values()].flatMap(({ finding, pairs }) =>
+    return this.#listCauses().flatMap(({ finding, pairs }) =>
       finding === undefined ? [] : { ...finding, pairs: [...pairs.values()] },
     );
   }
@@ -77,8 +85,8 @@ export class Findings {
         pairs: new Map(),
         cases: [],
       }));
-      cause.pairs.set(JSON.stringify(requests), requests);
-      if (cause.finding === undefined && cause.cases.length < TRIES) cause.cases.push(found);
+      cause.pairs.set(namePair(requests), requests);
+      if (cause.finding === undefined) cause.cases.push(found);
     }
   }
 
@@ -87,7 +95,7 @@ export class Findings {
     const pending = this.#listPending();
     for (let round = 0; round < TRIES; round++) {
       const open = pending.filter(({ finding }) => finding === undefined);
-      const repeats = [];
+      const repeats: Repeat[] = [];
       for (const cause of open) repeats.push(await repeat(cause.cases[round % cause.cases.length], stage));
       for (const [at, { again, endedMs, locate }] of repeats.entries()) {
         await sleep(endedMs + GAP_MS - performance.now());
@@ -103,7 +111,7 @@ export class Findings {
     for (const cause of pending) Object.assign(cause, { cases: [], hasFailedToRepeat: true });
   }
 
-  #conclude(cause: Cause, again: Case, locate: Awaited<ReturnType<typeof repeat>>['locate']): void {
+  #conclude(cause: Cause, again: Case, locate: Repeat['locate']): void {
     const anomaly = this.#judge(again).find((one) => nameAnomaly(one) === nameAnomaly(cause.anomaly));
     if (anomaly === undefined) return;
     const { requests, outcomes, statements, sent } = again.trial;
@@ -123,7 +131,17 @@ export class Findings {
       this.#causes.delete(name);
       for (const found of cause.cases) this.add(found);
     }
-    return [...this.#causes.values()].filter(isPending);
+    return this.#listCauses().filter(isPending);
+  }
+
+  /** A warning whose pairs all fail is another symptom of their race. */
+  #listCauses(): Cause[] {
+    const causes = [...this.#causes.values()];
+    const isFailure = ({ anomaly }: Cause): boolean => anomaly.severity === 'failure';
+    const failing = new Set(causes.filter(isFailure).flatMap(({ pairs }) => [...pairs.keys()]));
+    return causes.filter(
+      (cause) => isFailure(cause) || [...cause.pairs.keys()].some((pair) => !failing.has(pair)),
+    );
   }
 
   #judge({ plan, trial, orders, alone }: Case): Anomaly[] {
@@ -131,11 +149,12 @@ export class Findings {
     const ofData = isBreak(plan)
       ? judgeBreak(trial, alone[0], this.#noise)
       : plan.point && judgeSchedule(trial, { orders, alone: [alone[0], alone[1]] }, this.#noise);
-    return [
-      ...(ofData === undefined ? [] : [ofData]),
-      ...trial.violations.map((violation) => describeViolation(violation, how)),
-      ...(trial.hasCrashed ? [describeCrash(plan, how)] : []),
-    ];
+    const crashes = trial.hasCrashed ? [describeCrash(plan, how)] : [];
+    const ofInvariants = trial.violations.map((violation) => describeViolation(violation, how));
+    if (ofData?.severity !== 'failure') return [...(ofData ? [ofData] : []), ...ofInvariants, ...crashes];
+    // The race is the cause, and its name stays the same when somebody adds an invariant.
+    const violated = trial.violations.map(({ invariant }) => `. That violates the invariant "${invariant}"`);
+    return [{ ...ofData, sentence: ofData.sentence + violated.join('') }, ...crashes];
   }
 }
 
@@ -159,7 +178,7 @@ async function runSerially(names: readonly string[], stage: Stage): Promise<Pick
 }
 
 /** The trial comes first, so that nothing that its serial runs leave behind can cause it. */
-async function repeat({ plan, trial: { requests } }: Case, stage: Stage) {
+async function repeat({ plan, trial: { requests } }: Case, stage: Stage): Promise<Repeat> {
   const [trial, locate] = await withOrigins(stage.cluster, () => stage.run(requests, plan));
   const again: Case = { plan, trial, ...(await runSerially(requests, stage)) };
   return { again, locate, endedMs: performance.now() };

@@ -188,6 +188,7 @@ class Search {
     const context = {
       stage,
       tally,
+      say,
       habits: this.#habits,
       noise: this.#noise,
       findings: this.#findings,

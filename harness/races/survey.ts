@@ -22,21 +22,31 @@ export interface SurveyContext {
   readonly habits: Habits;
   readonly noise: Noise;
   readonly points: Points;
+  readonly say: (line: string, kind: 'routine') => void;
 }
 
 export const USUAL_CAUSES =
   'Background work, a file or another store that splitbrain cannot take back is the usual cause; turn it off for the test';
 
 export async function surveyRequests(names: readonly string[], context: SurveyContext): Promise<Survey> {
-  const { stage, habits } = context;
-  const isPatient = habits.hasBackground;
-  let { runs, wasSilent } = await runPasses(names, isPatient, stage);
-  const isUnsteady = (own: readonly Trial[]): boolean =>
-    findDifference(own, context.noise) !== undefined || differsInWrites(own, context.points);
-  if (!isPatient && (!wasSilent || runs.some(isUnsteady))) {
-    habits.hasBackground ||= !wasSilent;
-    await stage.restart();
-    ({ runs, wasSilent } = await runPasses(names, true, stage));
+  const { stage, habits, noise, points, say } = context;
+  const wasPatient = habits.hasBackground;
+  const first = await runPasses(names, wasPatient, stage);
+  let { runs } = first;
+  const differences = runs.flatMap((own) => {
+    const difference = findDifference(own, noise);
+    return difference === undefined ? [] : `${own[0].requests[0]} does not repeat: ${difference}`;
+  });
+  const mayWorkLate = !first.wasSilent || runs.some((own) => differsInWrites(own, points));
+  if (!wasPatient && (mayWorkLate || differences.length > 0)) {
+    say(
+      `${differences.at(0) ?? 'the application may work in the background'}; trying again slowly`,
+      'routine',
+    );
+    habits.hasBackground ||= !first.wasSilent;
+    // Only then, because a restart ends the sessions that an application keeps in memory.
+    if (differences.length > 0) await stage.restart();
+    ({ runs } = await runPasses(names, true, stage));
   }
   const survey: Survey = { alone: new Map(), obstacles: new Map() };
   for (const [at, name] of names.entries()) {

@@ -21,6 +21,7 @@ const AWAITS_READY = 'QFS';
 const COPY_END = 'c';
 /** The outcomes of EmptyQueryResponse, PortalSuspended and FunctionCallResponse. */
 const UNTAGGED: Readonly<Partial<Record<string, string>>> = { I: 'ok', s: 'suspended', V: 'FUNCTION' };
+const LONG_SELECT = /^(SELECT \S+) (?:(?! FROM |SELECT ).){100,} (FROM )/i;
 
 interface Sql {
   readonly text: string;
@@ -184,12 +185,17 @@ function readSql(sql: string, isCut: boolean): Sql {
   const names = new Map<string, string>();
   for (const value of values) names.set(value.text, `${names.get(value.text) ?? ''} ${value.names}`);
   return {
-    text: hidePasswords(hideInSql(toOneLine(sql))),
+    text: shortenColumns(hidePasswords(hideInSql(toOneLine(sql)))),
     source: isCut ? `${sql}…` : sql,
     suspects: findSuspects(sql, isCut),
     ...(values.length > 0 && { names }),
     secrets: values.flatMap(({ literal = '', names: own }) => (isSecret(own, literal) ? literal : [])),
   };
+}
+
+/** An ORM lists every column. The end of such a text would be cut, and with it the table and the condition. */
+function shortenColumns(text: string): string {
+  return text.length > TEXT_MAX / 2 ? text.replace(LONG_SELECT, '$1 … $2') : text;
 }
 
 /** A statement or a portal that was made in SQL, with PREPARE or DECLARE. Any of its values may be a secret. */
