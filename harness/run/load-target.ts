@@ -258,9 +258,11 @@ export function requireNodeProgram(
 ): asserts target is ProgramTarget {
   const { name, system } = target;
   if (system === undefined) return;
+  const isForRaces = target.workloads.length === 0 && hasDatabase(system);
+  const remedy = isForRaces ? '`splitbrain races`' : '`splitbrain explore`, or `splitbrain test` with --runs';
   throw new UsageError(
     `${what} needs a program that is written for splitbrain (\`nodeModule\`), and ${name} is an external system, ` +
-      'which cannot be simulated that way; use `splitbrain explore`, or `splitbrain test` with --runs',
+      `which cannot be simulated that way; use ${remedy}`,
   );
 }
 
