@@ -85,7 +85,9 @@ export class ScenePicker {
 
   /** Zero if the two have nothing in common. */
   #rate(recorded: Step, other: Step): number {
-    const sharesId = [...recorded.ids].some((id) => other.ids.has(id));
+    // An id that is only in the rows of both is mostly that of the user.
+    const sharesId =
+      recorded.sentIds.some((id) => other.ids.has(id)) || other.sentIds.some((id) => recorded.ids.has(id));
     const sharesUser = recorded.user !== '' && recorded.user === other.user;
     const sharesTable =
       this.#tables.get(other.name)?.some((table) => recorded.tables.includes(table)) === true;
@@ -99,7 +101,7 @@ export class ScenePicker {
       ({ index, name, outcome }) =>
         index > recorded.index && index < other.index && name === recorded.name && outcome === 'ok',
     );
-    return shared + (isRefused && !isRepeated ? 3 : 1);
+    return isRefused && !isRepeated ? 3 * shared + 1 : shared + 1;
   }
 
   /** Among equals the first stays, so that many pairs share few scenes. */

@@ -40,7 +40,9 @@ export interface Step {
   readonly tables: readonly string[];
   /** What it has written, without the values. */
   readonly effect: string;
-  /** The ids that it has sent, and those in the rows that it has written. */
+  /** The ids in its path and its fields. */
+  readonly sentIds: readonly string[];
+  /** Those, and the ids in the rows that it has written. */
   readonly ids: ReadonlySet<string>;
   /** The credentials in its headers. */
   readonly user: string;
@@ -66,12 +68,14 @@ export class StepReader {
     const segments = request.path.split('?', 1)[0].split('/');
     const fields = listRequestFields(request);
     const credentials = Object.entries(request.headers).flatMap(listCredentials);
-    const sent = new Set([...segments.map(decode), ...fields.map(([, value]) => value), ...credentials]);
+    const values = [...segments.map(decode), ...fields.map(([, value]) => value)];
+    const sent = new Set([...values, ...credentials]);
     const needs = [...sent].reduce((latest, value) => Math.max(latest, this.#ids.get(value) ?? -1), -1);
     for (const word of credentials) this.secrets.add(word);
     for (const field of fields) this.#learnSecret(field);
     if (response !== undefined) this.#learnFromResponse(response);
     const written = writes.flatMap((change) => this.#learnFromRow(change, index, sent));
+    const sentIds = values.filter((value) => this.#ids.has(value));
 
     const route = segments.map((each) => (this.#isId(decode(each)) ? ':id' : each)).join('/');
     const isRefused =
@@ -85,7 +89,8 @@ export class StepReader {
       mayWrite: !isRead || writes.length > 0,
       tables: [...new Set(writes.map(({ service, table }) => `${service} ${table}`))],
       effect: [...new Set(writes.map(describeEffect))].sort().join(),
-      ids: new Set([...sent, ...written].filter((value) => this.#ids.has(value))),
+      sentIds,
+      ids: new Set([...sentIds, ...written]),
       user: credentials.join(),
       needs,
     };

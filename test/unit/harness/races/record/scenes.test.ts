@@ -120,6 +120,24 @@ describe('the scenes of a recording', () => {
     assert.equal(path, '/orders/7/ship');
   });
 
+  it("prefer another user's refusal to the other requests of the same user", () => {
+    const as = (user) => ({ cookie: `sid=session-of-${user}` });
+    const write = (table) => [
+      `POST /${table}`,
+      { headers: as('ann'), writes: [insert(table, { user_id: 1 })] },
+    ];
+    const { pairs } = record([
+      ['POST /login', { writes: [insert('session', { id: 'session-of-ann' })] }],
+      write('leave'),
+      ...['a', 'b', 'c', 'd'].map(write),
+      ['POST /leave', { headers: as('bob'), status: 409 }],
+    ]);
+    assert.deepEqual(
+      pairs.filter((pair) => pair.startsWith('1:')),
+      ['1: POST /leave + POST /leave', '1: POST /leave + another POST /leave', '1: POST /a + POST /leave'],
+    );
+  });
+
   it('begin before the last request that a limit allows', () => {
     const book = (user, details) => ['POST /bookings', { body: { user }, ...details }];
     const writes = [insert('booking', {})];
