@@ -13,9 +13,11 @@ if (isMainThread) {
   let end: ReturnType<typeof traceWrites> | undefined;
   harness.on('error', () => undefined);
   harness.write(`${SETTINGS.secret}\n`);
-  harness.on('data', (command) => {
-    const writes = end?.() ?? [];
-    end = String(command).startsWith('begin') ? traceWrites() : undefined;
-    harness.write(`${JSON.stringify(writes.map((write) => ({ ...write, from: SETTINGS.node })))}\n`);
+  harness.on('data', (chunk) => {
+    for (const command of String(chunk).trim().split('\n')) {
+      const writes = end?.() ?? [];
+      end = command === 'begin' ? traceWrites() : undefined;
+      harness.write(`${JSON.stringify(writes.map((write) => ({ ...write, from: SETTINGS.node })))}\n`);
+    }
   });
 }

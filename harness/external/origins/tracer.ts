@@ -20,13 +20,17 @@ const FILE = '.splitbrain-origins.cjs';
 /** A process that waits for its child with `execSync` never responds. */
 const RESPONSE_MS = 5000;
 
+type Command = 'begin' | 'end';
+type Lines = AsyncIterator<string, undefined>;
+
 export class OriginTracer {
   readonly #server = createServer((socket) => void this.#accept(socket));
   readonly #sockets = new Set<Socket>();
-  readonly #processes = new Map<Socket, AsyncIterator<string, undefined>>();
+  readonly #processes = new Map<Socket, Lines>();
   /** Keeps other programs of this machine from naming files for the report. */
   readonly #secret = randomUUID();
   #script = '';
+  #isTracing = false;
 
   async open(): Promise<void> {
     const { build } = await import('esbuild');
@@ -83,22 +87,30 @@ export class OriginTracer {
     });
     const lines = createInterface(socket)[Symbol.asyncIterator]();
     const greeting = await lines.next().catch(() => undefined);
-    if (greeting?.value === this.#secret) this.#processes.set(socket, lines);
-    else socket.destroy();
+    if (greeting?.value !== this.#secret) return void socket.destroy();
+    // A trial may begin with a restart. The process responds only when it has loaded its code, so nobody waits for it.
+    if (this.#isTracing) {
+      socket.write('begin\n');
+      lines.next().catch(() => undefined);
+    }
+    this.#processes.set(socket, lines);
   }
 
-  async #askAll(command: 'begin' | 'end'): Promise<TracedWrite[]> {
-    const responses = [...this.#processes].map(async ([socket, lines]) => {
-      try {
-        socket.write(`${command}\n`);
-        const { value = '' } = await within(RESPONSE_MS, lines.next());
-        return JSON.parse(value) as TracedWrite[];
-      } catch {
-        // Its late response would be taken for the next one.
-        socket.destroy();
-        return [];
-      }
-    });
+  async #askAll(command: Command): Promise<TracedWrite[]> {
+    this.#isTracing = command === 'begin';
+    const responses = [...this.#processes].map(([socket, lines]) => ask(socket, lines, command));
     return (await Promise.all(responses)).flat();
+  }
+}
+
+async function ask(socket: Socket, lines: Lines, command: Command): Promise<TracedWrite[]> {
+  try {
+    socket.write(`${command}\n`);
+    const { value = '' } = await within(RESPONSE_MS, lines.next());
+    return JSON.parse(value) as TracedWrite[];
+  } catch {
+    // Its late response would be taken for the next one.
+    socket.destroy();
+    return [];
   }
 }

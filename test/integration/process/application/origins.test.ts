@@ -52,9 +52,12 @@ describe('the origins of statements', () => {
     });
   const call = (name) => cluster.system.access('app', 60_000).get('http', `/${name}`);
 
-  async function findPlaces(name) {
+  async function findPlaces(name, prepare = () => undefined) {
     tagged.length = 0;
-    const [, find] = await withOrigins(cluster, () => call(name));
+    const [, find] = await withOrigins(cluster, async () => {
+      await prepare();
+      await call(name);
+    });
     return tagged.map(({ tag, sent }) => ({ tag, place: find(sent) }));
   }
   const readLine = (place) => place?.source.lines[place.line - place.source.firstLine];
@@ -136,6 +139,15 @@ describe('the origins of statements', () => {
   it("should name a library's line if the user has none", async () => {
     const [{ place }] = await findPlaces('library');
     assert.equal(readLine(place), LIBRARY);
+  });
+
+  it('should name lines in an instance that starts during the work', async () => {
+    const [{ place }] = await findPlaces('compiled', async () => {
+      await cluster.kill('app');
+      await cluster.restart('app');
+      await cluster.awaitReady();
+    });
+    assert.equal(place.line, 5);
   });
 
   it("should keep the user's NODE_OPTIONS", async () => {
