@@ -12,12 +12,13 @@ import { describeViolation } from './invariants.ts';
 import { judgeBreak, judgeSchedule } from './judge/judge.ts';
 import type { Noise } from './judge/noise.ts';
 import { type Plan, isBreak } from './sending.ts';
-import { GAP_MS, type Stage, type Trial } from './stage.ts';
+import { type Care, GAP_MS, type Stage, type Trial } from './stage.ts';
 import { USUAL_CAUSES, findDifference } from './survey.ts';
 import { namePair } from './tally.ts';
 
 /** Once a held request is released, both run freely, so a schedule need not end alike each time. */
 const TRIES = 3;
+const CAREFUL: Care = { isCareful: true };
 
 /** A trial with the serial runs that it is compared with. */
 export interface Case {
@@ -75,6 +76,11 @@ export class Findings {
 
   get hasPending(): boolean {
     return this.#listPending().length > 0;
+  }
+
+  /** Whether the case shows an anomaly that no case has shown before. */
+  isNew(found: Case): boolean {
+    return this.#judge(found).some((anomaly) => !this.#causes.has(nameAnomaly(anomaly)));
   }
 
   add(found: Case): void {
@@ -171,15 +177,15 @@ export function listOrders([first, second]: readonly string[]): number[][] {
 async function runSerially(names: readonly string[], stage: Stage): Promise<Pick<Case, 'orders' | 'alone'>> {
   const alone: Trial[] = [];
   const orders: Trial[] = [];
-  for (const name of names) alone.push(await stage.run([name], { order: [0] }));
+  for (const name of names) alone.push(await stage.run([name], { order: [0] }, CAREFUL));
   if (names.length === 2)
-    for (const order of listOrders(names)) orders.push(await stage.run(names, { order }));
+    for (const order of listOrders(names)) orders.push(await stage.run(names, { order }, CAREFUL));
   return { alone, orders };
 }
 
 /** The trial comes first, so that nothing that its serial runs leave behind can cause it. */
 async function repeat({ plan, trial: { requests } }: Case, stage: Stage): Promise<Repeat> {
-  const [trial, locate] = await withOrigins(stage.cluster, () => stage.run(requests, plan));
+  const [trial, locate] = await withOrigins(stage.cluster, () => stage.run(requests, plan, CAREFUL));
   const again: Case = { plan, trial, ...(await runSerially(requests, stage)) };
   return { again, locate, endedMs: performance.now() };
 }

@@ -1,6 +1,5 @@
 /** Tries all that belongs to one starting state: each request alone, each pair, and each broken connection. */
-import { type Findings, listOrders } from './findings.ts';
-import type { Point } from './points.ts';
+import { type Case, type Findings, listOrders } from './findings.ts';
 import type { Scene } from './requests.ts';
 import type { Plan } from './sending.ts';
 import type { Care, Trial } from './stage.ts';
@@ -8,7 +7,12 @@ import { type Survey, type SurveyContext, USUAL_CAUSES, findDifference, surveyRe
 import type { Tally } from './tally.ts';
 
 /** A pair gets a second try, because one stray write of a timer is enough to spoil the first. */
-const ATTEMPTS: readonly Care[] = [{}, {}, { restarts: true }, { restarts: true, isPatient: true }];
+const ATTEMPTS: readonly Care[] = [
+  {},
+  { isCareful: true },
+  { restarts: true },
+  { restarts: true, isPatient: true },
+];
 
 export interface SceneContext extends SurveyContext {
   readonly findings: Findings;
@@ -55,6 +59,7 @@ export class SceneSearch {
       await afterStep();
     }
     const revived = await this.#revive();
+    await this.#findWriter();
     for (const pair of sorted.filter((names) => names.some((name) => revived.includes(name))))
       await this.#tryPair(pair);
     for (const name of breaks) {
@@ -70,7 +75,7 @@ export class SceneSearch {
   #noteSerial(plan: Plan, trial: Trial): void {
     const { findings, noise, tally } = this.#context;
     const hasEffect = noise.hasEffect(trial);
-    tally.hasEffect ||= hasEffect;
+    if (hasEffect && trial.requests.length === 1) tally.writers.add(trial.requests[0]);
     // A recorded request has written once. If it does not again, something has remembered it.
     for (const [at, name] of trial.requests.entries())
       if (trial.outcomes[at].type === 'ok' && (hasEffect || name !== this.#scene.recorded))
@@ -100,7 +105,7 @@ export class SceneSearch {
     alone: readonly Trial[],
     care: Care,
   ): Promise<string | undefined> {
-    const { stage, noise, points, findings, tally } = this.#context;
+    const { stage, noise, points, tally } = this.#context;
     const serial = listOrders(pair).map((order): Plan => ({ order }));
     const orders: Trial[] = [];
     for (const plan of serial) orders.push(await stage.run(pair, plan, care));
@@ -129,7 +134,7 @@ export class SceneSearch {
 
     for (const [at, plan] of serial.entries()) this.#noteSerial(plan, orders[at]);
     for (const [at, trial] of trials.entries())
-      if (trial.hold === 'reached') findings.add({ plan: plans[at], trial, orders, alone });
+      await this.#judge({ plan: plans[at], trial, orders, alone }, care);
     // A statement that may write need not, and can then not be held inside.
     const holds = trials.flatMap(({ hold }, at) =>
       hold === 'missed' && plans[at].point?.isInside ? [] : [hold],
@@ -143,41 +148,51 @@ export class SceneSearch {
     else if (holds.includes('missed'))
       tally.doubt(
         pair,
-        `${pair.join(' and ')} could not be held before a write that comes only sometimes. A cache is the usual cause; turn it off for the test`,
+        `${pair.join(' and ')} could not be held before a write that comes only sometimes. ` +
+          'A cache is the usual cause; turn it off for the test',
       );
     return undefined;
   }
 
   /** A pool may still have a connection that the trial before has broken. */
-  async #runToPoint(
-    names: readonly string[],
-    plan: Plan & { point?: Point },
-    care: Care = {},
-  ): Promise<Trial> {
+  async #runToPoint(names: readonly string[], plan: Plan, care: Care = {}): Promise<Trial> {
     const trial = await this.#context.stage.run(names, plan, care);
     return trial.hold === 'missed' ? this.#context.stage.run(names, plan, care) : trial;
   }
 
+  /** Work that came too late for its trial looks like a race, so a trial with something new is made again with care. */
+  async #judge(found: Case, care: Care = {}): Promise<void> {
+    const { stage, habits, findings } = this.#context;
+    const { plan, trial } = found;
+    const isDoubtful = habits.lags.size > 0 && trial.hold === 'reached' && findings.isNew(found);
+    const again = isDoubtful ? await stage.run(trial.requests, plan, { ...care, isCareful: true }) : trial;
+    if (trial.hold === 'reached') findings.add({ ...found, trial: again.hold === 'reached' ? again : trial });
+  }
+
   async #tryBreaks(name: string): Promise<void> {
-    const { points, findings, tally } = this.#context;
+    const { points, tally } = this.#context;
     const alone = this.#survey.alone.get(name);
-    for (const point of alone?.outcomes[0].type === 'ok' ? points.listBreaks(alone) : []) {
-      const plan = { order: [0], point };
-      const trial = await this.#runToPoint([name], plan);
-      if (alone === undefined || trial.hold !== 'reached') continue;
-      tally.breaks++;
-      findings.add({ plan, trial, orders: [], alone: [alone] });
-    }
+    if (alone?.outcomes[0].type === 'ok')
+      for (const point of points.listBreaks(alone)) {
+        const plan = { order: [0], point };
+        const trial = await this.#runToPoint([name], plan);
+        if (trial.hold === 'reached') tally.breaks++;
+        await this.#judge({ plan, trial, orders: [], alone: [alone] });
+      }
     tally.finishBreaks();
   }
 
-  /** Gives the requests that have never succeeded a restart, in case a cache refuses them. Returns those that it helps. */
+  /** Gives each request that has never succeeded a restart, in case a cache refuses it. Returns those that it helps. */
   async #revive(): Promise<string[]> {
     const { stage, habits, tally } = this.#context;
     const revived: string[] = [];
     for (const [name, { outcomes }] of this.#survey.alone) {
       if (!this.#isRequired(name)) continue;
       if (this.#succeeded.has(name) || (await this.#succeedsAfterAnother(name))) {
+        if (outcomes[0].type === 'ok' && !tally.writers.has(name))
+          tally.note(
+            `${name} succeeded without changing any data. If it should write, look at its response.`,
+          );
         if (outcomes[0].type !== 'ok')
           tally.note(
             `${name} succeeds only after another request, so its races with the rest were not tested.`,
@@ -196,6 +211,13 @@ export class SceneSearch {
       }
     }
     return revived;
+  }
+
+  /** A part whose own requests only read must still show that the search as a whole tests something. */
+  async #findWriter(): Promise<void> {
+    const { stage, isPart, tally } = this.#context;
+    for (const name of isPart ? Object.keys(this.#scene.requests) : [])
+      if (tally.writers.size === 0) this.#noteSerial({ order: [0] }, await stage.run([name], { order: [0] }));
   }
 
   /** The pair in which the request succeeds may belong to another part. */

@@ -29,6 +29,8 @@ import { Tally, namePair } from './tally.ts';
 const PREPARE_MS = 120_000;
 /** Fresh starts take at most one part of the time in this many, except for the first and the last. */
 const CONFIRM_SHARE = 6;
+/** A log gets only the lines that are kept. */
+const PROGRESS_MS = { routine: 1000, kept: 60_000 };
 /** The silence after which the work of a recorded request is over, without and with background work. */
 const RECORD_QUIET_MS = { plain: 5, background: 250 };
 
@@ -72,6 +74,7 @@ class Search {
   readonly #findings: Findings;
   #deadlineMs: number;
   #confirmAfterMs = 0;
+  #shownMs = { routine: 0, kept: performance.now() };
   /** An anomaly is repeated even after the budget, because it may turn an unknown verdict into a failure. */
   #isConfirming = false;
 
@@ -84,7 +87,10 @@ class Search {
   async run(): Promise<RaceReport> {
     const { cluster, settings, signal } = this.#search;
     const tally = this.#tally;
+    const budget = `The budget of ${formatDuration(settings.budgetMs)}`;
+    const start = formatDuration(performance.now() - this.#search.begunMs);
     try {
+      this.#checkTime();
       await (settings.record === undefined
         ? this.#withWritten(cluster, true, (stage, scene) => this.#searchScenes(stage, [scene]))
         : this.#searchRecorded(settings.record));
@@ -93,7 +99,7 @@ class Search {
       else if (error instanceof OutOfTime)
         tally.doubt(
           [],
-          `The budget of ${formatDuration(settings.budgetMs)} ended with ${tally.describeRest()}. Raise --budget`,
+          `${budget} ended with ${tally.describeRest()}; the start took ${start} of it. Raise --budget`,
         );
       else throw error;
     }
@@ -163,19 +169,20 @@ class Search {
 
   async #withStage(cluster: Cluster, work: (stage: Stage) => Promise<void>): Promise<void> {
     const { invariants, timeoutMs, signal } = this.#search;
-    const checkTime = (): void => {
-      signal.throwIfAborted();
-      if (!this.#isConfirming && performance.now() > this.#deadlineMs) throw new OutOfTime();
-    };
     const stage = await Stage.open(cluster, {
       invariants,
       timeoutMs,
       signal,
-      checkTime,
+      checkTime: () => this.#checkTime(),
       habits: this.#habits,
       noise: this.#noise,
     });
     await work(stage).finally(() => stage.close());
+  }
+
+  #checkTime(): void {
+    this.#search.signal.throwIfAborted();
+    if (!this.#isConfirming && performance.now() > this.#deadlineMs) throw new OutOfTime();
   }
 
   async #searchScenes(stage: Stage, scenes: readonly Scene[]): Promise<void> {
@@ -195,7 +202,7 @@ class Search {
       points: new Points(stage.log.postgres, this.#noise),
       isPart: settings.part !== undefined,
       afterStep: async (): Promise<void> => {
-        say(`racing: ${tally.progress}`, 'routine');
+        this.#showProgress();
         // A restart in the middle of a recorded scene could end the sessions that it needs.
         if (settings.record === undefined && performance.now() > this.#confirmAfterMs)
           await this.#confirm(stage);
@@ -213,6 +220,14 @@ class Search {
       await this.#confirm(stage);
     }
     this.#noteLimits(stage);
+  }
+
+  #showProgress(): void {
+    const nowMs = performance.now();
+    const isKept = nowMs - this.#shownMs.kept > PROGRESS_MS.kept;
+    if (!isKept && nowMs - this.#shownMs.routine < PROGRESS_MS.routine) return;
+    this.#shownMs = { routine: nowMs, kept: isKept ? nowMs : this.#shownMs.kept };
+    this.#search.say(`racing: ${this.#tally.progress}`, isKept ? undefined : 'routine');
   }
 
   /** A recording cannot be made again, so there a fresh start is a restart of the instances. */
@@ -252,7 +267,7 @@ class Search {
     const { restarts, isPinned } = this.#habits;
     const { part, only = [] } = this.#search.settings;
     const tally = this.#tally;
-    if (!tally.hasEffect && !tally.isEmpty && part === undefined)
+    if (tally.writers.size === 0 && !tally.isEmpty)
       tally.doubt([], 'No request changed any data, so nothing was tested. Race requests that write');
     for (const requests of part === undefined ? only : [])
       if (!tally.has(requests))

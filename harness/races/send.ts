@@ -93,6 +93,8 @@ export async function send(name: string, request: RaceRequest, access: Access): 
       const text = typeof result.text === 'string' ? `: ${result.text}` : '';
       return toResponse(status < 500 ? 'refused' : 'failed', `status ${status}${text}`, successes, false);
     }
+    const complaint = findGraphqlError(result);
+    if (complaint !== undefined) return toResponse('refused', complaint, successes, false);
     if (successes.length === 0) successes.push({ f: name, value: (result ?? null) as Json });
     return { outcome: { type: 'ok' }, successes, isLost: false };
   } catch (error) {
@@ -118,6 +120,13 @@ function toResponse(
 function findStatus(value: unknown): number | undefined {
   const { status } = Object(value) as { status?: unknown };
   return typeof status === 'number' ? status : undefined;
+}
+
+/** GraphQL responds to a failure with 200. */
+function findGraphqlError(body: unknown): string | undefined {
+  const { errors, data: _data, extensions: _extensions, ...rest } = Object(body) as Record<string, unknown>;
+  const { message } = Object(Array.isArray(errors) && errors[0]) as { message?: unknown };
+  return typeof message === 'string' && Object.keys(rest).length === 0 ? message : undefined;
 }
 
 /** As `fetch`, axios and `session.request` return it. A body may have a `status` of its own. */

@@ -83,15 +83,11 @@ export class Sending {
   /** By position. */
   readonly #running: Running[] = [];
   readonly #waited = new Set<string>();
-  readonly #holdLimitMs: number;
 
   constructor(site: Site, plan: Plan, options: SendingOptions) {
     this.#site = site;
     this.#plan = plan;
     this.#options = options;
-    const usualMs = Math.max(0, ...(plan.usual ?? []).map(({ tookMs }) => tookMs));
-    this.#holdLimitMs =
-      plan.usual === undefined ? 0 : SILENCE.ms + SILENCE.perUsualMs * usualMs + options.quietMs;
   }
 
   async run(): Promise<Sendings> {
@@ -106,11 +102,14 @@ export class Sending {
       await application.steer({ ...point, action: isBreak(this.#plan) ? 'break' : 'hold' });
       hold = await this.#follow(point).finally(() => application.steer());
     }
-    for (const position of order) {
-      const running = (this.#running[position] as Running | undefined) ?? this.#begin(position);
-      await Promise.all([running, ...this.#running.filter(Boolean)].map(({ response }) => response));
-      isSettled = (await traffic.settle(quietMs, settleLimitMs)) && isSettled;
-      if (hold !== undefined && this.#running.filter(Boolean).length === order.length) break;
+    const finish = async (): Promise<void> => {
+      await Promise.all(this.#running.flatMap(({ response }) => [response]));
+      if (!(await traffic.settle(quietMs, settleLimitMs))) isSettled = false;
+    };
+    if (point !== undefined) await finish();
+    for (const position of order.filter((one) => !(one in this.#running))) {
+      this.#begin(position);
+      await finish();
     }
     const responses = await Promise.all(this.#running.map(({ response }) => response));
     const tookMs = Math.max(...this.#running.map(({ begunMs, endedMs = begunMs }) => endedMs - begunMs));
@@ -123,7 +122,8 @@ export class Sending {
     const { system, traffic } = this.#site;
     const { requests, timeoutMs } = this.#options;
     const instance = system.entries[(position + (this.#plan.instance ?? 0)) % system.entries.length];
-    const access = system.access(instance, timeoutMs + this.#holdLimitMs);
+    // The first request of a schedule also waits for the second one.
+    const access = system.access(instance, this.#plan.usual === undefined ? timeoutMs : 2 * timeoutMs);
     traffic.turn = position;
     const running: Running = {
       instance,
@@ -149,7 +149,7 @@ export class Sending {
     try {
       await application.steer();
       const isOver = (): boolean => traffic.cued?.isOpen !== true;
-      await traffic.until(async () => isOver() || postgres.isBlocked([backend]), this.#holdLimitMs);
+      await traffic.until(async () => isOver() || postgres.isBlocked([backend]), this.#options.timeoutMs);
       return isOver() ? 'missed' : await this.#runSecond();
     } finally {
       await release();
@@ -159,13 +159,18 @@ export class Sending {
   async #runSecond(): Promise<Hold> {
     const { traffic } = this.#site;
     const [first, position] = this.#plan.order;
+    const { quietMs, timeoutMs } = this.#options;
+    const begunMs = performance.now();
     const second = this.#begin(position);
     const isOver = (): boolean =>
       second.endedMs !== undefined &&
-      traffic.isQuiet(this.#options.quietMs, second.endedMs - performance.timeOrigin, position);
+      traffic.isQuiet(quietMs, second.endedMs - performance.timeOrigin, position);
     const isShared = second.instance === this.#running[first].instance;
     const isQueued = (): boolean => isShared && traffic.hasQueue && second.endedMs === undefined;
-    await traffic.until(async () => isOver() || isQueued() || this.#waits(position), this.#holdLimitMs);
+    const usualMs = Math.max(0, ...(this.#plan.usual ?? []).map(({ tookMs }) => tookMs));
+    const isSilent = (): boolean =>
+      traffic.isQuiet(SILENCE.ms + SILENCE.perUsualMs * usualMs, begunMs, position);
+    await traffic.until(async () => isOver() || isQueued() || isSilent() || this.#waits(position), timeoutMs);
     traffic.turn = second.endedMs === undefined ? undefined : first;
     return isQueued() ? 'queued' : 'reached';
   }

@@ -40,6 +40,8 @@ export class Habits {
   readonly lags = new Map<string, number>();
   /** The requests that repeat only on instances that have just started. */
   readonly restarts = new Set<string>();
+  /** The requests that have been watched for late work. A recording has them in many starting states. */
+  readonly watched = new Set<string>();
   /** Whether a request has ignored the instance that it was given. */
   isPinned = false;
 }
@@ -57,6 +59,8 @@ export interface StageOptions {
 /** More care than `Habits` ask for. */
 export interface Care {
   readonly isPatient?: boolean;
+  /** Patient only with requests that are known to go on after their responses. A busy machine delays that work. */
+  readonly isCareful?: boolean;
   readonly restarts?: boolean;
 }
 
@@ -189,10 +193,12 @@ export class Stage {
     checkTime();
     if (care.restarts === true || names.some((name) => habits.restarts.has(name))) await this.restart();
     this.#isFresh = false;
+    const lagMs = this.#findLag(names);
+    const isPatient = care.isPatient === true || (care.isCareful === true && lagMs > 0);
     const sending = new Sending(this, plan, {
       requests: names.map((name) => [name, requests[name]]),
       timeoutMs,
-      quietMs: care.isPatient === true ? PATIENT_MS : this.#findLag(names),
+      quietMs: Math.max(lagMs, isPatient ? PATIENT_MS : 0),
       settleLimitMs: SETTLE_LIMIT_MS,
     });
     const { responses, lateGapMs, isPinned, ...performed } = await sending.run();

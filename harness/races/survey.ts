@@ -26,19 +26,21 @@ export interface SurveyContext {
 }
 
 export const USUAL_CAUSES =
-  'Background work, a file or another store that splitbrain cannot take back is the usual cause; turn it off for the test';
+  'The usual causes are background work, and files or other stores that splitbrain cannot take back';
 
 export async function surveyRequests(names: readonly string[], context: SurveyContext): Promise<Survey> {
   const { stage, habits, noise, points, say } = context;
   const wasPatient = habits.hasBackground;
-  const first = await runPasses(names, wasPatient, stage);
+  const unwatched = names.filter((name) => !habits.watched.has(name));
+  for (const name of names) habits.watched.add(name);
+  const first = await runPasses(names, wasPatient ? unwatched : [], unwatched.length > 0, stage);
   let { runs } = first;
   const differences = runs.flatMap((own) => {
     const difference = findDifference(own, noise);
     return difference === undefined ? [] : `${own[0].requests[0]} does not repeat: ${difference}`;
   });
   const mayWorkLate = !first.wasSilent || runs.some((own) => differsInWrites(own, points));
-  if (!wasPatient && (mayWorkLate || differences.length > 0)) {
+  if (!(wasPatient && unwatched.length === names.length) && (mayWorkLate || differences.length > 0)) {
     say(
       `${differences.at(0) ?? 'the application may work in the background'}; trying again slowly`,
       'routine',
@@ -46,7 +48,7 @@ export async function surveyRequests(names: readonly string[], context: SurveyCo
     habits.hasBackground ||= !first.wasSilent;
     // Only then, because a restart ends the sessions that an application keeps in memory.
     if (differences.length > 0) await stage.restart();
-    ({ runs } = await runPasses(names, true, stage));
+    ({ runs } = await runPasses(names, names, true, stage));
   }
   const survey: Survey = { alone: new Map(), obstacles: new Map() };
   for (const [at, name] of names.entries()) {
@@ -57,18 +59,25 @@ export async function surveyRequests(names: readonly string[], context: SurveyCo
   return survey;
 }
 
-/** The second pass goes backwards, so that late work lands in other trials, and to another instance. */
+/**
+ * The second pass goes to another instance, and backwards, so that late work lands in other trials.
+ *
+ * @param slow the requests after which the first pass waits for late work
+ * @param pauses whether to watch for late work after the second pass
+ */
 async function runPasses(
   names: readonly string[],
-  isPatient: boolean,
+  slow: readonly string[],
+  pauses: boolean,
   stage: Stage,
 ): Promise<{ runs: Trial[][]; wasSilent: boolean }> {
   const runs = names.map((): Trial[] => []);
   const positions = [...names.keys()];
-  for (const at of positions) runs[at].push(await stage.run([names[at]], { order: [0] }, { isPatient }));
+  for (const at of positions)
+    runs[at].push(await stage.run([names[at]], { order: [0] }, { isPatient: slow.includes(names[at]) }));
   for (const at of positions.toReversed())
     runs[at].push(await stage.run([names[at]], { order: [0], instance: 1 }));
-  const wasSilent = await stage.staysSilent(GAP_MS);
+  const wasSilent = !pauses || (await stage.staysSilent(GAP_MS));
   if (!wasSilent) await stage.undo();
   for (const at of positions) runs[at].push(await stage.run([names[at]], { order: [0] }));
   return { runs, wasSilent };

@@ -16,8 +16,8 @@ export const namePair = (requests: readonly string[]): string => JSON.stringify(
 
 export class Tally {
   breaks = 0;
-  /** Whether any request has changed data. */
-  hasEffect = false;
+  /** The requests that change data when they run alone. */
+  readonly writers = new Set<string>();
   readonly #pairs = new Map<string, Entry>();
   readonly #doubts = new Map<string, RaceDoubt>();
   readonly #notes = new Set<string>();
@@ -82,6 +82,7 @@ export class Tally {
   /** What is left to try, in words. */
   describeRest(): string {
     const left = [...this.#pairs.values()].filter(({ planned, finished }) => finished < planned);
+    if (this.isEmpty) return 'nothing tried';
     if (left.length === 0) return `the broken connections of ${plural(this.#breaksLeft, 'request')} untried`;
     return `${plural(left.length, 'pair')} untried, such as ${left[0].requests.join(' and ')}`;
   }
