@@ -3,7 +3,7 @@
  * drops cases of equal names, shows all. Missing or incomplete shards add a case. The file is red when the gate is.
  */
 import { placeLines } from '../../harness/history/code-place.ts';
-import { ENTRY_STATES, type EntryVerdict, type Gate } from '../../harness/suite/gate.ts';
+import { ENTRY_STATES, type EntryVerdict, type Finding, type Gate } from '../../harness/suite/gate.ts';
 import { type TestCase, junitText } from '../junit.ts';
 import { entryWords, findingLines, findingTitle } from './gate-words.ts';
 import { SIGNATURE } from './view.ts';
@@ -18,17 +18,29 @@ export function gateJunit(gate: Gate): string {
     outcome: { kind, message, text: problems.join('\n') },
   }));
   const byName = entries.toSorted((left, right) => left.name.localeCompare(right.name, 'en'));
-  const cases = [...byName.map((entry) => caseOf(entry, gate)), ...shards];
+  const cases = [...byName.flatMap((entry) => listCases(entry, gate)), ...shards];
   const seconds = cases.reduce((sum, one) => sum + one.seconds, 0);
   return junitText({ name: 'splitbrain', seconds, properties: { origin, madeBy: SIGNATURE }, cases });
 }
 
-function caseOf(entry: EntryVerdict, { findings }: Gate): TestCase {
+/** The findings of a search for races have separate causes, so each is a case of its own. */
+function listCases(entry: EntryVerdict, { findings }: Gate): TestCase[] {
+  const own = findings.filter(({ entries }) => entries.includes(entry.name));
+  if (own.at(0)?.isRaces !== true || !['failed', 'old', 'known'].includes(entry.state))
+    return [caseOf(entry, own)];
+  return own.map((finding) => {
+    const { failure, blocks, status, sentence } = finding;
+    const state = blocks ? 'failed' : status === 'old' ? 'old' : 'known';
+    const name = `${entry.name}: ${failure}`;
+    return caseOf({ ...entry, name, state, words: sentence, ms: entry.ms / own.length }, [finding]);
+  });
+}
+
+function caseOf(entry: EntryVerdict, own: readonly Finding[]): TestCase {
   const { name, state, ms, command } = entry;
   const { valid, word } = ENTRY_STATES[state];
   const about = { name, seconds: ms / 1000, output: entry.notes?.join('\n') };
   if (state === 'passed' || state === 'caught') return { ...about, outcome: { kind: 'passed' } };
-  const own = findings.filter(({ entries }) => entries.includes(name));
   const told = own.map((finding) => [
     findingTitle(finding),
     ...findingLines(finding),

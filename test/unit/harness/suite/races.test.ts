@@ -10,6 +10,7 @@ import { placeRuns } from '../../../../harness/tasks/pages/unstored.ts';
 import { planSuite } from '../../../../harness/tasks/suite/plan.ts';
 import { ROOT } from '../../../support/e2e/cli.ts';
 import { entryNamed, journalWith, runLine } from '../../../support/journals.ts';
+import { parseXml } from '../../../support/xml.ts';
 
 describe('the plan of a suite with races', () => {
   const target = './operations.ts';
@@ -104,11 +105,23 @@ describe('the verdict of a suite with races', () => {
       gate.findings.map(({ sentence, command }) => [sentence, command.split(' --finding ')[1]]),
       [LOST, TWICE].map((name) => [`Saw ${name}.`, `'${name}'`]),
     );
-    assert.ok(gateJunit(gate).includes(`Saw ${TWICE}.\n`));
     const rows = placeRuns(joinAttempts([journal]).runs, [journal]);
     assert.deepEqual(
       rows.map(({ failure }) => failure),
       [LOST, TWICE],
+    );
+  });
+
+  it('should give each finding a case in JUnit', () => {
+    const junit = parseXml(gateJunit(judge(shard([failed([LOST, TWICE])], { known }))));
+    assert.deepEqual(
+      junit.children[0].children
+        .slice(1)
+        .map(({ attributes, children }) => [attributes.name, children[0].name]),
+      [
+        [`shop: ${TWICE}`, 'failure'],
+        [`shop: ${LOST}`, 'skipped'],
+      ],
     );
   });
 
