@@ -28,6 +28,7 @@ import { overhead } from './overhead/overhead.ts';
 import { pods } from './pods.ts';
 import { recorder } from './recorder.ts';
 import { reportPage } from './report-page.ts';
+import { races } from './search/races.ts';
 import { regressions } from './search/regressions.ts';
 import { shop } from './search/shop.ts';
 import { shrinking } from './search/shrinking.ts';
@@ -54,6 +55,7 @@ const benchmarks = [
   regressions,
   steering,
   ...shop,
+  ...races,
   faults,
   pods,
   fastPaxos,
