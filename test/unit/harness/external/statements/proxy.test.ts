@@ -47,6 +47,43 @@ describe('the proxy between instances and a database', () => {
     assert.deepEqual(proxy.end(1), { affected: 1, wasUsed: true });
   });
 
+  describe('with a cue', () => {
+    const cue = (action) => ({ service: 'db', template: 'INCR cart:', occurrence: 2, action });
+    const findCued = () => proxy.takeTrace().statements.find(({ isCued }) => isCued);
+
+    it('should hold that statement and those behind it, until the next cue', async () => {
+      proxy.steer(cue('hold'));
+      assert.equal(await client.incr('other'), 1);
+      assert.equal(await client.incr('cart:7'), 1);
+      const held = client.incr('cart:7');
+      await until(findCued);
+      assert.partialDeepStrictEqual(findCued(), { text: 'INCR cart:7', isOpen: true });
+      assert.equal(proxy.takeTrace().hasQueue, false);
+      const behind = client.get('cart:7');
+      await until(() => proxy.takeTrace().hasQueue);
+      assert.equal(await ask('GET', 'cart:7'), '1');
+      proxy.steer(null);
+      assert.deepEqual(await Promise.all([held, behind]), [2, '2']);
+      assert.partialDeepStrictEqual(findCued(), { outcome: '2', isOpen: false });
+      assert.deepEqual(proxy.takeTrace().statements, []);
+    });
+
+    it('should break the connection before that statement arrives', async () => {
+      proxy.steer(cue('break'));
+      assert.equal(await client.incr('cart:7'), 1);
+      await assert.rejects(client.incr('cart:7'), /closed/);
+      assert.equal(await ask('GET', 'cart:7'), '1');
+    });
+
+    it('should list a transaction while it is open', async () => {
+      proxy.steer(null);
+      await client.multi({ pipeline: false });
+      assert.equal(proxy.takeTrace().uncommitted.length, 1);
+      await client.exec();
+      assert.deepEqual(proxy.takeTrace().uncommitted, []);
+    });
+  });
+
   it('should lose the first reply to each type of write, and leave the later ones to chance', async () => {
     proxy.begin(1, { kind: 'commit', from: ['app-1'], share: 0, delayMs: 0 });
     await assert.rejects(client.incr('n'), /closed/);

@@ -1,0 +1,119 @@
+import assert from 'node:assert/strict';
+import { Steering } from '../../../../harness/external/statements/steering.ts';
+import { Noise } from '../../../../harness/races/judge/noise.ts';
+import { Points } from '../../../../harness/races/points.ts';
+
+const schema = {
+  tables: { post: [], comment: ['post'], wallet: [], token: [], Ledger: [], audited: [] },
+  views: ['summary'],
+  functions: ['transfer'],
+  triggered: ['audited'],
+};
+
+/** A serial run of two requests. A statement is SQL, or a command of Redis after `redis `. */
+function runOf(requests, changes = []) {
+  const steerings = { db: new Steering('postgres'), cache: new Steering('redis') };
+  const connection = { isInTransaction: false };
+  let continues = false;
+  let count = 0;
+  const sent = requests.flatMap((texts, by) =>
+    texts.map((source) => {
+      const [service, wire] = source.startsWith('redis ') ? ['cache', 'redis'] : ['db', 'postgres'];
+      const statement = { text: source.replace(/^redis /, ''), outcome: 'ok', connection: 1, continues };
+      steerings[service].begin(statement, { source, port: 1, bytes: [count, ++count] }, connection);
+      steerings[service].end(statement);
+      continues = source === 'BEGIN' || (continues && source !== 'COMMIT');
+      return { ...steerings[service].take().statements[0], service, wire, by, isLate: false };
+    }),
+  );
+  return { requests: ['a', 'b'], outcomes: [{ type: 'ok' }, { type: 'ok' }], changes, statements: [], sent };
+}
+
+const points = new Points(new Map([['db', { schema }]]), new Noise());
+const show = ({ template, occurrence, isInside }) =>
+  `${isInside ? 'inside ' : ''}${template.split(' ', 1)[0]} ${occurrence}`;
+const listHolds = (held, other, changes) => points.listHolds([runOf([held, other], changes)], 0).map(show);
+
+describe('the points at which a request is held', () => {
+  const read = 'SELECT balance FROM wallet WHERE id = 7';
+  const write = 'UPDATE wallet SET balance = 110 WHERE id = 7';
+  const changed = (table, before, after) => [{ service: 'db', table, key: ['id'], before, after }];
+  const deposited = changed('wallet', { id: 7, balance: 100 }, { id: 7, balance: 110 });
+
+  it('should lie before a write that follows a conflicting read, and before its commit', () => {
+    assert.deepEqual(listHolds([read, write], [read, write], deposited), ['update 1']);
+    assert.deepEqual(listHolds(['BEGIN', read, write, 'COMMIT'], [write], deposited), [
+      'update 1',
+      'commit 1',
+    ]);
+  });
+
+  it('should be none if the requests touch other tables, or only read', () => {
+    assert.deepEqual(listHolds([read, write], ['INSERT INTO post VALUES (1)']), []);
+    assert.deepEqual(listHolds([read, `${read} FOR UPDATE`], [read]), []);
+  });
+
+  it('should lie inside a single write, and inside one that decides by what it reads', () => {
+    const insert = 'INSERT INTO post SELECT 1 WHERE NOT EXISTS (SELECT FROM post)';
+    assert.deepEqual(listHolds([write], [read]), ['inside update 1']);
+    assert.deepEqual(listHolds(['SELECT * FROM post', insert], [insert]), ['insert 1', 'inside insert 1']);
+  });
+
+  for (const [what, other] of Object.entries({
+    'a view': 'SELECT * FROM summary',
+    'a function': 'SELECT transfer(1)',
+    'a procedure': 'CALL anything()',
+    'a trigger': 'INSERT INTO audited VALUES (1)',
+    'a statement that was cut': 'SELECT a, b, c…',
+    'a quoted name with a schema': 'SELECT * FROM "billing"."wallet"',
+    'a write in a WITH': 'WITH gone AS (DELETE FROM wallet RETURNING id) SELECT 1',
+  }))
+    it(`should see a conflict through ${what}`, () => {
+      assert.deepEqual(listHolds(['BEGIN', write, 'COMMIT'], [other]), ['commit 1']);
+    });
+
+  it('should see a conflict between a child and the deletion of its parent, and not with another table', () => {
+    const comment = ['SELECT id FROM post', 'INSERT INTO comment VALUES (1)'];
+    assert.deepEqual(listHolds(comment, ['DELETE FROM post']), ['insert 1']);
+    assert.deepEqual(listHolds(comment, ['DELETE FROM "Ledger"']), []);
+  });
+
+  it('should see a conflict in a table that changes although no statement names it', () => {
+    const held = ['BEGIN', 'DELETE FROM "Ledger"', 'COMMIT'];
+    assert.deepEqual(listHolds(held, [read], deposited), ['commit 1']);
+    assert.deepEqual(listHolds(held, [read]), []);
+  });
+
+  it('should leave out a table that both requests only touch, but not one that they change', () => {
+    const touch = ['SELECT * FROM token', 'UPDATE token SET used = $1'];
+    const use = (before, after) => changed('token', { id: 1, used: before }, { id: 1, used: after });
+    assert.deepEqual(listHolds(touch, touch, use('2026-01-01T10:00:00Z', '2026-01-01T10:00:07Z')), []);
+    assert.deepEqual(listHolds(touch, touch, use(false, true)), ['update 1']);
+  });
+
+  it('should be the first two and the last of a loop', () => {
+    const loop = [read, ...Array.from({ length: 50 }, (_, at) => `INSERT INTO wallet VALUES (${at}, 'x')`)];
+    assert.deepEqual(listHolds(loop, [write]), ['insert 1', 'insert 2', 'insert 50']);
+  });
+
+  it('should lie before a write to Redis that follows a read', () => {
+    const cart = ['redis GET cart:7', 'redis SET cart:7 tea'];
+    assert.deepEqual(listHolds(cart, cart), ['SET 1']);
+    assert.deepEqual(listHolds(cart, [write]), []);
+  });
+});
+
+describe('the points at which a connection is broken', () => {
+  it('should be the writes, and the commits of transactions that have written', () => {
+    const alone = [
+      'BEGIN',
+      'SELECT * FROM post',
+      'COMMIT',
+      'BEGIN',
+      'DELETE FROM token',
+      'COMMIT',
+      'redis DEL k',
+    ];
+    assert.deepEqual(points.listBreaks(runOf([alone])).map(show), ['delete 1', 'commit 1', 'DEL 1']);
+  });
+});
