@@ -6,7 +6,7 @@
 import type { RaceStatement } from '../../history/external/races.ts';
 import type { Observation } from '../observation.ts';
 import { isCall, isRedisKey, isSameTable, pickRow, type Mismatch, type Row, type State } from './state.ts';
-import { isNumber } from './words.ts';
+import { isNumber, looksRandom } from './words.ts';
 
 /** The remedy for each kind, from the most telling kind to the least. */
 const REMEDIES = {
@@ -36,6 +36,9 @@ const REMEDIES = {
 
 type Kind = keyof typeof REMEDIES;
 const KINDS = Object.keys(REMEDIES);
+/** Of each table, since classifying one mismatch looks at all rows. */
+const SAMPLES_MAX = 20;
+const PEOPLE = /user|account|member|author|owner|creat/i;
 
 export interface Cause {
   readonly kind: Kind;
@@ -75,19 +78,22 @@ export function findCause(evidence: Evidence): Cause | undefined {
     ({ found, expected }) => found?.before === null && expected === undefined,
   );
   const onlyCalls = mismatches.length > 0 && mismatches.every(isCall);
+  const samples = [...Map.groupBy(mismatches, ({ table }) => table).values()].flatMap((all) =>
+    all.slice(0, SAMPLES_MAX),
+  );
   const suspects = [
     ...((isRefused || isRepeated) && !onlyCalls ? listClaims(evidence) : []),
-    ...mismatches.map((mismatch) => classify(mismatch, evidence, isRefused, checks.flat())),
+    ...samples.map((mismatch) => classify(mismatch, evidence, isRefused, checks.flat())),
   ];
   const rank = ({ kind, row }: Cause): number => {
     const isChecked = kind === 'orphaned row' || lastChecks.some((one) => mentions(one, row));
     const isKnown = isRedisKey(row) || reads.some((one) => mentions(one, row));
     return (isChecked ? 0 : isKnown ? 1 : 2) * KINDS.length + KINDS.indexOf(kind);
   };
-  const ranked = suspects.map((cause) => ({ cause, rank: rank(cause), origin: formatOrigin(cause) }));
-  return ranked
-    .sort((a, b) => a.rank - b.rank || Number(a.origin > b.origin) - Number(a.origin < b.origin))
-    .at(0)?.cause;
+  // Comments and feeds, which only follow the cause, tend to have more columns than it has.
+  const width = ({ row }: Cause): number => Object.keys(row.after ?? row.before ?? {}).length;
+  const byName = (a: Cause, b: Cause): number => (formatOrigin(a) < formatOrigin(b) ? -1 : 1);
+  return suspects.sort((a, b) => rank(a) - rank(b) || width(a) - width(b) || byName(a, b)).at(0);
 }
 
 /** The rows that each request alone uses up or moves to another state. The data may look right afterwards. */
@@ -146,19 +152,23 @@ function classify(
 
 /** Whether one request has made the row refer to a row that the other has deleted. */
 function isOrphan(row: Row, { found, alone }: Evidence): boolean {
-  const references = [...row.cells.keys()].filter(
-    (column) => /id$/i.test(column) && !row.key.every((name) => name === column),
+  const refersTo = ({ table, key, before }: Row, column: string): boolean => {
+    const value = row.after?.[column];
+    if (key.length !== 1 || typeof value === 'object' || value !== before?.[key[0]]) return false;
+    // Small ids are equal by chance, so the name must fit too, as `post_id` and `author` fit `posts` and `users`.
+    const name = column.toLowerCase().replace(/_?id$/, '');
+    const isNamed =
+      table.toLowerCase().includes(name.slice(0, 4)) || (PEOPLE.test(name) && PEOPLE.test(table));
+    return name !== '' && (isNamed || looksRandom(String(value)));
+  };
+  const writers = alone.filter((state) =>
+    state.some((each) => isSameTable(each, row) && each.after !== null),
   );
   return found.some(
     (parent) =>
       parent.after === null &&
-      parent.key.length === 1 &&
-      references.some((column) => row.after?.[column] === parent.before?.[parent.key[0]]) &&
-      alone.some(
-        (state) =>
-          state.some((each) => isSameTable(each, row) && each.after !== null) &&
-          !state.some((each) => each.text === parent.text),
-      ),
+      [...row.cells.keys()].some((column) => refersTo(parent, column)) &&
+      writers.some((state) => !state.some(({ text }) => text === parent.text)),
   );
 }
 

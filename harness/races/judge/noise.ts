@@ -22,7 +22,7 @@ interface NoisyPlace {
 /** Replaces a word. `before` is what stood in its place. */
 type Mask = (word: string, place: string, before: Json | undefined) => string;
 
-const HOUR_MS = 3_600_000;
+const MINUTE_MS = 60_000;
 /** Two runs do not generate the same such word. A longer one can be a hash or a signature of the same second. */
 const ID = /^[\w-]{6,36}$/;
 /** Shorter words are equal by chance too often to say where they come from. */
@@ -148,17 +148,17 @@ function findOldWords(runs: readonly Observation[]): Set<string> {
 const wordsByRun = new WeakMap<Observation, { before: string[]; ids: Set<string> }>();
 
 /**
- * Undefined if the word is not a time. A time that was moved by whole hours, as when a subscription is extended, was
- * computed from the old one and is data. So is the fact that it was moved back, as when a session is ended.
+ * Undefined if the word is not a time. A time that was moved by whole quarters of an hour is data, as when a booking is
+ * moved or a subscription extended. So is the fact that it was moved far back, as when a session is ended.
  */
 function maskTime(word: string, before: Json | undefined): string | undefined {
   const time = parseTime(word);
   if (time === undefined) return undefined;
-  const shift = time - (typeof before === 'object' ? NaN : (parseTime(String(before)) ?? NaN));
-  const isDate = /^\d{4}-\d\d-\d\d$/.test(word);
-  // A date moves by one day at midnight.
-  if (shift % HOUR_MS === 0 && shift > (isDate ? 24 * HOUR_MS : 0)) return `<${shift / HOUR_MS} hours later>`;
-  return shift < -HOUR_MS ? '<earlier>' : '<time>';
+  const minutes =
+    (time - (typeof before === 'object' ? NaN : (parseTime(String(before)) ?? NaN))) / MINUTE_MS;
+  const isMidnight = minutes === 24 * 60 && /^\d{4}-\d\d-\d\d$/.test(word);
+  if (minutes % 15 === 0 && minutes !== 0 && !isMidnight) return `<moved by ${minutes} minutes>`;
+  return minutes < -60 ? '<earlier>' : '<time>';
 }
 
 /** In a table without a key, an update of one row is logged as a deletion and an insertion. */

@@ -26,10 +26,10 @@ export function looksRandom(word: string): boolean {
   return isNumber(word) ? Math.abs(Number(word)) >= SEQUENCES_FROM : word.length >= 6 && IRREGULAR.test(word);
 }
 
-/** Milliseconds since 1970, if the word is a time. NaN for a time without a date. */
+/** Milliseconds since 1970, if the word is a time. */
 export function parseTime(word: string): number | undefined {
-  if (!isNumber(word)) return WHOLE_TIME.test(word) ? Date.parse(word) : undefined;
-  if (word.length < 10) return undefined;
+  if (WHOLE_TIME.test(word)) return Date.parse(word[2] === ':' ? `1970-01-01T${word}` : word);
+  if (word.length < 10 || !isNumber(word)) return undefined;
   const now = Date.now();
   return UNITS_MS.map((unit) => Number(word) * unit).find((ms) => Math.abs(ms - now) < EPOCH_RANGE_MS);
 }

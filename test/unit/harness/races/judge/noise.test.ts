@@ -87,7 +87,8 @@ describe('Noise', () => {
     const extend = (month) => edit('2020-03-01T10:00:00Z', `2020-0${month}-01T10:00:00Z`);
     assert.equal(new Noise().compare(extend(4), extend(4)), undefined);
     assert.ok(new Noise().compare(extend(4), extend(5)));
-    assert.ok(new Noise().hasEffect(extend(1)));
+    assert.ok(new Noise().hasEffect(edit('2020-03-01T10:00:00Z', '2020-01-01T10:00:07Z')));
+    assert.ok(new Noise().hasEffect(edit('10:00:00', '10:30:00')));
   });
 
   it('should leave out an ignored table of one service', () => {
