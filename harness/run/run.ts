@@ -4,7 +4,7 @@
  * - the plan and the fault schedule are written down (faults/schedule.ts has generated the faults);
  * - the cluster starts (start.ts), and must be healthy (cluster-health.ts);
  * - clients work on it while the nemesis injects faults; then everything is healed (drive/). Or a search for races
- *   takes their place (application/races.ts);
+ *   takes their place (drive/races.ts);
  * - logs and disks are collected, and the cluster goes down whatever happened;
  * - checkers read the history, and their verdicts and the claims give the verdict of the run (checks/);
  * - reports are written (reports/).
@@ -26,7 +26,6 @@ import { openTrace } from '../store/load.ts';
 import { areLogsComplete, readNodeLogs } from '../store/node-logs.ts';
 import { releaseDiskSpace, reserveDiskSpace } from '../store/running.ts';
 import { saveRun, saveWarnings } from '../store/save.ts';
-import { driveRaces } from './application/races.ts';
 import {
   ALL_CHECKERS,
   CHECK_LIMIT_MS,
@@ -41,6 +40,7 @@ import { addTimeoutAdvice } from '../history/time-up.ts';
 import { assertHealthy } from './cluster-health.ts';
 import { clusterNodes } from './cluster-nodes.ts';
 import { drive } from './drive/drive.ts';
+import { driveRaces } from './drive/races.ts';
 import type { DriveOutcome, RunSetup } from './drive/request.ts';
 import { type Follower, followInThread, followHere } from './checks/follow.ts';
 import { type NemesisPart, collectAbilities } from './faults/nemesis-spec.ts';

@@ -10,7 +10,7 @@ import { HarnessError, UsageError, messageOf } from '../../base/errors.ts';
 import { type Json, defined } from '../../base/json.ts';
 import { hideInTexts } from '../../base/passwords.ts';
 import { quoted } from '../../base/shell.ts';
-import { fromNow } from '../../base/time.ts';
+import { formatDuration, fromNow } from '../../base/time.ts';
 import type { Cluster, ClusterPlan, Runtime } from '../../cluster/cluster.ts';
 import { NotStarted, startUnlessAborted } from '../../cluster/not-started.ts';
 import { CREDENTIALS, SERVICES } from '../../history/external/background.ts';
@@ -18,10 +18,10 @@ import { RACES, type RaceFinding, type RaceReport, type RaceSettings } from '../
 import type { Recorder } from '../../history/recorder.ts';
 import { findSecretsOfRun } from '../../store/secrets.ts';
 import { assertHealthy } from '../cluster-health.ts';
-import type { DriveOutcome, RunSetup } from '../drive/request.ts';
+import type { DriveOutcome, RunSetup } from './request.ts';
 import type { RunLog } from '../run-log.ts';
 import { listDataInvariants } from '../target.ts';
-import { findServiceUse } from './background.ts';
+import { findServiceUse } from '../application/background.ts';
 
 export interface RaceRun extends Pick<RunSetup, 'plan' | 'target' | 'signal'> {
   readonly settings: RaceSettings;
@@ -33,6 +33,8 @@ export interface RaceRun extends Pick<RunSetup, 'plan' | 'target' | 'signal'> {
   readonly begunMs: number;
 }
 
+/** A log without a terminal gets no routine lines, so one of them stays this often. */
+const PROGRESS_MS = 60_000;
 const NOTHING_TRIED = { requests: [], pairs: [], breaks: 0, noise: [], notes: [] };
 
 export async function driveRaces(run: RaceRun, cluster: Cluster, recorder: Recorder): Promise<DriveOutcome> {
@@ -53,8 +55,18 @@ export async function driveRaces(run: RaceRun, cluster: Cluster, recorder: Recor
   const stopListening = cluster.system?.listen?.(
     ({ f, value }) => f === CREDENTIALS && recordCredentials(value),
   );
-  const say = (line: string, kind?: 'routine'): void =>
-    log.phase(kind === 'routine' ? line : hideInTexts(line, findSecretsOfRun(recorder.operations)), kind);
+  let toldMs = performance.now();
+  const say = (line: string, kind?: 'routine'): void => {
+    const stays = kind === undefined || performance.now() - toldMs > PROGRESS_MS;
+    if (stays) toldMs = performance.now();
+    log.phase(
+      stays ? hideInTexts(line, findSecretsOfRun(recorder.operations)) : line,
+      stays ? undefined : kind,
+    );
+  };
+  const startMs = performance.now() - run.begunMs;
+  if (2 * startMs > settings.budgetMs)
+    say(`the start, with any migration, has taken ${formatDuration(startMs)} of the --budget`);
   const findings: RaceFinding[] = [];
   let clusters = 0;
   try {
