@@ -1,4 +1,4 @@
-/** The way of a race through a merge gate, on a real PostgreSQL. test/unit/harness/suite/races.test.ts has the rules. */
+/** A race in a merge gate, on a real PostgreSQL. test/unit/harness/suite/races.test.ts has the rules. */
 import assert from 'node:assert/strict';
 import { readFileSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
