@@ -74,7 +74,7 @@ async function runDemo(folder: string): Promise<void> {
 
 /** One pair of the tests' application. It runs in that folder, so that the paths of its sources are short. */
 async function runRace(folder: string): Promise<void> {
-  const args = ['races', './target.ts', '--only', 'subscribe,subscribe', '--out', join(folder, 'store')];
+  const args = ['races', './target.ts', '--only', 'addToCart,addToCart', '--out', join(folder, 'store')];
   const { code, stdout, stderr } = await splitbrain(args, {
     cwd: join(ROOT, 'test/fixtures/external/races'),
   });
