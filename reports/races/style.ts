@@ -1,6 +1,7 @@
 /** The style of the page of races. Each state and side has a sign or a letter besides its colour. */
 export const RACES_STYLE = `
-main, .problem, .index { overflow-wrap: anywhere; } :is(h1, h3, figcaption) code { font-size: .92em; font-weight: inherit; }
+main, .problem, .index { overflow-wrap: anywhere; }
+:is(h1, h3, figcaption) code { font-size: .92em; font-weight: inherit; }
 .index { margin: 12px 0 0; padding-left: 28px; } .index li { margin: 4px 0; } .index .badge { min-width: 88px; }
 .remedy { margin: 12px 0 0; max-width: none; } li:target { outline: 2px solid var(--doubt); outline-offset: 2px; }
 #noise ul { columns: 280px; } #doubts li, #notes li { margin-bottom: 6px; max-width: 110ch; }
