@@ -14,7 +14,7 @@ import type { Step } from './steps.ts';
 /** On each side. Parallel tests put their requests between those of one test. */
 const WINDOW = 12;
 const CLOSE_MAX = 3;
-/** Up to this score, a neighbour shares little more than the user. Such pairs are mostly independent, so one will do. */
+/** Up to this score, a neighbour shares little more than the user. One will do, because most are independent. */
 const LOOSE_SCORE = 2;
 const OCCURRENCES_MAX = 2;
 export const PAIRS_MAX = 1000;
