@@ -38,7 +38,7 @@ interface Footprint {
 }
 
 interface Step extends Footprint {
-  readonly statement: Sent;
+  readonly statement: Traced['sent'][number];
   readonly occurrence: number;
   /** Its writes are then those of its transaction. */
   readonly isCommit: boolean;
@@ -57,7 +57,7 @@ export class Points {
   /** @param orders the serial runs of a pair; the first one begins with the request `held` */
   listHolds(orders: readonly Traced[], held: number): Point[] {
     const own = this.#listSteps(orders[0], held);
-    const others = orders.flatMap((run) => this.#listSteps(run, 1 - held, true));
+    const others = orders.flatMap((run) => this.#listSteps(run, 1 - held));
     const touched = this.#listTouched(orders, own, others);
     const keep = (tables: readonly string[]): string[] => tables.filter((table) => !touched.has(table));
     const read = [...new Set(others.flatMap(({ reads }) => reads))];
@@ -72,9 +72,10 @@ export class Points {
     return [...toPoints(before, false), ...toPoints(inside, true)];
   }
 
+  /** A response cannot tell of work that comes after it. */
   listBreaks(alone: Traced): Point[] {
     return toPoints(
-      this.#listSteps(alone, 0).filter(({ writes }) => writes.length > 0),
+      this.#listSteps(alone, 0).filter(({ writes, statement }) => writes.length > 0 && !statement.isLate),
       false,
     );
   }
@@ -100,15 +101,15 @@ export class Points {
     return new Set(tables.filter((table) => !table.endsWith(ANY) && !hasEffect(table)));
   }
 
-  #listSteps({ sent, changes }: Traced, by: number, withLate = false): Step[] {
+  #listSteps({ sent, changes }: Traced, by: number): Step[] {
     const named = sent.flatMap((statement) => this.#findFootprint(statement).writes);
     // Cascades and partitions change tables that no statement names.
     const unnamed = [...new Set(changes.map(nameChanged))].filter((table) => !overlap([table], named));
     const counts = new Map<string, number>();
     const uncommitted = new Map<string, readonly string[]>();
-    const isWanted = (one: Traced['sent'][number]): boolean =>
-      withLate ? (one.by ?? by) === by : one.by === by && !one.isLate;
-    return sent.filter(isWanted).map((statement) => {
+    // In a serial run, what a worker does belongs to the request whose turn it is.
+    const mine = sent.filter((one) => (one.by ?? one.turn) === by);
+    return mine.map((statement) => {
       const { service, template, connection, continues } = statement;
       const { reads, writes: own } = this.#findFootprint(statement);
       const writes = own.length === 0 ? own : [...own, ...unnamed];

@@ -157,7 +157,9 @@ export class SceneSearch {
   /** A pool may still have a connection that the trial before has broken. */
   async #runToPoint(names: readonly string[], plan: Plan, care: Care = {}): Promise<Trial> {
     const trial = await this.#context.stage.run(names, plan, care);
-    return trial.hold === 'missed' ? this.#context.stage.run(names, plan, care) : trial;
+    return trial.hold === 'missed'
+      ? this.#context.stage.run(names, plan, { ...care, isCareful: true })
+      : trial;
   }
 
   /** Work that came too late for its trial looks like a race, so a trial with something new is made again with care. */

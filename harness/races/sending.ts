@@ -136,8 +136,13 @@ export class Sending {
   /** Ends when the point has played its part. */
   async #follow({ service, isInside }: Point): Promise<Hold> {
     const { traffic, application, log } = this.#site;
-    const first = this.#begin(this.#plan.order[0]);
-    await traffic.until(() => traffic.cued !== undefined || first.endedMs !== undefined, Infinity);
+    const [first] = this.#plan.order;
+    this.#begin(first);
+    const { timeoutMs, settleLimitMs } = this.#options;
+    await traffic.until(
+      () => traffic.cued !== undefined || this.#isOver(first),
+      2 * timeoutMs + settleLimitMs,
+    );
     const { cued } = traffic;
     if (cued === undefined) return 'missed';
     if (isBreak(this.#plan)) return 'reached';
@@ -149,7 +154,7 @@ export class Sending {
     try {
       await application.steer();
       const isOver = (): boolean => traffic.cued?.isOpen !== true;
-      await traffic.until(async () => isOver() || postgres.isBlocked([backend]), this.#options.timeoutMs);
+      await traffic.until(async () => isOver() || postgres.isBlocked([backend]), timeoutMs);
       return isOver() ? 'missed' : await this.#runSecond();
     } finally {
       await release();
@@ -159,20 +164,27 @@ export class Sending {
   async #runSecond(): Promise<Hold> {
     const { traffic } = this.#site;
     const [first, position] = this.#plan.order;
-    const { quietMs, timeoutMs } = this.#options;
+    const { timeoutMs } = this.#options;
     const begunMs = performance.now();
     const second = this.#begin(position);
-    const isOver = (): boolean =>
-      second.endedMs !== undefined &&
-      traffic.isQuiet(quietMs, second.endedMs - performance.timeOrigin, position);
     const isShared = second.instance === this.#running[first].instance;
     const isQueued = (): boolean => isShared && traffic.hasQueue && second.endedMs === undefined;
     const usualMs = Math.max(0, ...(this.#plan.usual ?? []).map(({ tookMs }) => tookMs));
     const isSilent = (): boolean =>
       traffic.isQuiet(SILENCE.ms + SILENCE.perUsualMs * usualMs, begunMs, position);
-    await traffic.until(async () => isOver() || isQueued() || isSilent() || this.#waits(position), timeoutMs);
+    await traffic.until(
+      async () => this.#isOver(position) || isQueued() || isSilent() || this.#waits(position),
+      timeoutMs,
+    );
     traffic.turn = second.endedMs === undefined ? undefined : first;
     return isQueued() ? 'queued' : 'reached';
+  }
+
+  /** Whether the request has ended, with all its late work. */
+  #isOver(position: number): boolean {
+    const { endedMs } = this.#running[position];
+    if (endedMs === undefined) return false;
+    return this.#site.traffic.isQuiet(this.#options.quietMs, endedMs - performance.timeOrigin, position);
   }
 
   /** Whether the request waits for a lock, in PostgreSQL or by trying again and again. */
