@@ -10,7 +10,7 @@ import { HarnessError, UsageError, messageOf } from '../../base/errors.ts';
 import { type Json, defined } from '../../base/json.ts';
 import { hideInTexts } from '../../base/passwords.ts';
 import { quoted } from '../../base/shell.ts';
-import { formatDuration, fromNow } from '../../base/time.ts';
+import { fromNow } from '../../base/time.ts';
 import type { Cluster, ClusterPlan, Runtime } from '../../cluster/cluster.ts';
 import { NotStarted, startUnlessAborted } from '../../cluster/not-started.ts';
 import { CREDENTIALS, SERVICES } from '../../history/external/background.ts';
@@ -64,9 +64,6 @@ export async function driveRaces(run: RaceRun, cluster: Cluster, recorder: Recor
       stays ? undefined : kind,
     );
   };
-  const startMs = performance.now() - run.begunMs;
-  if (2 * startMs > settings.budgetMs)
-    say(`the start, with any migration, has taken ${formatDuration(startMs)} of the --budget`);
   const findings: RaceFinding[] = [];
   let clusters = 0;
   try {
