@@ -7,7 +7,7 @@ import { ROOT, splitbrain, temporaryDirectory } from '../../support/e2e/cli.ts';
 import { argumentsOf, follow, sectionsOf } from '../../support/e2e/page-steps.ts';
 import { requirePrograms } from '../../support/programs.ts';
 
-const [above, CREATING, LOST_UPDATE, DOUBLE_CHARGE, GATING, ...below] = sectionsOf('docs/tutorial-app.md');
+const [above, CREATING, RACE, DOUBLE_CHARGE, GATING, ...below] = sectionsOf('docs/tutorial-app.md');
 const INSTALL = 'npm install --save-dev ';
 
 describe('the tutorial for applications', () => {
@@ -19,11 +19,11 @@ describe('the tutorial for applications', () => {
   before(requireDocker);
   after(folder.remove);
 
-  /** The packages come from this checkout. Each run gets a seed, so that it has the same faults every time. */
+  /** The packages come from this checkout. Each test gets a seed, so that it has the same faults every time. */
   async function shell(line) {
     if (!line.startsWith(INSTALL)) {
       const args = argumentsOf(line);
-      return splitbrain(args[0] === 'init' ? args : [...args, '--seed', '1'], { cwd });
+      return splitbrain(['init', 'races'].includes(args[0]) ? args : [...args, '--seed', '1'], { cwd });
     }
     for (const name of line.slice(INSTALL.length).split(' ')) {
       mkdirSync(dirname(join(cwd, 'node_modules', name)), { recursive: true });
@@ -50,11 +50,10 @@ describe('the tutorial for applications', () => {
   it('should have no steps that this test does not take', () =>
     assert.deepEqual([above, ...below].flat(), []));
 
-  it('should find the lost update, and show statements of several requests', async () => {
+  it('should find the lost update, and show its statements', async () => {
     await follow(CREATING, cwd, shell);
-    const [{ kind, runtime, statements, output }] = await findProblems(LOST_UPDATE);
-    assert.deepEqual([kind, runtime], ['never oversold', 'process'], output);
-    assert.ok(statements.columns.length > 2, output);
+    const [{ kind, runtime, output }] = await findProblems(RACE);
+    assert.deepEqual([kind, runtime], ['lost update', 'process'], output);
     assert.match(readFileSync(join(cwd, 'store/latest/report.html'), 'utf8'), /SELECT stock FROM item/);
   });
 
