@@ -29,8 +29,7 @@ import { Tally, namePair } from './tally.ts';
 const PREPARE_MS = 120_000;
 /** Fresh starts take at most one part of the time in this many, except for the first and the last. */
 const CONFIRM_SHARE = 6;
-/** A log gets only the lines that are kept. */
-const PROGRESS_MS = { routine: 1000, kept: 60_000 };
+const PROGRESS_MS = 1000;
 /** The silence after which the work of a recorded request is over, without and with background work. */
 const RECORD_QUIET_MS = { plain: 5, background: 250 };
 
@@ -74,7 +73,6 @@ class Search {
   readonly #findings: Findings;
   #deadlineMs: number;
   #confirmAfterMs = 0;
-  #shownMs = { routine: 0, kept: performance.now() };
   /** An anomaly is repeated even after the budget, because it may turn an unknown verdict into a failure. */
   #isConfirming = false;
 
@@ -192,6 +190,7 @@ class Search {
     const selections = scenes.map((scene) => select(scene, settings, broken));
     for (const { pairs, breaks } of selections) tally.plan(pairs, breaks);
     this.#assertSelected(scenes);
+    let shownMs = 0;
     const context = {
       stage,
       tally,
@@ -202,7 +201,10 @@ class Search {
       points: new Points(stage.log.postgres, this.#noise),
       isPart: settings.part !== undefined,
       afterStep: async (): Promise<void> => {
-        this.#showProgress();
+        if (performance.now() - shownMs > PROGRESS_MS) {
+          shownMs = performance.now();
+          say(`racing: ${tally.progress}`, 'routine');
+        }
         // A restart in the middle of a recorded scene could end the sessions that it needs.
         if (settings.record === undefined && performance.now() > this.#confirmAfterMs)
           await this.#confirm(stage);
@@ -220,14 +222,6 @@ class Search {
       await this.#confirm(stage);
     }
     this.#noteLimits(stage);
-  }
-
-  #showProgress(): void {
-    const nowMs = performance.now();
-    const isKept = nowMs - this.#shownMs.kept > PROGRESS_MS.kept;
-    if (!isKept && nowMs - this.#shownMs.routine < PROGRESS_MS.routine) return;
-    this.#shownMs = { routine: nowMs, kept: isKept ? nowMs : this.#shownMs.kept };
-    this.#search.say(`racing: ${this.#tally.progress}`, isKept ? undefined : 'routine');
   }
 
   /** A recording cannot be made again, so there a fresh start is a restart of the instances. */
