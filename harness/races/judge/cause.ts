@@ -6,7 +6,7 @@
 import type { RaceStatement } from '../../history/external/races.ts';
 import type { Observation } from '../observation.ts';
 import { isCall, isRedisKey, isSameTable, pickRow, type Mismatch, type Row, type State } from './state.ts';
-import { isNumber, looksRandom } from './words.ts';
+import { looksRandom } from './words.ts';
 
 /** The remedy for each kind, from the most telling kind to the least. */
 const REMEDIES = {
@@ -36,7 +36,6 @@ const REMEDIES = {
 
 type Kind = keyof typeof REMEDIES;
 const KINDS = Object.keys(REMEDIES);
-/** Of each table, since classifying one mismatch looks at all rows. */
 const SAMPLES_MAX = 20;
 const PEOPLE = /user|account|member|author|owner|creat/i;
 
@@ -78,12 +77,9 @@ export function findCause(evidence: Evidence): Cause | undefined {
     ({ found, expected }) => found?.before === null && expected === undefined,
   );
   const onlyCalls = mismatches.length > 0 && mismatches.every(isCall);
-  const samples = [...Map.groupBy(mismatches, ({ table }) => table).values()].flatMap((all) =>
-    all.slice(0, SAMPLES_MAX),
-  );
   const suspects = [
-    ...((isRefused || isRepeated) && !onlyCalls ? listClaims(evidence) : []),
-    ...samples.map((mismatch) => classify(mismatch, evidence, isRefused, checks.flat())),
+    ...((isRefused || isRepeated) && !onlyCalls ? listClaims(evidence, isRefused) : []),
+    ...sample(mismatches).map((mismatch) => classify(mismatch, evidence, isRefused, checks.flat())),
   ];
   const rank = ({ kind, row }: Cause): number => {
     const isChecked = kind === 'orphaned row' || lastChecks.some((one) => mentions(one, row));
@@ -97,21 +93,25 @@ export function findCause(evidence: Evidence): Cause | undefined {
 }
 
 /** The rows that each request alone uses up or moves to another state. The data may look right afterwards. */
-function listClaims({ alone }: Evidence): Cause[] {
-  const others = Map.groupBy(alone[1], (row) => row.id);
-  return alone[0].flatMap((row): Cause[] => {
-    const other = others.get(row.id)?.find((each) => isSameTable(each, row));
+function listClaims({ alone, found }: Evidence, isRefused: boolean): Cause[] {
+  return sample(alone[0]).flatMap((row): Cause[] => {
+    const [other, left] = [alone[1], found].map((state) =>
+      state.find((each) => each.id === row.id && isSameTable(each, row)),
+    );
     if (row.before === null || other === undefined) return [];
     if (row.after === null || other.after === null)
       return [{ kind: row.after === other.after ? 'used twice' : 'stale check', row }];
-    return [...row.cells.keys()].flatMap((column): Cause[] => {
-      const was = row.before?.[column];
-      if (!other.cells.has(column)) return [];
-      if (was === null || typeof was === 'boolean') return [{ kind: 'used twice', row, column }];
-      return typeof was === 'string' && !isNumber(was) && /^[\w -]*$/.test(was)
-        ? [{ kind: 'stale check', row, column }]
-        : [];
-    });
+    return [...row.cells.keys()]
+      .filter((column) => other.cells.has(column))
+      .flatMap((column): Cause[] => {
+        const was = row.before?.[column];
+        if (was === null || typeof was === 'boolean') return [{ kind: 'used twice', row, column }];
+        if (typeof was === 'string' && /^[a-z][\w -]*$/i.test(was))
+          return [{ kind: 'stale check', row, column }];
+        // Both have taken the last item, and both have set the stock to 0.
+        const isOverwritten = [row, other].some(({ cells }) => cells.get(column) === left?.cells.get(column));
+        return isRefused && isOverwritten ? [{ kind: 'lost update', row, column }] : [];
+      });
   });
 }
 
@@ -129,6 +129,12 @@ function classify(
   if (row.before === null && expected === undefined) {
     const isCounted = checks.some((one) => mentions(one, row) && /\b(?:count|sum)\s*\(/i.test(one.text));
     if (isCounted && isRefused) return { kind: 'limit exceeded', row };
+    // No unique constraint keeps A from depending on B while B depends on A.
+    const listValues = ({ cells }: Row): string => [...cells.values()].sort().join();
+    if (
+      inTable(evidence.found).some((each) => each.text !== row.text && listValues(each) === listValues(row))
+    )
+      return { kind: 'write skew', row };
     const isCleared = inTable(evidence.alone.flat()).some(({ after }) => after === null);
     return { kind: isCleared ? 'phantom row' : 'duplicate row', row };
   }
@@ -143,11 +149,14 @@ function classify(
   const writes = inTable(evidence.alone.flat()).filter(({ id }) => id === row.id);
   // One rule can be broken by an update and by a deletion, so write skew has no column.
   if (writes.length < 2) return { kind: isRefused ? 'write skew' : 'inconsistent data', row };
-  const column = columns.find((name) => writes.every((each) => each.cells.has(name)));
-  // Which column is lost when a whole row is saved depends on the schedule.
-  if (column === undefined) return { kind: columns.length > 0 ? 'lost update' : 'inconsistent data', row };
-  const isOverwritten = writes.some((each) => each.cells.get(column) === found?.cells.get(column));
-  return { kind: isRefused && !isOverwritten ? 'limit exceeded' : 'lost update', row, column };
+  if (columns.length === 0) return { kind: 'inconsistent data', row };
+  const shared = columns.filter((name) => writes.every(({ cells }) => cells.has(name)));
+  const addsUp = shared.some((name) =>
+    writes.every(({ cells }) => cells.get(name) !== found?.cells.get(name)),
+  );
+  const kind = isRefused && addsUp ? 'limit exceeded' : 'lost update';
+  // If several columns are saved together, it depends on the pair and the schedule which of them are lost.
+  return shared.length === 1 && columns.length === 1 ? { kind, row, column: shared[0] } : { kind, row };
 }
 
 /** Whether one request has made the row refer to a row that the other has deleted. */
@@ -170,6 +179,11 @@ function isOrphan(row: Row, { found, alone }: Evidence): boolean {
       [...row.cells.keys()].some((column) => refersTo(parent, column)) &&
       writers.some((state) => !state.some(({ text }) => text === parent.text)),
   );
+}
+
+/** A few of each table, since looking at one takes a pass over all rows. */
+function sample<Item extends Row | Mismatch>(items: readonly Item[]): Item[] {
+  return [...Map.groupBy(items, ({ table }) => table).values()].flatMap((all) => all.slice(0, SAMPLES_MAX));
 }
 
 function countSuccesses(outcomes: Observation['outcomes']): number {

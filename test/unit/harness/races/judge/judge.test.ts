@@ -121,6 +121,17 @@ describe('judgeSchedule', () => {
     );
   });
 
+  it('should tell a counter that passes its limit from one that is overwritten', () => {
+    const write = () => [balance(40)];
+    assert.equal(
+      name(judgeOnce(run(BOTH, [balance(-20)]), write)),
+      'failure: limit exceeded [account.balance]',
+    );
+    const paid = () => [balance(40), insert('audit')];
+    const overwritten = judgeOnce(run(BOTH, [...paid(), insert('audit')]), paid, 'SELECT * FROM account');
+    assert.equal(name(overwritten), 'failure: lost update [account.balance]');
+  });
+
   it('should blame the row that was used twice, although it looks right', () => {
     const write = () => [remove('voucher'), insert('gift')];
     const anomaly = judgeOnce(run(BOTH, [...write(), insert('gift')]), write, 'SELECT * FROM voucher');
@@ -141,6 +152,16 @@ describe('judgeSchedule', () => {
     assert.equal(
       name(judge(run('a:ok b:ok', [leave(1), leave(2)]), orders, ...alone)),
       'failure: write skew [shift]',
+    );
+  });
+
+  it('should not call two rows that mirror each other duplicates', () => {
+    const edge = (from) => insert('edge', { from, to: 3 - from });
+    const orders = [() => run('a:ok b:refused', [edge(1)]), () => run('a:refused b:ok', [edge(2)])];
+    const alone = [() => run('a:ok', [edge(1)]), () => run('b:ok', [edge(2)])];
+    assert.equal(
+      name(judge(run('a:ok b:ok', [edge(1), edge(2)]), orders, ...alone)),
+      'failure: write skew [edge]',
     );
   });
 
