@@ -23,7 +23,7 @@ const REMEDIES = {
     `Check the limit and write ${table} under one lock (a row lock on the parent, or an advisory lock), or in one ` +
     'conditional update, or use SERIALIZABLE.',
   'phantom row': (table) =>
-    `A DELETE misses the rows of ${table} that come later. Lock their parent row in both requests, or use SERIALIZABLE.`,
+    `A DELETE misses later rows of ${table}. Lock their parent row in both requests, or use SERIALIZABLE.`,
   'duplicate row': (table) =>
     `Add a unique constraint to ${table}, and handle the conflict (INSERT … ON CONFLICT).`,
   'write skew': (table) =>

@@ -121,7 +121,7 @@ export class Noise {
     const random = words.filter((word) => looksRandom(word) || parseTime(word) !== undefined);
     const hasNumbers = anyNumber && words.some((word) => isNumber(word) && !random.includes(word));
     if (random.length === 0 && !hasNumbers) return false;
-    const noisy = getOrInsert(this.#places, place, () => ({ lengths: new Set(), anyNumber: false }));
+    const noisy = getOrInsert(this.#places, place, () => ({ lengths: new Set<number>(), anyNumber: false }));
     noisy.anyNumber ||= hasNumbers;
     for (const word of random)
       if (!isNumber(word) && parseTime(word) === undefined) noisy.lengths.add(word.length);
