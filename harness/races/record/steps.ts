@@ -3,13 +3,14 @@
  * and picks its pairs by name, so a name has nothing that differs between two recordings.
  */
 import { attempt } from '../../base/attempt.ts';
-import { type JsonObject, listScalars } from '../../base/json.ts';
+import { listScalars } from '../../base/json.ts';
 import { isSecret } from '../../base/passwords.ts';
 import type { HttpResponse } from '../../cluster/access.ts';
 import type { Position } from '../../external/changes/change-log.ts';
 import type { Change } from '../../external/changes/change.ts';
 import { toRoute } from '../../external/changes/route.ts';
 import { listCredentials } from '../../external/http/users.ts';
+import type { Noise } from '../judge/noise.ts';
 import {
   type Field,
   findGraphqlError,
@@ -24,8 +25,6 @@ const IDS_MAX = 100_000;
 /** A shorter secret is hidden only under its name, because it would match too much. */
 const SECRET_MIN = 6;
 const ID_FIELD = /(?:^|[_-])(?:id|uuid|slug|key|code|sku|(?:user)?name|login|handle|email)$|[a-z](?:Id|ID)$/;
-/** A date with a time, or the seconds or milliseconds since 1970 of a day after 2017. */
-const TIME = /\d{4}-\d\d-\d\d[T ][\d:.]+|\b(?:1[5-9]|2\d)\d{8}(?:\d{3})?(?:\.\d+)?\b/g;
 
 export interface Step {
   readonly index: number;
@@ -54,16 +53,21 @@ export class StepReader {
   readonly secrets = new Set<string>();
   /** Each id, with the index of the step for which the application has made it up, or -1. */
   readonly #ids = new Map<string, number>();
-  /** The tables in which reads change times, such as that of sessions. */
-  readonly #touched = new Set<string>();
+  readonly #noise: Noise;
   #count = 0;
+
+  constructor(noise: Noise) {
+    this.#noise = noise;
+  }
 
   read({ request, response }: Exchange, start: Position, changes: readonly Change[]): Step {
     const index = this.#count++;
     const operation = findOperation(request);
     const isRead = operation ? !operation.isMutation : ['GET', 'HEAD', 'OPTIONS'].includes(request.method);
-    if (isRead) for (const { table } of changes.filter(changesOnlyTimes)) this.#touched.add(table);
-    const writes = changes.filter((change) => !(this.#touched.has(change.table) && changesOnlyTimes(change)));
+    // The judge must see an effect. It sees none in the touch of a session, or in a table that changes by itself.
+    const writes = [...Map.groupBy(changes, ({ table }) => table).values()]
+      .filter((rows) => this.#noise.hasEffect({ requests: [], outcomes: [], statements: [], changes: rows }))
+      .flat();
 
     const segments = request.path.split('?', 1)[0].split('/');
     const fields = listRequestFields(request);
@@ -138,11 +142,6 @@ export class StepReader {
 function classify(response: HttpResponse | undefined): Step['outcome'] {
   if (response === undefined) return 'unfinished';
   return response.status < 400 ? 'ok' : response.status < 500 ? 'refused' : 'failed';
-}
-
-function changesOnlyTimes({ before, after }: Change): boolean {
-  const withoutTimes = (row: JsonObject | null): string => JSON.stringify(row).replaceAll(TIME, '');
-  return withoutTimes(before) === withoutTimes(after);
 }
 
 function describeEffect({ table, before, after }: Change): string {

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { Refusal } from '../../../../../harness/node/program.ts';
+import { Noise } from '../../../../../harness/races/judge/noise.ts';
 import { PAIRS_MAX, ScenePicker } from '../../../../../harness/races/record/scenes.ts';
 import { StepReader } from '../../../../../harness/races/record/steps.ts';
 
@@ -8,8 +9,8 @@ const update = (table, before, after) => ({ ...insert(table, { ...before, ...aft
 const toText = (body) => (typeof body === 'string' ? body : JSON.stringify(body));
 
 /** Each exchange is `[line, details]`, and its position is its index. */
-function record(exchanges) {
-  const reader = new StepReader();
+function record(exchanges, noise = new Noise()) {
+  const reader = new StepReader(noise);
   const picker = new ScenePicker();
   const names = exchanges.map(([line, details = {}], index) => {
     const { body = '', headers = {}, status = 200, reply = '', replyHeaders = {}, writes = [] } = details;
@@ -167,21 +168,22 @@ describe('the scenes of a recording', () => {
     assert.equal(record(distinct(PAIRS_MAX + 1)).isFull, true);
   });
 
-  it('leave out requests that only touch a session, but not a POST that changes another time', () => {
-    const touch = (table) =>
-      update(
-        table,
-        { at: '2026-01-01T10:00:00.1+00:00', ms: 1767261600000 },
-        { at: '2026-01-01T10:00:07+00:00', ms: 1767261607000 },
-      );
-    const { scenes } = record([
-      ['GET /page', { writes: [touch('session')] }],
-      ['POST /search', { writes: [touch('session')] }],
-      ['POST /postpone', { writes: [touch('session'), touch('meeting')] }],
-      ['GET /confirm', { writes: [update('user', { at: null }, { at: '2026-01-01T10:00:07+00:00' })] }],
-    ]);
+  it('leave out requests that only touch a session, or that ran beside a heartbeat', () => {
+    const shift = (table, from, to) => update(table, { id: 1, at: from }, { at: to });
+    const [then, now, nextWeek] = ['01T10:00:00', '01T10:00:07', '08T10:00:00'].map(
+      (end) => `2026-01-${end}Z`,
+    );
+    const touch = shift('session', then, now);
+    const noise = new Noise();
+    noise.ignore('db', 'heartbeat');
+    const exchanges = [
+      ['GET /page', { writes: [touch, insert('heartbeat', {})] }],
+      ['POST /search', { writes: [touch] }],
+      ['POST /postpone', { writes: [touch, shift('meeting', then, nextWeek)] }],
+      ['GET /confirm', { writes: [shift('user', null, now)] }],
+    ];
     assert.deepEqual(
-      scenes.map(({ recorded }) => recorded),
+      record(exchanges, noise).scenes.map(({ recorded }) => recorded),
       ['GET /confirm', 'POST /postpone'],
     );
   });
