@@ -18,10 +18,10 @@ import { RACES, type RaceFinding, type RaceReport, type RaceSettings } from '../
 import type { Recorder } from '../../history/recorder.ts';
 import { findSecretsOfRun } from '../../store/secrets.ts';
 import { assertHealthy } from '../cluster-health.ts';
-import type { DriveOutcome, RunSetup } from '../drive/request.ts';
+import type { DriveOutcome, RunSetup } from './request.ts';
 import type { RunLog } from '../run-log.ts';
 import { listDataInvariants } from '../target.ts';
-import { findServiceUse } from './background.ts';
+import { findServiceUse } from '../application/background.ts';
 
 export interface RaceRun extends Pick<RunSetup, 'plan' | 'target' | 'signal'> {
   readonly settings: RaceSettings;
@@ -33,6 +33,8 @@ export interface RaceRun extends Pick<RunSetup, 'plan' | 'target' | 'signal'> {
   readonly begunMs: number;
 }
 
+/** A log without a terminal gets no routine lines, so one of them stays this often. */
+const PROGRESS_MS = 60_000;
 const NOTHING_TRIED = { requests: [], pairs: [], breaks: 0, noise: [], notes: [] };
 
 export async function driveRaces(run: RaceRun, cluster: Cluster, recorder: Recorder): Promise<DriveOutcome> {
@@ -53,8 +55,15 @@ export async function driveRaces(run: RaceRun, cluster: Cluster, recorder: Recor
   const stopListening = cluster.system?.listen?.(
     ({ f, value }) => f === CREDENTIALS && recordCredentials(value),
   );
-  const say = (line: string, kind?: 'routine'): void =>
-    log.phase(kind === 'routine' ? line : hideInTexts(line, findSecretsOfRun(recorder.operations)), kind);
+  let toldMs = performance.now();
+  const say = (line: string, kind?: 'routine'): void => {
+    const stays = kind === undefined || performance.now() - toldMs > PROGRESS_MS;
+    if (stays) toldMs = performance.now();
+    log.phase(
+      stays ? hideInTexts(line, findSecretsOfRun(recorder.operations)) : line,
+      stays ? undefined : kind,
+    );
+  };
   const findings: RaceFinding[] = [];
   let clusters = 0;
   try {
