@@ -6,7 +6,7 @@ import type { RaceSettings } from '../history/external/races.ts';
 import { DEFAULT_RACES_BUDGET, loadRaceSubject, planRaces } from '../plan/races.ts';
 import { duration } from '../plan/values.ts';
 import { parseShard } from '../suite/shards.ts';
-import { adaptToSuite, withKnownFailures } from '../tasks/common/suite-run.ts';
+import { adaptToSuite } from '../tasks/common/suite-run.ts';
 import { addRunOptions } from './common/options.ts';
 import { collect } from './common/repeatable.ts';
 import { verboseOption } from './common/verbose.ts';
@@ -18,7 +18,6 @@ interface RacesOptions extends TestOptions {
   readonly only?: readonly string[];
   readonly shard?: string;
   readonly strict?: boolean;
-  readonly knownFailure?: readonly string[];
 }
 
 const EXAMPLES = `
@@ -50,11 +49,6 @@ export function racesCommand(): Command {
       collect,
     )
     .option('--strict', 'fail on warnings too')
-    .option(
-      '--known-failure <name>',
-      'list this finding after the new ones; it still fails the run; can be repeated',
-      collect,
-    )
     .option('--shard <index/total>', 'try only this part of the pairs, such as 2/4')
     .option('--out <directory>', 'results directory, in which each run gets its own folder', 'store')
     .option('--json', 'print the result as one line of JSON')
@@ -63,7 +57,7 @@ export function racesCommand(): Command {
     .action(async (target: string, options: RacesOptions) => {
       const races = parseSettings(options);
       const planned = planRaces(await loadRaceSubject(target, options, races), options, races);
-      const test = adaptToSuite(withKnownFailures(planned, options.knownFailure));
+      const test = adaptToSuite(planned);
       // `performance.now()` counts from the start of the process.
       await runAndPrint({ ...test, begunMs: 0 }, options);
     });

@@ -82,7 +82,7 @@ export interface TracedStatement extends Statement {
 export interface Trace {
   /** Those that are open, or have ended since the last trace. */
   readonly statements: readonly TracedStatement[];
-  /** The id of the latest statement of each open transaction. */
+  /** The id of the latest statement of each open transaction that has written. Some ORMs never end one that reads. */
   readonly uncommitted: readonly number[];
   /** Whether more has been sent on the connection of a statement that is held. */
   readonly hasQueue: boolean;

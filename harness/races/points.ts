@@ -57,7 +57,11 @@ export class Points {
   /** @param orders the serial runs of a pair; the first one begins with the request `held` */
   listHolds(orders: readonly Traced[], held: number): Point[] {
     const own = this.#listSteps(orders[0], held);
-    const others = orders.flatMap((run) => this.#listSteps(run, 1 - held));
+    // A request with itself has one order, in which the repetition may be refused before it writes.
+    const others = [
+      ...orders.flatMap((run) => this.#listSteps(run, 1 - held)),
+      ...(orders.length === 1 ? own : []),
+    ];
     const touched = this.#listTouched(orders, own, others);
     const keep = (tables: readonly string[]): string[] => tables.filter((table) => !touched.has(table));
     const read = [...new Set(others.flatMap(({ reads }) => reads))];

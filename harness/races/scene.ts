@@ -105,7 +105,7 @@ export class SceneSearch {
     alone: readonly Trial[],
     care: Care,
   ): Promise<string | undefined> {
-    const { stage, noise, points, tally } = this.#context;
+    const { stage, noise, tally } = this.#context;
     const serial = listOrders(pair).map((order): Plan => ({ order }));
     const orders: Trial[] = [];
     for (const plan of serial) orders.push(await stage.run(pair, plan, care));
@@ -116,28 +116,26 @@ export class SceneSearch {
       orders.every(({ outcomes }) => outcomes[at].type !== 'ok');
     if (pair.some((name, at) => !this.#isRequired(name) && isIdle(name, at))) return void tally.drop(pair);
 
-    const plans = serial.flatMap(({ order }, first) =>
-      points
-        .listHolds(first === 0 ? orders : orders.toReversed(), first)
-        .map((point): Plan => ({ order, point, usual: orders })),
-    );
+    const plans = this.#planSchedules(orders);
     const trials: Trial[] = [];
     for (const plan of plans) trials.push(await this.#runToPoint(pair, plan, care));
+    const later: Trial[] = [];
     for (const [at, plan] of plans.length > 0 ? serial.entries() : []) {
-      const difference = findDifference(
-        [orders[at], await stage.run(pair, plan, care)],
-        noise,
-        care.isPatient,
-      );
+      later.push(await stage.run(pair, plan, care));
+      const difference = findDifference([orders[at], later[at]], noise, care.isPatient);
       if (difference !== undefined) return difference;
     }
 
     for (const [at, plan] of serial.entries()) this.#noteSerial(plan, orders[at]);
     for (const [at, trial] of trials.entries())
       await this.#judge({ plan: plans[at], trial, orders, alone }, care);
-    // A statement that may write need not, and can then not be held inside.
+    // Not every miss leaves a gap. A cleanup may come only now and then, and what may write need not.
+    const identify = ({ order, point }: Plan): string => JSON.stringify([order, point]);
+    const lasting = this.#planSchedules(later)
+      .filter(({ point }) => point?.isInside === false)
+      .map(identify);
     const holds = trials.flatMap(({ hold }, at) =>
-      hold === 'missed' && plans[at].point?.isInside ? [] : [hold],
+      hold !== 'missed' || lasting.includes(identify(plans[at])) ? hold : [],
     );
     tally.finish(pair, holds.filter((hold) => hold === 'reached').length);
     if (holds.includes('queued'))
@@ -152,6 +150,14 @@ export class SceneSearch {
           'A cache is the usual cause; turn it off for the test',
       );
     return undefined;
+  }
+
+  #planSchedules(orders: readonly Trial[]): Plan[] {
+    return orders.flatMap((_, first) =>
+      this.#context.points
+        .listHolds(first === 0 ? orders : orders.toReversed(), first)
+        .map((point) => ({ order: [first, 1 - first], point, usual: orders })),
+    );
   }
 
   /** A pool may still have a connection that the trial before has broken. */

@@ -152,6 +152,7 @@ class Search {
         directory,
         system: stage.system,
         log: stage.log,
+        noise: this.#noise,
         settle: () => stage.settle(quietMs),
         say,
         signal: AbortSignal.any([signal, ...budget]),

@@ -218,7 +218,8 @@ export class Sending {
     const sent = all.map((statement) => {
       const { from, service, connection, continues, turn, atMs } = statement;
       const owner = owners.get(`${service} ${connection}`);
-      const guessed = (continues ? (owner ?? turn) : (turn ?? owner)) ?? this.#plan.order[0];
+      const mayOverlap = continues && this.#plan.point !== undefined;
+      const guessed = (mayOverlap ? (owner ?? turn) : (turn ?? owner)) ?? this.#plan.order[0];
       const position = goesByInstance && instances.includes(from) ? instances.indexOf(from) : guessed;
       owners.set(`${service} ${connection}`, position);
       const isOfWorker = !system.entries.includes(from);

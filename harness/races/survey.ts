@@ -34,18 +34,21 @@ export async function surveyRequests(names: readonly string[], context: SurveyCo
   const unwatched = names.filter((name) => !habits.watched.has(name));
   for (const name of names) habits.watched.add(name);
   const first = await runPasses(names, wasPatient ? unwatched : [], unwatched.length > 0, stage);
-  let { runs } = first;
-  const differences = runs.flatMap((own) => {
+  let { runs, wasSilent } = first;
+  // Late work recurs, and a cleanup that comes once a minute does not.
+  if (wasSilent && runs.some((own) => differsInWrites(own, points)))
+    ({ runs, wasSilent } = await runPasses(names, [], false, stage));
+  const differences = first.runs.flatMap((own) => {
     const difference = findDifference(own, noise);
     return difference === undefined ? [] : `${own[0].requests[0]} does not repeat: ${difference}`;
   });
-  const mayWorkLate = !first.wasSilent || runs.some((own) => differsInWrites(own, points));
+  const mayWorkLate = !wasSilent || runs.some((own) => differsInWrites(own, points));
   if (!(wasPatient && unwatched.length === names.length) && (mayWorkLate || differences.length > 0)) {
     say(
       `${differences.at(0) ?? 'the application may work in the background'}; trying again slowly`,
       'routine',
     );
-    habits.hasBackground ||= !first.wasSilent;
+    habits.hasBackground ||= !wasSilent;
     // Only then, because a restart ends the sessions that an application keeps in memory.
     if (differences.length > 0) await stage.restart();
     ({ runs } = await runPasses(names, names, true, stage));

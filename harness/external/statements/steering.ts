@@ -9,6 +9,7 @@ import type { Cue, Trace, TracedStatement, Wire } from '../../cluster/applicatio
 import type { Statement } from '../../history/external/statement.ts';
 
 const COMMIT = /^(?:commit|end)\b/;
+const WRITE = /^(?:MULTI|insert|update|delete|merge|truncate|lock|with|call)\b| for (?:no key )?update\b/;
 /** A command of Redis with the first part of its key, or the method of an HTTP request. The rest may be random. */
 const COMMAND = /^\S+(?: [a-z]+:)?/i;
 
@@ -30,7 +31,7 @@ export class Steering {
   /** The statements that are open, or have ended since the last `take`. */
   readonly #pending = new Map<Statement, Extra>();
   /** The latest statement of each connection. */
-  readonly #latest = new Map<Steerable, Extra>();
+  readonly #latest = new Map<Steerable, Pick<Extra, 'id' | 'template'> & { readonly hasWritten: boolean }>();
   #cue: Cue | undefined;
   #occurrences = 0;
   #held: Steerable | undefined;
@@ -52,14 +53,15 @@ export class Steering {
   begin(statement: Statement, { source, ...sent }: Sent, connection: Steerable): boolean {
     const own =
       this.#wire === 'postgres' ? toTemplate(source ?? '') : (COMMAND.exec(statement.text)?.[0] ?? '');
-    const previous = this.#latest.get(connection)?.template;
+    const previous = this.#latest.get(connection);
     // All commits look alike, also those of background work.
-    const template = COMMIT.test(own) && previous !== undefined ? `commit after ${previous}` : own;
+    const template = COMMIT.test(own) && previous !== undefined ? `commit after ${previous.template}` : own;
     const cue = this.#cue;
     const isCued = cue?.template === template && ++this.#occurrences === cue.occurrence;
     const extra = { ...sent, id: ++this.#count, template, isCued, isOpen: true };
     this.#pending.set(statement, extra);
-    this.#latest.set(connection, extra);
+    const hasWritten = WRITE.test(own) || (statement.continues && previous?.hasWritten === true);
+    this.#latest.set(connection, { id: extra.id, template, hasWritten });
     if (!isCued) return false;
     if (cue.action === 'break') return true;
     this.#held = connection;
@@ -79,8 +81,8 @@ export class Steering {
   take(): Trace {
     const statements = [...this.#pending].map(([statement, extra]) => ({ ...statement, ...extra }));
     for (const [statement, { isOpen }] of this.#pending) if (!isOpen) this.#pending.delete(statement);
-    const uncommitted = [...this.#latest].flatMap(([{ isInTransaction }, { id }]) =>
-      isInTransaction ? id : [],
+    const uncommitted = [...this.#latest].flatMap(([{ isInTransaction }, { id, hasWritten }]) =>
+      isInTransaction && hasWritten ? id : [],
     );
     return { statements, uncommitted, hasQueue: this.#held?.hasQueue === true };
   }

@@ -37,6 +37,8 @@ const REMEDIES = {
 type Kind = keyof typeof REMEDIES;
 const KINDS = Object.keys(REMEDIES);
 const SAMPLES_MAX = 20;
+/** Such as `7` or `INV-0007`. Two rows with one longer text have only copied the same old state. */
+const NUMBERED = /^"[\w/-]{0,20}\d"$/;
 const PEOPLE = /user|account|member|author|owner|creat/i;
 
 export interface Cause {
@@ -141,8 +143,10 @@ function classify(
   if (row.id === undefined) {
     // Two new rows have got the same number.
     const others = inTable(evidence.found).filter((each) => each !== found && each.before === null);
-    const isTaken = columns.some((name) =>
-      others.some(({ cells }) => cells.get(name) === row.cells.get(name)),
+    const isTaken = columns.some(
+      (name) =>
+        NUMBERED.test(row.cells.get(name) ?? '') &&
+        others.some(({ cells }) => cells.get(name) === row.cells.get(name)),
     );
     return { kind: isTaken ? 'duplicate row' : 'inconsistent data', row };
   }

@@ -1,5 +1,5 @@
 /** Puts differences into words and rows for people. Reports get published, so secrets are hidden and tokens cut. */
-import { isJsonObject, type Json, type JsonObject } from '../../base/json.ts';
+import { isJsonObject, ownField, type Json, type JsonObject } from '../../base/json.ts';
 import { HIDDEN, hidePasswords, hideSecrets, namesSecret } from '../../base/passwords.ts';
 import { formatCount, plural, printable } from '../../base/words.ts';
 import type { RequestOutcome, RowDifference } from '../../history/external/races.ts';
@@ -45,22 +45,44 @@ export function describeMismatch(
     if (isNew) return { did: `left ${some} in \`${table}\``, instead, verb: 'leave' };
     return { did: `deleted ${some} of \`${table}\``, instead, verb: 'delete' };
   }
-  const [value, otherValue] = [mismatch.found, mismatch.expected].map((side) => {
-    const shown = showRow(row, side?.after ?? row.before)[column];
+  const sides = [mismatch.found, mismatch.expected].map(
+    (side) => (side?.after ?? row.before)?.[column] ?? null,
+  );
+  const { path, values } =
+    isRedisKey(row) || namesSecret(column) ? { path: [], values: sides } : narrow(sides);
+  const name = path.at(-1) ?? column;
+  const [value, otherValue] = values.map((own) => {
+    const shown = showRow(row, { [name]: own })[name];
     const text = typeof shown === 'string' && isNumber(shown) ? shown : JSON.stringify(shown ?? null);
     return shorten(text, SHOWN_MAX.inSentence);
   });
-  const place = isRedisKey(row) && column === 'value' ? table : `${table}.${column}`;
+  const place = isRedisKey(row) && column === 'value' ? table : [table, column, ...path].join('.');
   if (count > 1 && !isCall(row))
     return { did: `left ${some} with \`${place}\` at ${value}`, instead, verb: 'leave' };
   const did = isCall(row)
-    ? `called \`${table}\` with the ${column} ${value}`
+    ? `called \`${table}\` with the ${[column, ...path].join('.')} ${value}`
     : `left \`${place}\` at ${value}`;
   return {
     did,
     instead: value === otherValue ? 'another value' : otherValue,
     verb: isCall(row) ? 'send' : 'leave',
   };
+}
+
+/** Two long JSON values may begin alike, so a sentence shows the first property that differs and is not noise. */
+function narrow(sides: readonly Json[]): { path: string[]; values: readonly Json[] } {
+  const [first, second] = sides.map(openJson);
+  if (!isJsonObject(first) || !isJsonObject(second)) return { path: [], values: sides };
+  const mask = (value: Json | undefined): string =>
+    JSON.stringify(value ?? null).replaceAll(WORD, (word) =>
+      looksRandom(word) || parseTime(word) !== undefined ? '' : word,
+    );
+  const name = Object.keys(first).find(
+    (key) => !namesSecret(key) && mask(first[key]) !== mask(ownField(second, key)),
+  );
+  if (name === undefined) return { path: [], values: sides };
+  const { path, values } = narrow([first[name], ownField(second, name) ?? null]);
+  return { path: [cutTokens(name), ...path], values };
 }
 
 /** The tables keep the order of their first mismatch. */

@@ -11,7 +11,7 @@ import type { SystemAccess } from '../../cluster/access.ts';
 import { INSTANCE_PORT } from '../../external/app/instance-protocol.ts';
 import { describeService } from '../../external/app/place.ts';
 import type { ChangeLog } from '../../external/changes/change-log.ts';
-import { Noise } from '../judge/noise.ts';
+import type { Noise } from '../judge/noise.ts';
 import type { Scene } from '../requests.ts';
 import { BODY_MIB_MAX, type Exchange, RecordingProxy } from './proxy.ts';
 import { PAIRS_MAX, ScenePicker } from './scenes.ts';
@@ -31,7 +31,7 @@ export interface RecordOptions {
   readonly system: SystemAccess;
   readonly log: ChangeLog;
   /** Knows the tables that change by themselves. */
-  readonly noise?: Noise;
+  readonly noise: Noise;
   /** Resolves when the work of the last request has reached the services. */
   readonly settle: () => Promise<void>;
   readonly say: (line: string, kind?: 'routine') => void;
@@ -71,7 +71,7 @@ class Tally {
 export async function recordRequests(options: RecordOptions): Promise<Recording> {
   const { system, log, settle, say } = options;
   if (options.command === true) requirePerson();
-  const reader = new StepReader(options.noise ?? new Noise());
+  const reader = new StepReader(options.noise);
   const picker = new ScenePicker();
   const tally = new Tally();
   const broken = new AbortController();

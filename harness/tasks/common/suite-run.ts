@@ -15,9 +15,9 @@ export function adaptToSuite(test: PlannedTest): PlannedTest {
   const text = process.env[VARIABLE];
   if (text === undefined) return test;
   const { known } = JSON.parse(text) as { readonly known?: readonly string[] };
-  return withKnownFailures(withRequiredFaults(test), known);
-}
-
-export function withKnownFailures(test: PlannedTest, known: readonly string[] | undefined): PlannedTest {
-  return { ...test, createScenario: (seed) => ({ ...test.createScenario(seed), ...(known && { known }) }) };
+  const createScenario: PlannedTest['createScenario'] = (seed) => ({
+    ...test.createScenario(seed),
+    ...(known && { known }),
+  });
+  return { ...withRequiredFaults(test), createScenario };
 }

@@ -32,7 +32,10 @@ function runOf(requests, changes = []) {
 const points = new Points(new Map([['db', { schema }]]), new Noise());
 const show = ({ template, occurrence, isInside }) =>
   `${isInside ? 'inside ' : ''}${template.split(' ', 1)[0]} ${occurrence}`;
-const listHolds = (held, other, changes) => points.listHolds([runOf([held, other], changes)], 0).map(show);
+function listHolds(held, other, changes) {
+  const run = runOf([held, other], changes);
+  return points.listHolds([run, run], 0).map(show);
+}
 
 describe('the points at which a request is held', () => {
   const read = 'SELECT balance FROM wallet WHERE id = 7';
@@ -45,6 +48,12 @@ describe('the points at which a request is held', () => {
     assert.deepEqual(listHolds(['BEGIN', read, write, 'COMMIT'], [write], deposited), [
       'update 1',
       'commit 1',
+    ]);
+  });
+
+  it('should lie before the write of a request whose repetition is refused before it writes', () => {
+    assert.deepEqual(points.listHolds([runOf([[read, write], [read]], deposited)], 0).map(show), [
+      'update 1',
     ]);
   });
 

@@ -75,8 +75,10 @@ describe('the proxy between instances and a database', () => {
       assert.equal(await ask('GET', 'cart:7'), '1');
     });
 
-    it('should list a transaction while it is open', async () => {
+    it('should list a transaction while it is open, unless it only reads', async () => {
       proxy.steer(null);
+      await client.watch('n');
+      assert.deepEqual(proxy.takeTrace().uncommitted, []);
       await client.multi({ pipeline: false });
       assert.equal(proxy.takeTrace().uncommitted.length, 1);
       await client.exec();

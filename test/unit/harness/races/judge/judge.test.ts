@@ -51,6 +51,29 @@ describe('judgeSchedule', () => {
     assert.equal(pay(run('pay:ok pay:ok', [...audit(80, 90), balance(80)])), undefined);
   });
 
+  it('should call two new rows duplicates if they have one number, and not if they copy one old text', () => {
+    const save = (trial, first, second) =>
+      judge(
+        run(
+          'save:ok save:ok',
+          [trial, trial].map((content) => insert('revision', { content })),
+        ),
+        [
+          () =>
+            run(
+              'save:ok save:ok',
+              [first, second].map((content) => insert('revision', { content })),
+            ),
+        ],
+        () => run('save:ok', [insert('revision', { content: first })]),
+      );
+    assert.equal(name(save('INV-7', 'INV-7', 'INV-8')), 'failure: duplicate row [revision]');
+    const [old, draft] = ['old', 'draft'].map((title) => ({ body: 'a long text '.repeat(20), title }));
+    const anomaly = save(old, old, draft);
+    assert.equal(name(anomaly), 'failure: inconsistent data [revision]');
+    assert.match(anomaly.sentence, /left 2 rows with `revision.content.title` at "old"/);
+  });
+
   it('should accept clean refusals, but not one that has committed a part', () => {
     assert.equal(pay(run('pay:refused pay:ok', [balance(90), ...audit(90)])), undefined);
     assert.equal(pay(run('pay:refused pay:refused')), undefined);

@@ -9,6 +9,7 @@ import { UsageError } from '../../../../../harness/base/errors.ts';
 import { listenOnLoopback } from '../../../../../harness/cluster/ports.ts';
 import { HttpClient } from '../../../../../harness/external/http/client.ts';
 import { processStart } from '../../../../../harness/platform/owner.ts';
+import { Noise } from '../../../../../harness/races/judge/noise.ts';
 import { recordRequests } from '../../../../../harness/races/record/record.ts';
 import { temporaryDirectory } from '../../../../support/e2e/cli.ts';
 import { DEADLINE_MS, drainLoopback, until } from '../../../../support/until.ts';
@@ -49,6 +50,7 @@ describe('recordRequests', () => {
   function record(command, options = {}) {
     return recordRequests({
       command,
+      noise: new Noise(),
       directory: directory.path,
       system: {
         entries: ['app-1'],

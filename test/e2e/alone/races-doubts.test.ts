@@ -1,0 +1,45 @@
+import assert from 'node:assert/strict';
+import { join } from 'node:path';
+import { listPairs, searchRaces } from '../../fixtures/external/races/search.ts';
+import { requirePrograms } from '../../support/programs.ts';
+
+const TARGET = join(import.meta.dirname, '../../fixtures/external/races/doubts.ts');
+const NAMES = ['racesOnlyAtFirst', 'sharesConnection', 'lingers', 'addsRandomNumber', 'addsMoreEachTime'];
+
+describe('a search for races that cannot judge all of its requests', () => {
+  let searched;
+  const findDoubt = (name) => searched.doubts.find(({ requests }) => requests.includes(name))?.sentence;
+
+  before(async function () {
+    requirePrograms(this, 'pg_createcluster', 'redis-server');
+    searched = await searchRaces(
+      TARGET,
+      NAMES.map((name) => `--only=${name},${name}`),
+    );
+  });
+
+  it('should be unknown, and not report a race that a fresh start does not show', () => {
+    assert.equal(searched.code, 2, searched.output);
+    assert.deepEqual(searched.findings, []);
+    assert.match(
+      findDoubt('racesOnlyAtFirst'),
+      /`counter.total` at 1.*did not occur again after a fresh start/,
+    );
+  });
+
+  it('should doubt requests that share a connection, and one that never repeats', () => {
+    assert.match(findDoubt('sharesConnection'), /share one connection.*Use two instances/);
+    assert.match(findDoubt('addsMoreEachTime'), /does not repeat, even after a restart.*`code`/);
+  });
+
+  it('should pass a random number, and a transaction that stays open after it has only read', () => {
+    assert.deepEqual(listPairs(searched, 'passed'), ['lingers,lingers', 'addsRandomNumber,addsRandomNumber']);
+    assert.deepEqual(searched.noise, ['code.digits']);
+  });
+
+  it('should be unknown if its budget ends first', async () => {
+    const { code, doubts, output } = await searchRaces(TARGET, ['--budget=1ms']);
+    assert.equal(code, 2, output);
+    assert.match(doubts[0].sentence, /The budget of 1 ms ended with nothing tried/);
+  });
+});
