@@ -207,8 +207,8 @@ export interface TracedWrite {
   readonly port: number;
   readonly start: number;
   readonly end: number;
-  /** The line behind them, if it is certain. */
-  readonly frame?: StackFrame | undefined;
+  /** The line behind them and its callers, as far as they are certain. */
+  readonly frames: readonly StackFrame[];
 }
 
 /** The part of a cluster that clients of an outside system use (external/client.ts). */

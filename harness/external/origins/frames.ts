@@ -7,7 +7,7 @@ import { SourceMap, type SourceMapPayload, findSourceMap } from 'node:module';
 import { isAbsolute } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { getOrInsert } from '../../base/collections.ts';
-import { type StackFrame, isOfHarness, isOfPackage, pathOf } from '../../base/stack.ts';
+import { type StackFrame, isOfHarness, isOfPackage, pathOf, placeName } from '../../base/stack.ts';
 
 /** The making of a promise, or a write. */
 export interface Call {
@@ -25,31 +25,33 @@ const PLUMBING = [
 
 const maps = new Map<string, { readonly map: SourceMap; readonly url: URL } | undefined>();
 
-/** The nearest frame of the user's. If there is none, the nearest one of a library that is not plumbing. */
-export function findFrame(start: Call): StackFrame | undefined {
+/** The user's nearest frame, and its callers. Without one, the nearest frame of a library that is not plumbing. */
+export function findFrames(start: Call): StackFrame[] {
+  const own: StackFrame[] = [];
   let ofLibrary: StackFrame | undefined;
   try {
-    for (let call: Call | undefined = start; call !== undefined; call = call.parent)
+    for (let call: Call | undefined = start; call !== undefined && own.length === 0; call = call.parent)
       for (const site of call.sites) {
         const frame = locate(site);
         if (frame === undefined || isOfHarness(frame)) continue;
-        if (!isOfPackage(frame)) return frame;
         const inPackages = frame.file.replace(/.*\/node_modules\//, '');
-        if (!PLUMBING.some((names) => names.test(inPackages))) ofLibrary ??= frame;
+        if (!isOfPackage(frame)) own.push(frame);
+        else if (!PLUMBING.some((names) => names.test(inPackages))) ofLibrary ??= frame;
       }
   } catch {
-    // The line of the nearest frame is unknown, and a farther one would mislead.
-    return undefined;
+    // The line of this frame is unknown, and a farther one would mislead.
+    return own;
   }
-  return ofLibrary;
+  return own.length > 0 || ofLibrary === undefined ? own : [ofLibrary];
 }
 
-/** The first frame, if all are on the same line. */
-export function findCommonFrame(frames: readonly (StackFrame | undefined)[]): StackFrame | undefined {
-  const first = frames.at(0);
-  return frames.every((frame) => frame?.file === first?.file && frame?.line === first?.line)
-    ? first
-    : undefined;
+/** The innermost frames, as far as all stacks have the same lines. */
+export function findCommonFrames(stacks: readonly (readonly StackFrame[])[]): readonly StackFrame[] {
+  const first = stacks.at(0) ?? [];
+  const end = first.findIndex((frame, at) =>
+    stacks.some((other) => placeName(other.at(at)) !== placeName(frame)),
+  );
+  return end < 0 ? first : first.slice(0, end);
 }
 
 /** Undefined for Node's frames and this script's. Throws if the code was compiled, and no map tells its source. */

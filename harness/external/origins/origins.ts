@@ -2,11 +2,14 @@
  * Finds the user's line behind each statement of a Node application. The proxy knows which bytes of a connection a
  * statement was, and a script in the instances knows the line behind those bytes (writes.ts).
  */
+import { getOrInsert } from '../../base/collections.ts';
 import { SCRIPT } from '../../base/loading/compile.ts';
+import { placeName } from '../../base/stack.ts';
+import type { TracedWrite } from '../../cluster/access.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
 import type { CodePlace } from '../../history/code-place.ts';
 import { placeAt, withoutPasswords } from '../../platform/read-place.ts';
-import { findCommonFrame } from './frames.ts';
+import { findCommonFrames } from './frames.ts';
 
 /** A statement as the proxy has seen it. */
 export interface Sent {
@@ -31,13 +34,27 @@ export async function withOrigins<T>(
   const working = work();
   await Promise.allSettled([working]);
   const writes = (await origins?.end()) ?? [];
+  const helpers = listHelpers(writes);
   const find = ({ from, port, bytes: [before, after] }: Sent): CodePlace | undefined => {
     const inChunk = writes.filter(
       (write) => write.from === from && write.port === port && write.start < after && write.end > before,
     );
-    const frame = findCommonFrame(inChunk.map((write) => write.frame));
+    const frames = findCommonFrames(inChunk.map((write) => write.frames));
+    const frame = frames.find((one) => !helpers.has(placeName(one))) ?? frames.at(0);
     // Reports get published, and a source map can name any file.
     return frame !== undefined && SCRIPT.test(frame.file) ? withoutPasswords(placeAt(frame)) : undefined;
   };
   return [await working, find];
+}
+
+/** The lines that have several callers. Most applications send all statements through one, which tells nothing. */
+function listHelpers(writes: readonly TracedWrite[]): Set<string> {
+  const callers = new Map<string, string>();
+  const helpers = new Set<string>();
+  for (const { frames } of writes) {
+    const lines = frames.map(placeName);
+    for (const [at, caller] of lines.slice(1).entries())
+      if (getOrInsert(callers, lines[at], () => caller) !== caller) helpers.add(lines[at]);
+  }
+  return helpers;
 }

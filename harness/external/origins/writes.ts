@@ -11,7 +11,7 @@ import { promiseHooks } from 'node:v8';
 import { getOrInsert } from '../../base/collections.ts';
 import { captureCallSites } from '../../base/stack.ts';
 import type { TracedWrite } from '../../cluster/access.ts';
-import { type Call, findCommonFrame, findFrame } from './frames.ts';
+import { type Call, findCommonFrames, findFrames } from './frames.ts';
 
 /** The writes to a socket between two reads, and the promises that the following reads have settled. */
 interface Exchange {
@@ -105,12 +105,14 @@ function joinPipelined(exchanges: readonly Exchange[]): Exchange[] {
 
 function attribute({ writes, settled, port }: Exchange): Omit<TracedWrite, 'from'>[] {
   if (port === undefined) return [];
-  const frames = settled.map(findFrame);
-  const common = findCommonFrame(frames);
+  const stacks = settled.map(findFrames);
+  const common = findCommonFrames(stacks);
   return writes.map(({ start, end, call }) => {
+    if (common.length > 0) return { port, start, end, frames: common };
     // In a pipeline, a write is still certain if the line that made it also waits for a response.
-    const own = findFrame(call);
-    return { port, start, end, frame: common ?? frames.find((frame) => findCommonFrame([frame, own])) };
+    const own = findFrames(call);
+    const alike = stacks.filter((stack) => findCommonFrames([stack, own]).length > 0);
+    return { port, start, end, frames: findCommonFrames(alike) };
   });
 }
 

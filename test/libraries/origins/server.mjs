@@ -13,8 +13,13 @@ import { DataSource } from 'typeorm';
 
 const { DB, CACHE, MOCK, PORT } = process.env;
 const pool = new pg.Pool({ connectionString: DB, max: 1 });
+const query = (text) => pool.query(text);
 
 const calls = {
+  async 'a helper'() {
+    await query("SELECT 'tag_one'");
+    await query("SELECT 'tag_two'");
+  },
   async pg() {
     await pool.query("SELECT 'tag_connects'");
     await pool.query('SELECT $1::text', ['tag_idle']);
@@ -91,6 +96,6 @@ const calls = {
 };
 
 createServer(async (request, response) => {
-  await calls[request.url.slice(1)]?.();
+  await calls[decodeURI(request.url.slice(1))]?.();
   response.end(JSON.stringify(process.title));
 }).listen(PORT, '127.0.0.1');

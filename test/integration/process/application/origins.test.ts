@@ -50,7 +50,7 @@ describe('the origins of statements', () => {
     socket.on('data', (chunk) => {
       if (String(chunk).includes('tag_')) socket.write('HTTP/1.1 200 OK\r\ncontent-length: 0\r\n\r\n');
     });
-  const call = (name) => cluster.system.access('app', 60_000).get('http', `/${name}`);
+  const call = (name) => cluster.system.access('app', 60_000).get('http', `/${encodeURI(name)}`);
 
   async function findPlaces(name, prepare = () => undefined) {
     tagged.length = 0;
@@ -105,6 +105,7 @@ describe('the origins of statements', () => {
   });
 
   const TAGS = {
+    'a helper': 2,
     pg: 6,
     'postgres.js': 2,
     ioredis: 2,
