@@ -18,11 +18,11 @@ import { namePair } from './tally.ts';
 
 /** Once a held request is released, both run freely, so a schedule need not end alike each time. */
 const TRIES = 3;
-const CAREFUL: Care = { isCareful: true };
 
 /** A trial with the serial runs that it is compared with. */
 export interface Case {
   readonly plan: Plan;
+  readonly care: Care;
   readonly trial: Trial;
   /** Empty for a single request. */
   readonly orders: readonly Trial[];
@@ -105,7 +105,7 @@ export class Findings {
       for (const cause of open) repeats.push(await repeat(cause.cases[round % cause.cases.length], stage));
       for (const [at, { again, endedMs, locate }] of repeats.entries()) {
         await sleep(endedMs + GAP_MS - performance.now());
-        const later = await runSerially(again.trial.requests, stage);
+        const later = await runSerially(again.trial.requests, again.care, stage);
         const earlier = [...again.alone, ...again.orders];
         const isSteady = [...later.alone, ...later.orders].every(
           (run, place) => findDifference([earlier[place], run], this.#noise) === undefined,
@@ -174,19 +174,26 @@ export function listOrders([first, second]: readonly string[]): number[][] {
       ];
 }
 
-async function runSerially(names: readonly string[], stage: Stage): Promise<Pick<Case, 'orders' | 'alone'>> {
+async function runSerially(
+  names: readonly string[],
+  care: Care,
+  stage: Stage,
+): Promise<Pick<Case, 'orders' | 'alone'>> {
   const alone: Trial[] = [];
   const orders: Trial[] = [];
-  for (const name of names) alone.push(await stage.run([name], { order: [0] }, CAREFUL));
+  for (const name of names) alone.push(await stage.run([name], { order: [0] }, care));
   if (names.length === 2)
-    for (const order of listOrders(names)) orders.push(await stage.run(names, { order }, CAREFUL));
+    for (const order of listOrders(names)) orders.push(await stage.run(names, { order }, care));
   return { alone, orders };
 }
 
 /** The trial comes first, so that nothing that its serial runs leave behind can cause it. */
-async function repeat({ plan, trial: { requests } }: Case, stage: Stage): Promise<Repeat> {
-  const [trial, locate] = await withOrigins(stage.cluster, () => stage.run(requests, plan, CAREFUL));
-  const again: Case = { plan, trial, ...(await runSerially(requests, stage)) };
+async function repeat(found: Case, stage: Stage): Promise<Repeat> {
+  const { plan } = found;
+  const { requests } = found.trial;
+  const care = { ...found.care, isCareful: true };
+  const [trial, locate] = await withOrigins(stage.cluster, () => stage.run(requests, plan, care));
+  const again: Case = { plan, care, trial, ...(await runSerially(requests, care, stage)) };
   return { again, locate, endedMs: performance.now() };
 }
 

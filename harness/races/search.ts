@@ -3,12 +3,11 @@
  * their serial orders would. This is the idea of Line-Up (Burckhardt and others, PLDI 2010), applied to databases.
  *
  * - The target's `requests` (send.ts), or a recording (record/), give starting states with their pairs.
- * - scene.ts tries them on a running application (stage.ts), with the holds that points.ts has picked.
+ * - scene.ts and pair.ts try them on a running application (stage.ts), with the holds that points.ts has picked.
  * - judge/ compares each trial with the serial runs, and findings.ts repeats what differs after a fresh start.
  */
 import assert from 'node:assert/strict';
-import { UsageError, didYouMean } from '../base/errors.ts';
-import { fnv1a } from '../base/fnv.ts';
+import { HarnessError, UsageError } from '../base/errors.ts';
 import { formatDuration, timerMs } from '../base/time.ts';
 import { formatList } from '../base/words.ts';
 import type { Cluster } from '../cluster/cluster.ts';
@@ -20,15 +19,18 @@ import { Noise } from './judge/noise.ts';
 import { Points } from './points.ts';
 import { recordRequests } from './record/record.ts';
 import type { Requests, Scene } from './requests.ts';
-import { SceneSearch, type Selection } from './scene.ts';
+import { SceneSearch } from './scene.ts';
+import { selectTrials } from './selection.ts';
 import { prepareRequests } from './send.ts';
 import { Habits, PATIENT_MS, Stage } from './stage.ts';
-import { Tally, namePair } from './tally.ts';
+import { Tally } from './tally.ts';
 
 /** The least time that `requests` gets. */
 const PREPARE_MS = 120_000;
 /** Fresh starts take at most one part of the time in this many, except for the first and the last. */
 const CONFIRM_SHARE = 6;
+/** The silence after which the work of `requests` is over, in an application that has shown no background work. */
+const SETUP_QUIET_MS = 100;
 const PROGRESS_MS = 1000;
 /** The silence after which the work of a recorded request is over, without and with background work. */
 const RECORD_QUIET_MS = { plain: 5, background: 250 };
@@ -75,10 +77,13 @@ class Search {
   #confirmAfterMs = 0;
   /** An anomaly is repeated even after the budget, because it may turn an unknown verdict into a failure. */
   #isConfirming = false;
+  /** If not, a fresh start is a restart of the instances. A recording cannot be made again on a second cluster. */
+  #startsBeside: boolean;
 
   constructor(search: RaceSearch) {
     this.#search = search;
     this.#findings = new Findings(this.#noise, search.onFinding);
+    this.#startsBeside = search.settings.record === undefined;
     this.#deadlineMs = search.begunMs + search.settings.budgetMs;
   }
 
@@ -124,14 +129,15 @@ class Search {
     await this.#withStage(cluster, async (stage) => {
       await (isFirst
         ? stage.watchIdle()
-        : stage.settle(this.#habits.hasBackground ? PATIENT_MS : RECORD_QUIET_MS.background));
+        : stage.settle(this.#habits.hasBackground ? PATIENT_MS : SETUP_QUIET_MS));
       const names = Object.keys(requests);
       const pairs = names.flatMap((first, at) => names.slice(at).map((second) => [first, second] as const));
       const scene = { start: await stage.log.mark(), requests, pairs };
       const violation = (await stage.enter(scene, successes)).at(0);
       if (violation !== undefined)
         throw new UsageError(
-          `the invariant "${violation.invariant}": it is violated in the starting state, by ${JSON.stringify(violation.rows[0])}`,
+          `the invariant "${violation.invariant}": it is violated in the starting state, ` +
+            `by ${JSON.stringify(violation.rows[0])}`,
         );
       await work(stage, scene);
     });
@@ -187,10 +193,8 @@ class Search {
   async #searchScenes(stage: Stage, scenes: readonly Scene[]): Promise<void> {
     const { settings, say } = this.#search;
     const tally = this.#tally;
-    const broken = new Set<string>();
-    const selections = scenes.map((scene) => select(scene, settings, broken));
+    const selections = selectTrials(scenes, settings);
     for (const { pairs, breaks } of selections) tally.plan(pairs, breaks);
-    this.#assertSelected(scenes);
     let shownMs = 0;
     const context = {
       stage,
@@ -206,17 +210,16 @@ class Search {
           shownMs = performance.now();
           say(`racing: ${tally.progress}`, 'routine');
         }
-        // A restart in the middle of a recorded scene could end the sessions that it needs.
-        if (settings.record === undefined && performance.now() > this.#confirmAfterMs)
-          await this.#confirm(stage);
+        // A restart in the middle of a scene could end the sessions that it needs.
+        if (this.#startsBeside && performance.now() > this.#confirmAfterMs) await this.#confirm(stage);
       },
     };
     say('running each request alone', 'routine');
-    for (const [at, scene] of scenes.entries()) {
-      const selection = selections[at];
-      if (selection.pairs.length + selection.breaks.length === 0) continue;
-      if (scene.recorded !== undefined) await stage.enter(scene);
-      await SceneSearch.run(scene, selection, context).catch(async (error: unknown) => {
+    for (const selection of selections) {
+      const { scene } = selection;
+      for (const { invariant } of scene.recorded === undefined ? [] : await stage.enter(scene))
+        tally.doubt([], `The invariant "${invariant}" is violated by the recording itself, before any race`);
+      await SceneSearch.run(selection, context).catch(async (error: unknown) => {
         if (error instanceof OutOfTime) await this.#confirm(stage);
         throw error;
       });
@@ -225,37 +228,38 @@ class Search {
     this.#noteLimits(stage);
   }
 
-  /** A recording cannot be made again, so there a fresh start is a restart of the instances. */
   async #confirm(stage: Stage): Promise<void> {
-    const { settings, withFreshCluster, onCredentials, say } = this.#search;
+    const { say } = this.#search;
     if (!this.#findings.hasPending) return;
     const begunMs = performance.now();
     say(`repeating a finding after a fresh start; ${this.#tally.progress}`, 'routine');
     this.#isConfirming = true;
-    if (settings.record === undefined)
-      await withFreshCluster(async (cluster) => {
-        cluster.system?.listen?.(({ f, value }) => {
-          if (f === CREDENTIALS) onCredentials((value as { secret: string[] }).secret);
-        });
-        await this.#withWritten(cluster, false, (fresh) => this.#findings.confirm(fresh));
-      });
-    else await stage.restart().then(() => this.#findings.confirm(stage));
+    this.#startsBeside &&= await this.#confirmBeside();
+    if (!this.#startsBeside) {
+      await stage.restart();
+      await this.#findings.confirm(stage);
+    }
     this.#isConfirming = false;
     this.#confirmAfterMs = begunMs + CONFIRM_SHARE * (performance.now() - begunMs);
   }
 
-  #assertSelected(scenes: readonly Scene[]): void {
-    const { only = [], record, part } = this.#search.settings;
-    const names = [...new Set(scenes.flatMap(({ requests }) => Object.keys(requests)))];
-    const unknown = only.flat().find((name) => !names.includes(name));
-    const owner = record === undefined ? 'the target has' : 'the recording has';
-    if (unknown !== undefined && names.length > 0)
-      throw new UsageError(
-        `${owner} no request "${unknown}"${didYouMean(unknown, names)}; it has ${names.join(', ')}`,
+  /** Returns false if a second cluster cannot start beside the first, as when the application has a fixed port. */
+  async #confirmBeside(): Promise<boolean> {
+    const { withFreshCluster, onCredentials, signal } = this.#search;
+    const start = { hasSucceeded: false };
+    await withFreshCluster(async (cluster) => {
+      start.hasSucceeded = true;
+      cluster.system?.listen?.(({ f, value }) => {
+        if (f === CREDENTIALS) onCredentials((value as { secret: string[] }).secret);
+      });
+      await this.#withWritten(cluster, false, (fresh) => this.#findings.confirm(fresh));
+    }).catch((error: unknown) => {
+      if (start.hasSucceeded || signal.aborted || !(error instanceof HarnessError)) throw error;
+      this.#tally.note(
+        'A second cluster did not start, so findings were repeated after a restart of the instances.',
       );
-    for (const requests of part === undefined ? only : [])
-      if (!this.#tally.has(requests))
-        this.#tally.doubt(requests, `The recording no longer has ${requests.join(' near ')}`);
+    });
+    return start.hasSucceeded;
   }
 
   #noteLimits({ system, log }: Stage): void {
@@ -266,7 +270,7 @@ class Search {
       tally.doubt([], 'No request changed any data, so nothing was tested. Race requests that write');
     for (const requests of part === undefined ? only : [])
       if (!tally.has(requests))
-        tally.doubt(requests, `${requests.join(' and ')} no longer succeed from one state`);
+        tally.doubt(requests, `The recording has no state from which to race ${requests.join(' and ')}`);
     if (system.entries.length === 1)
       tally.note('There was one instance, so a mutex inside its process may hide a race.');
     else if (isPinned)
@@ -280,17 +284,4 @@ class Search {
     if (log.unlogged.length > 0)
       tally.note(`The data of ${formatList(log.unlogged)} was neither compared nor taken back.`);
   }
-}
-
-/** @param broken the requests whose connections an earlier scene breaks */
-function select(scene: Scene, { only, part }: RaceSettings, broken: Set<string>): Selection {
-  const wanted = only && new Set(only.map(namePair));
-  // A hash of the names, because the recordings of two shards need not agree in anything else.
-  const isSelected = (requests: readonly string[]): boolean =>
-    wanted?.has(namePair(requests)) !== false &&
-    (part === undefined || (fnv1a(namePair(requests)) >>> 8) % part.count === part.index - 1);
-  const names = scene.recorded === undefined ? Object.keys(scene.requests) : [scene.recorded];
-  const breaks = names.filter((name) => isSelected([name]) && !broken.has(name));
-  for (const name of breaks) broken.add(name);
-  return { pairs: scene.pairs.filter(isSelected), breaks };
 }

@@ -1,4 +1,4 @@
-/** Calls the target's code: `requests` once for each start of the application, and then the requests that it returns. */
+/** Calls the target's code: `requests` once for each cluster, and then the requests that it returns. */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { UsageError, messageOf } from '../base/errors.ts';
 import type { Json } from '../base/json.ts';

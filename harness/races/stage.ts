@@ -27,6 +27,8 @@ export const GAP_MS = 1100;
 const SETTLE_LIMIT_MS = 5000;
 const LAG_MIN_MS = 25;
 const LEAK_TRIES = 3;
+/** A request's deadline is set a moment before it begins. */
+const TIMEOUT_SHARE = 0.9;
 
 /** What the search has learned about the application. It holds for all its starts. */
 export class Habits {
@@ -71,6 +73,7 @@ export interface Trial extends Traced {
   /** False if statements kept coming, or a transaction stayed open. */
   readonly isSettled: boolean;
   readonly hasCrashed: boolean;
+  readonly hasTimedOut: boolean;
   readonly violations: readonly Violation[];
 }
 
@@ -84,6 +87,7 @@ export class Stage {
   readonly #invariants: Invariants;
   #scene: Scene | undefined;
   #successes: readonly Success[] = [];
+  #violatedAtStart: Violation[] = [];
   /** Whether no request has run since the instances were restarted. */
   #isFresh = false;
 
@@ -148,7 +152,8 @@ export class Stage {
     this.#scene = scene;
     this.#successes = successes;
     await this.log.undo(scene.start);
-    return this.#invariants.check(successes);
+    this.#violatedAtStart = await this.#invariants.check(successes);
+    return this.#violatedAtStart;
   }
 
   undo(): Promise<void> {
@@ -210,19 +215,23 @@ export class Stage {
 
     const isLost = responses.some((response) => response.isLost);
     const hasCrashed = (isLost || isBreak(plan)) && (await this.#hasCrashed(isLost));
+    const hasTimedOut = isLost && performed.tookMs >= TIMEOUT_SHARE * timeoutMs;
     const changes = await this.log.read(start);
-    const violations = await this.#invariants.check([
+    const violated = await this.#invariants.check([
       ...this.#successes,
       ...responses.flatMap((one) => one.successes),
     ]);
+    const violations = violated.filter(
+      (one) => !this.#violatedAtStart.some(({ invariant }) => invariant === one.invariant),
+    );
     // A request that is still at work would spoil the next trial, and its locks would block the undo.
-    if (hasCrashed || !performed.isSettled || performed.tookMs >= timeoutMs) await this.restart();
+    if (hasCrashed || !performed.isSettled || hasTimedOut) await this.restart();
     else await this.log.undo(start);
     const outcomes = responses.map(({ outcome }) => outcome);
-    return { requests: names, outcomes, changes, violations, hasCrashed, ...performed };
+    return { requests: names, outcomes, changes, violations, hasCrashed, hasTimedOut, ...performed };
   }
 
-  /** @param isLikely whether to wait a moment, because the exit of a process is noticed later than that of its sockets */
+  /** @param isLikely whether to wait a moment, because the sockets of a process close before its exit is noticed */
   async #hasCrashed(isLikely: boolean): Promise<boolean> {
     const isAnyDown = async (): Promise<boolean> =>
       (await Promise.all(this.application.instances.map((one) => this.cluster.state(one)))).includes('down');

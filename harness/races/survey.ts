@@ -94,6 +94,8 @@ async function stabilize(
 ): Promise<Trial | string> {
   const { stage, habits, noise, points } = context;
   const [first] = runs;
+  if (runs.every(({ hasTimedOut }) => hasTimedOut))
+    return `${name} does not respond in time. Raise --operation-timeout`;
   if (runs.every(({ isSettled }) => !isSettled))
     return `${name} leaves a transaction open, or work that does not end. Make it end for the test`;
   if (noise.hasEffect(first) && !points.hasWrite(first))

@@ -1,0 +1,118 @@
+/**
+ * Tries one pair. Its serial orders run before and after its schedules. If they do not repeat, the schedules have been
+ * compared with nothing, so the pair is tried again with more care.
+ */
+import { type Case, type Findings, listOrders } from './findings.ts';
+import type { Plan } from './sending.ts';
+import type { Care, Stage, Trial } from './stage.ts';
+import { type SurveyContext, USUAL_CAUSES, findDifference } from './survey.ts';
+import type { Tally } from './tally.ts';
+
+/** The second is cheap, and enough if one stray write of a timer has spoilt the first. */
+const ATTEMPTS: readonly Care[] = [
+  {},
+  { isCareful: true },
+  { restarts: true },
+  { restarts: true, isPatient: true },
+];
+const OBSTACLES = {
+  queued: 'share one connection, so one cannot be held while the other runs. Use two instances',
+  missed:
+    'could not be held before a write that comes only sometimes. A cache is the usual cause; turn it off',
+};
+
+export interface PairContext extends SurveyContext {
+  readonly findings: Findings;
+  readonly tally: Tally;
+}
+
+export interface Pair {
+  readonly names: readonly [string, string];
+  readonly alone: readonly Trial[];
+  /** The positions of the requests that need not succeed. If one of them never does, the pair is left out. */
+  readonly optional: readonly number[];
+}
+
+/** Returns the serial runs, or none if the pair could not be tested. */
+export async function tryPair(pair: Pair, context: PairContext): Promise<readonly Trial[]> {
+  let result: string | readonly Trial[] = [];
+  for (const care of ATTEMPTS) {
+    result = await attempt(pair, care, context);
+    if (typeof result !== 'string') return result;
+  }
+  const lead = `${pair.names.join(' and ')} do not repeat one after the other, even after a restart`;
+  context.tally.doubt(pair.names, `${lead}: ${String(result)}. ${USUAL_CAUSES}`);
+  return [];
+}
+
+/** Returns how the serial runs differ, if they do. */
+async function attempt(
+  { names, alone, optional }: Pair,
+  care: Care,
+  context: PairContext,
+): Promise<string | Trial[]> {
+  const { stage, noise, tally } = context;
+  const serial = listOrders(names).map((order): Plan => ({ order }));
+  const orders: Trial[] = [];
+  for (const plan of serial) orders.push(await stage.run(names, plan, care));
+  for (const [first, { outcomes }] of orders.entries())
+    if (outcomes[first].type !== alone[first].outcomes[0].type)
+      return `${names[first]} did not end as at first (${outcomes[first].message ?? 'it succeeded'})`;
+  if (optional.some((at) => orders.every(({ outcomes }) => outcomes[at].type !== 'ok'))) {
+    tally.drop(names);
+    return [];
+  }
+
+  const plans = planSchedules(orders, context);
+  const trials: Trial[] = [];
+  for (const plan of plans) trials.push(await runToPoint(names, plan, care, stage));
+  const later: Trial[] = [];
+  for (const [at, plan] of plans.length > 0 ? serial.entries() : []) {
+    later.push(await stage.run(names, plan, care));
+    const difference = findDifference([orders[at], later[at]], noise, care.isPatient);
+    if (difference !== undefined) return difference;
+  }
+
+  for (const [at, trial] of orders.entries())
+    context.findings.add({ plan: serial[at], care, trial, orders, alone });
+  for (const [at, trial] of trials.entries())
+    await judge({ plan: plans[at], care, trial, orders, alone }, context);
+  tally.finish(names, trials.filter(({ hold }) => hold === 'reached').length);
+  // Not every miss leaves a gap. A cleanup may come only now and then, and a statement that may write need not.
+  const identify = ({ order, point }: Plan): string => JSON.stringify([order, point]);
+  const lasting = planSchedules(later, context).flatMap((plan) =>
+    plan.point?.isInside ? [] : identify(plan),
+  );
+  for (const [at, { hold }] of trials.entries())
+    if (hold === 'queued' || (hold === 'missed' && lasting.includes(identify(plans[at]))))
+      tally.doubt(names, `${names.join(' and ')} ${OBSTACLES[hold]}`);
+  return orders;
+}
+
+function planSchedules(orders: readonly Trial[], { points }: PairContext): Plan[] {
+  return orders.flatMap((_, first) =>
+    points
+      .listHolds(first === 0 ? orders : orders.toReversed(), first)
+      .map((point) => ({ order: [first, 1 - first], point, usual: orders })),
+  );
+}
+
+/** Tries twice, because a pool may still have a connection that the trial before has broken. */
+export async function runToPoint(
+  names: readonly string[],
+  plan: Plan,
+  care: Care,
+  stage: Stage,
+): Promise<Trial> {
+  const trial = await stage.run(names, plan, care);
+  return trial.hold === 'missed' ? stage.run(names, plan, { ...care, isCareful: true }) : trial;
+}
+
+/** Work that came too late for its trial looks like a race, so a trial that shows something new is made again. */
+export async function judge(found: Case, { stage, habits, findings }: PairContext): Promise<void> {
+  const { plan, care, trial } = found;
+  if (trial.hold !== 'reached') return;
+  const isDoubtful = habits.lags.size > 0 && findings.isNew(found);
+  const again = isDoubtful ? await stage.run(trial.requests, plan, { ...care, isCareful: true }) : trial;
+  findings.add(again.hold === 'reached' ? { ...found, trial: again } : found);
+}
