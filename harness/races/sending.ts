@@ -18,6 +18,8 @@ const SILENCE = { ms: 2000, perUsualMs: 5 };
 const BLOCKED_MS = 3;
 /** A request that has sent one statement this much more often than usual is retrying for a lock. */
 const SPINS = 3;
+/** Work that merely keeps coming has a pause in this time. */
+const STUCK_MS = 500;
 
 export interface Plan {
   /** The positions of the requests, in the order in which they begin. */
@@ -42,6 +44,8 @@ export interface Sendings extends Pick<Traced, 'sent' | 'statements'> {
   /** Of the slowest request. */
   readonly tookMs: number;
   readonly isSettled: boolean;
+  /** Whether a statement, or a transaction that has written, is still open. */
+  readonly isStuck: boolean;
   /** The longest silence before a statement that came after a response. Absent if none came. */
   readonly lateGapMs: number | undefined;
   /** Whether the statements of a single request came from another instance than its own. */
@@ -113,9 +117,10 @@ export class Sending {
     }
     const responses = await Promise.all(this.#running.map(({ response }) => response));
     const tookMs = Math.max(...this.#running.map(({ begunMs, endedMs = begunMs }) => endedMs - begunMs));
+    const isStuck = !isSettled && !(await traffic.settle(0, STUCK_MS));
     const described = this.#describe();
     traffic.clear();
-    return { responses, hold, tookMs, isSettled, ...described };
+    return { responses, hold, tookMs, isSettled, isStuck, ...described };
   }
 
   #begin(position: number): Running {

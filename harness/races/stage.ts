@@ -206,7 +206,7 @@ export class Stage {
       quietMs: Math.max(lagMs, isPatient ? PATIENT_MS : 0),
       settleLimitMs: SETTLE_LIMIT_MS,
     });
-    const { responses, lateGapMs, isPinned, ...performed } = await sending.run();
+    const { responses, lateGapMs, isPinned, isStuck, ...performed } = await sending.run();
     const wrong = responses.findIndex(({ bug }) => bug !== undefined);
     if (wrong >= 0 && names.length === 1 && plan.point === undefined)
       throw new UsageError(`the request "${names[wrong]}": ${describeThrown(responses[wrong].bug)}`);
@@ -225,7 +225,7 @@ export class Stage {
       (one) => !this.#violatedAtStart.some(({ invariant }) => invariant === one.invariant),
     );
     // A request that is still at work would spoil the next trial, and its locks would block the undo.
-    if (hasCrashed || !performed.isSettled || hasTimedOut) await this.restart();
+    if (hasCrashed || isStuck || hasTimedOut) await this.restart();
     else await this.log.undo(start);
     const outcomes = responses.map(({ outcome }) => outcome);
     return { requests: names, outcomes, changes, violations, hasCrashed, hasTimedOut, ...performed };

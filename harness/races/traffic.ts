@@ -58,7 +58,7 @@ export class Traffic {
   /** Takes the statements since `clear` for what the application does by itself, such as polling an empty queue. */
   learnRoutine(): void {
     for (const { service, template, outcome } of this.statements)
-      this.#routine.add(`${service} ${template}`).add(`${service} ${template} ${outcome}`);
+      this.#routine.add(`${service} ${template}`).add(`${service} ${template} ${summarize(outcome)}`);
   }
 
   async poll(): Promise<void> {
@@ -108,8 +108,13 @@ export class Traffic {
     if (wire === 'postgres' && EMPTY_SQL.test(template)) return true;
     if (wire === 'redis' && /^(?:PING|INFO)/.test(template)) return true;
     if (wire === 'redis' && BLOCKING.test(template)) return isOpen || outcome === 'nil';
-    return this.#routine.has(isOpen ? `${service} ${template}` : `${service} ${template} ${outcome}`);
+    return this.#routine.has(isOpen ? `${service} ${template}` : `${service} ${template} ${summarize(outcome)}`);
   }
+}
+
+/** Tells only none from some, because what a poll reads, such as the latest id, changes with any request. */
+function summarize(outcome: string): string {
+  return outcome.split(':', 1)[0].replaceAll(/[1-9]\d*/g, 'n');
 }
 
 /** Whether a command of Redis, or a request to a mock, reads or may write. Undefined if it does neither. */
