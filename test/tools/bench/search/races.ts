@@ -1,13 +1,11 @@
 /** `splitbrain races`: a whole search of Better Auth, and what a large table adds to a trial. */
 import assert from 'node:assert/strict';
-import { dirname } from 'node:path';
-import { serviceAsProcesses } from '../../../../harness/external/processes/runtime.ts';
 import { placeRoles } from '../../../../harness/external/roles.ts';
+import { loadRaceSubject } from '../../../../harness/plan/races.ts';
 import { Noise } from '../../../../harness/races/judge/noise.ts';
 import { Points } from '../../../../harness/races/points.ts';
 import { prepareRequests } from '../../../../harness/races/send.ts';
 import { Habits, Stage } from '../../../../harness/races/stage.ts';
-import { findTestbed } from '../../../../harness/stock/testbed.ts';
 import { BETTER_AUTH, TEN_RACES, listPairs, searchRaces } from '../../../fixtures/external/races/search.ts';
 import { type Benchmark, type Measurement, medianOf } from '../benchmark.ts';
 
@@ -50,9 +48,11 @@ async function searchBetterAuth(): Promise<Measurement[]> {
 
 /** Starts the application. The returned function times one trial of its lost update, with the read and the undo. */
 async function prepareTrial(rows: number, stack: AsyncDisposableStack): Promise<() => Promise<number>> {
-  const { system, requests: prepare } = (await findTestbed(TEN_RACES, `rows=${rows}`)).target;
+  const options = { param: `rows=${rows}`, runtime: 'process' };
+  const { testbed, runtime } = await loadRaceSubject(TEN_RACES, options, { budgetMs: TIMEOUT_MS });
+  const { system, requests: prepare } = testbed.target;
   assert(system?.kind === 'roles' && prepare !== undefined);
-  const cluster = serviceAsProcesses(system, dirname(TEN_RACES)).create({
+  const cluster = runtime.create({
     runId: `bench-races-${process.pid}-${rows}`,
     nodes: placeRoles(system).flatMap(({ nodes }) => nodes),
     options: {},
