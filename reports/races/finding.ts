@@ -48,7 +48,7 @@ export function withCode(sentence: string): Child {
   return sentence.split(/`([^`]+)`/).map((part, at) => (at % 2 === 0 ? part : markup`<code>${part}</code>`));
 }
 
-/** The columns that differ come right after the first, so that nobody scrolls through a wide row to find them. */
+/** The columns that differ come right after the first, so that a wide row shows them without scrolling. */
 function rowsTable(
   { service, table, found, expected, columns }: RowDifference,
   sides: readonly string[],

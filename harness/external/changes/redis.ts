@@ -166,7 +166,7 @@ class RedisLog implements ServiceLog {
       for (const name of names) {
         const [before, after] = [this.#keys, found].map((keys) => keys.get(identify({ database, name })));
         if (before === undefined && after === undefined) continue;
-        // To expire is nobody's change. The entry only makes an undo bring the key back.
+        // An expiry is not the change of a request. The entry only makes an undo bring the key back.
         const hasExpired = after === undefined && !isAlive(before, performance.now());
         this.#entries.push({ database, name, before, after: hasExpired ? before : after });
         this.#store({ database, name }, after);

@@ -88,7 +88,7 @@ export class OriginTracer {
     const lines = createInterface(socket)[Symbol.asyncIterator]();
     const greeting = await lines.next().catch(() => undefined);
     if (greeting?.value !== this.#secret) return void socket.destroy();
-    // A trial may begin with a restart. The process responds only when it has loaded its code, so nobody waits for it.
+    // A trial may begin with a restart. The process responds only after loading its code, so don't wait.
     if (this.#isTracing) {
       socket.write('begin\n');
       lines.next().catch(() => undefined);
