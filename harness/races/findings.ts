@@ -4,15 +4,13 @@
  * after a fresh start, against serial runs from that start.
  */
 import { getOrInsert } from '../base/collections.ts';
-import { sleep } from '../base/time.ts';
-import { type Sent, withOrigins } from '../external/origins/origins.ts';
-import type { CodePlace } from '../history/code-place.ts';
+import { withOrigins } from '../external/origins/origins.ts';
 import type { Anomaly, RaceDoubt, RaceFinding } from '../history/external/races.ts';
 import { describeViolation } from './invariants.ts';
 import { judgeBreak, judgeSchedule } from './judge/judge.ts';
 import type { Noise } from './judge/noise.ts';
 import { type Plan, isBreak } from './sending.ts';
-import { type Care, GAP_MS, type Stage, type Trial } from './stage.ts';
+import type { Care, Stage, Trial } from './stage.ts';
 import { USUAL_CAUSES, findDifference } from './survey.ts';
 import { namePair } from './tally.ts';
 
@@ -37,12 +35,6 @@ interface Cause {
   cases: Case[];
   finding?: Omit<RaceFinding, 'pairs'>;
   hasFailedToRepeat?: boolean;
-}
-
-interface Repeat {
-  readonly again: Case;
-  readonly locate: (statement: Sent) => CodePlace | undefined;
-  readonly endedMs: number;
 }
 
 const nameAnomaly = ({ severity, kind, origin }: Anomaly): string => [severity, kind, origin].join('\n');
@@ -99,28 +91,26 @@ export class Findings {
   /** Repeats the pending anomalies. The stage has just started, in the state in which they were found. */
   async confirm(stage: Stage): Promise<void> {
     const pending = this.#listPending();
-    for (let round = 0; round < TRIES; round++) {
-      const open = pending.filter(({ finding }) => finding === undefined);
-      const repeats: Repeat[] = [];
-      for (const cause of open) repeats.push(await repeat(cause.cases[round % cause.cases.length], stage));
-      for (const [at, { again, endedMs, locate }] of repeats.entries()) {
-        await sleep(endedMs + GAP_MS - performance.now());
-        const later = await runSerially(again.trial.requests, again.care, stage);
-        const earlier = [...again.alone, ...again.orders];
-        const isSteady = [...later.alone, ...later.orders].every(
-          (run, place) => findDifference([earlier[place], run], this.#noise) === undefined,
-        );
-        if (isSteady) this.#conclude(open[at], again, locate);
-      }
-    }
+    for (let round = 0; round < TRIES; round++)
+      for (const cause of pending.filter(({ finding }) => finding === undefined))
+        await this.#repeat(cause, cause.cases[round % cause.cases.length], stage);
     this.#listPending();
     for (const cause of pending) Object.assign(cause, { cases: [], hasFailedToRepeat: true });
   }
 
-  #conclude(cause: Cause, again: Case, locate: Repeat['locate']): void {
-    const anomaly = this.#judge(again).find((one) => nameAnomaly(one) === nameAnomaly(cause.anomaly));
+  /** The trial comes first, so that nothing that its serial runs leave behind can cause it. */
+  async #repeat(cause: Cause, { plan, care: usual, trial: { requests } }: Case, stage: Stage): Promise<void> {
+    const care = { ...usual, isCareful: true };
+    const [trial, locate] = await withOrigins(stage.cluster, () => stage.run(requests, plan, care));
+    const serial = await runSerially(requests, care, stage);
+    const later = await runSerially(requests, care, stage);
+    const differs = (kind: keyof typeof serial): boolean =>
+      serial[kind].some((run, at) => findDifference([run, later[kind][at]], this.#noise) !== undefined);
+    if (differs('alone') || differs('orders')) return;
+    const anomalies = this.#judge({ plan, care, trial, ...serial });
+    const anomaly = anomalies.find((one) => nameAnomaly(one) === nameAnomaly(cause.anomaly));
     if (anomaly === undefined) return;
-    const { requests, outcomes, statements, sent } = again.trial;
+    const { outcomes, statements, sent } = trial;
     const placed = statements.map((statement, at) => {
       const place = locate(sent[at]);
       return { ...statement, ...(place && { place }) };
@@ -185,16 +175,6 @@ async function runSerially(
   if (names.length === 2)
     for (const order of listOrders(names)) orders.push(await stage.run(names, { order }, care));
   return { alone, orders };
-}
-
-/** The trial comes first, so that nothing that its serial runs leave behind can cause it. */
-async function repeat(found: Case, stage: Stage): Promise<Repeat> {
-  const { plan } = found;
-  const { requests } = found.trial;
-  const care = { ...found.care, isCareful: true };
-  const [trial, locate] = await withOrigins(stage.cluster, () => stage.run(requests, plan, care));
-  const again: Case = { plan, care, trial, ...(await runSerially(requests, care, stage)) };
-  return { again, locate, endedMs: performance.now() };
 }
 
 function describePlan(plan: Plan, requests: readonly string[]): string {

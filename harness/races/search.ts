@@ -29,8 +29,6 @@ import { Tally } from './tally.ts';
 const PREPARE_MS = 120_000;
 /** Fresh starts take at most one part of the time in this many, except for the first and the last. */
 const CONFIRM_SHARE = 6;
-/** The silence after which the work of `requests` is over, in an application that has shown no background work. */
-const SETUP_QUIET_MS = 100;
 const PROGRESS_MS = 1000;
 /** The silence after which the work of a recorded request is over, without and with background work. */
 const RECORD_QUIET_MS = { plain: 5, background: 250 };
@@ -127,9 +125,7 @@ class Search {
       Math.max(PREPARE_MS, timeoutMs),
     );
     await this.#withStage(cluster, async (stage) => {
-      await (isFirst
-        ? stage.watchIdle()
-        : stage.settle(this.#habits.hasBackground ? PATIENT_MS : SETUP_QUIET_MS));
+      await (isFirst ? stage.watchIdle() : stage.awaitCalm());
       const names = Object.keys(requests);
       const pairs = names.flatMap((first, at) => names.slice(at).map((second) => [first, second] as const));
       const scene = { start: await stage.log.mark(), requests, pairs };

@@ -25,6 +25,9 @@ export const PATIENT_MS = 1500;
 export const GAP_MS = 1100;
 /** How long work may go on after a response. */
 const SETTLE_LIMIT_MS = 5000;
+/** A scheduler may run each of its jobs once, at a random time soon after its start. */
+const SCHEDULER = { quietMs: 7000, limitMs: 30_000 };
+const START_QUIET_MS = 100;
 const LAG_MIN_MS = 25;
 const LEAK_TRIES = 3;
 /** A request's deadline is set a moment before it begins. */
@@ -38,6 +41,8 @@ export class Habits {
   routineGapMs = 0;
   /** Whether anything has been seen to happen outside a request. */
   hasBackground = false;
+  /** Whether work other than the routine keeps coming after a start. */
+  hasScheduler = false;
   /** For each request that goes on after its response: the silence after which it is done. */
   readonly lags = new Map<string, number>();
   /** The requests that repeat only on instances that have just started. */
@@ -125,12 +130,25 @@ export class Stage {
     if (await this.staysSilent(GAP_MS)) return;
     habits.hasBackground = true;
     if (await this.traffic.settle(PATIENT_MS, PATIENT_MS)) return;
-    const since = await this.log.mark();
     await this.staysSilent(2 * PATIENT_MS);
     const times = this.traffic.statements.map(({ atMs }) => atMs).sort((a, b) => a - b);
     habits.routineGapMs = Math.max(0, ...times.slice(1).map((atMs, at) => atMs - times[at]));
     this.traffic.learnRoutine();
+    let since = await this.log.mark();
+    if (!(await this.staysSilent(PATIENT_MS))) {
+      habits.hasScheduler = true;
+      await this.awaitCalm();
+      since = await this.log.mark();
+      await this.staysSilent(2 * PATIENT_MS);
+    }
     for (const { service, table } of await this.log.read(since)) noise.ignore(service, table);
+  }
+
+  /** Waits for the work that follows a start of the application. */
+  async awaitCalm(): Promise<void> {
+    const { hasBackground, hasScheduler } = this.#options.habits;
+    if (hasScheduler) await this.settle(SCHEDULER.quietMs, SCHEDULER.limitMs);
+    else await this.settle(hasBackground ? PATIENT_MS : START_QUIET_MS);
   }
 
   /** Waits, and returns whether nothing but the routine has come meanwhile. */
@@ -142,8 +160,8 @@ export class Stage {
   }
 
   /** Waits for the work of requests that were sent outside a trial. */
-  async settle(quietMs: number): Promise<void> {
-    await this.traffic.settle(quietMs, SETTLE_LIMIT_MS);
+  async settle(quietMs: number, limitMs = SETTLE_LIMIT_MS): Promise<void> {
+    await this.traffic.settle(quietMs, limitMs);
     this.traffic.clear();
   }
 
@@ -164,7 +182,7 @@ export class Stage {
   async restart(): Promise<void> {
     if (this.#isFresh) return;
     const { cluster, log } = this;
-    const { signal, habits } = this.#options;
+    const { signal } = this.#options;
     const { instances } = this.application;
     const { start } = this.#currentScene;
     await settleAll(instances.map((instance) => cluster.kill(instance)));
@@ -173,7 +191,7 @@ export class Stage {
     const trouble = await cluster.awaitReady?.(signal);
     signal.throwIfAborted();
     if (trouble !== undefined) throw new HarnessError(`the application did not start again: ${trouble}`);
-    await this.settle(habits.hasBackground ? PATIENT_MS : LAG_MIN_MS);
+    await this.awaitCalm();
     await log.undo(start);
     this.#isFresh = true;
   }

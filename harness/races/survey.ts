@@ -56,8 +56,14 @@ export async function surveyRequests(names: readonly string[], context: SurveyCo
   const survey: Survey = { alone: new Map(), obstacles: new Map() };
   for (const [at, name] of names.entries()) {
     const found = await stabilize(name, runs[at], context);
+    const loss = typeof found === 'string' ? undefined : findLoss(first.runs[at][0], found, context);
     if (typeof found === 'string') survey.obstacles.set(name, found);
-    else survey.alone.set(name, found);
+    else if (loss === undefined) survey.alone.set(name, found);
+    else
+      survey.obstacles.set(
+        name,
+        `${name} wrote to \`${loss}\` only the very first time, even after a restart. ${USUAL_CAUSES}`,
+      );
   }
   return survey;
 }
@@ -116,6 +122,20 @@ async function stabilize(
     return `${name} does not repeat, even after a restart: ${difference}. ${USUAL_CAUSES}`;
   if (findDifference([...restarted, ...runs], noise) !== undefined) habits.restarts.add(name);
   return restarted[0];
+}
+
+/**
+ * A table that the very first run has written, and a later one has not. No restart empties a file, or the memory of a
+ * mock. If there is late work, the first run may have got that of other requests, so it only must not be alone in writing.
+ */
+function findLoss(first: Trial, later: Trial, { noise, habits }: SurveyContext): string | undefined {
+  const listTables = (run: Trial): string[] =>
+    [...Map.groupBy(run.changes, ({ table }) => table)].flatMap(([table, changes]) =>
+      noise.hasEffect({ ...run, changes }) ? table : [],
+    );
+  const kept = listTables(later);
+  if (later.outcomes[0].type !== 'ok' || (habits.lags.size > 0 && kept.length > 0)) return undefined;
+  return listTables(first).find((table) => !kept.includes(table));
 }
 
 export function findDifference(

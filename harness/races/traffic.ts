@@ -108,7 +108,9 @@ export class Traffic {
     if (wire === 'postgres' && EMPTY_SQL.test(template)) return true;
     if (wire === 'redis' && /^(?:PING|INFO)/.test(template)) return true;
     if (wire === 'redis' && BLOCKING.test(template)) return isOpen || outcome === 'nil';
-    return this.#routine.has(isOpen ? `${service} ${template}` : `${service} ${template} ${summarize(outcome)}`);
+    return this.#routine.has(
+      isOpen ? `${service} ${template}` : `${service} ${template} ${summarize(outcome)}`,
+    );
   }
 }
 

@@ -8,6 +8,8 @@ import { tokenizeSql } from '../../base/sql.ts';
 import type { Cue, Trace, TracedStatement, Wire } from '../../cluster/application.ts';
 import type { Statement } from '../../history/external/statement.ts';
 
+/** An ORM numbers their names. */
+const SAVEPOINT = /^(savepoint|release|rollback to) [^;]*/;
 const COMMIT = /^(?:commit|end)\b/;
 const WRITE = /^(?:MULTI|insert|update|delete|merge|truncate|lock|with|call)\b| for (?:no key )?update\b/;
 /** A command of Redis with the first part of its key, or the method of an HTTP request. The rest may be random. */
@@ -30,8 +32,8 @@ export class Steering {
   readonly #wire: Wire;
   /** The statements that are open, or have ended since the last `take`. */
   readonly #pending = new Map<Statement, Extra>();
-  /** The latest statement of each connection. */
-  readonly #latest = new Map<Steerable, Pick<Extra, 'id' | 'template'> & { readonly hasWritten: boolean }>();
+  /** For each connection: its latest statement, and the template of its transaction's latest write. */
+  readonly #latest = new Map<Steerable, { readonly id: number; readonly write: string | undefined }>();
   #cue: Cue | undefined;
   #occurrences = 0;
   #held: Steerable | undefined;
@@ -53,15 +55,14 @@ export class Steering {
   begin(statement: Statement, { source, ...sent }: Sent, connection: Steerable): boolean {
     const own =
       this.#wire === 'postgres' ? toTemplate(source ?? '') : (COMMAND.exec(statement.text)?.[0] ?? '');
-    const previous = this.#latest.get(connection);
+    const earlierWrite = statement.continues ? this.#latest.get(connection)?.write : undefined;
     // All commits look alike, also those of background work.
-    const template = COMMIT.test(own) && previous !== undefined ? `commit after ${previous.template}` : own;
+    const template = COMMIT.test(own) ? `commit after ${earlierWrite ?? 'reads'}` : own;
     const cue = this.#cue;
     const isCued = cue?.template === template && ++this.#occurrences === cue.occurrence;
     const extra = { ...sent, id: ++this.#count, template, isCued, isOpen: true };
     this.#pending.set(statement, extra);
-    const hasWritten = WRITE.test(own) || (statement.continues && previous?.hasWritten === true);
-    this.#latest.set(connection, { id: extra.id, template, hasWritten });
+    this.#latest.set(connection, { id: extra.id, write: WRITE.test(own) ? own : earlierWrite });
     if (!isCued) return false;
     if (cue.action === 'break') return true;
     this.#held = connection;
@@ -81,8 +82,8 @@ export class Steering {
   take(): Trace {
     const statements = [...this.#pending].map(([statement, extra]) => ({ ...statement, ...extra }));
     for (const [statement, { isOpen }] of this.#pending) if (!isOpen) this.#pending.delete(statement);
-    const uncommitted = [...this.#latest].flatMap(([{ isInTransaction }, { id, hasWritten }]) =>
-      isInTransaction && hasWritten ? id : [],
+    const uncommitted = [...this.#latest].flatMap(([{ isInTransaction }, { id, write }]) =>
+      isInTransaction && write !== undefined ? id : [],
     );
     return { statements, uncommitted, hasQueue: this.#held?.hasQueue === true };
   }
@@ -92,5 +93,6 @@ export class Steering {
 function toTemplate(sql: string): string {
   return tokenizeSql(sql)
     .map(({ text, word, literal }) => word ?? (literal !== undefined || /^\$?\d/.test(text) ? '?' : text))
-    .join(' ');
+    .join(' ')
+    .replace(SAVEPOINT, '$1');
 }

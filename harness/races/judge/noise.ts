@@ -27,6 +27,8 @@ const MINUTE_MS = 60_000;
 const ID = /^[\w-]{6,36}$/;
 /** Shorter words are equal by chance too often to say where they come from. */
 const OLD_LENGTH_MIN = 4;
+/** Of a random code, such as the prefix of a token, that is too short to look random. */
+const CODE_LENGTH_MIN = 4;
 
 /** One serves a whole search: all pairs, all starting states, and fresh starts whose ids differ. */
 export class Noise {
@@ -38,7 +40,7 @@ export class Noise {
    * Takes two runs of the same serial order from the same state, and learns what differs as noise, if it can be noise.
    * Returns what differs beyond that, as a clause: "it left 1 row in `payment`, and then none".
    *
-   * @param anyNumber whether a plain number may be noise too; a cache must have been ruled out by then
+   * @param anyNumber whether a plain number or a short code may be noise too; a cache must have been ruled out by then
    */
   compare(first: Observation, again: Observation, anyNumber = false): string | undefined {
     const at = first.outcomes.findIndex(({ type }, index) => type !== again.outcomes[index].type);
@@ -118,7 +120,11 @@ export class Noise {
     const [gone, come] = [0, 1].map((at) => [...sides[at]].filter((word) => !sides[1 - at].has(word)));
     if (gone.length === 0 || come.length === 0) return false;
     const words = [...gone, ...come];
-    const random = words.filter((word) => looksRandom(word) || parseTime(word) !== undefined);
+    const isCode =
+      anyNumber && words.every(({ length }) => length >= CODE_LENGTH_MIN && length === words[0].length);
+    const random = words.filter(
+      (word) => looksRandom(word) || parseTime(word) !== undefined || (isCode && !isNumber(word)),
+    );
     const hasNumbers = anyNumber && words.some((word) => isNumber(word) && !random.includes(word));
     if (random.length === 0 && !hasNumbers) return false;
     const noisy = getOrInsert(this.#places, place, () => ({ lengths: new Set<number>(), anyNumber: false }));

@@ -4,7 +4,14 @@ import { listPairs, searchRaces } from '../../fixtures/external/races/search.ts'
 import { requirePrograms } from '../../support/programs.ts';
 
 const TARGET = join(import.meta.dirname, '../../fixtures/external/races/doubts.ts');
-const NAMES = ['racesOnlyAtFirst', 'sharesConnection', 'lingers', 'addsRandomNumber', 'addsMoreEachTime'];
+const NAMES = [
+  'racesOnlyAtFirst',
+  'sharesConnection',
+  'lingers',
+  'addsRandomNumber',
+  'addsOnlyOnce',
+  'addsMoreEachTime',
+];
 
 describe('a search for races that cannot judge all of its requests', () => {
   let searched;
@@ -30,6 +37,10 @@ describe('a search for races that cannot judge all of its requests', () => {
   it('should doubt requests that share a connection, and one that never repeats', () => {
     assert.match(findDoubt('sharesConnection'), /share one connection.*Use two instances/);
     assert.match(findDoubt('addsMoreEachTime'), /does not repeat, even after a restart.*`code`/);
+  });
+
+  it('should doubt a request whose later runs agree in succeeding without its write', () => {
+    assert.match(findDoubt('addsOnlyOnce'), /wrote to `code` only the very first time/);
   });
 
   it('should pass a random number, and a transaction that stays open after it has only read', () => {

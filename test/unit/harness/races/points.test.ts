@@ -57,6 +57,18 @@ describe('the points at which a request is held', () => {
     ]);
   });
 
+  it('should not depend on the names of savepoints', () => {
+    const list = (name) => {
+      const run = runOf(
+        [['BEGIN', `SAVEPOINT ${name}`, write, `RELEASE SAVEPOINT ${name}`, 'COMMIT'], [write]],
+        deposited,
+      );
+      return points.listHolds([run, run], 0);
+    };
+    assert.equal(list('s1_x4').length, 1);
+    assert.deepEqual(list('s1_x4'), list('s1_x9'));
+  });
+
   it('should be none if the requests touch other tables, or only read', () => {
     assert.deepEqual(listHolds([read, write], ['INSERT INTO post VALUES (1)']), []);
     assert.deepEqual(listHolds([read, `${read} FOR UPDATE`], [read]), []);
