@@ -90,13 +90,15 @@ export class Stage {
   readonly traffic: Traffic;
   readonly #options: StageOptions;
   readonly #invariants: Invariants;
+  /** When the tracing of statements began. */
+  readonly #openedMs: number;
   #scene: Scene | undefined;
   #successes: readonly Success[] = [];
   #violatedAtStart: Violation[] = [];
   /** Whether no request has run since the instances were restarted. */
   #isFresh = false;
 
-  private constructor(cluster: Cluster, log: ChangeLog, options: StageOptions) {
+  private constructor(cluster: Cluster, log: ChangeLog, openedMs: number, options: StageOptions) {
     const { system } = cluster;
     assert(system?.application !== undefined, 'the cluster is that of an application');
     const databases = system.databases?.() ?? [];
@@ -107,6 +109,7 @@ export class Stage {
     this.system = system;
     this.application = system.application;
     this.log = log;
+    this.#openedMs = openedMs;
     this.traffic = new Traffic(system.application, wires, options.habits.routine);
     this.#options = options;
     this.#invariants = new Invariants(options.invariants, databases);
@@ -114,9 +117,9 @@ export class Stage {
 
   /** From now on, changes are logged. */
   static async open(cluster: Cluster, options: StageOptions): Promise<Stage> {
-    const stage = new Stage(cluster, await ChangeLog.open(cluster.system?.databases?.() ?? []), options);
-    await stage.application.steer();
-    return stage;
+    await cluster.system?.application?.steer();
+    const openedMs = performance.now();
+    return new Stage(cluster, await ChangeLog.open(cluster.system?.databases?.() ?? []), openedMs, options);
   }
 
   async close(): Promise<void> {
@@ -127,7 +130,8 @@ export class Stage {
   /** Watches the application while no request runs, to tell its routine from the work of requests. */
   async watchIdle(): Promise<void> {
     const { habits, noise } = this.#options;
-    if (await this.staysSilent(GAP_MS)) return;
+    await this.traffic.until(() => this.#options.signal.aborted, this.#openedMs + GAP_MS - performance.now());
+    if (this.traffic.statements.length === 0) return;
     habits.hasBackground = true;
     if (await this.traffic.settle(PATIENT_MS, PATIENT_MS)) return;
     await this.staysSilent(2 * PATIENT_MS);

@@ -10,6 +10,9 @@ import type { Noise } from './judge/noise.ts';
 import type { Points } from './points.ts';
 import { GAP_MS, type Habits, type Stage, type Trial } from './stage.ts';
 
+/** The second pass and the pause after it are together at least `GAP_MS` long. */
+const PAUSE_MIN_MS = 300;
+
 export interface Survey {
   /** A run of each request that repeats. */
   readonly alone: Map<string, Trial>;
@@ -34,15 +37,13 @@ export async function surveyRequests(names: readonly string[], context: SurveyCo
   const unwatched = names.filter((name) => !habits.watched.has(name));
   for (const name of names) habits.watched.add(name);
   const first = await runPasses(names, wasPatient ? unwatched : [], unwatched.length > 0, stage);
-  let { runs, wasSilent } = first;
-  // Late work recurs, and a cleanup that comes once a minute does not.
-  if (wasSilent && runs.some((own) => differsInWrites(own, points)))
-    ({ runs, wasSilent } = await runPasses(names, [], false, stage));
+  const { wasSilent } = first;
+  let { runs } = first;
   const differences = first.runs.flatMap((own) => {
     const difference = findDifference(own, noise);
     return difference === undefined ? [] : `${own[0].requests[0]} does not repeat: ${difference}`;
   });
-  const mayWorkLate = !wasSilent || runs.some((own) => differsInWrites(own, points));
+  const mayWorkLate = !wasSilent || (await hasStrayWrites(runs, stage, points));
   if (!(wasPatient && unwatched.length === names.length) && (mayWorkLate || differences.length > 0)) {
     say(
       `${differences.at(0) ?? 'the application may work in the background'}; trying again slowly`,
@@ -84,9 +85,11 @@ async function runPasses(
   const positions = [...names.keys()];
   for (const at of positions)
     runs[at].push(await stage.run([names[at]], { order: [0] }, { isPatient: slow.includes(names[at]) }));
+  const firstEndedMs = performance.now();
   for (const at of positions.toReversed())
     runs[at].push(await stage.run([names[at]], { order: [0], instance: 1 }));
-  const wasSilent = !pauses || (await stage.staysSilent(GAP_MS));
+  const pauseMs = Math.max(PAUSE_MIN_MS, GAP_MS - (performance.now() - firstEndedMs));
+  const wasSilent = !pauses || (await stage.staysSilent(pauseMs));
   if (!wasSilent) await stage.undo();
   for (const at of positions) runs[at].push(await stage.run([names[at]], { order: [0] }));
   return { runs, wasSilent };
@@ -146,11 +149,16 @@ export function findDifference(
   return others.map((again) => noise.compare(first, again, anyNumber)).find((found) => found !== undefined);
 }
 
-/** The late work of one request shows among the statements of another, even if it finds no row to change. */
-function differsInWrites(runs: readonly Trial[], points: Points): boolean {
-  const listWrites = (run: Trial): string =>
-    [...new Set(points.listBreaks(run).map(({ template }) => template.replace(/^EVALSHA/, 'EVAL')))]
-      .sort()
-      .join();
-  return new Set(runs.map(listWrites)).size > 1;
+/**
+ * The late work of one request shows among the statements of another, even if it finds no row to change. So does a
+ * cleanup that comes once a minute, but only late work shows again in a further pass.
+ */
+async function hasStrayWrites(runs: readonly Trial[][], stage: Stage, points: Points): Promise<boolean> {
+  const listWrites = (run: Trial): string[] =>
+    points.listBreaks(run).map(({ template }) => template.replace(/^EVALSHA/, 'EVAL'));
+  const hasStray = (run: Trial, others: readonly Trial[]): boolean =>
+    others.some((other) => listWrites(run).some((template) => !listWrites(other).includes(template)));
+  if (!runs.some((own) => own.some((run) => hasStray(run, own)))) return false;
+  for (const own of runs) if (hasStray(await stage.run(own[0].requests, { order: [0] }), own)) return true;
+  return !(await stage.staysSilent(PAUSE_MIN_MS));
 }

@@ -6,7 +6,7 @@ import { sleep } from '../base/time.ts';
 import type { Application, TracedStatement, Wire } from '../cluster/application.ts';
 import { guessEffect } from '../external/statements/redis-commands.ts';
 
-const POLL_MS = 1;
+const POLL_MS = 2;
 /** Long waits need no precision. */
 const SLOW_POLL = { afterMs: 100, ms: 10 };
 /** Checks of a connection, and statements that are only prepared. */

@@ -44,6 +44,8 @@ export const INSTALL = `
         WHERE classid = 'pg_class'::regclass AND refclassid = classid
           AND refobjid IN (TG_RELID, pg_partition_root(TG_RELID));
     END IF;
+    -- All of it will be undone, so no commit need wait for the disk.
+    SET LOCAL synchronous_commit = off;
     -- The lock is not kept, so that a hold can also begin in the middle of a transaction.
     PERFORM pg_advisory_lock_shared(${HOLD_LOCK}, pg_backend_pid()),
       pg_advisory_unlock_shared(${HOLD_LOCK}, pg_backend_pid());

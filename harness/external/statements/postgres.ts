@@ -5,6 +5,7 @@
  * Responses do not name their requests, and the server ignores some requests: all up to the next Sync after an error,
  * and each Sync during a COPY. So every request waits in a queue until its response comes, or is known not to.
  */
+import { getOrInsert } from '../../base/collections.ts';
 import { HIDDEN, hideInSql, hidePasswords, isSecret, namesSecret } from '../../base/passwords.ts';
 import { listSqlValues, toOneLine } from '../../base/sql.ts';
 import { type Framing, type GetEffects, type Reply, TEXT_MAX, addValues } from './framing.ts';
@@ -21,6 +22,7 @@ const AWAITS_READY = 'QFS';
 const COPY_END = 'c';
 /** The outcomes of EmptyQueryResponse, PortalSuspended and FunctionCallResponse. */
 const UNTAGGED: Readonly<Partial<Record<string, string>>> = { I: 'ok', s: 'suspended', V: 'FUNCTION' };
+const KNOWN_MAX = 2000;
 const LONG_SELECT = /^(SELECT \S+) (?:(?! FROM |SELECT ).){100,} (FROM )/i;
 
 interface Sql {
@@ -180,7 +182,15 @@ export class PostgresFraming implements Framing {
   }
 }
 
+/** An application sends the same few texts again and again, and reading them is most of the proxy's work. */
+const known = new Map<string, Sql>();
+
 function readSql(sql: string, isCut: boolean): Sql {
+  if (known.size > KNOWN_MAX) known.clear();
+  return getOrInsert(known, `${Number(isCut)}${sql}`, () => parseSql(sql, isCut));
+}
+
+function parseSql(sql: string, isCut: boolean): Sql {
   const values = namesSecret(sql) ? listSqlValues(sql) : [];
   const names = new Map<string, string>();
   for (const value of values) names.set(value.text, `${names.get(value.text) ?? ''} ${value.names}`);

@@ -4,6 +4,7 @@
  * The number of a request's statements varies with the application's caches. So a cue names its statement by a
  * template, which is the text without values, and by how often that template has come before.
  */
+import { getOrInsert } from '../../base/collections.ts';
 import { tokenizeSql } from '../../base/sql.ts';
 import type { Cue, Trace, TracedStatement, Wire } from '../../cluster/application.ts';
 import type { Statement } from '../../history/external/statement.ts';
@@ -14,6 +15,8 @@ const COMMIT = /^(?:commit|end)\b/;
 const WRITE = /^(?:MULTI|insert|update|delete|merge|truncate|lock|with|call)\b| for (?:no key )?update\b/;
 /** A command of Redis with the first part of its key, or the method of an HTTP request. The rest may be random. */
 const COMMAND = /^\S+(?: [a-z]+:)?/i;
+
+const TEMPLATES_MAX = 2000;
 
 export interface Steerable {
   readonly isInTransaction: boolean;
@@ -34,6 +37,7 @@ export class Steering {
   readonly #pending = new Map<Statement, Extra>();
   /** For each connection: its latest statement, and the template of its transaction's latest write. */
   readonly #latest = new Map<Steerable, { readonly id: number; readonly write: string | undefined }>();
+  readonly #templates = new Map<string, string>();
   #cue: Cue | undefined;
   #occurrences = 0;
   #held: Steerable | undefined;
@@ -54,7 +58,9 @@ export class Steering {
   /** Call before the statement is forwarded. Returns whether its connection must be broken. */
   begin(statement: Statement, { source, ...sent }: Sent, connection: Steerable): boolean {
     const own =
-      this.#wire === 'postgres' ? toTemplate(source ?? '') : (COMMAND.exec(statement.text)?.[0] ?? '');
+      this.#wire === 'postgres'
+        ? this.#findTemplate(source ?? '')
+        : (COMMAND.exec(statement.text)?.[0] ?? '');
     const earlierWrite = statement.continues ? this.#latest.get(connection)?.write : undefined;
     // All commits look alike, also those of background work.
     const template = COMMIT.test(own) ? `commit after ${earlierWrite ?? 'reads'}` : own;
@@ -86,6 +92,12 @@ export class Steering {
       isInTransaction && write !== undefined ? id : [],
     );
     return { statements, uncommitted, hasQueue: this.#held?.hasQueue === true };
+  }
+
+  #findTemplate(sql: string): string {
+    // Some ORMs write the values into the text.
+    if (this.#templates.size > TEMPLATES_MAX) this.#templates.clear();
+    return getOrInsert(this.#templates, sql, () => toTemplate(sql));
   }
 }
 
