@@ -35,13 +35,14 @@ export interface Pair {
 
 /** Returns the serial runs, or none if the pair could not be tested. */
 export async function tryPair(pair: Pair, context: PairContext): Promise<readonly Trial[]> {
-  let result: string | readonly Trial[] = [];
+  let difference = '';
   for (const care of ATTEMPTS) {
-    result = await attempt(pair, care, context);
+    const result = await attempt(pair, care, context);
     if (typeof result !== 'string') return result;
+    difference = result;
   }
   const lead = `${pair.names.join(' and ')} do not repeat one after the other, even after a restart`;
-  context.tally.doubt(pair.names, `${lead}: ${String(result)}. ${USUAL_CAUSES}`);
+  context.tally.doubt(pair.names, `${lead}: ${difference}. ${USUAL_CAUSES}`);
   return [];
 }
 

@@ -101,14 +101,14 @@ export class Sending {
     await traffic.poll();
     traffic.clear();
     let hold: Hold | undefined;
-    let isSettled = true;
+    const settled: boolean[] = [];
     if (point !== undefined) {
       await application.steer({ ...point, action: isBreak(this.#plan) ? 'break' : 'hold' });
       hold = await this.#follow(point).finally(() => application.steer());
     }
     const finish = async (): Promise<void> => {
       await Promise.all(this.#running.flatMap(({ response }) => [response]));
-      if (!(await traffic.settle(quietMs, settleLimitMs))) isSettled = false;
+      settled.push(await traffic.settle(quietMs, settleLimitMs));
     };
     if (point !== undefined) await finish();
     for (const position of order.filter((one) => !(one in this.#running))) {
@@ -117,6 +117,7 @@ export class Sending {
     }
     const responses = await Promise.all(this.#running.map(({ response }) => response));
     const tookMs = Math.max(...this.#running.map(({ begunMs, endedMs = begunMs }) => endedMs - begunMs));
+    const isSettled = !settled.includes(false);
     const isStuck = !isSettled && !(await traffic.settle(0, STUCK_MS));
     const described = this.#describe();
     traffic.clear();

@@ -129,7 +129,7 @@ async function stabilize(
 
 /**
  * A table that the very first run has written, and a later one has not. No restart empties a file, or the memory of a
- * mock. If there is late work, the first run may have got that of other requests, so it only must not be alone in writing.
+ * mock. If there is late work, the first run may have got that of other requests, so any later write will do.
  */
 function findLoss(first: Trial, later: Trial, { noise, habits }: SurveyContext): string | undefined {
   const listTables = (run: Trial): string[] =>
