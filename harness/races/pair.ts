@@ -16,7 +16,7 @@ const ATTEMPTS: readonly Care[] = [
   { restarts: true, isPatient: true },
 ];
 const OBSTACLES = {
-  queued: 'share one connection, so one cannot be held while the other runs. Use two instances',
+  queued: 'share one connection or a mutex, so one cannot be held while the other runs. Use two instances',
   missed:
     'could not be held before a write that comes only sometimes. A cache is the usual cause; turn it off',
 };

@@ -20,6 +20,8 @@ const OPAQUE = /^(?:call|do|execute)\b/;
 const CONDITIONAL = /^with |\bselect\b/;
 /** Of a statement in a loop, the first two and the last are enough. */
 const LOOP_HEAD = 2;
+/** With fewer requests, an update that they all send may be their business, and pruning saves little. */
+const COMMON_MIN = 6;
 
 export interface Point extends Omit<Cue, 'action'> {
   /** Whether the statement runs first, and is held between its write and its own commit. */
@@ -48,6 +50,7 @@ export class Points {
   readonly #schemas: ReadonlyMap<string, { readonly schema: Schema }>;
   readonly #noise: Noise;
   readonly #footprints = new Map<string, Footprint>();
+  #commonUpdates = new Set<string>();
 
   constructor(schemas: ReadonlyMap<string, { readonly schema: Schema }>, noise: Noise) {
     this.#schemas = schemas;
@@ -62,15 +65,15 @@ export class Points {
       ...orders.flatMap((run) => this.#listSteps(run, 1 - held)),
       ...(orders.length === 1 ? own : []),
     ];
-    const touched = this.#listTouched(orders, own, others);
+    const touched = this.#listTouched(orders, own);
     const keep = (tables: readonly string[]): string[] => tables.filter((table) => !touched.has(table));
     const read = [...new Set(others.flatMap(({ reads }) => reads))];
     const written = keep([...new Set(others.flatMap(({ writes }) => writes))]);
     const writesShared = ({ writes }: Step): boolean => overlap(keep(writes), [...read, ...written]);
     const first = own.findIndex((step) => writesShared(step) || overlap(step.reads, written));
     const writing = own.filter(writesShared);
-    // A hold before the first conflict is a serial order.
-    const before = writing.filter((step) => step !== own[first]);
+    // A hold before the first conflict is a serial order. But an earlier read of Redis may have been taken for a poll.
+    const before = writing.filter((step) => step !== own[first] || step.statement.wire === 'redis');
     const single = writing.filter(isAutocommit);
     const inside = single.filter((step) => before.length === 0 || decides(step));
     return [...toPoints(before, false), ...toPoints(inside, true)];
@@ -89,13 +92,24 @@ export class Points {
     return sent.some((statement) => this.#findFootprint(statement).writes.length > 0);
   }
 
-  /** Tables that both requests write alike and without effect, such as a token's last use. All pairs would conflict. */
-  #listTouched(orders: readonly Traced[], own: readonly Step[], others: readonly Step[]): Set<string> {
-    const templates = new Set(others.map(({ statement }) => statement.template));
-    const alike = own.filter(
-      ({ statement: { wire, template } }) =>
-        wire === 'postgres' && template.startsWith('update ') && templates.has(template),
+  /** Call with a run of each request alone. */
+  learnCommonUpdates(alone: readonly Traced[]): void {
+    const updates = alone.map(({ sent }) =>
+      sent.map(({ template }) => template).filter((one) => one.startsWith('update ')),
     );
+    const common =
+      updates.length < COMMON_MIN
+        ? []
+        : updates[0].filter((one) => updates.every((own) => own.includes(one)));
+    this.#commonUpdates = new Set(common);
+  }
+
+  /**
+   * Tables that every request updates without effect, such as a token's last use. All pairs would conflict there. A
+   * time that only some requests set may be a guard, as that of the last reward is.
+   */
+  #listTouched(orders: readonly Traced[], own: readonly Step[]): Set<string> {
+    const alike = own.filter(({ statement }) => this.#commonUpdates.has(statement.template));
     const hasEffect = (table: string): boolean =>
       orders.some((run) => {
         const changes = run.changes.filter((change) => nameChanged(change) === table);

@@ -33,10 +33,11 @@ export class SceneSearch {
   }
 
   async #run({ pairs, breaks }: Selection): Promise<void> {
-    const { tally, afterStep } = this.#context;
+    const { points, tally, afterStep } = this.#context;
     const { alone, obstacles } = this.#survey;
     for (const [name, obstacle] of obstacles) if (this.#isRequired(name)) tally.doubt([name], obstacle);
     for (const trial of alone.values()) this.#noteAlone(trial);
+    points.learnCommonUpdates([...alone.values()]);
     // Most races are between a request and its own repetition.
     const sorted = pairs.toSorted((a, b) => Number(b[0] === b[1]) - Number(a[0] === a[1]));
     for (const pair of sorted) {

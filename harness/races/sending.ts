@@ -183,7 +183,10 @@ export class Sending {
       timeoutMs,
     );
     traffic.turn = second.endedMs === undefined ? undefined : first;
-    return isQueued() ? 'queued' : 'reached';
+    // A pool of one queues inside the instance. Only a transaction gives the first request a right to its connection.
+    const hasSent = second.endedMs !== undefined || traffic.statements.some(({ turn }) => turn === position);
+    const isKeptOut = isShared && !hasSent && traffic.cued?.continues === false;
+    return isQueued() || isKeptOut ? 'queued' : 'reached';
   }
 
   /** Whether the request has ended, with all its late work. */

@@ -57,8 +57,8 @@ export class Traffic {
 
   /** Takes the statements since `clear` for what the application does by itself, such as polling an empty queue. */
   learnRoutine(): void {
-    for (const { service, template, outcome } of this.statements)
-      this.#routine.add(`${service} ${template}`).add(`${service} ${template} ${summarize(outcome)}`);
+    for (const one of this.statements)
+      this.#routine.add(identify(one)).add(`${identify(one)} ${summarize(one.outcome)}`);
   }
 
   async poll(): Promise<void> {
@@ -104,14 +104,21 @@ export class Traffic {
   }
 
   /** A poll that finds work has another outcome than one that finds none. */
-  #isRoutine({ service, wire, template, outcome, isOpen }: Sent): boolean {
+  #isRoutine(statement: Sent): boolean {
+    const { wire, template, outcome, isOpen } = statement;
     if (wire === 'postgres' && EMPTY_SQL.test(template)) return true;
     if (wire === 'redis' && /^(?:PING|INFO)/.test(template)) return true;
     if (wire === 'redis' && BLOCKING.test(template)) return isOpen || outcome === 'nil';
-    return this.#routine.has(
-      isOpen ? `${service} ${template}` : `${service} ${template} ${summarize(outcome)}`,
-    );
+    if (this.#routine.size === 0) return false;
+    return this.#routine.has(isOpen ? identify(statement) : `${identify(statement)} ${summarize(outcome)}`);
   }
+}
+
+/** Beside SQL, a template says too little. So this has the script, or the key or path without its ids. */
+function identify({ service, wire, template, text }: Sent): string {
+  if (wire === 'postgres') return `${service} ${template}`;
+  const head = text.split(' ', 2).join(' ');
+  return `${service} ${head.startsWith('EVALSHA') ? head : head.replaceAll(/[\w-]*\d[\w-]*/g, '*')}`;
 }
 
 /** Tells only none from some, because what a poll reads, such as the latest id, changes with any request. */

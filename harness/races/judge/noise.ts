@@ -27,8 +27,9 @@ const MINUTE_MS = 60_000;
 const ID = /^[\w-]{6,36}$/;
 /** Shorter words are equal by chance too often to say where they come from. */
 const OLD_LENGTH_MIN = 4;
-/** Of a random code, such as the prefix of a token, that is too short to look random. */
-const CODE_LENGTH_MIN = 4;
+const PRESENT_MS = 3_600_000;
+/** A random code, such as the prefix of a token, that is too short to look random. A status does not match. */
+const CODE = /^(?=.{4})(?:[\da-f]+$|.*\d|.*[a-z][A-Z])/;
 
 /** One serves a whole search: all pairs, all starting states, and fresh starts whose ids differ. */
 export class Noise {
@@ -81,7 +82,7 @@ export class Noise {
     const old = findOldWords(runs);
     const mask: Mask = (word, place, before) => {
       const noisy = this.#places.get(place);
-      const time = maskTime(word, before);
+      const time = noisy === undefined && mayBeAmount(word, before) ? undefined : maskTime(word, before);
       if (time !== undefined) return noisy === undefined ? time : '<time>';
       if (noisy === undefined || old.has(word)) return word;
       const isNoise = isNumber(word) && noisy.anyNumber;
@@ -120,8 +121,7 @@ export class Noise {
     const [gone, come] = [0, 1].map((at) => [...sides[at]].filter((word) => !sides[1 - at].has(word)));
     if (gone.length === 0 || come.length === 0) return false;
     const words = [...gone, ...come];
-    const isCode =
-      anyNumber && words.every(({ length }) => length >= CODE_LENGTH_MIN && length === words[0].length);
+    const isCode = anyNumber && words.every((word) => word.length === words[0].length && CODE.test(word));
     const random = words.filter(
       (word) => looksRandom(word) || parseTime(word) !== undefined || (isCode && !isNumber(word)),
     );
@@ -165,6 +165,12 @@ function maskTime(word: string, before: Json | undefined): string | undefined {
   const isMidnight = minutes === 24 * 60 && /^\d{4}-\d\d-\d\d$/.test(word);
   if (minutes % 15 === 0 && minutes !== 0 && !isMidnight) return `<moved by ${minutes} minutes>`;
   return minutes < -60 ? '<earlier>' : '<time>';
+}
+
+/** An amount such as 1.8 GB looks like a time in seconds. A time that is not the present differs between runs. */
+function mayBeAmount(word: string, before: Json | undefined): boolean {
+  const isUpdate = typeof before !== 'object' && isNumber(String(before));
+  return isUpdate && isNumber(word) && Math.abs((parseTime(word) ?? 0) - Date.now()) > PRESENT_MS;
 }
 
 /** In a table without a key, an update of one row is logged as a deletion and an insertion. */

@@ -7,6 +7,7 @@ const TARGET = join(import.meta.dirname, '../../fixtures/external/races/doubts.t
 const NAMES = [
   'racesOnlyAtFirst',
   'sharesConnection',
+  'sharesPoolOfOne',
   'lingers',
   'addsRandomNumber',
   'addsOnlyOnce',
@@ -36,6 +37,7 @@ describe('a search for races that cannot judge all of its requests', () => {
 
   it('should doubt requests that share a connection, and one that never repeats', () => {
     assert.match(findDoubt('sharesConnection'), /share one connection.*Use two instances/);
+    assert.match(findDoubt('sharesPoolOfOne'), /share one connection/);
     assert.match(findDoubt('addsMoreEachTime'), /does not repeat, even after a restart.*`code`/);
   });
 

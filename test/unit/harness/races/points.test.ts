@@ -105,11 +105,18 @@ describe('the points at which a request is held', () => {
     assert.deepEqual(listHolds(held, [read]), []);
   });
 
-  it('should leave out a table that both requests only touch, but not one that they change', () => {
+  it('should leave out a table that every request only touches, but not a guard or a change', () => {
     const touch = ['SELECT * FROM token', 'UPDATE token SET used = $1'];
     const use = (before, after) => changed('token', { id: 1, used: before }, { id: 1, used: after });
-    assert.deepEqual(listHolds(touch, touch, use('2026-01-01T10:00:00Z', '2026-01-01T10:00:07Z')), []);
-    assert.deepEqual(listHolds(touch, touch, use(false, true)), ['update 1']);
+    const times = use('2026-01-01T10:00:00Z', '2026-01-01T10:00:07Z');
+    const list = (changes, last) => {
+      const own = new Points(new Map([['db', { schema }]]), new Noise());
+      own.learnCommonUpdates([...Array(9).fill(touch), last].map((texts) => runOf([texts])));
+      return own.listHolds([runOf([touch, touch], changes)], 0).map(show);
+    };
+    assert.deepEqual(list(times, touch), []);
+    assert.deepEqual(list(times, [write]), ['update 1']);
+    assert.deepEqual(list(use(false, true), touch), ['update 1']);
   });
 
   it('should be the first two and the last of a loop', () => {
@@ -120,6 +127,7 @@ describe('the points at which a request is held', () => {
   it('should lie before a write to Redis that follows a read', () => {
     const cart = ['redis GET cart:7', 'redis SET cart:7 tea'];
     assert.deepEqual(listHolds(cart, cart), ['SET 1']);
+    assert.deepEqual(listHolds(cart.slice(1), cart), ['SET 1']);
     assert.deepEqual(listHolds(cart, [write]), []);
   });
 });

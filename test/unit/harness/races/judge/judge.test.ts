@@ -74,6 +74,15 @@ describe('judgeSchedule', () => {
     assert.match(anomaly.sentence, /left 2 rows with `revision.content.title` at "old"/);
   });
 
+  it('should compare an amount that looks like a time in seconds', () => {
+    const used = Math.round(Date.now() / 1000) + 1_000_000;
+    const add = (bytes) => [update('quota', { used }, { used: used + bytes })];
+    const upload = (bytes) =>
+      judge(run(BOTH, add(bytes)), [() => run(BOTH, add(10_000))], () => run('a:ok', add(5000)));
+    assert.equal(name(upload(5000)), 'failure: lost update [quota.used]');
+    assert.equal(upload(10_000), undefined);
+  });
+
   it('should accept clean refusals, but not one that has committed a part', () => {
     assert.equal(pay(run('pay:refused pay:ok', [balance(90), ...audit(90)])), undefined);
     assert.equal(pay(run('pay:refused pay:refused')), undefined);

@@ -28,6 +28,11 @@ describe('Noise', () => {
     assert.ok(noise.hasEffect(edit(10_000, 7000)));
   });
 
+  it('should learn a short code only when told that a cache is ruled out', () => {
+    assert.match(new Noise().compare(edit('', 'bfed'), edit('', '1a02')), /"bfed", and then "1a02"/);
+    assert.equal(new Noise().compare(edit('', 'bfed'), edit('', '1a02'), true), undefined);
+  });
+
   it('should never learn a status, an outcome or a number of rows', () => {
     const compare = (first, again) => new Noise().compare(first, again, true);
     assert.equal(
