@@ -97,6 +97,28 @@ export interface ExplorationReport extends ExplorationState {
   /** The report of a run without a verdict, or else its directory. A simulated run has one only if it was alone. */
   readonly kept?: string;
   readonly found: readonly FoundFailure[];
+  /** With `--keep-going`: the distinct failures, in the order in which they were found. */
+  readonly findings?: readonly SearchFinding[];
+  /** The path of the page that lists `findings`. */
+  readonly findingsPage?: string;
+}
+
+/** Failures that have one check, one place in the code, and need the same kinds of fault. */
+export interface SearchFinding {
+  /** Unique in its search, and what `--known-failure` takes. */
+  readonly name: string;
+  /** The name of the failure, without the faults. */
+  readonly failure: string;
+  /** The number of runs that showed it. */
+  readonly runs: number;
+  /** Kinds of fault, such as `statements:reply`. Empty if it occurs without faults. */
+  readonly needs: readonly string[];
+  /** Whether reruns have shown that it needs them. Otherwise they are only the kinds that all its runs had. */
+  readonly isProved: boolean;
+  /** The time of the search at which it first showed. */
+  readonly afterMs: number;
+  /** Its smallest repro and its report. Absent if the run could not be saved. */
+  readonly example?: FoundFailure | undefined;
 }
 
 export interface FoundFailure {

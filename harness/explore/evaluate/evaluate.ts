@@ -72,6 +72,8 @@ export interface Outcome {
   readonly thin?: boolean;
   /** The verdict is `unknown` because the harness could not perform the run, or not as planned. */
   readonly harnessFailed?: boolean;
+  /** `Extras.realLimitMs` has ended the run early. It has failed by what it had shown until then, or is `unknown`. */
+  readonly wasCutShort?: boolean;
   /** Number of client operations, including the final ones. */
   readonly operations: number;
   /** The client operations by function and outcome. */
@@ -120,6 +122,8 @@ export interface Extras {
   readonly verifyDeterminism?: boolean;
   /** Time limit for each checker, if it is not the default. */
   readonly checkMs?: number;
+  /** The real time that the run and its checks may take. A run that takes longer is cut short, and cannot pass. */
+  readonly realLimitMs?: number;
   /** Only for a pool: the testbed of this scenario, if it is not the one with which the pool began. */
   readonly modules?: TestbedModules;
   /** Only for a pool with `coverage`: the program whose points to count. */

@@ -14,6 +14,10 @@ export interface Statement {
   readonly continues: boolean;
   /** What a fault did to it. Empty if nothing. */
   readonly fault: string;
+  /** The operation that it belongs to, by the index of the invocation; null for other work. Absent if not traced. */
+  readonly operation?: number | null;
+  /** The user's line that sent it. */
+  readonly line?: { readonly file: string; readonly line: number; readonly column: number };
 }
 
 /** A line of the file. `to` is the database. */
