@@ -1,25 +1,34 @@
 /** Runs `splitbrain explore` in a project, and reads its report. */
-import { execFile } from 'node:child_process';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { promisify } from 'node:util';
+import { createInterface } from 'node:readline';
+import { text } from 'node:stream/consumers';
 import { tryParseJson } from '../../../harness/base/attempt.ts';
+import { parseFindingName } from '../../../harness/history/failure-name.ts';
 import { readPlan, readResults } from '../../../harness/store/shapes.ts';
-import type { ExplorationReport } from '../../../reports/index.ts';
+import type { ExplorationReport, SearchFinding } from '../../../reports/index.ts';
 import type { FailedRun } from './bugs.ts';
 import type { Project } from './install.ts';
 
 const LAUNCHER = join(import.meta.dirname, '../../../harness/cli/splitbrain.js');
-/** More runs than any budget allows. */
-const SEEDS = 10_000;
+/** Passes SIGTERM on, and prints the user and system time of the shell, and then those of its children. */
+const TIMED = `trap 'kill $!' TERM; "$@" & wait; wait; times >&2`;
 
 export interface Request {
   readonly param?: string;
   readonly budgetMs: number;
-  /** The names of the failures to set aside. */
-  readonly known: readonly string[];
-  /** Default: a random one. */
-  readonly firstSeed?: number;
+  /** Ends the search early. It sees only the names of the findings so far. */
+  readonly isEnough: (findings: readonly Finding[]) => boolean;
+}
+
+export interface Finding extends FailedRun {
+  readonly name: string;
+  /** The names of its failures. The first one is followed by its sentence. */
+  readonly symptoms: readonly string[];
+  readonly afterMs: number;
+  readonly directory?: string;
 }
 
 export interface Exploration {
@@ -28,14 +37,8 @@ export interface Exploration {
   /** Its CPU time, with the processes that it has waited for. */
   readonly cpuMs: number;
   readonly passed: boolean;
-  /** For a failure, they begin with its name. */
   readonly words: string;
-  readonly failure?: FailedRun & {
-    readonly name: string;
-    readonly seed: number;
-    readonly directory: string;
-    readonly tookMs: number;
-  };
+  readonly findings: readonly Finding[];
 }
 
 /** The confirmed faults that began before the operation that the failure blames. */
@@ -47,46 +50,47 @@ function readEarlierFaults(directory: string): FailedRun['faults'] {
   return faults.filter(({ confirmed, start }) => confirmed && start <= time);
 }
 
-function readReport(
-  report: ExplorationReport,
-  cwd: string,
-  known: readonly string[],
-): Omit<Exploration, 'tookMs' | 'cpuMs'> {
-  const found = report.found.at(0);
-  if (found === undefined)
-    return report.valid === true
-      ? { passed: true, words: `${report.runs} runs, ${report.operations} operations` }
-      : { passed: false, words: JSON.stringify([report.missing, report.unknownReasons]) };
-  if (found.unrepeatable)
-    return { passed: false, words: `seed ${found.seed} failed only once: ${found.summary}` };
-  const { names = [], kind, summary, sentence = summary } = found;
-  const name = names.find((each) => !known.includes(each)) ?? kind;
-  const directory = resolve(cwd, found.directory);
-  const { nodes, started } = readPlan(directory);
-  const tookMs = Date.now() - Date.parse(started);
-  const failure = {
-    name,
-    names,
-    nodes: nodes.length,
-    faults: readEarlierFaults(directory),
-    directory,
-    tookMs,
-    seed: Number(found.seed),
-  };
-  return { passed: false, words: `${name}: ${sentence}`, failure };
+/** What the name of a finding tells. Of several triggers, any one shows the failure, so the first stands for all. */
+function readName(name: string, afterMs = 0): Finding {
+  const { failure, triggers } = parseFindingName(name);
+  const faults = (triggers.at(0) ?? []).map((need) => {
+    const [family, kind = ''] = need.split(':');
+    return { family, kind };
+  });
+  return { name, symptoms: [failure], names: [failure], nodes: 0, faults, afterMs };
 }
 
-/** Runs `explore` with these words. There is no report if the command was refused. */
+function readFinding(finding: SearchFinding, cwd: string): Finding {
+  const { name, failure, also = [], afterMs, isProved, example } = finding;
+  const named = { ...readName(name, afterMs), symptoms: [failure, ...also] };
+  if (example?.report === undefined) return named;
+  const directory = resolve(cwd, example.directory);
+  return {
+    ...named,
+    symptoms: [`${failure}: ${example.sentence ?? example.summary}`, ...also],
+    names: example.names ?? named.names,
+    nodes: readPlan(directory).nodes.length,
+    faults: isProved ? named.faults : readEarlierFaults(directory),
+    directory,
+  };
+}
+
+/** Runs `explore` with these words, until a line of its progress is enough. A refused command has no report. */
 export async function timeSearch(
   words: readonly string[],
   project: Partial<Project>,
+  isEnough: (line: string) => boolean = () => false,
 ): Promise<Pick<Exploration, 'tookMs' | 'cpuMs'> & { report?: ExplorationReport; output: string }> {
   const begun = performance.now();
-  const args = ['-c', '"$@"; times >&2', 'sh', process.execPath, LAUNCHER, 'explore', ...words, '--json'];
-  const { stdout, stderr } = await promisify(execFile)('sh', args, { ...project, maxBuffer: Infinity });
+  const args = ['-c', TIMED, 'sh', process.execPath, LAUNCHER, 'explore', ...words, '--json'];
+  const shell = spawn('sh', args, project);
+  const lines: string[] = [];
+  createInterface({ input: shell.stderr }).on('line', (line) => {
+    lines.push(line);
+    if (!shell.killed && isEnough(line)) shell.kill();
+  });
+  const [stdout] = await Promise.all([text(shell.stdout), once(shell, 'close')]);
   const tookMs = performance.now() - begun;
-  const lines = stderr.trimEnd().split('\n');
-  // `times` prints the user and system time of the shell, and then those of its children.
   const [, children] = lines.splice(-2);
   const cpuMs = [...children.matchAll(/(\d+)m([\d.]+)s/g)].reduce(
     (sum, [, minutes, seconds]) => sum + 60_000 * Number(minutes) + 1000 * Number(seconds),
@@ -96,23 +100,30 @@ export async function timeSearch(
   return { tookMs, cpuMs, report: report?.found && report, output: [...lines, stdout].join('\n').trim() };
 }
 
-export async function explore(
-  project: Project,
-  { param, budgetMs, known, firstSeed }: Request,
-  runtime?: string,
-): Promise<Exploration> {
+export async function explore(project: Project, request: Request, runtime?: string): Promise<Exploration> {
+  const { param, budgetMs, isEnough } = request;
   const flags = [
-    `--budget=${Math.ceil(budgetMs)}ms`,
-    // Shrinking only follows a find, and would take the rest of the budget.
+    '--keep-going',
+    `--budget=${budgetMs}ms`,
+    // Shrinking only follows the search, and would take as long again.
     '--no-shrink',
     ...(runtime === undefined ? [] : [`--runtime=${runtime}`]),
     ...(param === undefined ? [] : [`--param=${param}`]),
-    ...(firstSeed === undefined ? [] : [`--seeds=${firstSeed}..${firstSeed + SEEDS}`]),
-    ...known.map((name) => `--known-failure=${name}`),
   ];
-  const { report, output, ...times } = await timeSearch(['./target.ts', ...flags], project);
+  const listed: Finding[] = [];
+  const { report, output, ...times } = await timeSearch(['./target.ts', ...flags], project, (line) => {
+    const name = /^· finding: (.+)$/.exec(line)?.[1];
+    return name !== undefined && listed.push(readName(name)) > 0 && isEnough(listed);
+  });
+  if (report === undefined) return { ...times, passed: false, words: output, findings: [] };
+  const { valid, runs, operations, missing, unknownReasons, findings = [] } = report;
+  const why = valid === 'unknown' ? `, unknown: ${JSON.stringify([missing, unknownReasons])}` : '';
   return {
     ...times,
-    ...(report ? readReport(report, project.cwd, known) : { passed: false, words: output }),
+    passed: valid === true,
+    words: `${runs} runs, ${operations} operations${why}`,
+    findings: findings
+      .filter(({ example }) => !example?.unrepeatable)
+      .map((one) => readFinding(one, project.cwd)),
   };
 }

@@ -1,20 +1,24 @@
 /** Adds up the rounds of the track record. */
-import type { Round, Search } from './round.ts';
+import type { Round } from './round.ts';
 import type { Subject } from './subjects.ts';
 
 const withRuntime = (name: string, runtime?: string): string => (runtime ? `${name} on ${runtime}` : name);
+const toSeconds = (ms: number): number => Math.round(ms / 100) / 10;
 
-export function describeSearch({ name, runtime }: Subject, search: Search): string {
-  const { number, seconds, cpuSeconds, outcome, bug, words } = search;
-  const result = `${outcome}${bug ? ` ${bug.name}` : ''} after ${seconds} s (CPU ${cpuSeconds} s)`;
-  return `${withRuntime(name, runtime)}, search ${number}: ${result}: ${words}`;
+export function describeRound({ subject, tookMs, cpuMs, words, findings }: Round): string {
+  const time = `${toSeconds(tookMs)} s (CPU ${toSeconds(cpuMs)} s)`;
+  const lines = findings.map(
+    ({ bug, name, afterMs, directory = 'not stored' }) =>
+      `  ${bug ? `found ${bug.name}` : 'other'} after ${toSeconds(afterMs)} s: ${name} (${directory})`,
+  );
+  return [`${withRuntime(subject.name, subject.runtime)}, ${time}: ${words}`, ...lines].join('\n');
 }
 
-const hasOtherFailure = ({ searches }: Round): boolean => searches.some(({ outcome }) => outcome === 'other');
+const hasOtherFinding = ({ findings }: Round): boolean => findings.some(({ bug }) => bug === undefined);
 
-/** Whether the version passed once its own published bugs were set aside. */
+/** Whether the version has passed, or failed only by its own published bugs. */
 const hasPassed = (round: Round): boolean =>
-  round.searches.at(-1)?.outcome === 'passed' && !hasOtherFailure(round);
+  round.findings.length === 0 ? round.passed : !hasOtherFinding(round);
 
 function count(rounds: readonly Round[], counts: (round: Round) => unknown): string {
   return rounds.length === 0 ? '-' : `${rounds.filter(counts).length} of ${rounds.length}`;
@@ -23,7 +27,7 @@ function count(rounds: readonly Round[], counts: (round: Round) => unknown): str
 /** A table with a row for each bug and runtime. */
 export function summarize(rounds: readonly Round[]): string[][] {
   const rows = [...Map.groupBy(rounds, ({ subject }) => subject.runtime).values()].flatMap(listRows);
-  return [['bug', 'found', 'seconds', 'CPU seconds', 'in search', 'other failure', 'good passed'], ...rows];
+  return [['bug', 'found', 'seconds', 'other findings', 'good passed'], ...rows];
 }
 
 function listRows(rounds: readonly Round[]): string[][] {
@@ -31,17 +35,13 @@ function listRows(rounds: readonly Round[]): string[][] {
   return [...bugs].map((bug) => {
     const buggy = rounds.filter(({ subject }) => subject.buggy.includes(bug));
     const good = rounds.filter(({ subject }) => subject.good.includes(bug));
-    const find = ({ searches }: Round): Search | undefined => searches.find((search) => search.bug === bug);
-    const finds = buggy.flatMap((round) => find(round) ?? []).sort((a, b) => a.seconds - b.seconds);
-    const list = (field: 'seconds' | 'cpuSeconds' | 'number'): string =>
-      finds.map((search) => search[field]).join(' ') || '-';
+    const times = buggy.flatMap(({ findings }) => findings.find((one) => one.bug === bug)?.afterMs ?? []);
+    const seconds = times.sort((a, b) => a - b).map(toSeconds);
     return [
       withRuntime(bug.name, rounds[0].subject.runtime),
-      count(buggy, find),
-      list('seconds'),
-      list('cpuSeconds'),
-      list('number'),
-      count(buggy, hasOtherFailure),
+      count(buggy, ({ findings }) => findings.some((one) => one.bug === bug)),
+      seconds.join(' ') || '-',
+      count(buggy, hasOtherFinding),
       count(good, hasPassed),
     ];
   });
@@ -51,13 +51,5 @@ function listRows(rounds: readonly Round[]): string[][] {
 export function listSurprises(rounds: readonly Round[]): string[] {
   const mustPass = ({ buggy, good }: Subject): boolean =>
     good.length === 0 ? buggy.length === 0 : good.some(({ goodStillHas }) => goodStillHas === undefined);
-  return rounds
-    .filter(({ subject }) => mustPass(subject))
-    .flatMap(({ subject, searches }) =>
-      searches
-        .filter(
-          ({ outcome }, at) => outcome === 'other' || (at === searches.length - 1 && outcome !== 'passed'),
-        )
-        .map((search) => describeSearch(subject, search)),
-    );
+  return rounds.filter((round) => mustPass(round.subject) && !hasPassed(round)).map(describeRound);
 }

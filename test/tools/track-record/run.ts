@@ -1,6 +1,6 @@
 /**
- * `npm run track-record`: runs a plain `splitbrain explore` on libraries and servers with published bugs, and on their
- * good versions. docs/track-record.md has the results.
+ * `npm run track-record`: runs `splitbrain explore --keep-going` on libraries and servers with published bugs, and on
+ * their good versions. docs/track-record.md has the results.
  */
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { EXIT, UsageError } from '../../../harness/base/errors.ts';
@@ -8,7 +8,7 @@ import { parseDuration } from '../../../harness/base/time.ts';
 import { formatTable } from '../../../harness/base/words.ts';
 import { explore } from './explore.ts';
 import { type Project, install } from './install.ts';
-import { describeSearch, listSurprises, summarize } from './results.ts';
+import { describeRound, listSurprises, summarize } from './results.ts';
 import { type Round, searchRound } from './round.ts';
 import { CHOICES, type Place, type Side, type Subject, placeSubjects, selectSubjects } from './subjects.ts';
 
@@ -20,6 +20,7 @@ interface Options {
   readonly runtime?: Place;
   readonly out: string;
   readonly installOnly?: boolean;
+  readonly untilFound?: boolean;
 }
 
 const say = (line: string): void => void process.stdout.write(`${line}\n`);
@@ -37,15 +38,12 @@ async function main(names: readonly string[], options: Options): Promise<void> {
   const lane = async (): Promise<void> => {
     for (let next = waiting.shift(); next !== undefined; next = waiting.shift()) {
       const { subject, project, number } = next;
-      const budgetMs = options.budget ?? subject.budgetMs;
-      const searches = [];
-      for await (const search of searchRound(subject, budgetMs, (request) =>
+      const limits = { budgetMs: options.budget ?? subject.budgetMs, stopsWhenFound: options.untilFound };
+      const round = await searchRound(subject, limits, (request) =>
         explore(project, request, subject.runtime),
-      )) {
-        say(`round ${number}, ${describeSearch(subject, search)}`);
-        searches.push(search);
-      }
-      done.push({ subject, searches });
+      );
+      say(`search ${number}, ${describeRound(round)}`);
+      done.push(round);
     }
   };
   await Promise.all(Array.from({ length: options.jobs }, lane));
@@ -71,7 +69,7 @@ const command = new Command('npm run track-record --')
   )
   .option(
     '--searches <number>',
-    'rounds for each version (default: libraries 5, servers 3, recent 1)',
+    'searches of each version (default: libraries 5, servers 3, recent 1)',
     parseCount,
   )
   .option(
@@ -82,6 +80,7 @@ const command = new Command('npm run track-record --')
   .option('--jobs <number>', 'searches at the same time', parseCount, 1)
   .addOption(new Option('--only <side>', 'search only these versions').choices(['buggy', 'good']))
   .addOption(new Option('--runtime <name>', 'search only there').choices(['process', 'sim']))
+  .option('--until-found', "end the search of a library's buggy version as soon as it has listed the bug")
   .option('--install-only', 'install the versions, and search nothing')
   .option('--out <directory>', 'where the projects and their runs go', 'store/track-record');
 const names = command.createArgument('[bugs...]', 'default: libraries and servers').choices(CHOICES);

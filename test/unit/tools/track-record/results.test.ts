@@ -9,47 +9,40 @@ import { placeSubjects, selectSubjects } from '../../../tools/track-record/subje
 
 const read = (path) => readFileSync(join(ROOT, path), 'utf8');
 
-const PASSED = { passed: true, words: '9 runs' };
-const UNKNOWN = { passed: false, words: 'crashed' };
+const PASSED = { passed: true, findings: [] };
+const UNKNOWN = { passed: false, findings: [] };
 const LOST = 'stream-order: lost message';
-const failed = (name, ...families) => ({
-  passed: false,
-  words: `${name}: It broke.`,
-  failure: {
-    name,
-    names: [name],
-    seed: 7,
-    tookMs: 3000,
-    nodes: 3,
-    faults: families.map((family) => ({ family })),
-  },
+const finding = (name, ...families) => ({
+  name,
+  names: [name],
+  symptoms: [`${name}: It broke.`],
+  afterMs: 3000,
+  nodes: 3,
+  faults: families.map((family) => ({ family })),
 });
+const failed = (...findings) => ({ passed: false, findings });
 
-/** A round in which each search takes 4 s, and has the next of these results. */
-async function play(names, side, ...results) {
+async function play(names, side, result, stopsWhenFound = false) {
   const [subject] = selectSubjects(names, side);
-  const requests = [];
-  const explore = async (request) => ({ tookMs: 4000, cpuMs: 1500, ...results[requests.push(request) - 1] });
-  const searches = await Array.fromAsync(searchRound(subject, 10_000, explore));
-  assert.equal(requests.length, results.length);
-  return { subject, searches, requests };
+  let request;
+  const round = await searchRound(subject, { budgetMs: 10_000, stopsWhenFound }, async (given) => {
+    request = given;
+    return { tookMs: 4000, cpuMs: 1500, words: '9 runs', ...result };
+  });
+  return { ...round, request };
 }
 
 describe('the track record', () => {
-  it("should count only a failure with the bug's symptom as a find", async () => {
-    const results = [failed('linearizable'), failed('recovery'), PASSED, UNKNOWN];
+  it("should count only a finding with the bug's symptom as a find", async () => {
+    const results = [failed(finding('linearizable')), failed(finding('recovery')), PASSED, UNKNOWN];
     const rounds = await Promise.all(results.map((result) => play(['knex'], 'buggy', result)));
-    assert.deepEqual(
-      rounds.map(({ searches }) => searches[0].outcome),
-      ['found', 'other', 'passed', 'unknown'],
-    );
-    assert.deepEqual(summarize(rounds)[1], ['knex', '1 of 4', '4', '1.5', '1', '1 of 4', '-']);
+    assert.deepEqual(summarize(rounds)[1], ['knex', '1 of 4', '3', '1 of 4', '-']);
     assert.deepEqual(listSurprises(rounds), []);
   });
 
   it('should be surprised by a good or recent version that fails or is unknown', async () => {
     for (const name of ['knex', 'valkey']) {
-      const results = [failed('linearizable'), UNKNOWN, PASSED];
+      const results = [failed(finding('linearizable')), UNKNOWN, PASSED];
       const rounds = await Promise.all(results.map((result) => play([name], 'good', result)));
       assert.deepEqual(
         rounds.map((round) => listSurprises([round]).length),
@@ -61,7 +54,7 @@ describe('the track record', () => {
   it('should also simulate the libraries on PostgreSQL and Redis, and count those searches apart', async () => {
     const subjects = placeSubjects(selectSubjects(['knex', 'etcd3', 'mysql'], 'buggy'));
     const [found, missed] = await Promise.all(
-      [failed('linearizable'), PASSED].map((one) => play(['knex'], 'buggy', one)),
+      [failed(finding('linearizable')), PASSED].map((one) => play(['knex'], 'buggy', one)),
     );
     const rounds = subjects.map((subject) => ({ ...(subject.runtime ? found : missed), subject }));
     assert.deepEqual(
@@ -82,37 +75,38 @@ describe('the track record', () => {
     assert.ok(selectSubjects(['libraries']).every(({ program }) => program === undefined));
   });
 
-  it("should set a server's failures aside until the chosen bugs are found", async () => {
-    const names = ['change-feed: lost delete', 'recovery', 'change-feed: lost event'];
-    const round = await play(['etcd-18089', 'etcd-17529'], 'buggy', ...names.map((name) => failed(name)));
-    assert.deepEqual(round.requests[2].known, names.slice(0, 2));
-    assert.deepEqual(summarize([round])[2], ['etcd-17529', '1 of 1', '6', '4.5', '3', '1 of 1', '-']);
-  });
-
-  it('should not count a look-alike, and go on within the same budget', async () => {
+  it('should find several bugs in one list, also behind another finding', async () => {
+    const names = ['recovery', 'change-feed: lost delete', 'change-feed: lost event'];
     const round = await play(
-      ['nats-7564'],
+      ['etcd-18089', 'etcd-17529'],
       'buggy',
-      failed(LOST, 'power', 'bit-flip'),
-      failed(LOST, 'power'),
+      failed(...names.map((name) => finding(name))),
     );
-    assert.partialDeepStrictEqual(round.requests[1], { budgetMs: 6000, firstSeed: 8 });
-    assert.deepEqual(summarize([round])[1], ['nats-7564', '1 of 1', '8', '3', '1', '1 of 1', '-']);
+    assert.deepEqual(summarize([round]).slice(1), [
+      ['etcd-18089', '1 of 1', '3', '1 of 1', '-'],
+      ['etcd-17529', '1 of 1', '3', '1 of 1', '-'],
+    ]);
   });
 
-  it('should search a good version once more from the start, if the resumed search has no verdict', async () => {
-    for (const [last, surprises] of [
-      [PASSED, 0],
-      [UNKNOWN, 1],
-    ]) {
-      const round = await play(['nats-7564'], 'good', failed(LOST, 'bit-flip'), UNKNOWN, last);
-      assert.deepEqual([round.requests[2].budgetMs, listSurprises([round]).length], [10_000, surprises]);
-    }
+  it('should not count a look-alike', async () => {
+    const alike = await play(['nats-7564'], 'buggy', failed(finding(LOST, 'power', 'bit-flip')));
+    const real = await play(['nats-7564'], 'buggy', failed(finding(LOST, 'power')));
+    assert.deepEqual([summarize([alike])[1][1], summarize([real])[1][1]], ['0 of 1', '1 of 1']);
+  });
+
+  it('should end a search early only on request, for a buggy library, and by its symptom', async () => {
+    const stops = async (name, side, stopsWhenFound, shown) =>
+      (await play([name], side, PASSED, stopsWhenFound)).request.isEnough([shown]);
+    assert.equal(await stops('knex', 'buggy', true, finding('linearizable')), true);
+    assert.equal(await stops('knex', 'buggy', true, finding('recovery')), false);
+    assert.equal(await stops('knex', 'buggy', false, finding('linearizable')), false);
+    assert.equal(await stops('knex', 'good', true, finding('linearizable')), false);
+    assert.equal(await stops('nats-7564', 'buggy', true, finding(LOST, 'power')), false);
   });
 
   it('should excuse a good version only for its own published bugs', async () => {
-    const excused = await play(['nats-7564'], 'good', failed(LOST, 'bit-flip'), PASSED);
-    const blamed = await play(['nats-7564'], 'good', failed(LOST, 'power'), PASSED);
+    const excused = await play(['nats-7564'], 'good', failed(finding(LOST, 'bit-flip')));
+    const blamed = await play(['nats-7564'], 'good', failed(finding(LOST, 'power')));
     assert.deepEqual([listSurprises([excused]).length, listSurprises([blamed]).length], [0, 1]);
     assert.deepEqual(summarize([excused, blamed])[1].at(-1), '1 of 2');
   });
