@@ -2,10 +2,7 @@
  * The output of `splitbrain explore`: a status line during the search, and a summary that fits on a screen (24 lines).
  * Pure functions of small states, like the output of a single test in terminal/.
  */
-import type { Recipe } from '../harness/store/reporter.ts';
-import { WHY_RECIPE, describeFailureRate, describeRecipe } from './recipe.ts';
 import type { Validity } from '../harness/history/checker.ts';
-import { placeLines, type CodePlace } from '../harness/history/code-place.ts';
 import { formatDuration } from '../harness/base/time.ts';
 import {
   debugLines,
@@ -21,7 +18,11 @@ import { formatCount, plural } from '../harness/base/words.ts';
 import { type AssertionCount, assertionWords } from '../harness/explore/coverage/tally.ts';
 import type { PairCoverage } from '../harness/explore/pairs.ts';
 import { type CoverageReport, assertionLines, coverageLines } from './coverage.ts';
+import type { FoundFailure, SearchFinding } from './findings/finding.ts';
+import { foundLines } from './findings/failure-lines.ts';
 import { cut, targetWords } from './words.ts';
+
+export type { FoundFailure, SearchFinding };
 
 export interface ExplorationState {
   readonly runs: number;
@@ -103,87 +104,14 @@ export interface ExplorationReport extends ExplorationState {
   readonly findingsPage?: string;
 }
 
-/** Failures that have one check, one place in the code, and need the same kinds of fault. */
-export interface SearchFinding {
-  /** Unique in its search, and what `--known-failure` takes. */
-  readonly name: string;
-  /** The name of the failure, without the faults. */
-  readonly failure: string;
-  /** The number of runs that showed it. */
-  readonly runs: number;
-  /** Kinds of fault, such as `statements:reply`. Empty if it occurs without faults. */
-  readonly needs: readonly string[];
-  /** Whether reruns have shown that it needs them. Otherwise they are only the kinds that all its runs had. */
-  readonly isProved: boolean;
-  /** The time of the search at which it first showed. */
-  readonly afterMs: number;
-  /** Its smallest repro and its report. Absent if the run could not be saved. */
-  readonly example?: FoundFailure | undefined;
-}
-
-export interface FoundFailure {
-  readonly kind: string;
-  /** The failures of its run as `--known-failure` takes them, the deciding one first. */
-  readonly names?: readonly string[] | undefined;
-  readonly summary: string;
-  /** The sentence with which its report begins. */
-  readonly sentence?: string;
-  /** The operations that prove it, as the lines of a table. */
-  readonly evidence?: readonly string[];
-  /** The line of code at which it showed. */
-  readonly place?: CodePlace | undefined;
-  /** The sentence about the event after which nearly all reruns fail. */
-  readonly certain?: string;
-  /** The path of its repro, if the simulator can replay that. */
-  readonly repro?: string;
-  readonly seed: string;
-  /** Number of runs until the search found it. */
-  readonly after: number;
-  readonly directory: string;
-  /** Path of the report. Absent if replaying the run would end the process that writes the report. */
-  readonly report?: string;
-  /** `splitbrain replay …` */
-  readonly command: string;
-  /** The same scenario did not fail when it ran again. */
-  readonly unrepeatable?: boolean;
-  /** What the search drew besides faults, such as options. After shrinking, only what is left of it. */
-  readonly drawn?: readonly string[];
-  readonly shrunk?: {
-    readonly operations: number;
-    readonly faults: number;
-    /** Descriptions of the faults: `n2 killed`. */
-    readonly broken: readonly string[];
-    readonly nodes: number;
-    readonly tried: number;
-    readonly tookMs: number;
-    /** True if no simpler scenario fails, false if time ran out before that was certain. */
-    readonly finished: boolean;
-    /** On real clusters: how often it failed. */
-    readonly fails?: { readonly times: number; readonly of: number };
-    /** Present if no smaller run failed. */
-    readonly unchanged?: true;
-    /** Present if the repro generates load instead of listing operations. */
-    readonly recipe?: Recipe;
-  };
-  /** `splitbrain shrink …`, if time ran out. */
-  readonly further?: string;
-}
-
 const LINES_MAX = {
   screen: 24,
   summary: 3,
   reason: 2,
   reasons: 4,
   failures: 3,
-  drawn: 4,
-  code: 4,
-  event: 4,
   notes: 9,
 } as const;
-const FAULTS_NAMED = 3;
-const UNREPEATABLE =
-  'The run did not fail when it was repeated, so the program depends on something besides the seed. ' +
-  'To look for it: test --runtime sim --verify-determinism.';
 
 /** The status line of a search, at most `columns` long. `leftMs` is undefined if the search has no time limit. */
 export function explorationLine(
@@ -353,56 +281,6 @@ function nextLines(report: ExplorationReport, room: number): string[] {
       ? labelled('Repeat', repeat === undefined ? [] : wrapCommand(repeat, room))
       : labelled('Continue', wrapCommand(goOn, room))),
   ];
-}
-
-/** A failure gets fewer lines if it is not the only one. */
-function foundLines(found: FoundFailure, isOnly: boolean, spare: number, room: number): string[] {
-  const { kind, summary, seed, after, directory, report, command, shrunk, further, drawn = [] } = found;
-  const words = `${kind} in run ${formatCount(after)}, seed ${seed}: ${found.sentence ?? summary}`;
-  const recipe = shrunk?.recipe ? wrap(`${describeRecipe(shrunk.recipe)}. ${WHY_RECIPE}`, room, 2) : [];
-  const code = placeLines(found.place, room, Math.min(spare, isOnly ? LINES_MAX.code : 1));
-  const { evidence = [] } = found;
-  const table = isOnly && evidence.length < spare - code.length ? evidence.map((row) => cut(row, room)) : [];
-  const left = spare - code.length - table.length;
-  // One line stays for what was drawn, and an event does not fit on a single one.
-  const eventMax = Math.min(left - 1, LINES_MAX.event);
-  const certain = wrap(found.certain ?? '', room, isOnly && eventMax > 1 ? eventMax : 0);
-  const drawnMax = left - certain.length;
-  const settings = drawnMax > 0 ? wrap(drawn.join('; '), room, Math.min(drawnMax, LINES_MAX.drawn)) : [];
-  const name = drawnMax > settings.length ? found.names?.at(0) : undefined;
-  return [
-    ...labelled('Found', wrap(words, room, isOnly ? LINES_MAX.summary : LINES_MAX.reason)),
-    ...labelled('Evidence', table),
-    ...labelled('Code', code),
-    ...labelled('', found.unrepeatable === true ? wrap(UNREPEATABLE, room, LINES_MAX.reason) : []),
-    ...labelled(
-      shrunk?.unchanged ? 'Not shrunk' : 'Shrunk',
-      shrunk === undefined ? [] : wrap(shrunkWords(shrunk), room, LINES_MAX.reason),
-    ),
-    ...labelled('Recipe', recipe),
-    ...labelled('Faults', wrap(brokenWords(shrunk?.broken ?? []), room, 1)),
-    ...labelled('Event', certain),
-    ...labelled('Settings', settings),
-    ...labelled('Name', name === undefined ? [] : [name]),
-    ...labelled(report === undefined ? 'Kept' : 'Report', [report ?? directory]),
-    ...labelled('Repeat', [command]),
-    ...labelled('Continue', isOnly && further !== undefined ? [further] : []),
-  ];
-}
-
-/** `n2 killed; n1 | n2 n3 cut both ways; 28 more`. */
-function brokenWords(broken: readonly string[]): string {
-  const more = broken.length - FAULTS_NAMED;
-  return [...broken.slice(0, FAULTS_NAMED), ...(more > 0 ? [`${formatCount(more)} more`] : [])].join('; ');
-}
-
-function shrunkWords(shrunk: NonNullable<FoundFailure['shrunk']>): string {
-  const { operations, faults, nodes, tried, tookMs, finished, fails, recipe, unchanged } = shrunk;
-  const counts = `${plural(operations, 'operation')}, ${plural(faults, 'fault')}, ${plural(nodes, 'node')}`;
-  const size = unchanged ? 'no smaller run failed' : `to ${recipe === undefined ? counts : 'a recipe'}`;
-  const effort = `in ${formatDuration(tookMs)} (${plural(tried, fails === undefined ? 'scenario' : 'run')} tried)`;
-  const share = (fails ?? recipe) === undefined ? '' : `; ${describeFailureRate(fails)}`;
-  return `${size} ${effort}${share}${finished ? '' : '; time was up'}`;
 }
 
 function moreLines(count: number): string[] {

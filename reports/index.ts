@@ -14,6 +14,8 @@ export {
   type ExplorationReport,
   type ExplorationState,
 } from './exploration.ts';
+export type { FoundFailure, SearchFinding } from './findings/finding.ts';
+export { writeFindingsPage } from './findings/page.ts';
 export {
   capSummary,
   type CapCell,

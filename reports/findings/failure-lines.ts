@@ -1,0 +1,64 @@
+/** One failure of a search in the terminal, in as much detail as the spare lines of the summary allow. */
+import { formatDuration } from '../../harness/base/time.ts';
+import { formatCount, plural } from '../../harness/base/words.ts';
+import { placeLines } from '../../harness/history/code-place.ts';
+import { WHY_RECIPE, describeFailureRate, describeRecipe } from '../recipe.ts';
+import { labelled, wrap } from '../terminal/layout.ts';
+import { cut } from '../words.ts';
+import type { FoundFailure } from './finding.ts';
+
+const LINES_MAX = { summary: 3, reason: 2, drawn: 4, code: 4, event: 4 } as const;
+const FAULTS_NAMED = 3;
+const UNREPEATABLE =
+  'The run did not fail when it was repeated, so the program depends on something besides the seed. ' +
+  'To look for it: test --runtime sim --verify-determinism.';
+
+/** A failure gets fewer lines if it is not the only one. */
+export function foundLines(found: FoundFailure, isOnly: boolean, spare: number, room: number): string[] {
+  const { kind, summary, seed, after, directory, report, command, shrunk, further, drawn = [] } = found;
+  const words = `${kind} in run ${formatCount(after)}, seed ${seed}: ${found.sentence ?? summary}`;
+  const recipe = shrunk?.recipe ? wrap(`${describeRecipe(shrunk.recipe)}. ${WHY_RECIPE}`, room, 2) : [];
+  const code = placeLines(found.place, room, Math.min(spare, isOnly ? LINES_MAX.code : 1));
+  const { evidence = [] } = found;
+  const table = isOnly && evidence.length < spare - code.length ? evidence.map((row) => cut(row, room)) : [];
+  const left = spare - code.length - table.length;
+  // One line stays for what was drawn, and an event does not fit on a single one.
+  const eventMax = Math.min(left - 1, LINES_MAX.event);
+  const certain = wrap(found.certain ?? '', room, isOnly && eventMax > 1 ? eventMax : 0);
+  const drawnMax = left - certain.length;
+  const settings = drawnMax > 0 ? wrap(drawn.join('; '), room, Math.min(drawnMax, LINES_MAX.drawn)) : [];
+  const name = drawnMax > settings.length ? found.names?.at(0) : undefined;
+  return [
+    ...labelled('Found', wrap(words, room, isOnly ? LINES_MAX.summary : LINES_MAX.reason)),
+    ...labelled('Evidence', table),
+    ...labelled('Code', code),
+    ...labelled('', found.unrepeatable === true ? wrap(UNREPEATABLE, room, LINES_MAX.reason) : []),
+    ...labelled(
+      shrunk?.unchanged ? 'Not shrunk' : 'Shrunk',
+      shrunk === undefined ? [] : wrap(shrunkWords(shrunk), room, LINES_MAX.reason),
+    ),
+    ...labelled('Recipe', recipe),
+    ...labelled('Faults', wrap(brokenWords(shrunk?.broken ?? []), room, 1)),
+    ...labelled('Event', certain),
+    ...labelled('Settings', settings),
+    ...labelled('Name', name === undefined ? [] : [name]),
+    ...labelled(report === undefined ? 'Kept' : 'Report', [report ?? directory]),
+    ...labelled('Repeat', [command]),
+    ...labelled('Continue', isOnly && further !== undefined ? [further] : []),
+  ];
+}
+
+/** `n2 killed; n1 | n2 n3 cut both ways; 28 more`. */
+function brokenWords(broken: readonly string[]): string {
+  const more = broken.length - FAULTS_NAMED;
+  return [...broken.slice(0, FAULTS_NAMED), ...(more > 0 ? [`${formatCount(more)} more`] : [])].join('; ');
+}
+
+function shrunkWords(shrunk: NonNullable<FoundFailure['shrunk']>): string {
+  const { operations, faults, nodes, tried, tookMs, finished, fails, recipe, unchanged } = shrunk;
+  const counts = `${plural(operations, 'operation')}, ${plural(faults, 'fault')}, ${plural(nodes, 'node')}`;
+  const size = unchanged ? 'no smaller run failed' : `to ${recipe === undefined ? counts : 'a recipe'}`;
+  const effort = `in ${formatDuration(tookMs)} (${plural(tried, fails === undefined ? 'scenario' : 'run')} tried)`;
+  const share = (fails ?? recipe) === undefined ? '' : `; ${describeFailureRate(fails)}`;
+  return `${size} ${effort}${share}${finished ? '' : '; time was up'}`;
+}

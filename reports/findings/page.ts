@@ -1,0 +1,130 @@
+/**
+ * The page that lists the findings of a search. It lies in `<results>/findings/` and links to the runs beside it, so
+ * the results directory can be moved as a whole. Each search gets a file of its own: the path that an earlier search
+ * has printed never shows the findings of a later one.
+ */
+import { randomBytes } from 'node:crypto';
+import { join, relative, sep } from 'node:path';
+import { writeRunFile } from '../../harness/base/files/run-file.ts';
+import { fromHere } from '../../harness/base/shell.ts';
+import { formatDuration } from '../../harness/base/time.ts';
+import { version } from '../../harness/base/version.ts';
+import { capitalized, formatCount, plural } from '../../harness/base/words.ts';
+import { makeDirectory } from '../../harness/store/directory.ts';
+import type { ExplorationReport } from '../exploration.ts';
+import { codeFrame } from '../html/code-frame.ts';
+import { framedPage } from '../html/frame.ts';
+import { markup, scrollingTable, type Child, type Markup } from '../html/markup.ts';
+import { bundledScript } from '../html/script.ts';
+import { verdictClass } from '../html/sections.ts';
+import { STORY_STYLE } from '../html/styles/story-style.ts';
+import { describeFailureRate } from '../recipe.ts';
+import { factList, section } from '../suite/view.ts';
+import { cut, targetWords, verdictWords } from '../words.ts';
+import {
+  type FoundFailure,
+  type SearchFinding,
+  describeNeeds,
+  describeSize,
+  formatKnownFlag,
+} from './finding.ts';
+
+type ListedSearch = Pick<
+  ExplorationReport,
+  'valid' | 'targetName' | 'variant' | 'param' | 'runs' | 'seeds' | 'elapsedMs' | 'interrupted' | 'findings'
+>;
+
+const SENTENCE_MAX = 800;
+const STYLE = `
+main, h1, .verdict p, tbody :is(th, td) { overflow-wrap: anywhere; } tbody th { font-weight: 400; min-width: 220px; }
+tbody td { min-width: 130px; } tbody .number { min-width: 0; } h2 { font-size: 17px; }
+section:target { outline: 2px solid var(--doubt); } .facts button { font-size: 12px; padding: 0 8px; }
+@media (max-width: 640px) { dl.facts { grid-template-columns: minmax(0, 1fr); } }`;
+
+/**
+ * Returns the page's path, from the working directory. Throws a HarnessError if it cannot be written.
+ *
+ * @param directory the results directory
+ */
+export function writeFindingsPage(report: ListedSearch, directory: string): string {
+  const home = join(directory, 'findings');
+  const stamp = new Date().toISOString().replaceAll(/[-:]|\.\d+/g, '');
+  const name = `${stamp}-${randomBytes(3).toString('hex')}.html`;
+  makeDirectory(home);
+  writeRunFile(home, name, renderPage(report, home));
+  return fromHere(join(home, name));
+}
+
+function renderPage(report: ListedSearch, home: string): string {
+  const { valid, runs, seeds, elapsedMs, interrupted, findings = [] } = report;
+  const headline = `${targetWords(report)}: ${plural(findings.length, 'finding')}`;
+  const effort = `${plural(runs, 'run')} in ${formatDuration(elapsedMs)}, seeds ${seeds.first} to ${seeds.last}`;
+  return framedPage({
+    title: `${verdictWords(valid).word}: ${headline}`,
+    about: 'the findings of a search',
+    controls: markup`<button type="button" id="theme">Dark colours</button>`,
+    banner: markup`<div class="verdict ${verdictClass(valid)}"><span class="word">${verdictWords(valid).word}</span>
+      <h1>${headline}</h1><p>${effort}${interrupted ? ', interrupted' : ''}. Later runs mostly avoid the faults of
+      earlier findings, so the counts do not compare how likely the bugs are.</p></div>`,
+    main: [
+      section('findings', 'Findings', drawIndex(findings)),
+      findings.map((finding, at) => drawFinding(finding, at + 1, home)),
+    ],
+    style: STORY_STYLE + STYLE,
+    footer: `Made by splitbrain ${version()}. Run the commands in the directory in which the search was started.`,
+    // Like the page of races, this one needs a script only for its buttons.
+    script: { code: bundledScript(import.meta.url, '../races/page/main'), data: '' },
+  });
+}
+
+function drawIndex(findings: readonly SearchFinding[]): Markup {
+  const rows = findings.map(
+    (
+      finding,
+      at,
+    ) => markup`<tr><th scope="row"><a href="#finding-${at + 1}">${at + 1}. ${finding.name}</a></th>
+      <td class="number">${formatCount(finding.runs)}</td><td>${describeNeeds(finding)}</td>
+      <td>${finding.example === undefined ? 'not saved' : describeSize(finding.example)}</td></tr>`,
+  );
+  return scrollingTable('All findings', ['Name', '#Runs', 'Faults', 'Smallest repro'], rows);
+}
+
+function drawFinding(finding: SearchFinding, number: number, home: string): Markup {
+  const { name, runs, afterMs, example } = finding;
+  const id = `finding-${number}`;
+  const facts = factList({
+    'Seen in': `${plural(runs, 'run')}, first after ${formatDuration(afterMs)}`,
+    Faults: capitalized(describeNeeds(finding)),
+    'Smallest repro': example === undefined ? 'No run was saved' : describeRepro(example),
+    ...(example && {
+      [example.report === undefined ? 'Files' : 'Report']: drawLink(
+        example.report ?? example.directory,
+        home,
+      ),
+      Repeat: drawCopyable(`${id}-command`, example.command, `Copy the command of finding ${number}`),
+    }),
+    'Search past it': drawCopyable(`${id}-flag`, formatKnownFlag(name), `Copy the flag of finding ${number}`),
+  });
+  const sentence = example && markup`<p>${cut(example.sentence ?? example.summary, SENTENCE_MAX)}</p>`;
+  return section(id, `${number}. ${name}`, [sentence, codeFrame(example?.place), facts]);
+}
+
+function describeRepro(example: FoundFailure): string {
+  const { shrunk, seed, unrepeatable } = example;
+  return [
+    `${capitalized(describeSize(example))}, from seed ${seed}`,
+    ...(shrunk?.broken ?? []).slice(0, 3),
+    ...(shrunk?.fails === undefined ? [] : [describeFailureRate(shrunk.fails)]),
+    ...(unrepeatable === true ? ['it did not fail when it was repeated'] : []),
+  ].join('; ');
+}
+
+function drawLink(path: string, home: string): Markup {
+  const address = relative(home, path).split(sep).map(encodeURIComponent).join('/');
+  return markup`<a href="${address}">${path}</a>`;
+}
+
+function drawCopyable(id: string, text: string, label: string): Child {
+  return markup`<code id="${id}">${text}</code>
+    <button type="button" data-copy="${id}" aria-label="${label}">Copy</button>`;
+}
