@@ -5,10 +5,10 @@
 import type { Validity } from '../harness/history/checker.ts';
 import { formatDuration } from '../harness/base/time.ts';
 import {
-  debugLines,
   headLines,
   labelled,
   noteLines,
+  plain,
   roomIn,
   wrap,
   wrapCommand,
@@ -19,7 +19,8 @@ import { type AssertionCount, assertionWords } from '../harness/explore/coverage
 import type { PairCoverage } from '../harness/explore/pairs.ts';
 import { type CoverageReport, assertionLines, coverageLines } from './coverage.ts';
 import type { FoundFailure, SearchFinding } from './findings/finding.ts';
-import { foundLines } from './findings/failure-lines.ts';
+import { listFailures } from './findings/failure-lines.ts';
+import { listFindings } from './findings/list-lines.ts';
 import { cut, targetWords } from './words.ts';
 
 export type { FoundFailure, SearchFinding };
@@ -102,6 +103,8 @@ export interface ExplorationReport extends ExplorationState {
   readonly findings?: readonly SearchFinding[];
   /** The path of the page that lists `findings`. */
   readonly findingsPage?: string;
+  /** `splitbrain explore … --keep-going`, if the search has stopped at a failure. */
+  readonly keepGoing?: string;
 }
 
 const LINES_MAX = {
@@ -109,7 +112,6 @@ const LINES_MAX = {
   summary: 3,
   reason: 2,
   reasons: 4,
-  failures: 3,
   notes: 9,
 } as const;
 
@@ -136,27 +138,28 @@ export function explorationSummary(
   options: Pick<TerminalOptions, 'colour' | 'width'>,
 ): string {
   const room = roomIn(options);
-  const shown = report.found.slice(0, LINES_MAX.failures);
-  const linesWith = (spare: number): string[] => [
+  const { findings = [], findingsPage, keepGoing } = report;
+  const hasFailed = report.found.length > 0 || findings.length > 0;
+  const linesWith = (failures: readonly string[]): string[] => [
     ...headLines(report.valid, wrap(headWords(report), room, LINES_MAX.summary), options.colour),
     ...labelled('Searched', wrap(searchedWords(report), room, LINES_MAX.summary)),
     ...(report.valid === true
       ? [...claimLines(report, room), ...familyLines(report, room), ...pairLines(report, room)]
       : []),
-    ...labelled('Known', wrap(knownWords(report), room, shown.length === 0 ? LINES_MAX.reason : 1)),
-    ...labelled('Note', shown.length === 0 ? noteLines(report.notes ?? [], room, LINES_MAX.notes) : []),
-    ...(shown.length === 0 ? assertionLines(report.assertions ?? [], room) : []),
-    ...(report.coverage === undefined ? [] : coverageLines(report.coverage, room, shown.length > 0)),
-    ...labelled('Not counted', unjudgedLines(report, room)),
-    ...shown.flatMap((failure, at) =>
-      foundLines(failure, shown.length === 1, Math.ceil((spare - at) / shown.length), room),
-    ),
-    ...labelled('', moreLines(report.found.length - shown.length)),
-    ...shown.slice(0, 1).flatMap(({ repro }) => (repro === undefined ? [] : debugLines(repro))),
-    ...(shown.length === 0 ? nextLines(report, room) : []),
+    ...labelled('Known', wrap(knownWords(report), room, hasFailed ? 1 : LINES_MAX.reason)),
+    ...labelled('Note', hasFailed ? [] : noteLines(report.notes ?? [], room, LINES_MAX.notes)),
+    ...(hasFailed ? [] : assertionLines(report.assertions ?? [], room)),
+    ...(report.coverage === undefined ? [] : coverageLines(report.coverage, room, hasFailed)),
+    ...labelled('Not counted', unjudgedLines(report, hasFailed, room)),
+    ...failures,
+    ...labelled('Findings', findingsPage === undefined ? [] : [plain(findingsPage)]),
+    ...labelled('Find more', keepGoing === undefined ? [] : [plain(keepGoing)]),
+    ...(hasFailed ? [] : nextLines(report, room)),
   ];
-  // The code and what was drawn get the spare lines, in equal shares. The first failures get the odd ones.
-  return linesWith(LINES_MAX.screen - linesWith(0).length).join('\n');
+  const linesMax = LINES_MAX.screen - linesWith([]).length;
+  const failures =
+    findings.length > 0 ? listFindings(findings, linesMax, room) : listFailures(report.found, linesMax, room);
+  return linesWith(failures).join('\n');
 }
 
 function headWords(report: ExplorationReport): string {
@@ -169,14 +172,12 @@ function headWords(report: ExplorationReport): string {
 }
 
 function searchedWords(report: ExplorationReport): string {
-  const { operations, behaviours, failures, real } = report;
-  if (real !== undefined) return `${plural(operations, 'operation')}, ${failureWords(failures)}`;
-  return [
-    speedWords(report),
-    plural(operations, 'operation'),
-    plural(behaviours, 'behaviour'),
-    failureWords(failures),
-  ].join(', ');
+  const { operations, behaviours, failures, real, findings = [] } = report;
+  const found = findings.length > 0 ? plural(findings.length, 'finding') : failureWords(failures);
+  if (real !== undefined) return `${plural(operations, 'operation')}, ${found}`;
+  return [speedWords(report), plural(operations, 'operation'), plural(behaviours, 'behaviour'), found].join(
+    ', ',
+  );
 }
 
 /** The evidence for a pass. The claim that the fewest runs have tested comes first. */
@@ -224,12 +225,12 @@ function knownWords({ known = {} }: ExplorationReport): string {
 }
 
 /** Lists why runs have no verdict, with their first seeds. If there are failures, only the first reason fits. */
-function unjudgedLines({ notJudged, found }: ExplorationReport, room: number): string[] {
-  const [most, reason] = found.length > 0 ? [1, 1] : [LINES_MAX.reasons, LINES_MAX.reason];
+function unjudgedLines({ notJudged }: ExplorationReport, hasFailed: boolean, room: number): string[] {
+  const [most, reason] = hasFailed ? [1, 1] : [LINES_MAX.reasons, LINES_MAX.reason];
   const others = notJudged.slice(most).reduce((sum, { runs }) => sum + runs, 0);
   return [
     ...notJudged.slice(0, most).flatMap((one) => wrap(`${runsWords(one)}: ${one.reason}`, room, reason)),
-    ...(others === 0 || found.length > 0 ? [] : [`… and ${plural(others, 'run')} for other reasons`]),
+    ...(others === 0 || hasFailed ? [] : [`… and ${plural(others, 'run')} for other reasons`]),
   ];
 }
 
@@ -281,10 +282,6 @@ function nextLines(report: ExplorationReport, room: number): string[] {
       ? labelled('Repeat', repeat === undefined ? [] : wrapCommand(repeat, room))
       : labelled('Continue', wrapCommand(goOn, room))),
   ];
-}
-
-function moreLines(count: number): string[] {
-  return count <= 0 ? [] : [`… and ${plural(count, 'failure')} of other kinds`];
 }
 
 /** Simulated time, and how many times faster than real time it passed. */

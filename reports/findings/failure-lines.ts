@@ -1,20 +1,34 @@
-/** One failure of a search in the terminal, in as much detail as the spare lines of the summary allow. */
+/** The failures at which a search has stopped, in the terminal, in as much detail as the summary has room for. */
 import { formatDuration } from '../../harness/base/time.ts';
 import { formatCount, plural } from '../../harness/base/words.ts';
 import { placeLines } from '../../harness/history/code-place.ts';
 import { WHY_RECIPE, describeFailureRate, describeRecipe } from '../recipe.ts';
-import { labelled, wrap } from '../terminal/layout.ts';
+import { debugLines, labelled, wrap } from '../terminal/layout.ts';
 import { cut } from '../words.ts';
 import type { FoundFailure } from './finding.ts';
 
-const LINES_MAX = { summary: 3, reason: 2, drawn: 4, code: 4, event: 4 } as const;
+const LINES_MAX = { failures: 3, summary: 3, reason: 2, drawn: 4, code: 4, event: 4 } as const;
 const FAULTS_NAMED = 3;
 const UNREPEATABLE =
   'The run did not fail when it was repeated, so the program depends on something besides the seed. ' +
   'To look for it: test --runtime sim --verify-determinism.';
 
+export function listFailures(found: readonly FoundFailure[], linesMax: number, room: number): string[] {
+  const shown = found.slice(0, LINES_MAX.failures);
+  const others = found.length - shown.length;
+  const linesWith = (spare: number): string[] => [
+    ...shown.flatMap((failure, at) =>
+      foundLines(failure, shown.length === 1, Math.ceil((spare - at) / shown.length), room),
+    ),
+    ...labelled('', others === 0 ? [] : [`… and ${plural(others, 'failure')} of other kinds`]),
+    ...shown.slice(0, 1).flatMap(({ repro }) => (repro === undefined ? [] : debugLines(repro))),
+  ];
+  // The code and what was drawn get the spare lines, in equal shares. The first failures get the odd ones.
+  return linesWith(linesMax - linesWith(0).length);
+}
+
 /** A failure gets fewer lines if it is not the only one. */
-export function foundLines(found: FoundFailure, isOnly: boolean, spare: number, room: number): string[] {
+function foundLines(found: FoundFailure, isOnly: boolean, spare: number, room: number): string[] {
   const { kind, summary, seed, after, directory, report, command, shrunk, further, drawn = [] } = found;
   const words = `${kind} in run ${formatCount(after)}, seed ${seed}: ${found.sentence ?? summary}`;
   const recipe = shrunk?.recipe ? wrap(`${describeRecipe(shrunk.recipe)}. ${WHY_RECIPE}`, room, 2) : [];
