@@ -60,6 +60,10 @@ export interface RunFields {
   readonly known?: readonly string[];
   /** Whether checks follow the run and stop it at the first violation. */
   readonly failFast?: boolean;
+  /** Whether the run goes on after a broken invariant or a crash. An instance that has crashed is restarted. */
+  readonly keepsGoing?: boolean;
+  /** The number of events after which a simulated run is cut short. It repeats a run that ran out of real time. */
+  readonly eventLimit?: number;
   /** `all`: every claim is judged, also under faults for which the target does not make it. */
   readonly claims?: 'all';
   /** Whether each client lives beside a node, and a cut link between two nodes loses its requests as well. */
@@ -206,6 +210,12 @@ export function namedFailures({ checker, problems, summary }: CheckResult): stri
 export function confirmedFamilies(faults: readonly FaultRecord[]): string[] {
   const confirmed = faults.filter(({ family, confirmed }) => confirmed && family !== PROGRESS);
   return [...new Set(confirmed.map(({ family }) => family))];
+}
+
+/** The same by kind, as `family:kind`. Known failures are matched against these. */
+export function confirmedKinds(faults: readonly FaultRecord[]): string[] {
+  const confirmed = faults.filter(({ family, confirmed }) => confirmed && family !== PROGRESS);
+  return [...new Set(confirmed.map(({ family, kind }) => `${family}:${kind}`))];
 }
 
 /** One fault, from its injection to its healing. Times are in nanoseconds since the start of the test. */

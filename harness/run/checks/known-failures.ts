@@ -8,7 +8,7 @@ import type { Checker, Problem } from '../../history/checker.ts';
 import { failureName, isKnownFailure } from '../../history/failure-name.ts';
 import { type History, type Operation, pairCalls } from '../../history/operation.ts';
 import { problemKind } from '../../history/problem-kind.ts';
-import { type CheckResult, type FaultRecord, namedFailures } from '../../store/results.ts';
+import { type CheckResult, type FaultRecord, confirmedKinds, namedFailures } from '../../store/results.ts';
 import { readEffect } from '../../store/fault-record.ts';
 import { isPrefixClosed } from './online-checks.ts';
 
@@ -42,7 +42,9 @@ export async function checkPastKnown(
   const result = await check(history);
   if (result.valid !== false) return result;
   const reads = new Reads(history, faults);
-  const isKnown = (problem: Problem): boolean => isKnownFailure(known, failureName(checker.name, problem));
+  const kinds = confirmedKinds(faults);
+  const isKnown = (problem: Problem): boolean =>
+    isKnownFailure(known, failureName(checker.name, problem), kinds);
   const first = result.problems.map((problem) => reads.markCrash(problem));
   let latest = first;
   for (let round = 0; round < RECHECKS_MAX && isPrefixClosed(checker) && latest.every(isKnown); round++) {
@@ -57,8 +59,13 @@ export async function checkPastKnown(
 }
 
 /** Whether the check has failed, and in known ways only. */
-export function hasOnlyKnown(check: CheckResult, known: readonly string[] = []): boolean {
-  return check.valid === false && namedFailures(check).every((name) => isKnownFailure(known, name));
+export function hasOnlyKnown(
+  check: CheckResult,
+  known: readonly string[] = [],
+  faults: readonly FaultRecord[] = [],
+): boolean {
+  const kinds = confirmedKinds(faults);
+  return check.valid === false && namedFailures(check).every((name) => isKnownFailure(known, name, kinds));
 }
 
 interface Success {
