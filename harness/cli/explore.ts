@@ -22,7 +22,7 @@ Examples:
   splitbrain explore raft                             search for a minute on all cores
   splitbrain explore raft --runs 2000                 the seeds 1 to 2000, however long they take
   splitbrain explore raft --seeds 100..199            these hundred seeds
-  splitbrain explore raft --budget 8h --keep-going    overnight; counts failures by kind, and shrinks the first of each
+  splitbrain explore raft --budget 8h --keep-going    overnight; lists every distinct failure, each with its repro
   splitbrain explore raft --runs 2000 --shard 3/20    the seeds 201 to 300
   splitbrain explore raft --variant stale-vote        a broken Raft, to see how it is caught and shrunk
   splitbrain explore ./my-target.ts --nemesis kill    your own target, with kills only
@@ -38,6 +38,13 @@ names it, or with --claims all.
 A failure gets a run directory as "test" writes it. Its repro.json is the smallest run found that fails in the same way:
 "replay" repeats it. Next to it is a mocha test that fails until the bug is fixed. Shrinking takes a minute at most
 for each failure, and for all of them as long as --budget (60s without it, and 10s at least).
+
+With --keep-going the search ends with a list of findings. Failures are distinct if their checks differ, their places
+in the code, or the kinds of fault that they need. Reruns find those faults, in a third of --budget at most, and later
+runs mostly avoid them. An instance that crashes is restarted, and its run goes on. --known-failure takes the name of a
+finding. If that name has faults ("… under statements:reply"), it excuses only runs that had them.
+
+A run is cut short a few seconds after --budget, or if it alone takes a third of it (30s at least). It never passes.
 
 A run whose verdict is unknown is listed with its seed, and the search continues. To get its report, run its seed
 alone (--seeds 583..583). If the whole search is unknown, it prints the command that continues it.
@@ -67,7 +74,7 @@ export function exploreCommand(): Command {
       '--budget <duration>',
       'time limit for the search (default: 60s, 5m on real clusters, no limit with --runs or --seeds)',
     )
-    .option('--keep-going', 'continue searching after a failure, and count failures by kind')
+    .option('--keep-going', 'continue searching after a failure, and list all distinct findings')
     .option(
       '--known-failure <name>',
       'search past this failure, named as in the summary, such as "linearizable: stale read"; can be repeated',
@@ -113,7 +120,7 @@ async function explore(
       // The failures of a shard are annotated when the shards are merged.
       if (shard === undefined)
         annotate(
-          report.found.map((one) => ({ ...one, title: one.kind, sentence: one.sentence ?? one.summary })),
+          (report.findings?.flatMap(({ example }) => example ?? []) ?? report.found).map((one) => ({ ...one, title: one.kind, sentence: one.sentence ?? one.summary })),
         );
       watch.observer.end();
       print(json ? report : explorationSummary(report, terminalStyle()));

@@ -3,7 +3,11 @@
  * finds a failure or its budget is spent.
  */
 import { messageOf, UsageError } from '../base/errors.ts';
+import { defined } from '../base/json.ts';
+import { fatalName, isKnownFailure } from '../history/failure-name.ts';
 import type { Evaluator, Extras, Failure, Outcome } from './evaluate/evaluate.ts';
+import { listPlannedKinds } from './findings/scenarios.ts';
+import type { Triage } from './findings/triage.ts';
 import type { Scenario } from '../run/repro/scenario.ts';
 import { UnjudgedRuns, type Unjudged } from './unjudged.ts';
 
@@ -14,9 +18,11 @@ export interface ExploreRequest {
   readonly firstSeed: number;
   /** The most runs to make; default: no limit. */
   readonly runs?: number;
-  /** Budget in real time. Runs in progress still finish. */
+  /** Budget in real time. Runs in progress get a few more seconds. Those that need more are not counted. */
   readonly budgetMs?: number;
   readonly keepGoing: boolean;
+  /** Gets every run. In the simulator, its reruns take turns with the search. */
+  readonly triage?: Triage | undefined;
   /** On real clusters a run takes its time limit, so none but the first begins unless that fits the budget. */
   readonly takesRealTime?: boolean;
   /** The checker that a broken variant exists to test. Failures of other checks count, but do not end the search. */
@@ -61,12 +67,20 @@ export interface Exploration {
   readonly known?: ReadonlyMap<string, number>;
   /** Runs without a verdict. */
   readonly unjudged: Unjudged;
+  /** Whether a run took more than its share of the budget, and was cut short. */
+  readonly hasCutRuns?: boolean;
   readonly interrupted: boolean;
 }
 
 /** Observing the behaviours of a run slows it down, so only one run in this number is observed. */
 const LOOK_AT = 16;
 const HOPELESS = 10;
+/** How long a run may outlast the budget, and the least time of the first runs, which also load the target. */
+const GRACE_MS = { end: 5000, first: 15_000 };
+/** A simulated run may take this share of the budget, so that one which spins leaves time for others. */
+const FAIR_SHARE = { share: 1 / 3, leastMs: 30_000 };
+/** What a real run may need besides its time limit: its start, its recovery and its checks. */
+const REAL_OVERHEAD_MS = 120_000;
 
 /** The outcome of a run that the harness could not perform. */
 export const UNMADE = {
@@ -94,6 +108,7 @@ export class Explorer {
   #runs = 0;
   #operations = 0;
   #simulatedMs = 0;
+  #hasCutRuns = false;
   #over = false;
 
   constructor(request: ExploreRequest) {
@@ -120,14 +135,19 @@ export class Explorer {
       tested: new Map(this.#tested),
       known: new Map(this.#known),
       unjudged: this.#unjudged.state,
+      hasCutRuns: this.#hasCutRuns,
       interrupted: this.#request.signal.aborted,
     };
   }
 
+  get #leftMs(): number {
+    return (this.#request.budgetMs ?? Infinity) - (performance.now() - this.#begun);
+  }
+
   get #spent(): boolean {
-    const { runs = Infinity, budgetMs = Infinity, signal, takesRealTime, draw, firstSeed } = this.#request;
+    const { runs = Infinity, signal, takesRealTime, draw, firstSeed } = this.#request;
     if (this.#over || signal.aborted || this.#started >= runs) return true;
-    const leftMs = budgetMs - (performance.now() - this.#begun);
+    const leftMs = this.#leftMs;
     if (takesRealTime !== true) return leftMs <= 0;
     return this.#started > 0 && leftMs <= draw(String(firstSeed + this.#started)).timeLimitMs;
   }
@@ -139,7 +159,7 @@ export class Explorer {
   }
 
   async #lane(): Promise<void> {
-    const { draw, firstSeed, signal, ended } = this.#request;
+    const { draw, firstSeed, signal, ended, triage, takesRealTime } = this.#request;
     while (!this.#spent) {
       const features = this.#started % LOOK_AT === 0;
       const seed = firstSeed + this.#started++;
@@ -147,12 +167,17 @@ export class Explorer {
       this.#underWay.set(seed, scenario);
       try {
         const begun = performance.now();
-        const outcome = await this.#evaluate(scenario, features);
+        const { limitMs, isLast } = this.#limitRun(scenario);
+        const outcome = await this.#evaluate(scenario, features, limitMs);
         if (this.#isDecided()) return;
-        this.#count(scenario, outcome);
+        // The end of the budget says nothing about the system. A search that continues makes this run again.
+        if (isLast && outcome.wasCutShort === true && outcome.valid !== false) return;
+        this.#count(outcome.cut ?? scenario, outcome);
+        triage?.add(scenario, outcome);
         ended?.(scenario, outcome, performance.now() - begun);
         this.#underWay.delete(seed);
         if (this.#isDecided()) this.#decided.resolve(undefined);
+        if (triage !== undefined && takesRealTime !== true) await this.#investigate(triage);
       } catch (error) {
         if (signal.aborted) return;
         this.#over = true;
@@ -161,11 +186,29 @@ export class Explorer {
     }
   }
 
+  async #investigate(triage: Triage): Promise<void> {
+    const hasTime = (): boolean => this.#leftMs > 0 && !this.#request.signal.aborted;
+    const rerun = async (scenario: Scenario): Promise<Outcome | undefined> =>
+      hasTime() ? this.#evaluate(scenario, false, this.#limitRun(scenario).limitMs) : undefined;
+    while (hasTime() && (await triage.investigate(rerun)));
+  }
+
+  /** The real time that a run may take, and whether the end of the budget sets that limit. */
+  #limitRun({ timeLimitMs }: Scenario): { limitMs: number | undefined; isLast: boolean } {
+    const { budgetMs, takesRealTime } = this.#request;
+    if (budgetMs === undefined) return { limitMs: undefined, isLast: false };
+    const usualMs = takesRealTime ? 2 * timeLimitMs + REAL_OVERHEAD_MS : FAIR_SHARE.leastMs;
+    const fairMs = Math.max(FAIR_SHARE.share * budgetMs, usualMs);
+    const leastMs = this.#runs > 0 ? 0 : takesRealTime ? usualMs : GRACE_MS.first;
+    const lastMs = Math.max(this.#leftMs + GRACE_MS.end, leastMs);
+    return { limitMs: Math.ceil(Math.min(fairMs, lastMs)), isLast: lastMs < fairMs };
+  }
+
   /** Rejects only with an error that would hit every other run as well, or when the search is interrupted. */
-  async #evaluate(scenario: Scenario, features: boolean): Promise<Outcome> {
+  async #evaluate(scenario: Scenario, features: boolean, realLimitMs?: number): Promise<Outcome> {
     const { evaluator, signal, counted } = this.#request;
     try {
-      return await evaluator.evaluate(scenario, { features, ...(counted && { counted }) });
+      return await evaluator.evaluate(scenario, { features, ...defined({ counted, realLimitMs }) });
     } catch (error) {
       if (error instanceof UsageError || signal.aborted) throw error;
       return { ...UNMADE, unknown: messageOf(error) };
@@ -174,13 +217,18 @@ export class Explorer {
 
   #count(scenario: Scenario, outcome: Outcome): void {
     this.#runs++;
+    this.#hasCutRuns ||= outcome.wasCutShort === true;
     this.#operations += outcome.operations;
     this.#simulatedMs += outcome.simulatedMs;
     for (const behaviour of outcome.features) this.#behaviours.add(behaviour);
-    if (outcome.isKnown === true)
-      for (const name of outcome.symptoms?.names ?? [])
-        this.#known.set(name, (this.#known.get(name) ?? 0) + 1);
-    else if (outcome.failure !== undefined) this.#fail(scenario, outcome.failure, outcome);
+    const { failure, symptoms, isKnown } = outcome;
+    const names = symptoms?.names ?? (failure ? [fatalName(failure.kind, failure.summary)] : []);
+    // A run that ended its process was not checked, so nothing has marked it.
+    const isKnownDeath =
+      failure && !symptoms && isKnownFailure(scenario.known ?? [], names[0], listPlannedKinds(scenario));
+    if (isKnown === true || isKnownDeath)
+      for (const name of names) this.#known.set(name, (this.#known.get(name) ?? 0) + 1);
+    else if (failure !== undefined) this.#fail(scenario, failure, outcome);
     for (const claim of outcome.tested ?? []) this.#tested.set(claim, (this.#tested.get(claim) ?? 0) + 1);
     this.#unjudged.see(scenario, outcome);
     const { hopeless = HOPELESS } = this.#request;

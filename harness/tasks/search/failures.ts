@@ -1,15 +1,17 @@
 /** Chooses the runs of a search that are stored, and shares the time for shrinking among its failures. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import type { ExplorationReport } from '../../../reports/index.ts';
+import { type ExplorationReport, type SearchFinding, writeFindingsPage } from '../../../reports/index.ts';
 import { messageOf } from '../../base/errors.ts';
 import { fromHere, quoted } from '../../base/shell.ts';
 import type { Evaluator } from '../../explore/evaluate/evaluate.ts';
 import type { Exploration } from '../../explore/explore.ts';
+import type { Triage } from '../../explore/findings/triage.ts';
 import type { Watch } from '../common/cluster-steps.ts';
 import { followUp } from '../failure/follow-up.ts';
 import { storeFailure, storeSimulated } from '../failure/store.ts';
 import { summarizeFailure } from '../failure/summary.ts';
+import { followUpFindings } from './findings.ts';
 import { type PreparedExploration, REAL_SEARCH, seedDestination } from './plan.ts';
 import type { RealRuns } from './real.ts';
 
@@ -19,17 +21,49 @@ export interface SearchContext extends PreparedExploration {
   readonly watch: Watch;
 }
 
-/** How many kinds of failures get a directory. Others are only counted. */
+/** How many kinds of failures `found` has. Without `--keep-going`, the others are only counted. */
 const STORED_MAX = 3;
 
-export async function followUpFailures(
+/** With a triage, `found` has the example of the first finding of each kind of failure. */
+export async function followUpSearch(
   { found, elapsedMs }: Exploration,
+  triage: Triage | undefined,
+  context: SearchContext,
+): Promise<Pick<ExplorationReport, 'found' | 'findings'>> {
+  const { flags, realRuns, shrinking } = context;
+  const allMs = realRuns ? Math.max(REAL_SEARCH.shrinkMsMin, shrinking.allMs - elapsedMs) : shrinking.allMs;
+  if (triage === undefined) return { found: await followUpFailures(found, allMs, context) };
+  const findings = await followUpFindings(triage.findings, {
+    ...context,
+    store: flags.out,
+    directories: realRuns?.directories,
+    shrinking: flags.shrink ? { ...shrinking, allMs } : undefined,
+  });
+  const findExample = (kind: string): SearchFinding['example'] =>
+    findings.find(({ example }) => example?.kind === kind)?.example;
+  return { found: found.flatMap(({ failure }) => findExample(failure.kind) ?? []).slice(0, STORED_MAX), findings };
+}
+
+/** The findings stand even if their page cannot be written. */
+export function addFindingsPage(report: ExplorationReport, { flags, watch }: SearchContext): ExplorationReport {
+  if (report.findings === undefined || report.findings.length === 0) return report;
+  try {
+    return { ...report, findingsPage: writeFindingsPage(report, flags.out) };
+  } catch (error) {
+    watch.observer.phase(`the page of the findings could not be written: ${messageOf(error)}`);
+    return report;
+  }
+}
+
+async function followUpFailures(
+  found: Exploration['found'],
+  allMs: number,
   context: SearchContext,
 ): Promise<ExplorationReport['found']> {
   const { flags, realRuns, shrinking, runtime } = context;
-  const chosen = found.slice(0, found.at(0)?.isCaught && !flags.keepGoing ? 1 : STORED_MAX);
+  const chosen = found.slice(0, found.at(0)?.isCaught ? 1 : STORED_MAX);
   const summaries = [];
-  let leftMs = realRuns ? Math.max(REAL_SEARCH.shrinkMsMin, shrinking.allMs - elapsedMs) : shrinking.allMs;
+  let leftMs = allMs;
   for (const [index, one] of chosen.entries()) {
     const { seed } = one.scenario;
     const directory = realRuns?.directories.get(seed);
@@ -48,13 +82,14 @@ export async function followUpFailures(
  * about it. For a run that could not finish, the summary names the directory with the nodes' logs.
  */
 export async function storeUnknownRun(
-  { runs, unjudged }: Exploration,
+  { runs, unjudged, hasCutRuns }: Exploration,
   context: SearchContext,
 ): Promise<Pick<ExplorationReport, 'kept' | 'goOn'>> {
   const { realRuns, watch, createScenario } = context;
   const seed = unjudged.reasons.at(0)?.seeds.at(0);
   if (seed !== undefined && realRuns) return { kept: findReport(realRuns.directories.get(seed) ?? '') };
-  if (seed === undefined || runs > 1 || watch.signal.aborted) return {};
+  // A run that was cut short would take too long once more.
+  if (seed === undefined || runs > 1 || hasCutRuns === true || watch.signal.aborted) return {};
   try {
     const { directory, record } = await storeSimulated(
       createScenario(seed),

@@ -3,6 +3,7 @@ import { randomInt } from 'node:crypto';
 import { join } from 'node:path';
 import { UsageError } from '../../base/errors.ts';
 import { type ScannedProgram, requiredOf, scanTarget } from '../../explore/coverage/program.ts';
+import { keepGoing, withKnown } from '../../explore/findings/scenarios.ts';
 import type { RunOptions } from '../../plan/options.ts';
 import { type Subject, loadSubject } from '../../plan/plan.ts';
 import { type PlannedSearch, planSearch } from '../../plan/search.ts';
@@ -68,7 +69,7 @@ export async function prepareExploration(
   if (isReal) refuseSimulatorFlags(subject, flags);
   assertFlagApplies(subject.testbed.target, '--require-sometimes', flags.requireSometimes);
   const shard = parseShard(flags.shard);
-  const search = withKnownFailures(planSearch(subject, flags), flags);
+  const search = goPastFailures(planSearch(subject, flags), flags);
   const { first: firstSeed, count: runs } = splitSeeds(parseSeeds(flags.seeds, search.strategy.turns), shard);
   const budgetMs = duration('--budget', flags.budget ?? (isReal ? REAL_SEARCH.budget : BUDGET));
   // Fails early: a search of a whole night must not discover at its end that it cannot write the failure.
@@ -89,16 +90,21 @@ export async function prepareExploration(
 /** Where the run with this seed is stored. Its command repeats the search with that seed, so it needs no file. */
 export function seedDestination(search: PreparedExploration, seed: string): Destination {
   const { flags, command, invocation } = search;
-  return { store: flags.out, command: command({ seeds: `${seed}..${seed}` }), invocation };
+  return { store: flags.out, command: command({ seeds: `${seed}..${seed}`, keepGoing: flags.keepGoing }), invocation };
 }
 
-function withKnownFailures(search: PlannedSearch, { knownFailure, shard }: ExploreOptions): PlannedSearch {
-  if (knownFailure === undefined) return search;
-  if (shard !== undefined)
+function goPastFailures(search: PlannedSearch, flags: ExploreOptions): PlannedSearch {
+  const { knownFailure, shard } = flags;
+  if (knownFailure === undefined && flags.keepGoing !== true) return search;
+  if (knownFailure !== undefined && shard !== undefined)
     throw new UsageError('--known-failure cannot be combined with --shard; use a suite with knownFailures');
   return {
     ...search,
-    createScenario: (seed) => ({ ...search.createScenario(seed), known: knownFailure }),
+    createScenario(seed) {
+      const drawn = search.createScenario(seed);
+      const scenario = search.kind.name === 'application' ? keepGoing(drawn) : drawn;
+      return knownFailure === undefined ? scenario : withKnown(scenario, knownFailure);
+    },
     command: (more) => search.command({ knownFailure, ...more }),
   };
 }

@@ -5,7 +5,7 @@
 import type { ExplorationReport } from '../../../reports/index.ts';
 import { verdictWords } from '../../../reports/words.ts';
 import { fromHere } from '../../base/shell.ts';
-import { type Evaluator, type Outcome, markKnown } from '../../explore/evaluate/evaluate.ts';
+import { type Evaluator, type Extras, type Outcome, markKnown } from '../../explore/evaluate/evaluate.ts';
 import { outcomeOfRun } from '../../explore/evaluate/real-evaluator.ts';
 import { isEvidence } from '../../explore/pairs.ts';
 import { listParts } from '../../explore/strategy.ts';
@@ -32,8 +32,8 @@ export class RealRuns implements Evaluator {
     this.#watch = watch;
   }
 
-  async evaluate(scenario: Scenario): Promise<Outcome> {
-    const { testbed, runtime, flags } = this.#prepared;
+  async evaluate(scenario: Scenario, { realLimitMs }: Extras = {}): Promise<Outcome> {
+    const { testbed, runtime, flags, createScenario } = this.#prepared;
     const { observer, signal } = this.#watch;
     const { seed, workload, faults } = scenario;
     const run = createRun(flags.out, testbed.target.name, seed);
@@ -43,7 +43,10 @@ export class RealRuns implements Evaluator {
       `run ${this.directories.size}, seed ${seed}: workload ${workload}, faults ${families}`,
       'routine',
     );
-    const options = { ...seedDestination(this.#prepared, seed), run, runtime };
+    // The seed alone does not repeat a run that avoids the faults of a finding.
+    const isAsDrawn = faults.length === createScenario(seed).faults.length;
+    const destination = isAsDrawn ? seedDestination(this.#prepared, seed) : { store: flags.out };
+    const options = { ...destination, run, runtime, realLimitMs };
     const { record } = await runAndStore(scenario, testbed, options, this.#watch);
     const outcome = markKnown(outcomeOfRun(record), scenario.known);
     if (outcome.valid !== false) signal.throwIfAborted();

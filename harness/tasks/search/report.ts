@@ -7,16 +7,23 @@ import { BUDGET, type PreparedExploration } from './plan.ts';
 
 /** Commands for the next step, if there is one: repeat a run without a verdict, or continue the search. */
 function suggestCommands(
-  { runs, next, interrupted, unjudged }: Exploration,
+  { runs, next, interrupted, unjudged, found }: Exploration,
   { command, flags, firstSeed, runs: planned }: PreparedExploration,
-): Pick<ExplorationReport, 'repeat' | 'goOn'> {
+): Pick<ExplorationReport, 'repeat' | 'goOn' | 'keepGoing'> {
+  const { keepGoing } = flags;
   // Prefer a seed of a workload or fault family that was never tested. Otherwise take the most frequent reason.
   const seed = (unjudged.untested.at(0) ?? unjudged.reasons.at(0))?.seeds.at(0);
-  const repeat = seed === undefined ? {} : { repeat: command({ seeds: `${seed}..${seed}` }) };
-  if (!interrupted && runs > 0) return repeat;
+  // After a finding, a run may have avoided faults that its seed alone would have.
+  const isRepeatable = seed !== undefined && (keepGoing !== true || found.length === 0);
+  const hasStopped = keepGoing !== true && found.length > 0;
+  const commands = {
+    ...(isRepeatable && { repeat: command({ seeds: `${seed}..${seed}`, keepGoing }) }),
+    ...(hasStopped && { keepGoing: command({ seeds: flags.seeds, budget: flags.budget, keepGoing: true }) }),
+  };
+  if (!interrupted && runs > 0) return commands;
   const seeds = planned === undefined ? undefined : `${next}..${firstSeed + planned - 1}`;
   const budget = interrupted ? flags.budget : BUDGET;
-  return { ...repeat, goOn: command({ seeds, budget, keepGoing: flags.keepGoing }) };
+  return { ...commands, goOn: command({ seeds, budget, keepGoing }) };
 }
 
 export function summarizeProgress(exploration: Exploration): ExplorationState {

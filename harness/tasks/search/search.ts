@@ -6,6 +6,7 @@ import { writtenAssertions } from '../../explore/coverage/program.ts';
 import { Tally, unmet } from '../../explore/coverage/tally.ts';
 import { poolEvaluator } from '../../explore/evaluate/pool.ts';
 import { type Exploration, type ExploreRequest, Explorer } from '../../explore/explore.ts';
+import { Triage } from '../../explore/findings/triage.ts';
 import { Pairs } from '../../explore/pairs.ts';
 import { areEnoughJudged } from '../../explore/unjudged.ts';
 import type { Validity } from '../../history/checker.ts';
@@ -15,7 +16,7 @@ import { Checklist, describeMissing } from '../../run/checks/requirements.ts';
 import type { Watch } from '../common/cluster-steps.ts';
 import { writeCoverage } from '../common/coverage-files.ts';
 import { withEvaluator } from '../common/runs.ts';
-import { type SearchContext, followUpFailures, storeUnknownRun } from './failures.ts';
+import { type SearchContext, addFindingsPage, followUpSearch, storeUnknownRun } from './failures.ts';
 import { openSearchJournal } from './journal.ts';
 import type { PreparedExploration } from './plan.ts';
 import { RealRuns, listMissing } from './real.ts';
@@ -57,7 +58,8 @@ async function searchAndJudge(context: SearchContext): Promise<SearchResult> {
   const pairs = new Pairs(context.space, context.strategy);
   const checklist = new Checklist(context.requirements);
   const notes = new NoteTally();
-  const exploration = await search(context, (scenario, outcome, ms) => {
+  const triage = flags.keepGoing === true ? createTriage(context) : undefined;
+  const exploration = await search(context, triage, (scenario, outcome, ms) => {
     tally.see(outcome);
     pairs.add(scenario.workload, outcome);
     checklist.add(outcome.shown, scenario.seed);
@@ -71,7 +73,7 @@ async function searchAndJudge(context: SearchContext): Promise<SearchResult> {
   const verdict = judgeSearch(exploration);
   const lacksEvidence = neverTrue.length > 0 || missing.length > 0;
   const real = realRuns && { ...realRuns.reach, missing: listMissing(missing) };
-  const report = {
+  const unlisted = {
     ...buildReport(exploration, verdict === true && lacksEvidence ? 'unknown' : verdict, context),
     ...defined({ real }),
     ...(missing.length > 0 && {
@@ -82,21 +84,32 @@ async function searchAndJudge(context: SearchContext): Promise<SearchResult> {
     assertions,
     ...(neverTrue.length > 0 && { unmet: neverTrue }),
     ...(coverage && { coverage: writeCoverage(tally.coverage(coverage.program.files), coverage.file) }),
-    found: await followUpFailures(exploration, context),
+    ...(await followUpSearch(exploration, triage, context)),
     ...(await storeUnknownRun(exploration, context)),
   };
+  const report = addFindingsPage(unlisted, context);
   journal?.close(report);
   return { report, harnessFailed: didHarnessFail(exploration) };
 }
 
+function createTriage({ testbed, budgetMs, jobs, watch }: SearchContext): Triage {
+  return new Triage({
+    families: testbed.families,
+    budgetMs: budgetMs && budgetMs * jobs,
+    announce: (line) => watch.observer.phase(line),
+  });
+}
+
 async function search(
   context: SearchContext,
+  triage: Triage | undefined,
   ended: NonNullable<ExploreRequest['ended']>,
 ): Promise<Exploration> {
-  const { runs, budgetMs, firstSeed, realRuns, jobs, evaluator } = context;
+  const { runs, budgetMs, firstSeed, realRuns, jobs, evaluator, createScenario } = context;
   const { observer, signal } = context.watch;
   const explorer = new Explorer({
-    draw: context.createScenario,
+    draw: triage ? (seed) => triage.steer(createScenario(seed)) : createScenario,
+    triage,
     evaluator,
     firstSeed,
     ...defined({ runs, budgetMs, hopeless: realRuns && REAL_HOPELESS }),
