@@ -222,6 +222,8 @@ export interface ClusterPlan {
   readonly trial?: { readonly alone?: NodeId | undefined };
   /** Whether an application's Node instances can be asked for the lines behind their statements. */
   readonly tracesOrigins?: boolean;
+  /** Whether an application's instance is restarted after a crash, which still fails the run. */
+  readonly keepsGoing?: boolean;
 }
 
 export function requireProgram({ nodeModule }: ClusterPlan): string {

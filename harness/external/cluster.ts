@@ -27,6 +27,7 @@ import { type ClusterTime, realTime, sleep } from '../base/time.ts';
 import { type Access, NeverSent, type NodeAccess, type SystemAccess } from '../cluster/access.ts';
 import type { DatabaseAddress } from '../cluster/application.ts';
 import { type BackgroundEvent, RESTARTED, UNCAUGHT } from '../history/external/background.ts';
+import { isCrash } from '../history/external/crashes.ts';
 import type { LogEntry } from '../history/checker.ts';
 import { ApplicationControl } from './app/control.ts';
 import { CONTROL_PORT } from './app/instance-protocol.ts';
@@ -121,11 +122,11 @@ export class OutsideCluster implements Cluster {
       plan.trial?.alone,
     );
     const supervised = spec.roles.flatMap((role) => (role.spec.supervised === true ? role.nodes : []));
-    this.#supervisor = new Supervisor(supervised, (node) =>
-      this.#log(node).event('warn', RESTARTED, {
-        message: this.#log(node).tellingLine ?? 'it printed nothing',
-      }),
-    );
+    this.#supervisor = new Supervisor(supervised, (node) => {
+      const message = this.#log(node).tellingLine ?? 'it printed nothing';
+      if (this.#supervisor.isAdopted(node)) this.#report({ f: RESTARTED, node, value: null });
+      else this.#log(node).event('warn', RESTARTED, { message });
+    });
     this.nodes = plan.nodes;
     const deployment = deploy({
       log: (node) => this.#log(node),
@@ -481,9 +482,14 @@ export class OutsideCluster implements Cluster {
   }
 
   #log(node: NodeId): OutputLog {
-    const countsErrors = (): boolean => this.#hasStarted && !this.#supervisor.covers(node);
-    const report = (event: BackgroundEvent): void => this.#report({ ...event, node });
+    const countsErrors = (isServing = false): boolean =>
+      this.#hasStarted &&
+      (!this.#supervisor.excuses(node) || (isServing && this.#supervisor.isAdopted(node)));
     const isInstance = splitApplication(this.#spec.roles)?.instances.includes(node) === true;
+    const report = (event: BackgroundEvent): void => {
+      if (isInstance && this.#plan.keepsGoing === true && isCrash(event)) this.#supervisor.adopt(node);
+      this.#report({ ...event, node });
+    };
     const hasEvents = isInstance || isMock(findRole(this.#spec.roles, node)?.spec ?? {});
     return getOrInsert(
       this.#logs,

@@ -30,7 +30,7 @@ export class OutputLog {
   lastExit: Exit | undefined;
   readonly #file: string;
   readonly #report: ((event: BackgroundEvent) => void) | undefined;
-  readonly #countsErrors: () => boolean;
+  readonly #countsErrors: (isServing?: boolean) => boolean;
   #shown: readonly string[] = [];
   /** The last lines of the current incarnation. */
   #latest: readonly string[] = [];
@@ -44,13 +44,13 @@ export class OutputLog {
   /**
    * @param run the run's directory; empty for a simulation in memory
    * @param countsErrors whether errors fail the run now. Otherwise they are warnings: a start that fails is no verdict
-   *   on the system, and neither is the exit of a supervised node.
+   *   on the system, and neither is the exit of a supervised node. `isServing`: the error shows that the start is over.
    * @param report gets the node's events. Without it, they are ordinary output.
    */
   constructor(
     run: string,
     node: NodeId,
-    countsErrors = (): boolean => true,
+    countsErrors: (isServing?: boolean) => boolean = () => true,
     report?: (event: BackgroundEvent) => void,
   ) {
     this.#countsErrors = countsErrors;
@@ -152,7 +152,7 @@ export class OutputLog {
     if (f === STARTUP) {
       const { message, stack } = isJsonObject(value) ? value : {};
       if (typeof message === 'string' && typeof stack === 'string') this.#startError = { message, stack };
-    } else if (f !== UNCAUGHT || this.#countsErrors()) {
+    } else if (f !== UNCAUGHT || this.#countsErrors(true)) {
       this.#hasReportedError ||= f === UNCAUGHT;
       this.#report?.({ f, value });
     }

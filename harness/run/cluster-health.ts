@@ -61,6 +61,8 @@ export interface Healing {
   /** Time that a running node gets to answer. */
   readonly limitMs: number;
   readonly signal: AbortSignal;
+  /** Whether a crash of the node is a finding already, in a run that restarts it. */
+  readonly hasCrashed?: (node: NodeId) => boolean;
 }
 
 /**
@@ -70,7 +72,7 @@ export interface Healing {
 export async function findProblemAfterHealing(
   cluster: Cluster,
   nodes: readonly NodeId[],
-  { isHealed, limitMs, signal }: Healing,
+  { isHealed, limitMs, signal, hasCrashed }: Healing,
 ): Promise<HealthProblem | undefined> {
   const deadline = cluster.time.now() + limitMs * NANOS_PER_MS;
   const unready = cluster.awaitReady === undefined ? undefined : await cluster.awaitReady(signal);
@@ -82,7 +84,9 @@ export async function findProblemAfterHealing(
     const blamesSystem = states.every((state) => state === 'running' || (state === 'down' && isHealed));
     const mayAnswer = blamesSystem && !states.includes('down') && cluster.time.now() < deadline;
     // These were ready a moment ago, so they have crashed since, which their supervisor excuses.
-    const areExcused = unresponsive.every((node) => cluster.system?.supervised?.includes(node) === true);
+    const areExcused = unresponsive.every(
+      (node) => cluster.system?.supervised?.includes(node) === true || hasCrashed?.(node) === true,
+    );
     if (!mayAnswer && isHealed && areExcused) return undefined;
     if (!mayAnswer || signal.aborted)
       return {

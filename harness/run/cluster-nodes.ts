@@ -24,15 +24,16 @@ export function clusterNodes(
     variant,
     options = {},
     rarePaths,
-  }: Pick<TestPlan, 'nodes' | 'spares' | 'variant' | 'options' | 'rarePaths'>,
+    keepsGoing,
+  }: Pick<TestPlan, 'nodes' | 'spares' | 'variant' | 'options' | 'rarePaths' | 'keepsGoing'>,
   target: Target,
   abilities: ReadonlySet<Ability>,
-): Pick<ClusterPlan, 'nodes' | 'spares' | 'nodeModule' | 'versions' | 'abilities' | 'options' | 'rarePaths'> {
+): Omit<ClusterPlan, 'runId' | 'seed' | 'settings' | 'directory' | 'progress'> {
   const nodeModule = findProgram(target, variant);
   return {
     nodes,
     options: withDrawn(target.options ?? {}, options),
-    ...defined({ nodeModule, rarePaths }),
+    ...defined({ nodeModule, rarePaths, keepsGoing }),
     abilities,
     // Preparing each version takes time, so only runs with upgrades do it.
     ...(abilities.has('upgrade') && { versions: listVersions(target, nodeModule) }),

@@ -117,6 +117,8 @@ export const runFieldShapes = {
   probesAside: z.boolean().exactOptional(),
   known: z.array(z.string()).exactOptional(),
   failFast: z.boolean().exactOptional(),
+  keepsGoing: z.boolean().exactOptional(),
+  eventLimit: z.int().min(0).exactOptional(),
   claims: z.literal('all').exactOptional(),
   localClients: z.boolean().exactOptional(),
   options: z.record(z.string(), z.json()).exactOptional(),

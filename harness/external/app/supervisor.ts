@@ -4,6 +4,8 @@
  *
  * It also covers any instance from a restart until it listens. Many programs exit if their database is away at that
  * moment, and every deployment tries again.
+ *
+ * In a run that keeps going, it also restarts an instance whose crash has failed the run, so that other bugs can show.
  */
 import { sleep } from '../../base/time.ts';
 import type { NodeId } from '../../node/program.ts';
@@ -11,13 +13,15 @@ import type { Deployment } from '../deployment.ts';
 import type { Readiness } from '../readiness.ts';
 
 const POLL_MS = 250;
-/** The longest wait before another try of a first start. */
+/** The longest wait before another try of a start. */
 const BACK_OFF_MS_MAX = 4000;
 
 export class Supervisor {
   readonly #supervised: readonly NodeId[];
   readonly #starting = new Set<NodeId>();
-  /** For each node whose first start has failed: how often, and when it may try again, by `performance.now`. */
+  /** The nodes that have crashed in a run that keeps going. They are restarted, but not excused. */
+  readonly #crashed = new Set<NodeId>();
+  /** For each node whose start has failed: how often, and when it may try again, by `performance.now`. */
   readonly #retries = new Map<NodeId, { readonly count: number; readonly dueMs: number }>();
   readonly #onCrash: (node: NodeId) => void;
 
@@ -29,7 +33,22 @@ export class Supervisor {
 
   /** Whether the node is restarted when it exits. */
   covers(node: NodeId): boolean {
+    return this.excuses(node) || this.#crashed.has(node);
+  }
+
+  /** Whether an exit of the node is no failure. */
+  excuses(node: NodeId): boolean {
     return this.#supervised.includes(node) || this.#starting.has(node);
+  }
+
+  /** Covers a node that has crashed, for the rest of the run. */
+  adopt(node: NodeId): void {
+    this.#crashed.add(node);
+    this.release(node);
+  }
+
+  isAdopted(node: NodeId): boolean {
+    return this.#crashed.has(node);
   }
 
   /** Covers the node until `release`, or until it listens. */
@@ -39,9 +58,10 @@ export class Supervisor {
 
   release(node: NodeId): void {
     this.#starting.delete(node);
+    this.#retries.delete(node);
   }
 
-  /** Restarts a node that has exited during its first start, unless it has to back off for longer. */
+  /** Restarts a node that has exited during its start, unless it has to back off for longer. */
   async retryStart(node: NodeId, deployment: Deployment): Promise<void> {
     const { count = 0, dueMs = 0 } = this.#retries.get(node) ?? {};
     if (performance.now() < dueMs) return;
@@ -64,11 +84,17 @@ export class Supervisor {
         return;
       }
       if (isKilled(node) || stopped.aborted) return;
+      if (this.#crashed.has(node)) {
+        // Its database may be away now, so it gets the same allowance as after a kill.
+        this.cover(node);
+        return this.retryStart(node, deployment);
+      }
       if (!this.#starting.has(node)) this.#onCrash(node);
       await deployment.restart(node);
     };
     while (!stopped.aborted) {
-      await Promise.allSettled([...new Set([...this.#supervised, ...this.#starting])].map(look));
+      const covered = new Set([...this.#supervised, ...this.#starting, ...this.#crashed]);
+      await Promise.allSettled([...covered].map(look));
       await sleep(POLL_MS, stopped);
     }
   }

@@ -12,7 +12,6 @@ import type { Application } from '../../cluster/application.ts';
 import {
   type BackgroundEvent,
   DRAINED,
-  EXITED,
   HOLDING,
   type Holding,
   INVARIANTS,
@@ -21,6 +20,7 @@ import {
   roleOf,
   UNCAUGHT,
 } from '../../history/external/background.ts';
+import { findCrashChecker, isCrash } from '../../history/external/crashes.ts';
 import type { Operation } from '../../history/operation.ts';
 import type { Recorder } from '../../history/recorder.ts';
 import { waitsIn } from '../../history/recovery.ts';
@@ -163,8 +163,8 @@ export class BackgroundWork {
     const entry = attempt(() => record({ ...event, value }));
     if (entry === undefined) return;
     const who = node ?? "a client's driver";
-    if (f === UNCAUGHT) this.#stopAt(entry, UNCAUGHT, `${who} threw an error that nothing caught`);
-    if (f === EXITED) this.#stopAt(entry, 'log-patterns', `${who} exited`);
+    const what = f === UNCAUGHT ? 'threw an error that nothing caught' : 'exited';
+    if (isCrash(entry)) this.#stopAt(entry, findCrashChecker(f), `${who} ${what}`);
   }
 
   #stopAt({ index }: Operation, checker: string, why: string): void {

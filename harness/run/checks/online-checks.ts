@@ -38,14 +38,14 @@ export function selectDecidingCheckers(
 /**
  * Whether a failure that the harness itself sees, such as a broken invariant, ends this run. It does if it fails the
  * run. A broken variant that names another checker goes on, because it exists to show that this checker finds its bug.
- * So does a run whose failure may be excused.
+ * So does a run whose failure may be excused, and one that keeps going.
  */
 export function stopsAtFailure(
   checker: string,
   { claims, variants }: Pick<Target, 'claims' | 'variants'>,
-  plan: Pick<TestPlan, 'nemesis' | 'claims' | 'variant' | 'known'>,
+  plan: Pick<TestPlan, 'nemesis' | 'claims' | 'variant' | 'known' | 'keepsGoing'>,
 ): boolean {
-  if (plan.known !== undefined) return false;
+  if (plan.known !== undefined || plan.keepsGoing === true) return false;
   const families = familiesIn(plan.nemesis);
   const made = claims.map((claim) => ({
     checker: claim.checker,

@@ -18,6 +18,8 @@ import { withDeadline } from '../../generator/time.ts';
 import { ASSERTIONS, type Broken } from '../../history/assertions.ts';
 import type { Problem } from '../../history/checker.ts';
 import { ANSWER } from '../../history/errors.ts';
+import { RESTARTED } from '../../history/external/background.ts';
+import { findCrashChecker, isCrash } from '../../history/external/crashes.ts';
 import { type Operation, isClient } from '../../history/operation.ts';
 import { PROGRESS_START, PROGRESS_STOP } from '../../history/progress.ts';
 import type { Recorder } from '../../history/recorder.ts';
@@ -44,6 +46,8 @@ import { Recovery } from '../phases/recovery.ts';
 const SETTLE_LIMIT_MS = 10_000;
 /** Milliseconds between two probes of a node whose state triggers a fault. A simulated probe costs no real time. */
 const POLL_MS = { real: 20, simulated: 3 };
+/** Each restart costs real time. After so many the main phase ends, and then the whole run. */
+const RESTARTS_MAX = { mainPhase: 20, run: 30 };
 
 /**
  * Drives a healthy cluster through the test. Rejects with a HarnessError when the test cannot go on, as with a full
@@ -94,6 +98,8 @@ class Drive {
   #isHealthy = true;
   #succeeded = 0;
   #failed = 0;
+  readonly #crashes: Operation[] = [];
+  #restarts = 0;
 
   constructor(request: DriveRequest, cluster: Cluster, recorder: Recorder) {
     const { plan, target, nemesis, schedule, follower, runtime } = request;
@@ -119,6 +125,7 @@ class Drive {
         instances?.add(operation);
         this.#recovery.add(operation);
         follower?.add(operation);
+        if (plan.keepsGoing === true && !isClient(operation)) this.#countRestart(operation);
         return operation;
       },
     };
@@ -260,6 +267,17 @@ class Drive {
     this.#violated.abort();
   }
 
+  /** Follows the crashes in a run that keeps going, and bounds their number. */
+  #countRestart(entry: Operation): void {
+    if (isCrash(entry)) this.#crashes.push(entry);
+    if (entry.f !== RESTARTED) return;
+    this.#recovery.noteRestart(entry.time, ++this.#restarts >= RESTARTS_MAX.mainPhase);
+    if (this.#restarts < RESTARTS_MAX.run) return;
+    const [{ f, index }] = this.#crashes;
+    const why = `instances were restarted ${this.#restarts} times after a crash`;
+    this.#stopEarly({ checker: findCrashChecker(f), operation: index, why });
+  }
+
   #onAssertionFailed(value: Broken): void {
     const { target, plan } = this.#request;
     const { index } = this.#recordMarker(ASSERTIONS, value);
@@ -317,6 +335,7 @@ class Drive {
       isHealed: this.#nemesis.inForce.length === 0,
       limitMs: this.#request.plan.recoveryLimitMs ?? 0,
       signal: this.#stopped,
+      hasCrashed: (node) => this.#crashes.some((crash) => crash.node === node),
     });
     this.#isHealthy = unhealthy === undefined && view?.pending !== true;
     if (unhealthy === undefined) this.#nemesis.confirmAllHealed();

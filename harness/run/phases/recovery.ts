@@ -92,6 +92,7 @@ export class Recovery {
   #overtimes = 0;
   #overtimeEndNs = 0;
   #isOver = false;
+  #restartedNs = -Infinity;
 
   constructor(options: RecoveryOptions) {
     const { plan, mayFail } = options;
@@ -130,6 +131,21 @@ export class Recovery {
     countOutcome(this.#tallies, outcome);
     if (this.#waiting?.healed !== undefined && invoked >= this.#waiting.healed)
       countOutcome(this.#waiting.tallies, outcome);
+  }
+
+  /**
+   * Notes that an instance has crashed and is restarted. A wait that this spoils gives no finding of its own.
+   *
+   * @param endsWork whether the clients have caused enough crashes
+   */
+  noteRestart(now: number, endsWork: boolean): void {
+    this.#restartedNs = now;
+    if (endsWork) this.#giveUp();
+  }
+
+  #giveUp(): void {
+    this.#waiting = undefined;
+    this.#isOver = true;
   }
 
   /** The time until which clients work, as far as it is known now. */
@@ -179,9 +195,10 @@ export class Recovery {
         this.#hasSuspect(waiting, now) || instances?.needsMoreAttempts(healed, now, nemesis.records) === true;
       if (waiting.stalled !== undefined || isShortOver || !isInDoubt())
         this.#endWait(waiting, now, { healed });
-    } else if (now - healed >= this.#limitNs || (isShortOver && !this.#stalls.hasSucceeded))
-      this.#endWait(waiting, now, { healed, stuck, ...(lags.length > 0 && { lags }) });
-    else if (now - (waiting.started ?? healed) >= this.#stallNs) this.#startMembers(waiting, now, lags);
+    } else if (now - healed >= this.#limitNs || (isShortOver && !this.#stalls.hasSucceeded)) {
+      if (this.#restartedNs >= healed) this.#giveUp();
+      else this.#endWait(waiting, now, { healed, stuck, ...(lags.length > 0 && { lags }) });
+    } else if (now - (waiting.started ?? healed) >= this.#stallNs) this.#startMembers(waiting, now, lags);
   }
 
   /**
