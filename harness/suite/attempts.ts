@@ -64,7 +64,7 @@ function lengthOf({ lines, end }: Journal): number {
   return lines.length + (end === undefined ? 0 : 1);
 }
 
-function identityOf({ checkout, plan, shard }: Header): string {
+export function identityOf({ checkout, plan, shard }: Header): string {
   return JSON.stringify([checkout?.commit, checkout?.dirty, plan, shard.count]);
 }
 

@@ -8,23 +8,33 @@ import { plural } from '../base/words.ts';
 import { fromHere, quoted } from '../base/shell.ts';
 import { RUN_FILES } from '../store/directory.ts';
 import type { Finding } from './gate.ts';
-import type { BaseLine, Header, JournalEntry, KeptLine, Line, RunLine } from './journal.ts';
+import type { BaseLine, FindingLine, Header, JournalEntry, KeptLine, Line, RunLine } from './journal.ts';
+import { type RunPart, createSplitter, rankRepro } from './split-runs.ts';
 import { RACES } from '../history/external/races.ts';
-import { checkerInName, isKnownFailure, omitsOrigin } from '../history/failure-name.ts';
+import {
+  checkerInName,
+  isKnownFailure,
+  matchesFailure,
+  omitsOrigin,
+  parseFindingName,
+  withoutPlace,
+} from '../history/failure-name.ts';
 
 type Rules = Pick<Header, 'entries' | 'known' | 'oldFailures'>;
 
 /** The runs of one entry that failed in the same way. */
 export interface FailedRuns extends Pick<Finding, 'failure' | 'status' | 'blocks' | 'note'> {
   readonly entry: number;
-  readonly runs: readonly RunLine[];
+  readonly runs: readonly RunPart[];
+  readonly finding?: FindingLine | undefined;
 }
 
 /** The kind of failure by which a failed run is grouped, and the run's status before it is tried on the base commit. */
 export function leadOf(
   rules: Rules,
-  { entry, failures = [] }: Pick<RunLine, 'entry' | 'failures'>,
+  run: Pick<RunPart, 'entry' | 'failures' | 'faultKinds'>,
 ): Pick<Finding, 'failure' | 'status'> {
+  const { entry, failures = [] } = run;
   const { kind, caughtBy } = rules.entries[entry];
   const [first = 'no problem named'] = failures;
   if (kind === 'caught') {
@@ -36,96 +46,121 @@ export function leadOf(
   }
   const strange =
     failures.find((failure) => isKept(rules.entries[entry], failure)) ??
-    failures.find((failure) => knownAs(rules, entry, failure) === undefined);
+    failures.find((failure) => knownAs(rules, run, failure) === undefined);
   return {
     failure: strange ?? first,
     status: strange === undefined && failures.length > 0 ? 'known' : 'failed',
   };
 }
 
-function knownAs(rules: Rules, entry: number, failure: string): Header['known'][number] | undefined {
-  return isKept(rules.entries[entry], failure) ? undefined : findKnown(rules, entry, failure);
+type RunFaults = Pick<RunLine, 'entry' | 'faultKinds'>;
+
+function knownAs(rules: Rules, run: RunFaults, failure: string): Header['known'][number] | undefined {
+  return isKept(rules.entries[run.entry], failure) ? undefined : findKnown(rules, run, failure);
 }
 
-function findKnown({ known }: Rules, entry: number, failure: string): Header['known'][number] | undefined {
-  return known.find(({ entries, failures }) => entries.includes(entry) && isKnownFailure(failures, failure));
+function findKnown({ known }: Rules, run: RunFaults, failure: string): Header['known'][number] | undefined {
+  return known.find(
+    ({ entries, failures }) =>
+      entries.includes(run.entry) && isKnownFailure(failures, failure, run.faultKinds),
+  );
+}
+
+/** The finding under which a part is listed. A known failure, or one that only came with it, keeps its own name. */
+export function findListed({ finding }: RunPart, lead: ReturnType<typeof leadOf>): FindingLine | undefined {
+  return finding?.failure === lead.failure && lead.status !== 'known' ? finding : undefined;
 }
 
 /** Whether this may be the failure that a regression guards against. Nothing excuses that one. */
 export function isKept({ kind, kept }: JournalEntry, failure: string): boolean {
-  return (
-    kind === 'regression' && (kept === undefined || [failure, checkerInName(failure)].includes(kept.failure))
-  );
+  const names = [failure, withoutPlace(failure), checkerInName(failure)];
+  return kind === 'regression' && (kept === undefined || names.includes(kept.failure));
 }
 
 /** A known failure without its message excuses one bug. If it fits several messages, any of them may be new. */
 function withoutAmbiguous(rules: Rules, runs: readonly RunLine[]): Rules {
   const known = rules.known.map((one) => {
-    const seen = new Set(
-      runs.flatMap(({ entry, failures = [] }) => (one.entries.includes(entry) ? failures : [])),
-    );
-    const isClear = (name: string): boolean => [...seen].filter((full) => omitsOrigin(name, full)).length < 2;
+    const own = runs.filter(({ entry }) => one.entries.includes(entry));
+    const isClear = (name: string): boolean => {
+      const { failure } = parseFindingName(name);
+      const fitting = own.flatMap(({ failures = [], faultKinds }) =>
+        failures.filter((full) => omitsOrigin(failure, full) && matchesFailure(name, full, faultKinds)),
+      );
+      return new Set(fitting.map(withoutPlace)).size < 2;
+    };
     return { ...one, failures: one.failures.filter(isClear) };
   });
   return { ...rules, known };
 }
 
 /** Explains a failure that blocks although `knownFailures` seems to list it. */
-function explainUnexcused(rules: Rules, entry: number, failure: string): string {
-  if (findKnown(rules, entry, failure) === undefined) return '';
-  return isKept(rules.entries[entry], failure)
+function explainUnexcused(rules: Rules, run: RunFaults, failure: string): string {
+  if (findKnown(rules, run, failure) === undefined) {
+    const other = rules.known
+      .flatMap(({ entries, failures }) => (entries.includes(run.entry) ? failures : []))
+      .find((name) => matchesFailure(parseFindingName(name).failure, failure));
+    return other === undefined
+      ? ''
+      : `knownFailures has "${other}", but these runs did not have those faults.`;
+  }
+  return isKept(rules.entries[run.entry], failure)
     ? 'knownFailures does not excuse the failure of a regression. Fix the bug, or remove the file.'
     : 'The name in knownFailures matches several different failures. Use the full name, with its message in brackets.';
-}
-
-/** The findings of a search for races have separate causes, so each counts as a failed run of its own. */
-export function splitByFinding(run: RunLine): RunLine[] {
-  const { failures, findings } = run;
-  if (failures === undefined || findings === undefined) return [run];
-  return failures.map((name) => ({ ...run, failures: [name], sentence: findings[name].sentence }));
 }
 
 export function groupFailures(given: Rules, runs: readonly RunLine[], lines: readonly Line[]): FailedRuns[] {
   const rules = withoutAmbiguous(given, runs);
   const failed = runs
     .filter(({ valid }) => valid === false)
-    .flatMap(splitByFinding)
-    .map((run) => ({ run, ...leadOf(rules, run) }));
-  const groups = Map.groupBy(failed, ({ run, failure, status }) => `${run.entry} ${status} ${failure}`);
+    .flatMap(createSplitter(lines))
+    .map((run) => {
+      const lead = leadOf(rules, run);
+      return { run, ...lead, finding: findListed(run, lead) };
+    });
+  const groups = Map.groupBy(
+    failed,
+    ({ run, failure, status, finding }) => `${run.entry} ${status} ${finding?.name ?? failure}`,
+  );
   const tries = lines.filter((line) => line.line === 'base');
   return [...groups.values()].map((alike) => {
-    const [{ run, failure, status }] = alike;
+    const [{ run, failure, status, finding }] = alike;
     const { entry } = run;
-    const group = { entry, failure, status, runs: alike.map((one) => one.run), blocks: false, note: '' };
+    const group = {
+      entry,
+      failure,
+      finding,
+      status,
+      runs: alike.map((one) => one.run),
+      blocks: false,
+      note: '',
+    };
     // Whether a variant was caught is judged over all its runs.
     if (rules.entries[entry].kind === 'caught') return group;
-    const known = status === 'known' ? knownAs(rules, entry, failure) : undefined;
+    const known = status === 'known' ? knownAs(rules, run, failure) : undefined;
     if (known !== undefined) return { ...group, note: `Known until ${known.expires}: ${known.reason}` };
-    const own = tries.filter((line) => line.entry === entry && line.failure === failure);
+    const own = tries
+      .filter((line) => line.entry === entry && line.failure === failure)
+      .filter(({ seed }) => seed === undefined || group.runs.some((one) => one.seed === seed));
     return {
       ...group,
       blocks: true,
-      note: explainUnexcused(given, entry, failure),
+      note: explainUnexcused(given, run, failure),
       ...againstBase(rules, group, own),
     };
   });
 }
 
 /** Decides whether a failure is old: at least half of its runs fail on the base too. Any change shifts some runs. */
-function againstBase(
-  rules: Rules,
-  { entry, runs }: FailedRuns,
-  tries: readonly BaseLine[],
-): Partial<FailedRuns> {
+function againstBase(rules: Rules, { runs }: FailedRuns, tries: readonly BaseLine[]): Partial<FailedRuns> {
   const [tried, same] = (['tried', 'same'] as const).map((field) => sum(tries.map((line) => line[field])));
   const doubt = tries.find((line) => line.doubt !== undefined)?.doubt;
   if (tried === 0) return doubt === undefined ? {} : { note: `Not rerun on the base commit: ${doubt}.` };
   const share = `${same} of ${plural(tried, 'run')} repeated on the base commit failed in the same way`;
   if (2 * same < tried) return { status: 'new', note: `New: ${share}.` };
-  const seen = new Set(tries.flatMap((line) => line.seen));
+  const seen = new Set(tries.flatMap((line) => line.seen).map(withoutPlace));
   const unseen = runs
-    .flatMap(({ failures = [] }) => failures)
-    .find((failure) => !seen.has(failure) && knownAs(rules, entry, failure) === undefined);
+    .flatMap((run) => run.failures?.filter((failure) => knownAs(rules, run, failure) === undefined) ?? [])
+    .find((failure) => !seen.has(withoutPlace(failure)));
   if (unseen !== undefined)
     return { status: 'new', note: `Partly new: the base commit did not show "${unseen}".` };
   const why = rules.oldFailures === 'block' ? "oldFailures is not 'report'" : doubt;
@@ -144,17 +179,18 @@ export function findingsOf(
 ): Finding[] {
   const keyOf = ({ entry, seed }: RunLine | KeptLine): string => `${entry} ${seed}`;
   const kept = new Map(lines.filter((line) => line.line === 'kept').map((line) => [keyOf(line), line]));
-  const sizeOf = (run: RunLine): number => {
-    const { shrunk, hasReport = false } = kept.get(keyOf(run)) ?? {};
+  const findKept = (run: RunPart): KeptLine | FindingLine | undefined =>
+    run.finding?.seed === run.seed ? run.finding : kept.get(keyOf(run));
+  const sizeOf = (run: RunPart): number => {
+    const { shrunk, hasReport = false } = findKept(run) ?? {};
     if (hasReport && run.seed === entries[run.entry].kept?.seed) return 0;
-    if (shrunk !== undefined) return shrunk.operations + shrunk.faults;
-    return Number.MAX_SAFE_INTEGER - (hasReport ? 2 : run.directory === undefined ? 0 : 1);
+    return rankRepro({ shrunk, hasReport, directory: run.directory });
   };
-  const alike = Map.groupBy(groups, ({ entry, failure, status, blocks }) =>
-    JSON.stringify([entries[entry].target, entries[entry].variant, failure, status, blocks]),
+  const alike = Map.groupBy(groups, ({ entry, failure, finding, status, blocks }) =>
+    JSON.stringify([entries[entry].target, entries[entry].variant, finding?.name ?? failure, status, blocks]),
   );
   const findings = [...alike.values()].map((same): Finding => {
-    const [{ failure, status, blocks, note }] = same;
+    const [{ failure, finding, status, blocks, note }] = same;
     const runs = same.flatMap((group) => group.runs);
     const example = runs.reduce((best, run) => (sizeOf(run) < sizeOf(best) ? run : best));
     const entry = entries[example.entry];
@@ -162,6 +198,10 @@ export function findingsOf(
       targetName: entry.targetName,
       variant: entry.variant,
       failure,
+      ...(finding && {
+        name: finding.name,
+        faults: { needs: finding.needs, triggers: finding.triggers, isProved: finding.isProved },
+      }),
       also: [...new Set(runs.flatMap(({ failures = [] }) => failures))].filter((other) => other !== failure),
       status,
       blocks,
@@ -169,7 +209,7 @@ export function findingsOf(
       runs: runs.length,
       ...(entry.isRaces && { isRaces: true }),
       entries: same.map((group) => entries[group.entry].name),
-      ...exampleOf(entry, example, kept.get(keyOf(example)), store),
+      ...exampleOf(entry, example, findKept(example), store),
     };
   });
   const rank = ({ blocks, status }: Finding): number => (blocks ? 0 : ORDER.length) + ORDER.indexOf(status);
@@ -179,7 +219,7 @@ export function findingsOf(
 function exampleOf(
   entry: JournalEntry,
   run: RunLine,
-  kept: KeptLine | undefined,
+  kept: KeptLine | FindingLine | undefined,
   store: string,
 ): Pick<Finding, 'sentence' | 'seed' | 'directory' | 'report' | 'repro' | 'shrunk' | 'command'> {
   const { seed, sentence = '' } = run;

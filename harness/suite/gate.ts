@@ -1,5 +1,6 @@
 /** The verdict of a suite as data. `gate.json` holds it, and the terminal, the page, Markdown and JUnit show it. */
 import type { AssertionCount } from '../explore/coverage/tally.ts';
+import type { Joinable } from '../explore/findings/join.ts';
 import type { Validity } from '../history/checker.ts';
 import type { CodePlace } from '../history/code-place.ts';
 
@@ -48,6 +49,9 @@ export interface Finding {
   readonly variant?: string | undefined;
   /** Checker, kind of problem, and for some kinds a message or a place in brackets. */
   readonly failure: string;
+  /** Present if a search that keeps going has found it: `failure` with its faults, as `knownFailures` takes it. */
+  readonly name?: string;
+  readonly faults?: Pick<Joinable, 'needs' | 'triggers' | 'isProved'>;
   /** Other kinds that the same runs have shown. */
   readonly also: readonly string[];
   /** `failed`: it was not tried on a base. */

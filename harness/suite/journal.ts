@@ -106,6 +106,8 @@ const runShape = z.object({
   workload: z.string(),
   /** The families of the run's confirmed faults. */
   families: texts,
+  /** The confirmed faults of a failed run, as `family:kind`. */
+  faultKinds: texts.optional(),
   /** The families of the run's schedule, if the run has no verdict. */
   planned: texts.optional(),
   /** The claims that the run tested, as indices into the entry's `claims`. */
@@ -144,11 +146,28 @@ const keptShape = z.object({
   shrunk: z.object({ operations: count, faults: count, nodes: count }).optional(),
 });
 
+/** The line for a finding of a search that keeps going, with its example if one was stored. */
+const findingShape = keptShape.partial().extend({
+  line: z.literal('finding'),
+  entry: count,
+  name: z.string(),
+  failure: z.string(),
+  runs: count,
+  needs: texts.readonly(),
+  triggers: z.array(texts.readonly()).readonly().optional(),
+  also: texts.readonly().optional(),
+  isProved: z.boolean(),
+  afterMs: z.number(),
+  sentence: z.string().optional(),
+});
+
 /** The line for runs with one kind of failure that were repeated on the base commit. */
 const baseShape = z.object({
   line: z.literal('base'),
   entry: count,
   failure: z.string(),
+  /** The seed of one of the runs, if they are those of a finding. Several findings can have the same failure. */
+  seed: z.string().optional(),
   tried: count,
   /** How many of the tried runs failed in the same way on the base. */
   same: count,
@@ -167,15 +186,16 @@ const endShape = z.object({
   left: z.array(count),
 });
 
-const lineShape = z.discriminatedUnion('line', [runShape, keptShape, baseShape, endShape]);
+const lineShape = z.discriminatedUnion('line', [runShape, keptShape, findingShape, baseShape, endShape]);
 
 export type Header = z.infer<typeof headerShape>;
 export type JournalEntry = z.infer<typeof entryShape>;
 export type EntryKind = JournalEntry['kind'];
 export type RunLine = z.infer<typeof runShape>;
 export type KeptLine = z.infer<typeof keptShape>;
+export type FindingLine = z.infer<typeof findingShape>;
 export type BaseLine = z.infer<typeof baseShape>;
-export type Line = RunLine | KeptLine | BaseLine;
+export type Line = RunLine | KeptLine | FindingLine | BaseLine;
 
 /** The part of a header that is known before the shard begins. */
 export type ShardPlan = Omit<Header, 'splitbrainGate' | 'id' | 'started' | 'version'>;

@@ -111,9 +111,8 @@ function ofVariant(evidence: EntryEvidence): Ruling {
 
 function failedWords(groups: readonly FailedRuns[], runs: readonly RunLine[]): string {
   const own = groups.flatMap((group) => group.runs);
-  // A search for races is in the group of each of its findings.
-  const failed = new Set(own.map((run) => (run.findings === undefined ? run : run.seed))).size;
-  return `${failed} of ${plural(runs.length, 'run')} failed: ${groups.map(({ failure }) => failure).join('; ')}.`;
+  const failed = new Set(own.map((run) => run.whole ?? run)).size;
+  return `${failed} of ${plural(runs.length, 'run')} failed: ${groups.map(({ failure, finding }) => finding?.name ?? failure).join('; ')}.`;
 }
 
 function troubleIn({ entry, runs }: EntryEvidence): Ruling | undefined {

@@ -94,7 +94,9 @@ function goneFailures(
     const own = groups.filter(({ entry }) => entries.includes(entry)).flatMap(({ runs }) => runs);
     const runs = sum(entries.map((entry) => runsOf.get(entry)?.length ?? 0));
     const gone = failures.filter(
-      (kind) => runs > 0 && !own.some((run) => run.failures?.some((name) => matchesFailure(kind, name))),
+      (kind) =>
+        runs > 0 &&
+        !own.some((run) => run.failures?.some((name) => matchesFailure(kind, name, run.faultKinds))),
     );
     return gone.map(
       (kind) =>

@@ -14,6 +14,10 @@ export interface SearchFinding {
   readonly runs: number;
   /** Kinds of fault, such as `statements:reply`. Empty if it occurs without faults. */
   readonly needs: readonly string[];
+  /** Present if several sets of faults each trigger it. `needs` then has the faults of all. */
+  readonly triggers?: readonly (readonly string[])[] | undefined;
+  /** Other failures of the same check that came with it. */
+  readonly also?: readonly string[] | undefined;
   /** Whether reruns have shown that it needs them. Otherwise they are only the kinds that all its runs had. */
   readonly isProved: boolean;
   /** The time of the search at which it first showed. */
@@ -70,14 +74,18 @@ export interface FoundFailure {
   readonly further?: string;
 }
 
+type ReproSize = Pick<NonNullable<FoundFailure['shrunk']>, 'operations' | 'faults' | 'unchanged' | 'recipe'>;
+
 /** `needs kill and pause`. Without a proof it says only what was seen. */
-export function describeNeeds({ needs, isProved }: Pick<SearchFinding, 'needs' | 'isProved'>): string {
+export function describeNeeds(finding: Pick<SearchFinding, 'needs' | 'triggers' | 'isProved'>): string {
+  const { needs, triggers = [needs], isProved } = finding;
   if (needs.length === 0) return isProved ? 'needs no fault' : 'no fault in common (not proved)';
-  return isProved ? `needs ${formatList(needs)}` : `may need ${formatList(needs)} (not proved)`;
+  const faults = triggers.map(formatList).join(', or ');
+  return isProved ? `needs ${faults}` : `may need ${faults} (not proved)`;
 }
 
 /** The size of the smallest repro: `2 operations, 1 fault`. */
-export function describeSize({ shrunk }: FoundFailure): string {
+export function describeSize({ shrunk }: { readonly shrunk?: ReproSize | undefined }): string {
   if (shrunk === undefined || shrunk.unchanged) return 'not shrunk';
   if (shrunk.recipe !== undefined) return 'a recipe';
   return `${plural(shrunk.operations, 'operation')}, ${plural(shrunk.faults, 'fault')}`;

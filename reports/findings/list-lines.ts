@@ -7,44 +7,50 @@ import { labelled, plain, wrap } from '../terminal/layout.ts';
 import { listFailures } from './failure-lines.ts';
 import { type SearchFinding, describeNeeds, describeSize } from './finding.ts';
 
-const DETAILS = ['sentence', 'report', 'facts'] as const;
+/** A finding of a search or of a suite. */
+export interface ListItem {
+  readonly label: string;
+  readonly name: string;
+  readonly sentence: string | undefined;
+  readonly facts: readonly string[];
+  readonly path: string | undefined;
+}
+
+const DETAILS = ['sentence', 'path', 'facts'] as const;
 
 export function listFindings(findings: readonly SearchFinding[], linesMax: number, room: number): string[] {
-  const [only] = findings;
-  if (findings.length === 1 && only.example !== undefined) {
-    const head = labelled('Finding', [plain(only.name), ...wrap(describeRuns(only), room, 2)]);
-    return [...head, ...listFailures([{ ...only.example, names: undefined }], linesMax - head.length, room)];
-  }
-  const lists = DETAILS.map((detail) =>
-    findings.map((finding, at) => describeFinding(finding, at, detail, room)),
-  );
-  const fitting = lists.find((list) => list.flat().length <= linesMax);
-  if (fitting !== undefined) return fitting.flat();
-  const shown = lists[lists.length - 1];
+  const items = findings.map((finding, at): ListItem => {
+    const { name, runs, example } = finding;
+    const size = example === undefined ? 'no run was saved' : `repro: ${describeSize(example)}`;
+    return {
+      label: `Finding ${at + 1}`,
+      name,
+      sentence: example?.sentence ?? example?.summary,
+      facts: [plural(runs, 'run'), describeNeeds(finding), size],
+      path: example?.report ?? example?.directory,
+    };
+  });
+  const [{ example }] = findings;
+  if (findings.length > 1 || example === undefined) return fitList(items, linesMax, room);
+  const head = formatItem(items[0], 'facts', room);
+  return [...head, ...listFailures([{ ...example, names: undefined }], linesMax - head.length, room)];
+}
+
+export function fitList(items: readonly ListItem[], linesMax: number, room: number): string[] {
+  const lists = DETAILS.map((detail) => items.map((item) => formatItem(item, detail, room)));
+  const shown = lists.find((list) => list.flat().length <= linesMax) ?? lists[lists.length - 1];
+  if (shown.length === 1 || shown.flat().length <= linesMax) return shown.flat();
   while (shown.length > 1 && shown.flat().length >= linesMax) shown.pop();
-  return [
-    ...shown.flat(),
-    ...labelled('', [`… and ${plural(findings.length - shown.length, 'more finding')}`]),
-  ];
+  return [...shown.flat(), ...labelled('', [`… and ${plural(items.length - shown.length, 'more finding')}`])];
 }
 
 /** The name and the path are never cut, so that they can be pasted. */
-function describeFinding(
-  finding: SearchFinding,
-  at: number,
-  detail: (typeof DETAILS)[number],
-  room: number,
-): string[] {
-  const { name, example } = finding;
-  const size = example === undefined ? 'no run was saved' : `repro: ${describeSize(example)}`;
-  return labelled(`Finding ${at + 1}`, [
+function formatItem(item: ListItem, detail: (typeof DETAILS)[number], room: number): string[] {
+  const { label, name, sentence = '', facts, path } = item;
+  return labelled(label, [
     plain(name),
-    ...(example && detail === 'sentence' ? wrap(example.sentence ?? example.summary, room, 2) : []),
-    ...wrap(`${describeRuns(finding)}; ${size}`, room, 2),
-    ...(example && detail !== 'facts' ? [plain(example.report ?? example.directory)] : []),
+    ...(detail === 'sentence' ? wrap(sentence, room, 2) : []),
+    ...wrap(facts.join('; '), room, 2),
+    ...(detail === 'facts' || path === undefined ? [] : [plain(path)]),
   ]);
-}
-
-function describeRuns(finding: SearchFinding): string {
-  return `${plural(finding.runs, 'run')}; ${describeNeeds(finding)}`;
 }

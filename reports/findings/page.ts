@@ -90,11 +90,12 @@ function drawIndex(findings: readonly SearchFinding[]): Markup {
 }
 
 function drawFinding(finding: SearchFinding, number: number, home: string): Markup {
-  const { name, runs, afterMs, example } = finding;
+  const { name, runs, afterMs, example, also = [] } = finding;
   const id = `finding-${number}`;
   const facts = factList({
     'Seen in': `${plural(runs, 'run')}, first after ${formatDuration(afterMs)}`,
     Faults: capitalized(describeNeeds(finding)),
+    ...(also.length > 0 && { 'Comes with': also.join('; ') }),
     'Smallest repro': example === undefined ? 'No run was saved' : describeRepro(example),
     ...(example && {
       [example.report === undefined ? 'Files' : 'Report']: drawLink(

@@ -11,7 +11,10 @@ import {
   wrap,
 } from '../terminal/layout.ts';
 import { plural, printable } from '../../harness/base/words.ts';
+import { describeNeeds, describeSize } from '../findings/finding.ts';
+import { type ListItem, fitList } from '../findings/list-lines.ts';
 import { findingLines, findingTitle } from './gate-words.ts';
+import { targetLabel } from './suite.ts';
 
 const FINDINGS_MAX = 3;
 const ITEMS_MAX = 5;
@@ -19,6 +22,7 @@ const ITEMS_MAX = 5;
 const CODE_LINES = 4;
 
 const NOTE_LINES = { least: 4, most: 10 };
+const LIST_LINES = { least: 9, screen: 24 };
 
 const LABELS: Readonly<Record<Finding['status'], string>> = {
   failed: 'Failure',
@@ -42,13 +46,10 @@ export function gateSummary(
   const untested = open.map(
     ({ name, untested }) => `${untested.map((claim) => `"${claim}"`).join(', ')} in ${name}`,
   );
-  return [
+  const linesWith = (failures: readonly string[]): string[] => [
     ...headLines(gate.valid, wrap(gate.headline, room, 3), options.colour),
     ...some(gate.problems, ITEMS_MAX, 'problem', (problem) => told('Shards', problem)),
-    ...some(findings, FINDINGS_MAX, 'failure', (finding) =>
-      findingBlock(finding, room, findings.length > 1 ? 1 : CODE_LINES),
-    ),
-    ...findings.slice(0, 1).flatMap(({ repro }) => (repro === undefined ? [] : debugLines(repro))),
+    ...failures,
     ...some(red, ITEMS_MAX, 'unsuccessful entry', ({ name, state, words, command }) => [
       ...told(ENTRY_STATES[state].word, `${name}: ${words}`),
       ...whole([command]),
@@ -62,7 +63,40 @@ export function gateSummary(
     ...told('Runs', gate.effort, 3),
     ...told('Seeds', gate.origin, 2),
     ...(options.page === undefined ? [] : labelled('Report', [printable(options.page)])),
-  ].join('\n');
+  ];
+  // Searches that keep going are made for their list, so it shows as many findings as fit.
+  if (findings.length > 1 && findings.some(({ faults }) => faults !== undefined)) {
+    const linesMax = Math.max(LIST_LINES.least, LIST_LINES.screen - linesWith([]).length);
+    return linesWith(fitList(findings.map(toListItem), linesMax, room)).join('\n');
+  }
+  return linesWith([
+    ...some(findings, FINDINGS_MAX, 'failure', (finding) =>
+      findingBlock(finding, room, findings.length > 1 ? 1 : CODE_LINES),
+    ),
+    ...findings.slice(0, 1).flatMap(({ repro }) => (repro === undefined ? [] : debugLines(repro))),
+  ]).join('\n');
+}
+
+function toListItem(finding: Finding): ListItem {
+  const {
+    targetName,
+    variant,
+    failure,
+    name = failure,
+    status,
+    sentence,
+    runs,
+    faults,
+    note,
+    report,
+  } = finding;
+  const facts = [
+    `${plural(runs, 'run')} of ${targetLabel(targetName, variant)}`,
+    faults === undefined ? '' : describeNeeds(faults),
+    `repro: ${describeSize(finding)}`,
+    note,
+  ];
+  return { label: LABELS[status], name, sentence, facts: facts.filter(Boolean), path: report };
 }
 
 /** A note that several entries have is told once. */

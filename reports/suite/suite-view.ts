@@ -116,6 +116,7 @@ function failureItem(failure: Suite['failures'][number], served: boolean): Marku
   const place = example.repro && [example.repro.stored ? file : 'in the report', ': '];
   const facts = factList({
     ...(failure.place && { Code: markup`<code>${placeWords(failure.place)}</code>` }),
+    ...(failure.needs !== undefined && { Faults: failure.needs }),
     'Seen in': markup`<a href="?${filter}#runs">${plural(count, 'run')}</a>`,
     First: markup`<a href="${reportLink(first, served)}">${originWords(first)}</a>`,
     'Smallest repro': [place, reproWords(example)],

@@ -51,6 +51,7 @@ function list(title: string, items: readonly string[]): string[] {
 
 function failureItem({
   name,
+  needs,
   count,
   first,
   example,
@@ -64,6 +65,7 @@ function failureItem({
     ...(place === undefined ? [] : [`Code: ${placeWords(place)}`]),
     ...cause,
     `${name}, in ${plural(count, 'run')}. First: ${originWords(first)}. New? ${novelty.replace(/\.$/, '')}.`,
+    ...(needs === undefined ? [] : [`Faults: ${needs}`]),
     `Smallest repro: ${reproWords(example)}. Run: ${example.path || 'not stored'}`,
     ...(command === undefined ? [] : [`Repeat: ${command}`]),
   ];

@@ -2,9 +2,10 @@
 import { NO_FAULTS } from '../../../reports/suite/runs.ts';
 import { type ListedRun, commitLabel, targetLabel } from '../../../reports/suite/suite.ts';
 import { plural } from '../../base/words.ts';
-import type { JournalRun } from '../../suite/attempts.ts';
-import { leadOf, splitByFinding } from '../../suite/findings.ts';
+import { type JournalRun, identityOf } from '../../suite/attempts.ts';
+import { findListed, leadOf } from '../../suite/findings.ts';
 import type { Journal } from '../../suite/journal.ts';
+import { createSplitter } from '../../suite/split-runs.ts';
 
 export interface PlacedRun extends JournalRun {
   /** Relative to the store of the run's journal. */
@@ -18,14 +19,19 @@ export function placeRuns(runs: readonly JournalRun[], journals: readonly Journa
   for (const { header, lines } of journals)
     for (const line of lines)
       if (line.line === 'kept') kept.set(`${header.id} ${line.entry} ${line.seed}`, line.directory);
-  const split = runs.flatMap(({ header, run }) => splitByFinding(run).map((one) => ({ header, run: one })));
-  return split.map(({ header, run }) => ({
-    header,
-    run,
-    directory:
-      run.directory ?? (run.valid === false ? kept.get(`${header.id} ${run.entry} ${run.seed}`) : undefined),
-    failure: run.valid === false ? leadOf(header, run).failure : undefined,
-  }));
+  // A store can have the journals of several suites, whose findings must not be joined.
+  const suites = Map.groupBy(journals, ({ header }) => identityOf(header));
+  return [...Map.groupBy(runs, ({ header }) => identityOf(header))].flatMap(([identity, own]) => {
+    const split = createSplitter(suites.get(identity)?.flatMap(({ lines }) => lines));
+    return own.flatMap(({ header, run: whole }) =>
+      split(whole).map((run): PlacedRun => {
+        if (run.valid !== false) return { header, run, directory: run.directory, failure: undefined };
+        const lead = leadOf(header, run);
+        const directory = run.directory ?? kept.get(`${header.id} ${run.entry} ${run.seed}`);
+        return { header, run, directory, failure: findListed(run, lead)?.name ?? lead.failure };
+      }),
+    );
+  });
 }
 
 export function unstoredRows(runs: readonly PlacedRun[]): ListedRun[] {

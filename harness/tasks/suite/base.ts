@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { EXIT, HarnessError, messageOf } from '../../base/errors.ts';
 import { RUN_AWAY } from '../../explore/evaluate/pool.ts';
-import { fatalName } from '../../history/failure-name.ts';
+import { fatalName, withoutPlace } from '../../history/failure-name.ts';
 import { readRepro, reproFor, reproText } from '../../run/repro/repro.ts';
 import { findKind } from '../../run/kind.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
@@ -46,7 +46,7 @@ export async function tryOnBase(
 ): Promise<void> {
   const runs = journal.lines.filter((line) => line.line === 'run');
   // The failure that a regression guards against always blocks. Its simulated neighbours may also find an older one.
-  const groups = groupFailures(header, runs, []).filter(({ blocks, entry, failure }) => {
+  const groups = groupFailures(header, runs, journal.lines).filter(({ blocks, entry, failure }) => {
     const { about } = entries[entry];
     const mayFindOthers = about.runtime === 'sim' || about.isRaces === true;
     return blocks && (about.kind === 'test' || (mayFindOthers && !isKept(about, failure)));
@@ -63,7 +63,8 @@ export async function tryOnBase(
         const inBase = await (prepared ??= prepareBase(base, scratch, signal));
         return tryGroup(entry, group, { base, inBase, scratch, store: journal.store, jobs, signal });
       }).catch((error: unknown) => ({ tried: 0, same: 0, seen: [], doubt: messageOf(error) }));
-      journal.add({ line: 'base', entry: group.entry, failure: group.failure, ...found });
+      const seed = group.finding && group.runs[0].seed;
+      journal.add({ line: 'base', entry: group.entry, failure: group.failure, seed, ...found });
     }
   } finally {
     rmSync(scratch, { recursive: true, force: true });
@@ -87,13 +88,18 @@ async function tryGroup(
     shown.push(
       ...(await Promise.all(chosen.slice(at, at + width).map((run) => tryRun(entry, run, failure, request)))),
     );
-  const same = shown.filter((kinds) => kinds.includes(failure)).length;
+  const same = shown.filter((kinds) => includesFailure(kinds, failure)).length;
   return {
     tried: chosen.length,
     same,
     seen: [...new Set(shown.flat())],
     doubt: findDoubt(entry, request.base),
   };
+}
+
+/** A change may move or rename the code that throws, and the base may run a release whose names have no place. */
+function includesFailure(names: readonly string[], failure: string): boolean {
+  return names.map(withoutPlace).includes(withoutPlace(failure));
 }
 
 function findDoubt({ testbed }: PlannedEntry, base: BaseSettings): string | undefined {
@@ -126,7 +132,7 @@ async function tryRun(
     seen.push(
       ...(made === undefined ? [fatalName(RUN_AWAY, error)] : (symptomsOf(made.results)?.names ?? [])),
     );
-    if (seen.includes(failure)) break;
+    if (includesFailure(seen, failure)) break;
     // A search that could not try its pairs does not show that the failure is new.
     if (entry.about.isRaces === true && made?.results.valid === 'unknown')
       throw new HarnessError(made.results.summary.replace(/\.$/, ''));

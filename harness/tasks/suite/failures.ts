@@ -1,5 +1,6 @@
 /** Writes reports for the simulated failures of a shard, and shrinks the first few, as `explore` does. */
 import { resolve } from 'node:path';
+import type { SearchFinding } from '../../../reports/index.ts';
 import { messageOf } from '../../base/errors.ts';
 import type { Evaluator } from '../../explore/evaluate/evaluate.ts';
 import type { Found } from '../../explore/explore.ts';
@@ -8,7 +9,7 @@ import type { NewRun } from '../../run/run.ts';
 import { simRuntime } from '../../simulator/runtime.ts';
 import { commandFor } from '../../suite/findings.ts';
 import type { Finding } from '../../suite/gate.ts';
-import type { JournalWriter, KeptLine } from '../../suite/journal.ts';
+import type { FindingLine, JournalWriter, KeptLine } from '../../suite/journal.ts';
 import type { Watch } from '../common/cluster-steps.ts';
 import { followUp } from '../failure/follow-up.ts';
 import { storeFailure } from '../failure/store.ts';
@@ -67,6 +68,18 @@ export async function followUpFirstFailures(
       );
     journal.add(keptLine(place, summarizeFailure(failure, simRuntime), store));
   }
+}
+
+export function findingLine(
+  entry: number,
+  { example, ...finding }: SearchFinding,
+  store: string,
+): FindingLine {
+  const kept = example && {
+    ...keptLine(entry, example, store),
+    sentence: example.sentence ?? example.summary,
+  };
+  return { ...finding, ...kept, line: 'finding', entry };
 }
 
 export function keptLine(entry: number, kept: FailureSummary, store: string): KeptLine {

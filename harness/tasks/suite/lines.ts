@@ -7,7 +7,13 @@ import { fatalName } from '../../history/failure-name.ts';
 import { keepRelevant } from '../../run/checks/requirements.ts';
 import { withMoreTime } from '../../history/time-up.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
-import { confirmedFamilies, claimedProperties, symptomsOf, formatProblem } from '../../store/results.ts';
+import {
+  confirmedFamilies,
+  confirmedKinds,
+  claimedProperties,
+  symptomsOf,
+  formatProblem,
+} from '../../store/results.ts';
 import type { JournalEntry, RunLine } from '../../suite/journal.ts';
 import type { Launched } from './launch.ts';
 
@@ -33,6 +39,7 @@ export function launchedFacts(entry: JournalEntry, { run, code, error }: Launche
     symptoms: valid === false ? symptomsOf(results) : undefined,
     tested: valid === true ? claimedProperties(results, true) : undefined,
     confirmed: confirmedFamilies(results.faults),
+    faultKinds: confirmedKinds(results.faults),
     unknown: valid === true ? undefined : results.summary,
     ...(problem && { unknown: formatProblem(problem), harnessFailed: true }),
   });
@@ -56,6 +63,7 @@ function toFacts(
     valid,
     workload,
     families: [...confirmed],
+    faultKinds: valid === false ? outcome.faultKinds?.slice() : undefined,
     succeeded: Object.fromEntries(Object.entries(counts).map(([f, { ok }]) => [f, ok])),
     tested: outcome.tested?.map((claim) => claims.indexOf(claim)),
     asserted,

@@ -92,7 +92,7 @@ function copyInto(store: string, journal: Journal): Journal {
   const lines = journal.lines.flatMap((line): Line | [] => {
     if (line.line === 'base' || line.directory === undefined) return line;
     const directory = copyOnce(line.directory, header.entries[line.entry].target);
-    if (line.line === 'run') return { ...line, directory };
+    if (line.line !== 'kept') return { ...line, directory };
     return directory === undefined ? [] : { ...line, directory };
   });
   const copy = { store, header, lines, end: journal.end && { ...journal.end, lines: lines.length } };

@@ -11,9 +11,10 @@ import type { TestbedModules } from '../../run/testbed.ts';
 import { plural, printable } from '../../base/words.ts';
 import { nameSimulator } from '../../run/repro/repro.ts';
 import { createRun } from '../../run/run.ts';
-import { leadOf, splitByFinding } from '../../suite/findings.ts';
+import { leadOf } from '../../suite/findings.ts';
 import { type Journal, JournalWriter, type RunLine } from '../../suite/journal.ts';
 import { RunQueue, type QueuedRun } from '../../suite/queue.ts';
+import { createSplitter } from '../../suite/split-runs.ts';
 import { formatDuration } from '../../base/time.ts';
 import type { Watch } from '../common/cluster-steps.ts';
 import { keepRepro } from '../failure/store.ts';
@@ -201,7 +202,7 @@ class ShardRun {
       return;
     }
     if (leadOf(this.#plan.header, line).status === 'failed') this.#failed++;
-    for (const run of splitByFinding(line)) {
+    for (const run of createSplitter()(line)) {
       const { failure, status } = leadOf(this.#plan.header, run);
       const words = printable(`${name}: ${status}: ${failure}`);
       if (!this.#announced.has(words)) this.#say(run.findings ? words : `${words}, seed ${line.seed}`);

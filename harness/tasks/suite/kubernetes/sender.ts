@@ -84,7 +84,7 @@ export class Sender {
       // A kept failure has been shrunk and has its report, so its directory is sent again.
       if (
         isFailureLine(line) &&
-        this.#sendRun(line.directory, line.line === 'kept' ? SHARE.kept : SHARE.failed)
+        this.#sendRun(line.directory, line.line === 'run' ? SHARE.failed : SHARE.kept)
       )
         this.#later.delete(line.directory);
       else this.#later.set(line.directory, isFailureLine(line));
