@@ -11,7 +11,7 @@ import {
   backgroundEntries,
 } from '../../harness/history/external/background.ts';
 import type { Checker, Problem } from '../../harness/history/checker.ts';
-import { messageTemplate } from '../../harness/history/failure-name.ts';
+import { describeThrow } from '../../harness/history/external/throw-site.ts';
 import type { History, Operation } from '../../harness/history/operation.ts';
 
 function listErrors(history: History): (Operation & { value: Uncaught })[] {
@@ -28,7 +28,7 @@ function explain([{ node, time, value }, ...others]: ReturnType<typeof listError
   return {
     title: `${who} threw an uncaught error`,
     kind: UNCAUGHT_KIND,
-    origin: messageTemplate(line),
+    origin: describeThrow(value),
     sentence: `${who} threw an error that nothing caught: ${line.replace(/\.?$/, '.')}`,
     explanation: value.stack,
     stack: value.stack,
@@ -54,7 +54,7 @@ export const uncaught: Checker = {
   applies: (history) => listErrors(history).length > 0,
   check(history) {
     const errors = listErrors(history);
-    const problems = [...Map.groupBy(errors, ({ value }) => messageTemplate(value.message)).values()].map(
+    const problems = [...Map.groupBy(errors, ({ value }) => describeThrow(value)).values()].map(
       explain,
     );
     return {

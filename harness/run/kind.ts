@@ -60,6 +60,8 @@ export interface Kind extends TargetTraits {
     readonly allowsPatience?: boolean;
     /** Whether its summary says why it had no power loss or no damaged disks. */
     readonly explainsDataLoss?: boolean;
+    /** Whether its runs can go on after a crash or a violation, when a search goes past failures. */
+    readonly keepsGoing?: boolean;
   };
   readonly simulator?: {
     /** The settings that `--sim` may change, and the message for others. */
@@ -118,7 +120,7 @@ const APPLICATION: Kind = {
   routing: { triesEveryNode: true, returnsHome: true, staysWithNode: true },
   needsEachOperation: true,
   generateFaults: generateStretches,
-  search: { hasLongRuns: true, hasDefaultFaults: true },
+  search: { hasLongRuns: true, hasDefaultFaults: true, keepsGoing: true },
   simulator: {
     changeable: { names: ['latencyMs', 'bootMs'], hint: 'only latency and boot apply to an application' },
     // TCP hides duplicates, so no report may count them among the faults of a run.

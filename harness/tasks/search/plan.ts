@@ -102,7 +102,7 @@ function goPastFailures(search: PlannedSearch, flags: ExploreOptions): PlannedSe
     ...search,
     createScenario(seed) {
       const drawn = search.createScenario(seed);
-      const scenario = search.kind.name === 'application' ? keepGoing(drawn) : drawn;
+      const scenario = search.kind.search?.keepsGoing === true ? keepGoing(drawn) : drawn;
       return knownFailure === undefined ? scenario : withKnown(scenario, knownFailure);
     },
     command: (more) => search.command({ knownFailure, ...more }),
