@@ -1,7 +1,8 @@
 /**
  * Tells the user how to give a check more time. Checkers say only that their time was up, because each command has its
- * own option for it.
+ * own option for it. A run's time can be up too (run/drive/cut.ts), which its history then says.
  */
+import type { History } from './operation.ts';
 import { capitalized } from '../base/words.ts';
 import type { Verdict } from './checker.ts';
 
@@ -53,4 +54,15 @@ export function addTimeoutAdvice<Check extends Verdict>(
 
 function closed(text: string): string {
   return /[.!?]$/.test(text) ? text : `${text}.`;
+}
+
+/** The last entry of a run that has run out of real time. Its value is a `Cut`. */
+export const CUT = 'cut-short';
+
+/** `events` is the number of the simulator's events until then. */
+export type Cut = { readonly why: string; readonly events?: number };
+
+export function findCut(history: History): Cut | undefined {
+  const last = history.at(-1);
+  return last?.process === 'nemesis' && last.f === CUT ? (last.value as Cut) : undefined;
 }

@@ -7,6 +7,7 @@ import type { Runtime } from '../cluster/cluster.ts';
 import { assertSimulated } from '../simulator/cluster.ts';
 import { simRuntime } from '../simulator/runtime.ts';
 import { readOrigin } from './checkout.ts';
+import { abortAfter } from './drive/cut.ts';
 import { type RunObserver, SILENT } from './drive/request.ts';
 import { findWorkload } from './load-target.ts';
 import { ableFamilies, familiesIn } from './faults/nemesis-spec.ts';
@@ -43,6 +44,8 @@ export interface WriteRunOptions {
   readonly wasChecked?: boolean;
   /** When the budget of a search for races began, by `performance.now()`. Default: now. */
   readonly begunMs?: number | undefined;
+  /** The real time after which the clients' work and all waits are cut short. It includes the start, but cannot end it. */
+  readonly realLimitMs?: number | undefined;
   /** Whether to write `trace.jsonl`; only the simulator can. */
   readonly trace?: boolean;
   readonly signal?: AbortSignal;
@@ -82,6 +85,7 @@ export async function writeRun(
     standardModule: testbed.modules.standardModule,
     reporters: options.reporters,
     signal,
+    timeUp: abortAfter(options.realLimitMs),
     observer,
     operations,
     trace,

@@ -48,6 +48,16 @@ const ROUNDING_NS = 0.01;
 /** Callbacks in each iteration of Node's event loop, and events in each callback. */
 const BATCH = drain === undefined ? { callbacks: 256, events: 1 } : { callbacks: 4, events: 256 };
 
+/** A callback ends early after this much real time, so that real timers and signals get their turn. */
+const CALLBACK_MS = 25;
+/** One event in this many is counted for its subject, and reads the real clock. A prime, because programs have cycles. */
+const SAMPLE_EVENTS = 13;
+/** Taken before hosts get clocks of their own. */
+const readRealMs = performance.now.bind(performance);
+
+/** Nothing reaches an application's instances and databases but through these. */
+const OF_PROGRAMS: readonly number[] = [EVENT.timer, EVENT.message, EVENT.request, EVENT.disk];
+
 /** Events that concern no node. */
 const HARNESS = subjectOf('harness');
 
@@ -109,6 +119,10 @@ export class World {
   readonly #settled: (() => void)[] = [];
   #glance: { readonly look: () => void; readonly everyNs: number } | undefined;
   #glanceAt = Infinity;
+  #breakAt = Infinity;
+  #onBreak: (() => void) | undefined;
+  #isFrozen = false;
+  readonly #samples = new Map<Subject, number>();
 
   observer: SimObserver | undefined;
 
@@ -144,6 +158,13 @@ export class World {
 
   get isRunning(): boolean {
     return this.#running;
+  }
+
+  /** The nodes and links with the share of the events that each has had, the busiest first. */
+  get load(): { readonly name: string; readonly share: number }[] {
+    return [...this.#samples]
+      .map(([{ name }, count]) => ({ name, share: Math.min(1, (count * SAMPLE_EVENTS) / this.#events) }))
+      .sort((a, b) => b.share - a.share);
   }
 
   /** Whether a sparing future has begun. */
@@ -203,6 +224,18 @@ export class World {
   /** Brings the next glance forward to the end of the running event. */
   glanceNow(): void {
     this.#glanceAt = this.#now;
+  }
+
+  /** Calls `run` once, between the event with this number and the next. Only the earliest request counts. */
+  breakAfter(events: number, run: () => void): void {
+    if (events >= this.#breakAt) return;
+    this.#breakAt = events;
+    this.#onBreak = run;
+  }
+
+  /** From now on an application's programs get no events. The harness's waits run out, at hardly any cost. */
+  freeze(): void {
+    this.#isFrozen = true;
   }
 
   /**
@@ -308,7 +341,11 @@ export class World {
   }
 
   #runEvents(): void {
-    for (let left = BATCH.events; left > 0 && this.#step(); left--) drain?.();
+    const endMs = readRealMs() + CALLBACK_MS;
+    for (let left = BATCH.events; left > 0 && this.#step(); left--) {
+      drain?.();
+      if (this.#events % SAMPLE_EVENTS === 0 && readRealMs() > endMs) return;
+    }
   }
 
   /** Runs the next event or glance. Returns false if time stands still. */
@@ -326,6 +363,11 @@ export class World {
       // What follows from the glance belongs to the harness, so the next event must wait.
       return true;
     }
+    if (this.#events >= this.#breakAt) {
+      this.#breakAt = Infinity;
+      this.#onBreak?.();
+      return true;
+    }
     if (this.future?.kept === this.#events) this.#fork(this.future);
     const event = this.#queue.pop();
     // Every wait has a deadline event, so an empty queue is a bug.
@@ -333,8 +375,10 @@ export class World {
       throw new Error(
         'the simulation is deadlocked: the test is still waiting, but no more events are scheduled',
       );
+    if (this.#isFrozen && OF_PROGRAMS.includes(event.kind)) return true;
     this.#now = event.time;
-    this.#events++;
+    if (++this.#events % SAMPLE_EVENTS === 0)
+      this.#samples.set(event.subject, (this.#samples.get(event.subject) ?? 0) + 1);
     this.#checksum.fold(event.time);
     this.#checksum.fold(event.kind);
     this.#checksum.fold(event.subject.bits);

@@ -11,10 +11,12 @@ import {
   isClient,
 } from '../../history/operation.ts';
 import { PROGRESS } from '../../history/progress.ts';
+import { findCut } from '../../history/time-up.ts';
 import { type Json, defined, isJsonObject } from '../../base/json.ts';
 import { NANOS_PER_MS } from '../../base/time.ts';
 import {
   confirmedFamilies,
+  confirmedKinds,
   decides,
   findDecidingCheck,
   claimedProperties,
@@ -29,11 +31,13 @@ import { type AssertionsReached, assertedIn } from '../coverage/tally.ts';
 import { TypesSent } from '../../simulator/late.ts';
 import type { Sighting } from '../../store/diagnosis.ts';
 import { findDiagnostics } from './diagnostics.ts';
+import { findEarliestCut } from './earliest-cut.ts';
 import type { FuturePlan } from './future.ts';
 import type { Witnessed } from './witness.ts';
 import { Behaviours } from './behaviours.ts';
 import { requireDeterminism } from './determinism.ts';
 import type { Testbed, TestbedModules } from '../../run/testbed.ts';
+import { abortAfter } from '../../run/drive/cut.ts';
 import { operationsOf } from '../../run/operations.ts';
 import { asRecorded, type Scenario } from '../../run/repro/scenario.ts';
 import { judge, simulate, type Judgement, type SimulateOptions, type SimulatedRun } from './simulate.ts';
@@ -74,6 +78,8 @@ export interface Outcome {
   readonly harnessFailed?: boolean;
   /** `Extras.realLimitMs` has ended the run early. It has failed by what it had shown until then, or is `unknown`. */
   readonly wasCutShort?: boolean;
+  /** For a simulated run that was cut short and has failed: the scenario that shows the failure in bounded time. */
+  readonly cut?: Scenario;
   /** Number of client operations, including the final ones. */
   readonly operations: number;
   /** The client operations by function and outcome. */
@@ -84,6 +90,8 @@ export interface Outcome {
   readonly families?: readonly string[];
   /** The families of which a probe confirmed a fault. */
   readonly confirmed?: readonly string[];
+  /** The same by kind, as `family:kind`. */
+  readonly faultKinds?: readonly string[];
   readonly simulatedMs: number;
   readonly checksum: string;
   /** Present if the run was stored. */
@@ -139,11 +147,15 @@ export interface Evaluator {
    * Rejects with a UsageError when the scenario cannot be run at all, and with a HarnessError when the harness fails.
    */
   evaluate(scenario: Scenario, extras?: Extras): Promise<Outcome>;
+  /** A line about the oldest run in progress, if it takes long. */
+  describeSlowRun?(): string | undefined;
   /** Releases everything that was started. Safe to call twice. */
   close(): Promise<void>;
 }
 
 export const CHECK_MS = 10_000;
+/** The least time for a checker, however little of `Extras.realLimitMs` is left. */
+const LATE_CHECK_MS = 2000;
 
 /** The scenario with the operations of its run in place of the workload's generator. */
 export function recordedOf({ scenario, history }: SimulatedRun): Scenario {
@@ -221,16 +233,33 @@ export function evaluatorHere(
     width: 1,
     async evaluate(scenario, extras = {}) {
       if (extras.verifyDeterminism === true) await requireDeterminism(scenario, testbed, undefined, started);
-      if (extras.witness !== undefined) return witness(scenario, testbed, extras.witness, started);
+      const endMs = performance.now() + (extras.realLimitMs ?? Infinity);
+      const timeUp = abortAfter(extras.realLimitMs);
+      if (extras.witness !== undefined) return witness(scenario, testbed, extras.witness, started, timeUp);
       const future =
         extras.future && (await findDiagnostics(testbed, scenario)).createFuture(extras.future, scenario);
       const observer = extras.features === true ? new Behaviours() : undefined;
       const sent = extras.messageTypes === true ? new TypesSent() : undefined;
-      const run = await simulate(scenario, testbed, defined({ observer: observer ?? sent, future, started }));
+      const run = await simulate(
+        scenario,
+        testbed,
+        defined({ observer: observer ?? sent, future, started, timeUp }),
+      );
       onChecking?.();
-      const judgement = await judge(run, testbed, extras.checkMs ?? CHECK_MS);
+      const checkMs = Math.min(
+        extras.checkMs ?? CHECK_MS,
+        Math.max(LATE_CHECK_MS, endMs - performance.now()),
+      );
+      const judgement = await judge(run, testbed, checkMs);
       const outcome = outcomeOf(run, judgement, extras, observer?.of(run));
-      return sent === undefined ? outcome : { ...outcome, messageTypes: [...sent.types] };
+      const isLate = outcome.valid === 'unknown' && performance.now() >= endMs;
+      return {
+        ...outcome,
+        ...(isLate && { wasCutShort: true }),
+        ...(outcome.wasCutShort &&
+          outcome.valid === false && { cut: await findEarliestCut(run, judgement, testbed) }),
+        ...(sent && { messageTypes: [...sent.types] }),
+      };
     },
     close: () => Promise.resolve(),
   };
@@ -241,10 +270,11 @@ async function witness(
   testbed: Testbed,
   turn: true | number,
   started: SimulateOptions['started'],
+  timeUp: AbortSignal | undefined,
 ): Promise<Outcome> {
   const { witnessEvent, witnessRun } = await import('./witness.ts');
   const log = (await findDiagnostics(testbed, scenario)).createLog(turn !== true);
-  const run = await simulate(scenario, testbed, { observer: log, journal: log, started });
+  const run = await simulate(scenario, testbed, { observer: log, journal: log, started, timeUp });
   const judgement = await judge(run, testbed, CHECK_MS);
   const outcome = outcomeOf(run, judgement, {});
   return turn === true
@@ -264,7 +294,7 @@ export function outcomeOf(
   return {
     ...markKnown(outcome, run.plan.known),
     ...(notPassed.length > 0 && { notPassed }),
-    ...(isUnknown && defined({ unknown: whyUnknown(judgement) })),
+    ...(isUnknown && defined({ unknown: outcome.unknown ?? whyUnknown(judgement) })),
     ...(isUnknown && judgement.problems.length > 0 && { harnessFailed: true }),
     counts: countOutcomes(run.history),
     simulatedMs: run.simulatedNs / NANOS_PER_MS,
@@ -278,11 +308,11 @@ export function outcomeOf(
 }
 
 /** New failures come first among the symptoms, so the first one decides. */
-export function markKnown<Run extends Pick<Outcome, 'symptoms' | 'isKnown'>>(
+export function markKnown<Run extends Pick<Outcome, 'symptoms' | 'isKnown' | 'faultKinds'>>(
   outcome: Run,
   known: readonly string[] = [],
 ): Run {
-  return outcome.symptoms && isKnownFailure(known, outcome.symptoms.names[0])
+  return outcome.symptoms && isKnownFailure(known, outcome.symptoms.names[0], outcome.faultKinds)
     ? { ...outcome, isKnown: true }
     : outcome;
 }
@@ -297,16 +327,20 @@ export function summarizeRun(run: JudgedRun): Omit<Outcome, 'simulatedMs' | 'che
   const { valid, shown, history, logs, notes = [] } = run;
   const faults = run.faults.filter(({ family }) => family !== PROGRESS);
   const failure = findDecidingCheck(run, false);
+  const cut = findCut(history);
   return {
     valid,
     ...defined({ failure, symptoms: symptomsOf(run), shown, asserted: assertedIn(logs) }),
     ...(valid === true && { tested: claimedProperties(run, true) }),
     ...(notes.length > 0 && { notes }),
-    ...(isThin(run) && { thin: true }),
+    ...(cut === undefined && isThin(run) && { thin: true }),
+    ...(cut !== undefined && { wasCutShort: true }),
+    ...(cut !== undefined && valid === 'unknown' && { unknown: cut.why }),
     operations: history.filter((entry) => entry.type === 'invoke' && isClient(entry)).length,
     faults: faults.map(({ description }) => description),
     families: faults.map(({ family }) => family),
     confirmed: confirmedFamilies(faults),
+    faultKinds: confirmedKinds(faults),
   };
 }
 

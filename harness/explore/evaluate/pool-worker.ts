@@ -35,7 +35,7 @@ let watched: { readonly time: Time; toldNs: number } | undefined;
 function reportAdvance(): void {
   if (watched === undefined || watched.time.now() - watched.toldNs < ADVANCE.leastNs) return;
   watched.toldNs = watched.time.now();
-  send({ kind: 'advanced' });
+  send({ kind: 'advanced', simulatedMs: watched.toldNs / NANOS_PER_MS });
 }
 
 async function handleRequest(request: WorkerRequest): Promise<WorkerResponse> {

@@ -19,6 +19,7 @@ import type { Channel } from '../../base/threads/thread.ts';
 import { timerMs, formatDuration } from '../../base/time.ts';
 import type { Evaluator, Failure, Outcome, Extras } from './evaluate.ts';
 import { findMigrated, nameMigration } from '../../external/app/migration.ts';
+import { describeCut } from '../../run/drive/cut.ts';
 import type { TestbedModules } from '../../run/testbed.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 
@@ -49,6 +50,9 @@ const STALL_MS = 60_000;
 const LOAD_MS = 60_000;
 /** A process that uses `usedMs` of CPU time within `withinMs` is still computing, rather than blocked. */
 const BUSY = { usedMs: 20, withinMs: 2000 } as const;
+/** Time beyond `Extras.realLimitMs` to end a run and check it. The guard against endless loops needs less. */
+const OVERTIME_MS = 8000;
+const SLOW_RUN_MS = 5000;
 const HEAP_MIB = 2048;
 const HEAP_MIB_MIN = 128;
 /** What a process needs besides its heap: Node.js itself, compiled code and new objects. */
@@ -82,7 +86,7 @@ export type WorkerResponse =
   | { readonly kind: 'loaded' }
   | { readonly kind: 'outcome'; readonly outcome: Outcome }
   /** The simulated time of an application has advanced, so its run does not hang. */
-  | { readonly kind: 'advanced' }
+  | { readonly kind: 'advanced'; readonly simulatedMs: number }
   /** The run is over, and its checks begin. */
   | { readonly kind: 'checking' }
   /** A user's code is ending the process. */
@@ -103,6 +107,10 @@ export function poolEvaluator(modules: TestbedModules, options: PoolOptions = {}
     width,
     evaluate: (scenario, extras = {}) =>
       pool.use((worker) => worker.evaluate(extras.modules ?? modules, scenario, extras)),
+    describeSlowRun() {
+      const runs = pool.workers.flatMap(({ current }) => current ?? []).sort((a, b) => a.begunMs - b.begunMs);
+      return describeSlowRun(runs.at(0));
+    },
     close: () => pool.close(),
   };
 }
@@ -117,15 +125,37 @@ function fitIntoMemory(jobs: number): { readonly width: number; readonly heapMib
 
 type ProcessSettings = Required<Pick<PoolOptions, 'stallMs' | 'heapMib' | 'coverage'>>;
 
-/** A process has ended without an outcome. There is no failure if a checker is to blame. */
+/** A process has ended without an outcome. There is no failure if a checker or the real time limit is to blame. */
 interface Death {
   readonly diedOf: Failure | undefined;
+  /** Present if it was ended because of `Extras.realLimitMs`. */
+  readonly overdue?: string;
+}
+
+interface CurrentRun {
+  readonly seed: string;
+  readonly begunMs: number;
+  readonly realLimitMs: number | undefined;
+  simulatedMs?: number;
+  isChecking?: boolean;
+  /** Fires at `realLimitMs`. From then on, the process has `OVERTIME_MS`, whatever it reports. */
+  timer?: NodeJS.Timeout;
+  isOverdue?: boolean;
+}
+
+function describeSlowRun(run: CurrentRun | undefined): string | undefined {
+  const tookMs = performance.now() - (run?.begunMs ?? Infinity);
+  if (run === undefined || tookMs < SLOW_RUN_MS) return undefined;
+  const reached =
+    run.simulatedMs === undefined ? '' : `, for ${formatDuration(run.simulatedMs)} of simulated time`;
+  return `seed ${run.seed} has taken ${formatDuration(tookMs)}${run.isChecking ? ', and is being checked' : reached}`;
 }
 
 class SimulatorProcess extends PoolWorker<WorkerRequest, Outcome | Death> {
   readonly #settings: ProcessSettings;
   /** Time for the current scenario once the process has loaded everything. */
   #limitMs = 0;
+  current: CurrentRun | undefined;
 
   constructor(settings: ProcessSettings) {
     super();
@@ -137,18 +167,29 @@ class SimulatorProcess extends PoolWorker<WorkerRequest, Outcome | Death> {
     const migrated = migrating && (await migrating);
     const request = { kind: 'evaluate', modules, scenario, extras, migrated } as const;
     this.#limitMs = this.#settings.stallMs + scenario.timeLimitMs;
-    let result = await this.run(request);
+    let result = await this.#runOnce(request);
     // The process may have died for another reason, so a crash counts when it happens twice. But a directory holds one
     // run, so a run that is written gets no second try.
-    if ('diedOf' in result && result.diedOf?.kind !== RUN_AWAY && extras.written === undefined)
-      result = await this.run(request);
-    return 'diedOf' in result ? lostOutcome(scenario, result.diedOf) : result;
+    const isCrash = 'diedOf' in result && result.diedOf?.kind !== RUN_AWAY && result.overdue === undefined;
+    if (isCrash && extras.written === undefined) result = await this.#runOnce(request);
+    return 'diedOf' in result ? lostOutcome(scenario, result) : result;
+  }
+
+  async #runOnce(request: Extract<WorkerRequest, { kind: 'evaluate' }>): Promise<Outcome | Death> {
+    const { realLimitMs } = request.extras;
+    const current: CurrentRun = { seed: request.scenario.seed, begunMs: performance.now(), realLimitMs };
+    this.current = current;
+    try {
+      return await this.run(request);
+    } finally {
+      clearTimeout(current.timer);
+      this.current = undefined;
+    }
   }
 
   protected start({ modules }: WorkerRequest): Channel<WorkerRequest> {
     const child = forkWorker(this.#settings);
     let isLoaded = false;
-    let isChecking = false;
     /** Says why the process is about to end. */
     let lastMessage: Extract<WorkerResponse, { kind: 'exited' | 'run-away' }> | undefined;
     let stderr = '';
@@ -158,14 +199,18 @@ class SimulatorProcess extends PoolWorker<WorkerRequest, Outcome | Death> {
     child.on('message', (message: WorkerResponse) => {
       if (message.kind === 'loaded' || message.kind === 'advanced') {
         isLoaded = true;
-        if (this.pending !== undefined) this.#killAfter(child, this.#limitMs);
-      } else if (message.kind === 'checking') isChecking = true;
-      else if (message.kind === 'outcome') this.pending?.resolve(message.outcome);
+        if (this.current === undefined) return;
+        if (message.kind === 'advanced') this.current.simulatedMs = message.simulatedMs;
+        this.#watch(child, this.current);
+      } else if (message.kind === 'checking') {
+        if (this.current !== undefined) this.current.isChecking = true;
+      } else if (message.kind === 'outcome') this.pending?.resolve(message.outcome);
       else if (message.kind === 'error') this.pending?.reject(new ERRORS[message.error](message.message));
       else lastMessage = message;
     });
     child.on('close', (code, signal) => {
       if (lastMessage?.kind === 'exited') this.pending?.reject(new UsageError(lastMessage.why));
+      const isChecking = this.current?.isChecking === true;
       const crash = explainCrash(signal ?? `exit code ${String(code)}`, stderr.trim(), isChecking);
       this.abandon({ diedOf: lastMessage?.kind === RUN_AWAY ? lastMessage : crash });
     });
@@ -181,12 +226,23 @@ class SimulatorProcess extends PoolWorker<WorkerRequest, Outcome | Death> {
     send({ kind: 'load', modules, coverage: this.#settings.coverage });
     return {
       post: (request) => {
-        isChecking = false;
-        this.#killAfter(child, this.#limitMs + (isLoaded ? 0 : LOAD_MS));
+        if (isLoaded && this.current !== undefined) this.#watch(child, this.current);
+        else this.#killAfter(child, this.#limitMs + LOAD_MS);
         send(request);
       },
       end: () => endProcess(child),
     };
+  }
+
+  /** Call when the process begins the run, and at each sign of life. */
+  #watch(child: ChildProcess, run: CurrentRun): void {
+    if (run.isOverdue) return;
+    this.#killAfter(child, this.#limitMs);
+    if (run.realLimitMs === undefined) return;
+    run.timer ??= setTimeout(() => {
+      run.isOverdue = true;
+      this.#killAfter(child, OVERTIME_MS);
+    }, timerMs(run.realLimitMs));
   }
 
   /** If the process is still computing, only its CPU time counts: the machine may be busy. */
@@ -201,7 +257,9 @@ class SimulatorProcess extends PoolWorker<WorkerRequest, Outcome | Death> {
       }
       child.kill('SIGKILL');
       const summary = `the simulation did not respond within ${formatDuration(ms)} of real time`;
-      this.abandon({ diedOf: { kind: RUN_AWAY, summary } });
+      const { isOverdue, isChecking } = this.current ?? {};
+      const overdue = describeCut(isChecking ? 'it was being checked' : 'the simulation did not respond');
+      this.abandon(isOverdue ? { diedOf: undefined, overdue } : { diedOf: { kind: RUN_AWAY, summary } });
     };
     clearTimeout(this.timer);
     this.timer = setTimeout(check, timerMs(ms), begun);
@@ -259,12 +317,13 @@ function v8Flags(heapMib: number): string[] {
 }
 
 /** The outcome of a scenario whose process did not survive. */
-function lostOutcome(scenario: Scenario, failure: Failure | undefined): Outcome {
-  const unknown = `the check ended early: ${OUT_OF_MEMORY}`;
+function lostOutcome(scenario: Scenario, { diedOf: failure, overdue }: Death): Outcome {
+  const why =
+    overdue === undefined
+      ? { unknown: `the check ended early: ${OUT_OF_MEMORY}`, harnessFailed: true }
+      : { unknown: overdue, wasCutShort: true };
   return {
-    ...(failure === undefined
-      ? { valid: 'unknown', unknown, harnessFailed: true }
-      : { valid: false, failure }),
+    ...(failure === undefined ? { valid: 'unknown', ...why } : { valid: false, failure }),
     operations: 0,
     faults: scenario.faults.map(({ plan }) => `${plan.family} ${plan.kind}`),
     simulatedMs: 0,

@@ -13,7 +13,8 @@ export function evaluatorOn(testbed: Testbed, options: WriteRunOptions): Evaluat
   return {
     width: 1,
     async evaluate(scenario, extras = {}) {
-      const { record, directory } = await writeRun(scenario, testbed, options);
+      const { realLimitMs } = extras;
+      const { record, directory } = await writeRun(scenario, testbed, { ...options, realLimitMs });
       const { results, history } = record;
       const trial = extras.trial === true && { trial: measure({ ...results, scenario, history }) };
       return { ...outcomeOfRun(record), ...trial, directory };
@@ -25,8 +26,8 @@ export function evaluatorOn(testbed: Testbed, options: WriteRunOptions): Evaluat
 export function outcomeOfRun({ results, history, logs }: Omit<RunRecord, 'plan'>): Outcome {
   const { valid, harnessProblems: problems } = results;
   return {
-    ...summarizeRun({ ...results, history, logs, problems }),
     ...(valid === 'unknown' && { unknown: results.summary }),
+    ...summarizeRun({ ...results, history, logs, problems }),
     ...(problems.length > 0 && { harnessFailed: true }),
     simulatedMs: results.durationNs / NANOS_PER_MS,
     checksum: '',

@@ -2,6 +2,8 @@
  * Runs one scenario in memory: cluster, clients, nemesis and history as in any test, without a run directory. `judge`
  * then checks the run in this thread.
  */
+import { HarnessError } from '../../base/errors.ts';
+import { defined } from '../../base/json.ts';
 import type { Time } from '../../base/time.ts';
 import { assertSimulated } from '../../simulator/cluster.ts';
 import type { SimObserver } from '../../simulator/observer.ts';
@@ -9,8 +11,10 @@ import type { SimFuture, SimJournal } from '../../simulator/world.ts';
 import type { LogEntry } from '../../history/checker.ts';
 import type { History } from '../../history/operation.ts';
 import { memoryRecorder } from '../../history/recorder.ts';
+import { CUT, findCut } from '../../history/time-up.ts';
+import { describeCut } from '../../run/drive/cut.ts';
 import { drive } from '../../run/drive/drive.ts';
-import { type DriveOutcome, SILENT } from '../../run/drive/request.ts';
+import { type DriveOutcome, SILENT, createEmptyOutcome } from '../../run/drive/request.ts';
 import { downgradeExpectedErrors } from '../../run/checks/check-run.ts';
 import { followHere } from '../../run/checks/follow.ts';
 import { clusterNodes } from '../../run/cluster-nodes.ts';
@@ -18,6 +22,7 @@ import { collectAbilities } from '../../run/faults/nemesis-spec.ts';
 import { selectDecidingCheckers } from '../../run/checks/online-checks.ts';
 import { assertHealthy } from '../../run/cluster-health.ts';
 import { startCluster } from '../../run/start.ts';
+import { findKind } from '../../run/kind.ts';
 import { findWorkload } from '../../run/load-target.ts';
 import { type TestPlan, formatProblem } from '../../store/results.ts';
 import { listScheduledFamilies } from '../../run/faults/schedule.ts';
@@ -26,6 +31,7 @@ import { checkHere, findSimRuntime, type Testbed } from '../../run/testbed.ts';
 import { toTestPlan, type Scenario } from '../../run/repro/scenario.ts';
 
 export interface SimulatedRun extends DriveOutcome {
+  /** If the run was cut short, it has the `eventLimit` that repeats this. */
   readonly scenario: Scenario;
   readonly plan: TestPlan;
   readonly history: History;
@@ -36,14 +42,18 @@ export interface SimulatedRun extends DriveOutcome {
   /** The virtual time at time 0 of the history. */
   readonly startedNs: number;
   readonly logs: Readonly<Record<string, readonly LogEntry[]>>;
+  /** With `timeUp`, for an application: the number of events that had run at each entry of the history. */
+  readonly eventCounts: readonly number[];
 }
 
-/** Only `future` changes the run. */
+/** Only `future` and the signals change the run. */
 export interface SimulateOptions {
   readonly future?: SimFuture;
   readonly observer?: SimObserver;
   readonly journal?: SimJournal;
   readonly signal?: AbortSignal;
+  /** Cuts the run short when it aborts. */
+  readonly timeUp?: AbortSignal | undefined;
   /** Gets the run's clock before the cluster starts. */
   readonly started?: ((time: Time) => void) | undefined;
 }
@@ -57,6 +67,7 @@ export async function simulate(
   options: SimulateOptions = {},
 ): Promise<SimulatedRun> {
   const { target } = testbed;
+  const kind = findKind(target);
   const plan = toTestPlan(scenario, {
     runId: 'simulation',
     targetName: target.name,
@@ -78,10 +89,11 @@ export async function simulate(
   await runtime.prepare?.(clusterPlan);
   const cluster = runtime.create(clusterPlan);
   assertSimulated(cluster);
-  const { observer, journal, future } = options;
+  const { observer, journal, future, timeUp } = options;
   Object.assign(cluster.world, { observer, journal, future });
   options.started?.(cluster.time);
   const recorder = memoryRecorder();
+  const eventCounts: number[] = [];
   const workload = findWorkload(testbed.target, scenario.workload);
   const checkers =
     scenario.failFast === true && scenario.known === undefined
@@ -101,6 +113,8 @@ export async function simulate(
     worked: () => options.future?.calmDown(),
     follower,
     signal: options.signal ?? new AbortController().signal,
+    timeUp,
+    recorded: timeUp && kind.isCostly ? () => void eventCounts.push(cluster.world.events) : undefined,
     observer: SILENT,
   };
   let outcome: DriveOutcome | undefined;
@@ -108,7 +122,14 @@ export async function simulate(
   let checksum: string;
   try {
     const takeDown = (): Promise<void> => cluster.stop();
-    outcome = await startCluster(cluster, { runtime, plan: clusterPlan, recorder, takeDown });
+    const start = { runtime, plan: clusterPlan, recorder, takeDown, ...defined({ signal: timeUp }) };
+    outcome = await startCluster(cluster, start).catch((error: unknown) => {
+      if (timeUp?.aborted !== true || !(error instanceof HarnessError)) throw error;
+      if (kind.isCostly) cluster.world.freeze();
+      const value = { why: describeCut('the cluster was starting', cluster.world) };
+      recorder.record({ process: 'nemesis', type: 'info', f: CUT, time: 0, value });
+      return createEmptyOutcome(cluster.time.wall());
+    });
     if (outcome === undefined) {
       await assertHealthy(cluster);
       startedNs = cluster.time.now();
@@ -122,7 +143,8 @@ export async function simulate(
   }
   return {
     ...outcome,
-    scenario,
+    scenario: { ...scenario, ...defined({ eventLimit: findCut(recorder.operations)?.events }) },
+    eventCounts,
     plan,
     history: recorder.operations,
     checksum,

@@ -23,7 +23,8 @@ import { moduleBeside } from '../../base/module-url.ts';
 import { startThreadApart, type Thread } from '../../base/threads/thread.ts';
 import { examinedShape, sanitizeProblem } from '../../store/problem-shape.ts';
 import type { CheckResult, FaultRecord, Gap } from '../../store/results.ts';
-import { withTimeUp, TIMED_OUT } from '../../history/time-up.ts';
+import { findCut, withTimeUp, TIMED_OUT } from '../../history/time-up.ts';
+import { isPrefixClosed } from './online-checks.ts';
 import { tellsOfFullDisk } from '../../history/recorder.ts';
 import { hideInTexts } from '../../base/passwords.ts';
 import { findSecretsOfRun } from '../../store/secrets.ts';
@@ -217,6 +218,9 @@ export async function runChecker(
   try {
     const answer = await checker.check(history, context);
     assertVerdict(answer);
+    // What this checker misses may have been about to happen.
+    const cut = answer.valid === false && !isPrefixClosed(checker) ? findCut(history) : undefined;
+    if (cut !== undefined) return unfinishedResult(checker.name, cut.why, performance.now() - begun);
     const verdict = hideInTexts(
       requireEvidence(answer),
       findSecretsOfRun(answer.valid === true ? [] : history),

@@ -8,7 +8,7 @@
  * - the system hardly worked under faults (service.ts);
  * - a fault was injected, and no probe confirmed it;
  * - the run has not shown what its plan requires (requirements.ts);
- * - the harness had a problem.
+ * - the run was cut short (drive/cut.ts), or the harness had a problem.
  *
  * The summary says all this in a sentence.
  */
@@ -18,6 +18,7 @@ import { type CheckContext, type Problem, type Validity, worst } from '../../his
 import { countOutcomes, type History } from '../../history/operation.ts';
 import { PROGRESS } from '../../history/progress.ts';
 import { RECOVERY } from '../../history/recovery.ts';
+import { findCut } from '../../history/time-up.ts';
 import { formatDuration, NANOS_PER_MS } from '../../base/time.ts';
 import { collectCheckers } from './checkers.ts';
 import { type ClaimsRequest, NONE_SUCCEEDED, judgeClaims, lacksSuccess } from './claims.ts';
@@ -93,7 +94,8 @@ const NO_CLIENTS: ReturnType<typeof judgeService> = {
 /** Judges a run. A check does not count if the target makes none of its claims under the run's faults. */
 export function judgeRun(evidence: Evidence): Judgement {
   const { plan, target, history, faults, stopped } = evidence;
-  const hadFinalReads = plan.final !== false && stopped === undefined;
+  const cut = findCut(history);
+  const hadFinalReads = plan.final !== false && stopped === undefined && cut === undefined;
   const checks = hadFinalReads ? evidence.checks.map(requireReadBack) : evidence.checks;
   const workload = target.workloads.find(({ name }) => name === plan.workload);
   // Claims and service are about clients under faults, and a search for races has neither.
@@ -111,6 +113,7 @@ export function judgeRun(evidence: Evidence): Judgement {
   const occurred = collectRunEvidence({ history, faults, checks, claims, counts, workload: plan.workload });
   const { missing } = new Checklist(runRequirements(plan), []).add(occurred);
   const doubts = [
+    cut?.why,
     ...describeUnconfirmedFaults(faults),
     missing.length === 0 ? undefined : describeMissing(missing, suggestFaultRemedy(plan)),
     explainNothingTested(evidence, claims, targetCheckers),
@@ -131,7 +134,7 @@ export function judgeRun(evidence: Evidence): Judgement {
     wasAsked ? unread?.examined?.unread : undefined,
   );
   const rank = (check: CheckResult): number => {
-    if (hasOnlyKnown(check, plan.known)) return 1;
+    if (hasOnlyKnown(check, plan.known, faults)) return 1;
     const hasBroken = plan.known === undefined ? stopped?.checker === ASSERTIONS : check.valid === false;
     return check.checker === ASSERTIONS && hasBroken ? -1 : 0;
   };

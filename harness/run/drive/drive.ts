@@ -3,7 +3,7 @@
  * pauses in which it recovers (phases/); all faults are healed; if the plan asks for it, a minority is removed and the
  * rest must make progress; then the workload's final operations read everything that was used. A violation that is
  * found on the way ends the clients' work, and only healing follows. Failures of the harness itself become problems of
- * the run, and the history is kept in any case.
+ * the run, and the history is kept in any case. A run whose real time is up is cut short (cut.ts).
  */
 import { messageOf, UsageError } from '../../base/errors.ts';
 import { isJsonObject, defined, type Json, type JsonObject } from '../../base/json.ts';
@@ -18,17 +18,19 @@ import { withDeadline } from '../../generator/time.ts';
 import { ASSERTIONS, type Broken } from '../../history/assertions.ts';
 import type { Problem } from '../../history/checker.ts';
 import { ANSWER } from '../../history/errors.ts';
-import { RESTARTED } from '../../history/external/background.ts';
+import { RESTARTED, SERVICES } from '../../history/external/background.ts';
 import { findCrashChecker, isCrash } from '../../history/external/crashes.ts';
 import { type Operation, isClient } from '../../history/operation.ts';
 import { PROGRESS_START, PROGRESS_STOP } from '../../history/progress.ts';
 import type { Recorder } from '../../history/recorder.ts';
 import { RECOVERY, UNHEALTHY } from '../../history/recovery.ts';
+import { CUT, type Cut } from '../../history/time-up.ts';
 import type { EarlyStop } from '../../store/results.ts';
 import { BackgroundWork } from '../application/background.ts';
 import { Instances } from '../application/instances.ts';
 import { describeViolation, stopsAtFailure } from '../checks/online-checks.ts';
 import { type Clients, createClients, createWork } from './clients.ts';
+import { CutWatch } from './cut.ts';
 import { findProblemAfterHealing, watchNodes, watchRuntime } from '../cluster-health.ts';
 import { type DriveOutcome, type DriveRequest, type LiveCounts, moveToHost } from './request.ts';
 import { Nemesis } from '../faults/nemesis.ts';
@@ -90,6 +92,10 @@ class Drive {
   /** Aborts when clients must stop: also at a violation, after which all faults are healed and no operation follows. */
   readonly #clientsStopped: AbortSignal;
   #earlyStop: EarlyStop | undefined;
+  /** What the run is doing, in words that follow "while". */
+  #phase = 'the clients were working';
+  /** Present once the run was cut short. What happens from then on is not part of it. */
+  #cut: { readonly value: Cut; readonly time: number; readonly outcome: DriveOutcome } | undefined;
   #watched: readonly string[] | undefined;
   /** The bug in the target that keeps it from being tested. */
   #targetError: UsageError | undefined;
@@ -119,9 +125,15 @@ class Drive {
     this.#instances = instances;
     this.#sink = {
       record: (entry) => {
+        // The entry about services says that the history is an application's.
+        if (this.#cut !== undefined)
+          return entry.process === 'nemesis' && entry.f === SERVICES
+            ? recorder.record({ ...entry, time: this.#cut.time })
+            : { ...entry, index: -1 };
         const answer = instances?.findNewAnswer(entry, this.#nemesis.records);
         if (answer !== undefined) this.#recordMarker(ANSWER, answer, entry.time);
         const operation = this.#countOperation(recorder.record(entry));
+        request.recorded?.();
         instances?.add(operation);
         this.#recovery.add(operation);
         follower?.add(operation);
@@ -188,41 +200,65 @@ class Drive {
       this.#addProblem(title, messageOf(error));
       this.#stop.abort();
     });
+    const cutWatch = new CutWatch(this.#request, this.#cluster, this.#kind, {
+      describePhase: () => (this.#recovery.isWaiting ? 'it waited for the system to recover' : this.#phase),
+      cut: (value) => this.#cutShort(value),
+    });
     const clientWarnings: string[] = [];
     try {
       await watcher.start?.();
       await this.#runMainPhase();
       this.#request.worked?.();
-      await this.#heal();
+      this.#phase = 'the faults were being healed';
+      if (!cutWatch.hasFrozen) await this.#heal();
+      this.#phase = 'it waited for progress or background work';
       if (!this.#clientsStopped.aborted) await this.#runProgressPhase();
       if (!this.#clientsStopped.aborted) await watcher.drain?.(this.#clientsStopped);
+      this.#phase = 'it made its final operations and checks of the data';
       if (!this.#clientsStopped.aborted && this.#request.final !== false) await this.#runFinalPhase();
       await watcher.finish?.(this.#clientsStopped);
       if (this.#targetError !== undefined) throw this.#targetError;
-      if (!signal.aborted)
+      if (!signal.aborted && this.#cut === undefined)
         clientWarnings.push(...this.#clients.results.conclude(this.#earlyStop !== undefined));
     } catch (error) {
       // Some faults recur until they are healed, so heal them before the cluster stops.
       for (const { f, id } of this.#nemesis.healing) await this.#nemesis.perform(f, id);
-      throw error;
+      // A frozen database fails the first check of an invariant.
+      if (!cutWatch.hasFrozen) throw error;
     } finally {
+      cutWatch.stop();
       this.#stop.abort();
       for (const worker of this.#clients.workers) worker.close();
       follower?.signal.removeEventListener('abort', stopEarly);
       await watched;
       await watcher.stop?.();
     }
-    if (signal.aborted) this.#addProblem('Interrupted', 'The run was stopped before its time limit.');
+    if (this.#cut === undefined) return this.#buildOutcome(clientWarnings);
+    const { time, value, outcome } = this.#cut;
+    this.#recorder.record({ process: 'nemesis', type: 'info', f: CUT, time, value });
+    // Nodes that are not frozen were healed meanwhile, and their logs need the faults' whole records.
+    return cutWatch.hasFrozen ? outcome : this.#buildOutcome([]);
+  }
+
+  #buildOutcome(clientWarnings: readonly string[]): DriveOutcome {
+    if (this.#request.signal.aborted)
+      this.#addProblem('Interrupted', 'The run was stopped before its time limit.');
     for (const failure of this.#nemesis.failures) this.#addProblem('A fault operation failed', failure);
     return {
       startedMs: this.#startedMs,
-      faults: this.#nemesis.records,
+      faults: [...this.#nemesis.records],
       happened: this.#nemesis.happened,
-      problems: this.#problems,
+      problems: [...this.#problems],
       notes: [...clientWarnings, ...(this.#cluster.notes ?? [])],
-      keyPrefix,
+      keyPrefix: this.#cluster.system?.keyPrefix ?? '',
       ...defined({ watched: this.#watched, stopped: this.#earlyStop }),
     };
+  }
+
+  #cutShort(value: Cut): void {
+    this.#cut = { value, time: this.#time.now(), outcome: this.#buildOutcome([]) };
+    this.#request.observer.phase(value.why, 'routine');
+    this.#stop.abort();
   }
 
   /** Node programs show their statuses. An external system shows its data, and what it does in the background. */
@@ -261,7 +297,7 @@ class Drive {
 
   /** A violation was found: no more operations begin, and those in flight still end. */
   #stopEarly(violation: Omit<EarlyStop, 'time'>): void {
-    if (this.#earlyStop !== undefined) return;
+    if (this.#earlyStop !== undefined || this.#cut !== undefined) return;
     this.#earlyStop = { ...violation, time: this.#time.now() };
     this.#request.observer.phase(`stopping: ${violation.why}`, 'routine');
     this.#violated.abort();
@@ -337,6 +373,7 @@ class Drive {
       signal: this.#stopped,
       hasCrashed: (node) => this.#crashes.some((crash) => crash.node === node),
     });
+    if (this.#cut !== undefined) return;
     this.#isHealthy = unhealthy === undefined && view?.pending !== true;
     if (unhealthy === undefined) this.#nemesis.confirmAllHealed();
     else if (unhealthy.blamesSystem)

@@ -37,6 +37,8 @@ export interface RunSetup extends ProgressRequest {
   readonly operations?: readonly ScheduledOperation[] | undefined;
   /** Ends the test early; what was recorded is kept. */
   readonly signal: AbortSignal;
+  /** Aborts when the run's real time is up. The run is then cut short, and checked as far as it came (cut.ts). */
+  readonly timeUp?: AbortSignal | undefined;
   readonly observer: RunObserver;
 }
 
@@ -50,6 +52,8 @@ export interface DriveRequest extends RunSetup {
   readonly note?: (facts: RunFacts) => void;
   /** Called when the clients' work has ended, before healing and the final operations. */
   readonly worked?: () => void;
+  /** Called after each entry of the history, until the run is cut short. */
+  readonly recorded?: (() => void) | undefined;
 }
 
 /** Everything that a test produces besides its history. */
@@ -66,6 +70,11 @@ export interface DriveOutcome {
   readonly keyPrefix: string;
   /** Present if a violation ended it early. */
   readonly stopped?: EarlyStop;
+}
+
+/** The outcome of a run whose clients never began. */
+export function createEmptyOutcome(startedMs: number): DriveOutcome {
+  return { startedMs, faults: [], happened: [], problems: [], notes: [], keyPrefix: '' };
 }
 
 /** The request as the code inside `Cluster.enter` needs it: with the run's own copy of the target. */

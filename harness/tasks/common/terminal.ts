@@ -1,6 +1,6 @@
 /**
- * Shows the progress of a running command. Brief progress is one line that a terminal overwrites, and a log gets only
- * the first step. Verbose progress keeps a line for each step. Warnings always stay. Progress goes to standard error,
+ * Shows the progress of a running command. Brief progress is one line that a terminal overwrites, and a log gets the
+ * first step, and a line now and then while a step lasts. Verbose progress keeps a line for each step. Warnings always stay. Progress goes to standard error,
  * so standard output holds only results.
  */
 import { fromHere, knownWidth } from '../../base/shell.ts';
@@ -11,8 +11,8 @@ import type { LiveCounts, RunObserver } from '../../run/drive/request.ts';
 
 const TERMINAL_INTERVAL_MS = 250;
 const PLAIN_INTERVAL_MS = 5000;
-/** Some CI services cancel a job that prints nothing for ten minutes. */
-const BRIEF_INTERVAL_MS = 300_000;
+/** The pauses of a brief log double. Some CI services cancel a job that prints nothing for ten minutes. */
+const BRIEF_INTERVAL_MS = { first: 15_000, longest: 300_000 };
 const PLAIN_COLUMNS = 160;
 const CLEAR_LINE = '\r\u001b[2K';
 
@@ -75,12 +75,14 @@ export function terminalObserver(
   };
   const watch = (show: (columns: number) => string): void => {
     clearInterval(timer);
-    timer = isTerminal
-      ? setInterval(() => draw(show), TERMINAL_INTERVAL_MS)
-      : setInterval(
-          () => stream.write(`  ${printable(show(PLAIN_COLUMNS))}\n`),
-          brief ? BRIEF_INTERVAL_MS : PLAIN_INTERVAL_MS,
-        );
+    const log = (waitMs: number): void => {
+      timer = setTimeout(() => {
+        stream.write(`  ${printable(show(PLAIN_COLUMNS))}\n`);
+        log(brief ? Math.min(2 * waitMs, BRIEF_INTERVAL_MS.longest) : waitMs);
+      }, waitMs);
+    };
+    if (isTerminal) timer = setInterval(() => draw(show), TERMINAL_INTERVAL_MS);
+    else log(brief ? BRIEF_INTERVAL_MS.first : PLAIN_INTERVAL_MS);
   };
   return {
     end,
