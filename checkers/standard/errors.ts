@@ -24,6 +24,7 @@ import {
   type History,
   type Operation,
 } from '../../harness/history/operation.ts';
+import { explainByCrashes } from '../../harness/history/external/crashes.ts';
 import { waitsIn } from '../../harness/history/recovery.ts';
 import { isApplicationRun } from '../../harness/history/external/background.ts';
 import {
@@ -147,10 +148,12 @@ function calmOutcomes(history: History, isByNode: boolean): Map<string, Operatio
   // The errors of an instance that did not recover are a finding of the check `recovery`.
   const { healed = 0, lags = [] } = waitsIn(history).at(-1)?.value ?? {};
   const isLag = ({ f, time }: Operation): boolean => time >= healed && lags.some((lag) => lag.f === f);
+  const isCrashed = explainByCrashes(history);
   const outcomes = calmParts(history).flatMap((part, faultsBefore) => {
     const served = new Set<string>();
     return pairCalls(part).flatMap(({ completion }) => {
-      if (completion === undefined || (faultsBefore > 0 && isLag(completion))) return [];
+      if (completion === undefined || isCrashed(completion) || (faultsBefore > 0 && isLag(completion)))
+        return [];
       const { f, node, type } = completion;
       const place = isByNode && faultsBefore > 0 && node !== undefined ? `${f} ${node}` : f;
       if (type === 'ok') served.add(f).add(place);
