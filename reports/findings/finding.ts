@@ -12,6 +12,8 @@ export interface SearchFinding {
   readonly failure: string;
   /** The number of runs that showed it. */
   readonly runs: number;
+  /** The seeds of those runs. */
+  readonly seeds?: readonly string[] | undefined;
   /** Kinds of fault, such as `statements:reply`. Empty if it occurs without faults. */
   readonly needs: readonly string[];
   /** Present if several sets of faults each trigger it. `needs` then has the faults of all. */

@@ -129,7 +129,7 @@ export class Sender {
 }
 
 function isFailureLine({ line, valid }: JournalLine): boolean {
-  return line === 'kept' || valid === false;
+  return line === 'kept' || line === 'finding' || valid === false;
 }
 
 /** The finished lines of a file that is being written, from this offset on. */

@@ -21,7 +21,7 @@ describe('the findings in the summary of a search', () => {
 
   it('should have their sentences if they are few, and all details if there is one', () => {
     assert.match(summarize(withFindings(3)), /Order 3 was paid twice/);
-    assert.match(summarize(withFindings(1)), /1 run; needs kill\n[^]*^Code +src\/pay\.ts:12\n[^]*^Repeat /m);
+    assert.match(summarize(withFindings(1)), /1 run; needs kill;[^]*^Code +src\/pay\.ts:12\n[^]*^Repeat /m);
   });
 
   it('should fit the screen, be listed or counted, and be followed by their page', () => {
