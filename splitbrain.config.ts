@@ -7,7 +7,7 @@ const all = Object.keys(targets);
 export default defineSuite({
   budget: '8m',
   oldFailures: 'report',
-  profiles: { night: { budget: '2h', seeds: 'fresh', scale: 15 } },
+  profiles: { night: { budget: '2h', seeds: 'fresh', scale: 15, keepGoing: true } },
   tests: [
     { target: all, runtime: 'sim', runs: 10 },
     { target: all, runtime: 'docker', timeLimit: '10s', runs: 2 },

@@ -16,7 +16,7 @@ import { only } from '../external/shape.ts';
 import { DURATION, FLAG, type OptionType, choice, isText } from '../plan/option-types.ts';
 import { OPTION_ROWS, type OptionName } from '../plan/options.ts';
 import type { KnownFailure, Profile, RaceOptions, SuiteConfig, SuiteTest } from './config.ts';
-import { checkerInName } from '../history/failure-name.ts';
+import { checkerInName, parseFindingName } from '../history/failure-name.ts';
 
 export const DEFAULT_PROFILE = 'default';
 
@@ -100,7 +100,8 @@ const KNOWN = only({
   variant: TEXT.optional(),
   failure: each(
     "one kind of failure as the summary names it, such as 'linearizable: stale read' (a whole claim cannot be excused)",
-    (value) => isText(value) && (/^[^:]+: \S/.test(value) || isFatal(checkerInName(value))),
+    (value) =>
+      isText(value) && (/^[^:]+: \S/.test(value) || isFatal(checkerInName(parseFindingName(value).failure))),
   ),
   reason: kind('the reason why the failure is accepted, such as the URL of its issue', isText),
   expires: kind("an expiry date, such as '2027-03-01'", (value) => z.iso.date().safeParse(value).success),
@@ -110,6 +111,7 @@ const PROFILE = optional<keyof Profile>({
   budget: single(DURATION),
   seeds: oneOf('tree', 'fresh'),
   scale: kind('a number above 0', (value) => Number.isFinite(value) && (value as number) > 0),
+  keepGoing: single(FLAG),
   oldFailures: oneOf('block', 'report'),
 });
 

@@ -60,7 +60,7 @@ export interface KnownFailure {
   readonly variant?: string;
   /**
    * The failure as the summary names it, such as `linearizable: stale read`; or several. A message in brackets may end
-   * with `*`.
+   * with `*`. A name that ends with faults, such as `under kill`, excuses only the runs that had them.
    */
   readonly failure: Each<string>;
   /** Why the failure is accepted, such as the URL of its issue. */
@@ -77,6 +77,8 @@ export interface Profile {
   readonly seeds?: 'tree' | 'fresh';
   /** Multiplies the runs of every entry that must pass. */
   readonly scale?: number;
+  /** Whether simulated searches go on as `explore --keep-going` does, and `failFast` ends no entry. Default: no. */
+  readonly keepGoing?: boolean;
   /** Whether a failure blocks if it also shows on the base commit. Default: `block`. */
   readonly oldFailures?: 'block' | 'report';
 }

@@ -174,7 +174,8 @@ import { defineSuite } from 'splitbrain/suite';
 export default defineSuite({
   budget: '5m', // the time limit for all runs on one machine
   profiles: {
-    night: { budget: '30m', seeds: 'fresh', scale: 50 }, // --profile night: 50 times the runs, with new seeds
+    // --profile night: 50 times the runs, with new seeds. It looks behind each failure, and lists all that it finds.
+    night: { budget: '30m', seeds: 'fresh', scale: 50, keepGoing: true },
   },
   tests: [
     ${tests.join('\n    ')}
@@ -185,5 +186,5 @@ export default defineSuite({
     /\bnight\b/.test(existing)
       ? undefined
       : 'for nightly pipelines, add this setting to the file: profiles: { night: ' +
-        "{ budget: '30m', seeds: 'fresh', scale: 50 } }",
+        "{ budget: '30m', seeds: 'fresh', scale: 50, keepGoing: true } }",
 });

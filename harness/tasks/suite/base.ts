@@ -16,7 +16,8 @@ import { symptomsOf } from '../../store/results.ts';
 import { RUN_FILES } from '../../store/directory.ts';
 import { type FailedRuns, groupFailures, isKept } from '../../suite/findings.ts';
 import { isUnchanged } from '../../suite/git.ts';
-import type { BaseLine, JournalWriter, RunLine } from '../../suite/journal.ts';
+import type { BaseLine, JournalWriter } from '../../suite/journal.ts';
+import type { RunPart } from '../../suite/split-runs.ts';
 import { withProgress, type Watch } from '../common/cluster-steps.ts';
 import { type BaseSettings, type InBase, launchOnBase, prepareBase } from './base-checkout.ts';
 import type { PlannedEntry } from './entry.ts';
@@ -73,12 +74,14 @@ export async function tryOnBase(
 
 async function tryGroup(
   entry: PlannedEntry,
-  { runs, failure }: FailedRuns,
+  { runs: all, failure, finding }: FailedRuns,
   request: BaseRequest,
 ): Promise<Omit<BaseLine, 'line' | 'entry' | 'failure'>> {
   const { target, runtime } = entry.about;
   if (isPath(target) && request.inBase(target) === undefined)
     throw new HarnessError(`the base commit does not contain ${target}`);
+  // The other runs of a finding had more faults, under which the base may fail in the same way for another reason.
+  const runs = all.filter(({ seed }) => finding === undefined || seed === finding.seed);
   // Try one run of each symptom first. The failure counts as old only if the base shows every symptom.
   const unlike = [...Map.groupBy(runs, ({ failures }) => String(failures)).values()].map(([first]) => first);
   const chosen = [...new Set([...unlike, ...runs])].slice(0, TRIED_MAX[runtime === 'sim' ? 'sim' : 'real']);
@@ -110,7 +113,7 @@ function findDoubt({ testbed }: PlannedEntry, base: BaseSettings): string | unde
 /** The kinds of failures that the run shows on the base. Rejects if it cannot be run there. */
 async function tryRun(
   entry: PlannedEntry,
-  run: RunLine,
+  run: RunPart,
   failure: string,
   request: BaseRequest,
 ): Promise<string[]> {
@@ -143,7 +146,7 @@ async function tryRun(
 /** The commands that repeat a run. A shrunk run is tried too, because a short run survives more changes to the code. */
 function listRepeatCommands(
   entry: PlannedEntry,
-  { seed, directory, failures = [], findings }: RunLine,
+  { seed, directory, failures = [], findings, finding }: RunPart,
   request: BaseRequest,
 ): string[][] {
   if (entry.createScenario === undefined) return Array.from({ length: REAL_TRIES }, () => entry.words(seed));
@@ -157,7 +160,8 @@ function listRepeatCommands(
   }
   const file = directory === undefined ? '' : join(request.store, directory, RUN_FILES.repro);
   const repro = existsSync(file) ? readRepro(file) : undefined;
-  const scenarios = [own, ...(repro?.shrunk === undefined ? [] : [repro.scenario])];
+  const shrunk = repro?.shrunk === undefined ? [] : [repro.scenario];
+  const scenarios = finding?.seed === seed && repro !== undefined ? [repro.scenario] : [own, ...shrunk];
   return scenarios.map((scenario) => ['replay', writeBaseRepro(scenario, request), '--runtime=sim']);
 }
 

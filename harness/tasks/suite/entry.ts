@@ -38,6 +38,8 @@ export interface PlannedEntry {
   readonly known?: readonly string[] | undefined;
   readonly isSearched?: boolean;
   readonly failFast?: boolean;
+  /** Whether its failures are sorted into findings, whose faults later runs mostly avoid. */
+  readonly isTriaged?: boolean;
   readonly invocation?: Runs['invocation'];
   readonly shrinkMs?: number | undefined;
 }

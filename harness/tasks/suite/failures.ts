@@ -4,6 +4,7 @@ import type { SearchFinding } from '../../../reports/index.ts';
 import { messageOf } from '../../base/errors.ts';
 import type { Evaluator } from '../../explore/evaluate/evaluate.ts';
 import type { Found } from '../../explore/explore.ts';
+import type { Triage } from '../../explore/findings/triage.ts';
 import type { Testbed } from '../../run/testbed.ts';
 import type { NewRun } from '../../run/run.ts';
 import { simRuntime } from '../../simulator/runtime.ts';
@@ -14,6 +15,7 @@ import type { Watch } from '../common/cluster-steps.ts';
 import { followUp } from '../failure/follow-up.ts';
 import { storeFailure } from '../failure/store.ts';
 import { type FailureSummary, summarizeFailure } from '../failure/summary.ts';
+import { followUpFindings } from '../search/findings.ts';
 import type { PlannedEntry } from './entry.ts';
 import { inStore } from './lines.ts';
 import { linkLatest } from '../../store/directory.ts';
@@ -68,6 +70,26 @@ export async function followUpFirstFailures(
       );
     journal.add(keptLine(place, summarizeFailure(failure, simRuntime), store));
   }
+}
+
+/** Stores and shrinks the findings of an entry. Together they get as much time as the first failures of a shard. */
+export async function journalFindings(
+  findings: Triage['findings'],
+  place: number,
+  { testbed, shrinkMs }: PlannedEntry,
+  journal: JournalWriter,
+  context: { readonly evaluator: Evaluator; readonly watch: Watch },
+): Promise<void> {
+  const { store } = journal;
+  const shrinking = shrinkMs === undefined ? undefined : { eachMs: shrinkMs, allMs: SHRUNK_MAX * shrinkMs };
+  const listed = await followUpFindings(findings, {
+    ...context,
+    testbed,
+    runtime: simRuntime,
+    store,
+    shrinking,
+  });
+  for (const finding of listed) journal.add(findingLine(place, finding, store));
 }
 
 export function findingLine(

@@ -3,6 +3,7 @@ import { relative, sep } from 'node:path';
 import { EXIT } from '../../base/errors.ts';
 import { defined } from '../../base/json.ts';
 import type { Outcome } from '../../explore/evaluate/evaluate.ts';
+import { listPlannedKinds } from '../../explore/findings/scenarios.ts';
 import { fatalName } from '../../history/failure-name.ts';
 import { keepRelevant } from '../../run/checks/requirements.ts';
 import { withMoreTime } from '../../history/time-up.ts';
@@ -27,7 +28,12 @@ export function inStore(store: string, directory: string): string {
 
 export function simulatedFacts(entry: JournalEntry, scenario: Scenario, outcome: Outcome): RunFacts {
   const planned = [...new Set(scenario.faults.map(({ plan }) => plan.family))];
-  return { ...toFacts(entry, scenario.workload, outcome), ...(outcome.valid === 'unknown' && { planned }) };
+  // A run that ended its process has confirmed no fault.
+  const { faultKinds = listPlannedKinds(scenario) } = outcome;
+  return {
+    ...toFacts(entry, scenario.workload, { ...outcome, faultKinds }),
+    ...(outcome.valid === 'unknown' && { planned }),
+  };
 }
 
 export function launchedFacts(entry: JournalEntry, { run, code, error }: Launched, store: string): RunFacts {

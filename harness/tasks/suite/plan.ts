@@ -27,6 +27,7 @@ import {
   toJournalRequirements,
   resolveTarget,
 } from './entry.ts';
+import { checkKnownFaults, goPastFailures, matchKnownFailures, withKnown } from './past-failures.ts';
 import { isRaceEntry, planRaceEntry } from './races.ts';
 import { findRegressions, planRegression } from './regressions.ts';
 
@@ -100,12 +101,16 @@ export async function planSuite(source: SuiteSource, selection: Selection): Prom
   const candidates = [...listRegressions(source), ...listTests(source, profile, settings)];
   const revision = revisionAt(home);
   const seeds = chooseSeed(selection, settings, revision, candidates);
-  const chosen = await choose(candidates, selection, seeds.seed);
+  const { keepGoing = false } = settings;
+  // In a search that keeps going, a run depends on the findings before it, so its seed alone does not repeat it.
+  const only =
+    keepGoing && selection.only ? new Map([...selection.only].map(([name]) => [name, []])) : selection.only;
+  const chosen = await choose(candidates, { ...selection, only }, seeds.seed);
   if (chosen.length === 0) throw new UsageError(explainEmptySelection(candidates, profile));
   const work = chosen.map(({ entry }) => estimateWork(entry, durations));
   const shares = sharesOf(work, shard);
   const entries = chosen.map(({ entry }, place) => ({
-    ...entry,
+    ...(keepGoing ? goPastFailures(entry) : entry),
     name: entry.about.name,
     kind: entry.about.kind,
     share: shares[place],
@@ -113,6 +118,7 @@ export async function planSuite(source: SuiteSource, selection: Selection): Prom
     isExclusive: isExclusive(entry),
   }));
   const rules = { oldFailures: settings.oldFailures ?? 'block', known: matchKnownFailures(source, entries) };
+  const warnings = [...warnOfMissingFolder(source), ...checkKnownFaults(source, entries[0])];
   const mayBeOld = selection.hasBase === true && rules.oldFailures === 'report';
   return {
     entries: entries.map((entry, place) => withKnown(entry, place, rules.known, mayBeOld)),
@@ -124,6 +130,7 @@ export async function planSuite(source: SuiteSource, selection: Selection): Prom
         work,
         chosen.map(({ content }) => content),
         ...entries.flatMap(({ about }) => coverageIdentity(about)),
+        ...(keepGoing ? ['keepGoing'] : []),
       ]),
       config: file && fromHere(resolve(file)),
       profile: profile === DEFAULT_PROFILE ? undefined : profile,
@@ -132,26 +139,9 @@ export async function planSuite(source: SuiteSource, selection: Selection): Prom
       budgetMs,
       leftOut: candidates.length - chosen.length,
       ...rules,
-      warnings: warnOfMissingFolder(source),
+      warnings: warnings.length === 0 ? undefined : warnings,
       entries: entries.map(({ about, share }) => ({ ...about, share: share.count })),
     },
-  };
-}
-
-/** Lets the entry's runs go on past a failure that the gate may excuse, so that the other checks see a whole run. */
-function withKnown<Planned extends PlannedEntry>(
-  entry: Planned,
-  place: number,
-  all: ShardPlan['known'],
-  mayBeOld: boolean,
-): Planned {
-  const { about, createScenario } = entry;
-  const known = all.filter(({ entries }) => entries.includes(place)).flatMap(({ failures }) => failures);
-  if (about.kind === 'caught' || (known.length === 0 && !mayBeOld)) return entry;
-  return {
-    ...entry,
-    known,
-    ...(createScenario && { createScenario: (seed: string) => ({ ...createScenario(seed), known }) }),
   };
 }
 
@@ -165,14 +155,14 @@ function listRegressions(source: SuiteSource): Candidate[] {
 }
 
 /** A missing folder is not an error, because git keeps no empty one. */
-function warnOfMissingFolder(source: SuiteSource): string[] | undefined {
+function warnOfMissingFolder(source: SuiteSource): string[] {
   const directory = regressionsDirectory(source);
-  if (source.file === undefined || existsSync(directory)) return undefined;
+  if (source.file === undefined || existsSync(directory)) return [];
   let missing = directory;
   while (!existsSync(dirname(missing))) missing = dirname(missing);
   const folders = filesIn(dirname(missing)).flatMap((entry) => (entry.isDirectory() ? entry.name : []));
   const hint = didYouMean(basename(missing), folders);
-  if (source.config.regressions === undefined && hint === '') return undefined;
+  if (source.config.regressions === undefined && hint === '') return [];
   const where = source.place(['regressions']);
   return [`${where}: the folder ${fromHere(directory)} does not exist${hint}, so no regression was run.`];
 }
@@ -284,25 +274,4 @@ function estimateWork(entry: PlannedEntry, durations: ReadonlyMap<string, number
   if (about.kind === 'caught')
     return { runs, costMs: measured ?? runMs * Math.min(runs, RUNS_TO_CATCH), together };
   return { runs, costMs: (measured ?? runMs) * (together === undefined ? 1 : runs), together };
-}
-
-/** Refuses a known failure that matches no test: it is a typing mistake that would later turn the gate red. */
-function matchKnownFailures(
-  { config, home, place }: SuiteSource,
-  entries: readonly PlannedEntry[],
-): ShardPlan['known'] {
-  const targets = config.tests.flatMap(({ target }) => target);
-  return (config.knownFailures ?? []).flatMap(({ target, variant, failure, reason, expires }, index) => {
-    const here = resolveTarget(home, target);
-    const own = [...entries.keys()].filter((at) => {
-      const { about } = entries[at];
-      return about.target === here && about.variant === variant && about.kind !== 'caught';
-    });
-    if (own.length > 0) return { entries: own, failures: [failure].flat(), reason, expires };
-    if (targets.some((other) => resolveTarget(home, other) === here)) return [];
-    throw new UsageError(
-      `${place(['knownFailures', index, 'target'])}: no test has the target "${target}"` +
-        `${didYouMean(target, targets)}; write it as in the tests, or remove the known failure`,
-    );
-  });
 }

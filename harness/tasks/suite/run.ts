@@ -7,6 +7,7 @@ import { resolve } from 'node:path';
 import { UsageError, messageOf } from '../../base/errors.ts';
 import type { Evaluator } from '../../explore/evaluate/evaluate.ts';
 import { poolEvaluator } from '../../explore/evaluate/pool.ts';
+import { type Rerun, Triage } from '../../explore/findings/triage.ts';
 import type { TestbedModules } from '../../run/testbed.ts';
 import { plural, printable } from '../../base/words.ts';
 import { nameSimulator } from '../../run/repro/repro.ts';
@@ -20,7 +21,7 @@ import type { Watch } from '../common/cluster-steps.ts';
 import { keepRepro } from '../failure/store.ts';
 import type { BaseSettings } from './base-checkout.ts';
 import { tryOnBase } from './base.ts';
-import { type FirstFailure, followUpFirstFailures } from './failures.ts';
+import { type FirstFailure, followUpFirstFailures, journalFindings } from './failures.ts';
 import { launch } from './launch.ts';
 import { type RunFacts, inStore, launchedFacts, simulatedFacts, troubleFacts } from './lines.ts';
 import type { SuitePlan } from './plan.ts';
@@ -75,6 +76,8 @@ class ShardRun {
   readonly #begun = performance.now();
   /** The first failure for each entry and kind of failure. */
   readonly #firsts = new Map<string, FirstFailure>();
+  /** By the index of the entry. */
+  readonly #triages = new Map<number, Triage>();
   readonly #announced = new Set<string>();
   readonly #underWay = new Set<QueuedRun>();
   #failed = 0;
@@ -84,6 +87,8 @@ class ShardRun {
     this.#context = context;
     this.#journal = new JournalWriter(context.store, plan.header);
     this.#queue = new RunQueue(plan.entries, plan.header.seed);
+    for (const [place, { isTriaged, testbed }] of plan.entries.entries())
+      if (isTriaged === true) this.#triages.set(place, new Triage({ families: testbed.families }));
   }
 
   async run(): Promise<Journal> {
@@ -100,8 +105,16 @@ class ShardRun {
       this.#say(`running ${entries}, ${simulators.jobs} at a time, with seed ${this.#plan.header.seed}`);
       await Promise.all(Array.from({ length: simulators.jobs }, () => this.#work()));
       watch.observer.end();
-      const firsts = [...this.#firsts.values()];
+      // A triage has better examples, but sets known failures aside.
+      const firsts = [...this.#firsts.values()].filter(
+        ({ entry, lead }) => !entry.isTriaged || lead.status === 'known',
+      );
       await followUpFirstFailures(firsts, this.#journal, ({ modules }) => simulators.get(modules), watch);
+      for (const [place, { findings }] of this.#triages) {
+        const entry = this.#plan.entries[place];
+        const evaluator = simulators.get(entry.testbed.modules);
+        await journalFindings(findings, place, entry, this.#journal, { evaluator, watch });
+      }
       if (base !== undefined)
         await tryOnBase(base, this.#plan, this.#journal, { jobs: simulators.jobs, watch });
       if (!watch.signal.aborted) this.#journal.close(this.#queue.left);
@@ -142,14 +155,27 @@ class ShardRun {
       this.#journal.add(line);
       this.#announce(line);
       this.#queue.end(queued, line.ms, this.#isLast(line));
+      await this.#investigate(queued.entry);
     }
+  }
+
+  /** Reruns the entry's new failures with fewer faults. One that cannot be rerun keeps the faults of its runs. */
+  async #investigate(place: number): Promise<void> {
+    const triage = this.#triages.get(place);
+    const rerun: Rerun = async (scenario) => {
+      const evaluator = this.#context.simulators.get(this.#plan.entries[place].testbed.modules);
+      return this.#leftMs > 0 ? evaluator.evaluate(scenario).catch(() => undefined) : undefined;
+    };
+    while (this.#leftMs > 0 && (await triage?.investigate(rerun)) === true);
   }
 
   async #make({ entry: place }: QueuedRun, seed: string): Promise<RunFacts> {
     const { store, simulators, watch } = this.#context;
     const entry = this.#plan.entries[place];
     const { about, known } = entry;
-    const scenario = entry.createScenario?.(seed);
+    const triage = this.#triages.get(place);
+    const drawn = entry.createScenario?.(seed);
+    const scenario = drawn && (triage?.steer(drawn) ?? drawn);
     if (scenario === undefined || about.runtime !== 'sim') {
       const words =
         scenario !== undefined && about.kind === 'regression'
@@ -162,6 +188,7 @@ class ShardRun {
     }
     const evaluator = simulators.get(entry.testbed.modules, entry.extras?.counted !== undefined);
     const outcome = await evaluator.evaluate(scenario, entry.extras);
+    triage?.add(scenario, outcome);
     const facts = simulatedFacts(about, scenario, outcome);
     const { failure } = outcome;
     const lead = leadOf(this.#plan.header, { entry: place, ...facts });
