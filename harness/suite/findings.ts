@@ -32,7 +32,7 @@ export interface FailedRuns extends Pick<Finding, 'failure' | 'status' | 'blocks
 /** The kind of failure by which a failed run is grouped, and the run's status before it is tried on the base commit. */
 export function leadOf(
   rules: Rules,
-  run: Pick<RunPart, 'entry' | 'failures' | 'faultKinds'>,
+  run: Pick<RunLine, 'entry' | 'failures' | 'faultKinds'>,
 ): Pick<Finding, 'failure' | 'status'> {
   const { entry, failures = [] } = run;
   const { kind, caughtBy } = rules.entries[entry];
@@ -64,11 +64,6 @@ function findKnown({ known }: Rules, run: RunFaults, failure: string): Header['k
     ({ entries, failures }) =>
       entries.includes(run.entry) && isKnownFailure(failures, failure, run.faultKinds),
   );
-}
-
-/** The finding under which a part is listed. A known failure, or one that only came with it, keeps its own name. */
-export function findListed({ finding }: RunPart, lead: ReturnType<typeof leadOf>): FindingLine | undefined {
-  return finding?.failure === lead.failure && lead.status !== 'known' ? finding : undefined;
 }
 
 /** Whether this may be the failure that a regression guards against. Nothing excuses that one. */
@@ -113,18 +108,15 @@ export function groupFailures(given: Rules, runs: readonly RunLine[], lines: rea
   const failed = runs
     .filter(({ valid }) => valid === false)
     .flatMap(createSplitter(lines))
-    .map((run) => {
-      const lead = leadOf(rules, run);
-      return { run, ...lead, finding: findListed(run, lead) };
-    });
+    .map((run) => ({ run, ...leadOf(rules, run) }));
   const groups = Map.groupBy(
     failed,
-    ({ run, failure, status, finding }) => `${run.entry} ${status} ${finding?.name ?? failure}`,
+    ({ run, failure, status }) => `${run.entry} ${status} ${run.finding?.name ?? failure}`,
   );
   const tries = lines.filter((line) => line.line === 'base');
   return [...groups.values()].map((alike) => {
-    const [{ run, failure, status, finding }] = alike;
-    const { entry } = run;
+    const [{ run, failure, status }] = alike;
+    const { entry, finding } = run;
     const group = {
       entry,
       failure,
@@ -179,8 +171,10 @@ export function findingsOf(
 ): Finding[] {
   const keyOf = ({ entry, seed }: RunLine | KeptLine): string => `${entry} ${seed}`;
   const kept = new Map(lines.filter((line) => line.line === 'kept').map((line) => [keyOf(line), line]));
-  const findKept = (run: RunPart): KeptLine | FindingLine | undefined =>
-    run.finding?.seed === run.seed ? run.finding : kept.get(keyOf(run));
+  const findKept = (run: RunPart): KeptLine | FindingLine | undefined => {
+    if (run.finding === undefined) return kept.get(keyOf(run));
+    return run.finding.seed === run.seed ? run.finding : undefined;
+  };
   const sizeOf = (run: RunPart): number => {
     const { shrunk, hasReport = false } = findKept(run) ?? {};
     if (hasReport && run.seed === entries[run.entry].kept?.seed) return 0;

@@ -153,6 +153,7 @@ const findingShape = keptShape.partial().extend({
   name: z.string(),
   failure: z.string(),
   runs: count,
+  seeds: texts.readonly(),
   needs: texts.readonly(),
   triggers: z.array(texts.readonly()).readonly().optional(),
   also: texts.readonly().optional(),

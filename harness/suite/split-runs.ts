@@ -4,7 +4,6 @@
  * and the lists of all shards are joined. Counts come from the runs, so a shard that was repeated counts once.
  */
 import { joinFindings } from '../explore/findings/join.ts';
-import { matchesFailure } from '../history/failure-name.ts';
 import type { FindingLine, Line, RunLine } from './journal.ts';
 
 export interface RunPart extends RunLine {
@@ -26,44 +25,28 @@ export function rankRepro({
 /** @param lines those of all journals of one suite */
 export function createSplitter(lines: readonly Line[] = []): (run: RunLine) => RunPart[] {
   const listed = lines.filter((line) => line.line === 'finding').sort((a, b) => rankRepro(a) - rankRepro(b));
-  const byEntry = new Map(
-    [...Map.groupBy(listed, ({ entry }) => entry)].map(([entry, own]) => [
-      entry,
-      // A run belongs to the first finding that fits, and a guess fits many.
-      joinFindings(own).sort((a, b) => Number(b.isProved) - Number(a.isProved)),
-    ]),
+  const joined = [...Map.groupBy(listed, ({ entry }) => entry).values()].flatMap((own) => joinFindings(own));
+  const byRun = Map.groupBy(
+    joined.flatMap((finding) => finding.seeds.map((seed) => ({ finding, seed }))),
+    ({ finding, seed }) => `${finding.entry} ${seed}`,
   );
   return (run) => {
-    const { failures, findings } = run;
+    const { entry, seed, failures, findings } = run;
     if (failures === undefined) return [run];
-    if (findings === undefined) return splitRun(run, failures, byEntry.get(run.entry) ?? []);
-    return failures.map((name) => ({
-      ...run,
-      whole: run,
-      failures: [name],
-      sentence: findings[name].sentence,
-    }));
-  };
-}
-
-function splitRun(run: RunLine, failures: readonly string[], findings: readonly FindingLine[]): RunPart[] {
-  // An example may be a rerun with fewer faults, which has shown what its run has not.
-  const shown = findings.filter(({ seed }) => seed === run.seed);
-  for (const name of failures) {
-    if (shown.some(({ failure }) => failure === name)) continue;
-    const fitting = findings.find(
-      (one) => one.failure === name && matchesFailure(one.name, name, run.faultKinds),
+    const part = (own: Partial<RunPart>): RunPart => ({ ...run, whole: run, ...own });
+    if (findings !== undefined)
+      return failures.map((name) => part({ failures: [name], sentence: findings[name].sentence }));
+    const parts = (byRun.get(`${entry} ${seed}`) ?? []).map(({ finding }) =>
+      part({
+        finding,
+        failures: [finding.failure, ...failures.filter((name) => finding.also?.includes(name))],
+        // The search has set known failures aside. What it lists has shown without their faults, perhaps in a rerun.
+        faultKinds: undefined,
+        sentence: finding.sentence ?? run.sentence,
+        directory: finding.seed === seed ? finding.directory : undefined,
+      }),
     );
-    if (fitting !== undefined) shown.push(fitting);
-  }
-  const parts = shown.map((finding) => ({
-    ...run,
-    whole: run,
-    finding,
-    failures: [finding.failure, ...failures.filter((name) => finding.also?.includes(name))],
-    sentence: finding.sentence ?? run.sentence,
-    ...(finding.seed === run.seed && { directory: finding.directory, faultKinds: [...finding.needs] }),
-  }));
-  const others = failures.filter((name) => !parts.some((part) => part.failures.includes(name)));
-  return others.length === 0 ? parts : [...parts, { ...run, whole: run, failures: others }];
+    const others = failures.filter((name) => !parts.some((one) => one.failures?.includes(name)));
+    return others.length === 0 ? parts : [...parts, part({ failures: others })];
+  };
 }

@@ -3,7 +3,7 @@ import { NO_FAULTS } from '../../../reports/suite/runs.ts';
 import { type ListedRun, commitLabel, targetLabel } from '../../../reports/suite/suite.ts';
 import { plural } from '../../base/words.ts';
 import { type JournalRun, identityOf } from '../../suite/attempts.ts';
-import { findListed, leadOf } from '../../suite/findings.ts';
+import { leadOf } from '../../suite/findings.ts';
 import type { Journal } from '../../suite/journal.ts';
 import { createSplitter } from '../../suite/split-runs.ts';
 
@@ -26,9 +26,9 @@ export function placeRuns(runs: readonly JournalRun[], journals: readonly Journa
     return own.flatMap(({ header, run: whole }) =>
       split(whole).map((run): PlacedRun => {
         if (run.valid !== false) return { header, run, directory: run.directory, failure: undefined };
-        const lead = leadOf(header, run);
+        if (run.finding) return { header, run, directory: run.directory, failure: run.finding.name };
         const directory = run.directory ?? kept.get(`${header.id} ${run.entry} ${run.seed}`);
-        return { header, run, directory, failure: findListed(run, lead)?.name ?? lead.failure };
+        return { header, run, directory, failure: leadOf(header, run).failure };
       }),
     );
   });

@@ -11,6 +11,7 @@ import type { Extras } from '../../explore/evaluate/evaluate.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import type { Testbed } from '../../run/testbed.ts';
 import { targetFrom } from '../../run/checkout.ts';
+import { findKind } from '../../run/kind.ts';
 import { isPath } from '../../run/load-target.ts';
 import { ANY_FAULT, type Requirement, isFault, metByPlan } from '../../run/checks/requirements.ts';
 import type { Entry } from '../../suite/entries.ts';
@@ -40,6 +41,8 @@ export interface PlannedEntry {
   readonly failFast?: boolean;
   /** Whether its failures are sorted into findings, whose faults later runs mostly avoid. */
   readonly isTriaged?: boolean;
+  /** Whether its runs can go on after a crash or a violation. */
+  readonly survives?: boolean | undefined;
   readonly invocation?: Runs['invocation'];
   readonly shrinkMs?: number | undefined;
 }
@@ -93,6 +96,7 @@ export async function planEntry(entry: Entry, home: string, suiteSeed: string): 
     extras: defined({ verifyDeterminism: values.verifyDeterminism, counted, checkMs: values.checkLimit }),
     words: (runSeed) => ['test', target, ...toArguments({ ...options, seed: runSeed })],
     isSearched,
+    survives: findKind(testbed.target, runtime).search?.keepsGoing,
     invocation: runs.invocation,
     failFast: entry.failFast === true,
     shrinkMs: shrink === false ? undefined : duration('--shrink', shrink === true ? SHRINK : shrink),

@@ -101,7 +101,7 @@ export function findingLine(
     ...keptLine(entry, example, store),
     sentence: example.sentence ?? example.summary,
   };
-  return { ...finding, ...kept, line: 'finding', entry };
+  return { ...finding, seeds: finding.seeds ?? [], ...kept, line: 'finding', entry };
 }
 
 export function keptLine(entry: number, kept: FailureSummary, store: string): KeptLine {

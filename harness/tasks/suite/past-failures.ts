@@ -1,7 +1,6 @@
 /** Plans how the runs of a suite get past failures: those of `knownFailures`, and with `keepGoing` all others too. */
 import { UsageError, didYouMean } from '../../base/errors.ts';
 import { keepGoing, withKnown as avoidKnown } from '../../explore/findings/scenarios.ts';
-import { findKind } from '../../run/kind.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import type { Place } from '../../suite/config-shape.ts';
 import type { SuiteConfig } from '../../suite/config.ts';
@@ -17,10 +16,9 @@ interface Source {
 
 /** Only a search may leave out faults. Other entries make the runs that their options describe. */
 export function goPastFailures(entry: PlannedEntry): PlannedEntry {
-  const { about, testbed, isSearched, createScenario } = entry;
+  const { about, isSearched, createScenario, survives = false } = entry;
   if (about.kind !== 'test') return entry;
   if (isSearched !== true || createScenario === undefined) return { ...entry, failFast: false };
-  const survives = findKind(testbed.target).search?.keepsGoing === true;
   return {
     ...entry,
     failFast: false,

@@ -21,7 +21,7 @@ const knowing = (...failures: string[]) => ({
 function found(
   seed: number,
   needs: string[],
-  { failure = LOST, operations = 5, also = [] } = {},
+  { failure = LOST, operations = 5, also = [], others = [] } = {},
 ): FindingLine {
   const shrunk = { operations, faults: 1, nodes: 3 };
   const example = { seed: String(seed), directory: `raft/run-${seed}`, hasReport: true, shrunk };
@@ -30,7 +30,8 @@ function found(
     entry: 0,
     name: '',
     failure,
-    runs: 1,
+    runs: 1 + others.length,
+    seeds: [seed, ...others].map(String),
     needs,
     also,
     isProved: true,
@@ -40,7 +41,11 @@ function found(
 }
 
 describe('the findings of shards', () => {
-  const first = [failed(1, ['kill:one']), failed(2, ['kill:all', 'disk:full']), found(1, ['kill'])];
+  const first = [
+    failed(1, ['kill:one']),
+    failed(2, ['kill:all', 'disk:full']),
+    found(1, ['kill'], { others: [2] }),
+  ];
   const second = [
     failed(3, ['kill:one']),
     failed(4, ['pause:one']),
@@ -73,11 +78,20 @@ describe('the findings of shards', () => {
     }
   });
 
+  it('should include the runs that showed only a failure that comes with them', () => {
+    const lines = [
+      failed(1, []),
+      failed(2, [], ['safe: stale']),
+      found(1, [], { also: ['safe: stale'], others: [2] }),
+    ];
+    assert.deepEqual(count(judge(journalWith(lines))), [`2 ${LOST} without faults`]);
+  });
+
   it('should lose no failure that no list explains, as of a shard that was killed', () => {
     const gate = judge(
       journalWith([...first, failed(5, ['clock:jump']), failed(6, ['kill:one'], [LOST, STUCK])]),
     );
-    assert.deepEqual(count(gate), [`1 ${STUCK}`, `1 ${LOST}`, `3 ${LOST} under kill`]);
+    assert.deepEqual(count(gate), [`1 ${STUCK}`, `2 ${LOST}`, `2 ${LOST} under kill`]);
   });
 
   it('should each be old or new by themselves', () => {
