@@ -170,8 +170,8 @@ export class Explorer {
         const { limitMs, isLast } = this.#limitRun(scenario);
         const outcome = await this.#evaluate(scenario, features, limitMs);
         if (this.#isDecided()) return;
-        // The end of the budget says nothing about the system. A search that continues makes this run again.
-        if (isLast && outcome.wasCutShort === true && outcome.valid !== false) return;
+        // The end of the budget says nothing about the system. A lone run stays, because it tells where the time went.
+        if (isLast && this.#runs > 0 && outcome.wasCutShort === true && outcome.valid !== false) return;
         this.#count(outcome.cut ?? scenario, outcome);
         triage?.add(scenario, outcome);
         ended?.(scenario, outcome, performance.now() - begun);

@@ -4,6 +4,7 @@
  *
  * - A failure that needs fewer faults explains the one that needs those and more.
  * - An error at one place in the code is one bug, whichever faults lead there.
+ * - So is a failure under two kinds of fault that can do the same, such as losing the reply to a commit.
  * - So is a failure that three unrelated sets of faults trigger, because it is not specific to any of them.
  */
 import { sum } from '../../base/collections.ts';
@@ -15,6 +16,8 @@ export interface Joinable {
   readonly name: string;
   readonly failure: string;
   readonly runs: number;
+  /** The seeds of those runs. */
+  readonly seeds?: readonly string[] | undefined;
   readonly needs: readonly string[];
   /** Present if several sets of faults each trigger it. `needs` then has the faults of all. */
   readonly triggers?: Triggers | undefined;
@@ -25,6 +28,13 @@ export interface Joinable {
 }
 
 const SPECIFIC_TRIGGERS_MAX = 2;
+/** A reply that is cut may be that of a commit, or one inside a transaction. A family stands for all its kinds. */
+const OVERLAPPING = [
+  ['statements:reply', 'statements:commit'],
+  ['statements:reply', 'statements:transaction'],
+  ['kill', 'terminate', 'crash-point'],
+  ['outage'],
+];
 /** A longer list of faults would hide the failure in its name, and say little. */
 const NAMED_FAULTS_MAX = 4;
 
@@ -66,6 +76,7 @@ function joinAlike<Finding extends Joinable>(alike: readonly Finding[]): Finding
   const isOneBug =
     hasPlace(alike[0].failure) ||
     triggers.length > SPECIFIC_TRIGGERS_MAX ||
+    OVERLAPPING.some((group) => triggers.every((faults) => group.some((one) => hasFaults(faults, [one])))) ||
     // Two such findings would have the same name.
     distinct.some((one) => nameFinding(one) === one.failure);
   if (!isOneBug) return distinct;
@@ -94,9 +105,12 @@ function keepSimplest(triggers: Triggers): Triggers {
 /** The first finding, with the runs of all. */
 function addUp<Finding extends Joinable>(findings: readonly Finding[]): Finding {
   const also = [...new Set(findings.flatMap((one) => one.also ?? []))];
+  const hasSeeds = findings.every(({ seeds }) => seeds !== undefined);
+  const seeds = hasSeeds ? [...new Set(findings.flatMap((one) => one.seeds ?? []))] : undefined;
   return {
     ...findings[0],
-    runs: sum(findings.map(({ runs }) => runs)),
+    runs: seeds?.length ?? sum(findings.map(({ runs }) => runs)),
+    ...(findings[0].seeds && { seeds }),
     afterMs: Math.min(...findings.map(({ afterMs }) => afterMs)),
     ...(also.length > 0 && { also }),
   };

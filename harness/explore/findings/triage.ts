@@ -47,7 +47,7 @@ interface Ledger {
   isBusy: boolean;
 }
 
-type Counted = Finding & { readonly seeds: ReadonlySet<string> };
+type Counted = Omit<Finding, 'seeds'> & { readonly seeds: ReadonlySet<string> };
 
 export class Triage {
   readonly #options: TriageOptions;
@@ -217,7 +217,7 @@ function foldCompanions(counted: readonly Counted[]): Finding[] {
     const joined = { also: [...new Set([...also, one.failure])], afterMs: Math.min(afterMs, one.afterMs) };
     leaders[at] = { ...leaders[at], ...joined, seeds: all, runs: all.size };
   }
-  return leaders.map(({ seeds: _seeds, ...finding }) => finding);
+  return leaders.map((leader) => ({ ...leader, seeds: [...leader.seeds] }));
 }
 
 function isCompanion(one: Counted, leader: Counted): boolean {

@@ -41,7 +41,11 @@ export async function followUpSearch(
   });
   const findExample = (kind: string): SearchFinding['example'] =>
     findings.find(({ example }) => example?.kind === kind)?.example;
-  return { found: found.flatMap(({ failure }) => findExample(failure.kind) ?? []).slice(0, STORED_MAX), findings };
+  return {
+    found: found.flatMap(({ failure }) => findExample(failure.kind) ?? []).slice(0, STORED_MAX),
+    // Only `merge` needs the seeds, and a long search has very many.
+    findings: flags.shard === undefined ? findings.map(({ seeds: _seeds, ...finding }) => finding) : findings,
+  };
 }
 
 /** The findings stand even if their page cannot be written. */

@@ -123,7 +123,10 @@ async function search(
   observer.phase(`exploring from seed ${firstSeed} on, ${jobs} at a time`, 'routine');
   observer.watch((columns) => {
     const state = summarizeProgress(explorer.state);
-    return explorationLine(state, budgetMs === undefined ? undefined : budgetMs - state.elapsedMs, columns);
+    const leftMs = budgetMs === undefined ? undefined : budgetMs - state.elapsedMs;
+    const slow = evaluator.describeSlowRun?.();
+    const line = explorationLine(state, leftMs, columns);
+    return slow === undefined ? line : `${slow} · ${line}`.slice(0, columns);
   });
   try {
     await explorer.run();
