@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { EXIT, HarnessError, messageOf } from '../../base/errors.ts';
 import { RUN_AWAY } from '../../explore/evaluate/pool.ts';
-import { fatalName } from '../../history/failure-name.ts';
+import { fatalName, withoutPlace } from '../../history/failure-name.ts';
 import { readRepro, reproFor, reproText } from '../../run/repro/repro.ts';
 import { findKind } from '../../run/kind.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
@@ -16,7 +16,8 @@ import { symptomsOf } from '../../store/results.ts';
 import { RUN_FILES } from '../../store/directory.ts';
 import { type FailedRuns, groupFailures, isKept } from '../../suite/findings.ts';
 import { isUnchanged } from '../../suite/git.ts';
-import type { BaseLine, JournalWriter, RunLine } from '../../suite/journal.ts';
+import type { BaseLine, JournalWriter } from '../../suite/journal.ts';
+import type { RunPart } from '../../suite/split-runs.ts';
 import { withProgress, type Watch } from '../common/cluster-steps.ts';
 import { type BaseSettings, type InBase, launchOnBase, prepareBase } from './base-checkout.ts';
 import type { PlannedEntry } from './entry.ts';
@@ -46,7 +47,7 @@ export async function tryOnBase(
 ): Promise<void> {
   const runs = journal.lines.filter((line) => line.line === 'run');
   // The failure that a regression guards against always blocks. Its simulated neighbours may also find an older one.
-  const groups = groupFailures(header, runs, []).filter(({ blocks, entry, failure }) => {
+  const groups = groupFailures(header, runs, journal.lines).filter(({ blocks, entry, failure }) => {
     const { about } = entries[entry];
     const mayFindOthers = about.runtime === 'sim' || about.isRaces === true;
     return blocks && (about.kind === 'test' || (mayFindOthers && !isKept(about, failure)));
@@ -63,7 +64,8 @@ export async function tryOnBase(
         const inBase = await (prepared ??= prepareBase(base, scratch, signal));
         return tryGroup(entry, group, { base, inBase, scratch, store: journal.store, jobs, signal });
       }).catch((error: unknown) => ({ tried: 0, same: 0, seen: [], doubt: messageOf(error) }));
-      journal.add({ line: 'base', entry: group.entry, failure: group.failure, ...found });
+      const seed = group.finding && group.runs[0].seed;
+      journal.add({ line: 'base', entry: group.entry, failure: group.failure, seed, ...found });
     }
   } finally {
     rmSync(scratch, { recursive: true, force: true });
@@ -72,12 +74,14 @@ export async function tryOnBase(
 
 async function tryGroup(
   entry: PlannedEntry,
-  { runs, failure }: FailedRuns,
+  { runs: all, failure, finding }: FailedRuns,
   request: BaseRequest,
 ): Promise<Omit<BaseLine, 'line' | 'entry' | 'failure'>> {
   const { target, runtime } = entry.about;
   if (isPath(target) && request.inBase(target) === undefined)
     throw new HarnessError(`the base commit does not contain ${target}`);
+  // The other runs of a finding had more faults, under which the base may fail in the same way for another reason.
+  const runs = all.filter(({ seed }) => finding === undefined || seed === finding.seed);
   // Try one run of each symptom first. The failure counts as old only if the base shows every symptom.
   const unlike = [...Map.groupBy(runs, ({ failures }) => String(failures)).values()].map(([first]) => first);
   const chosen = [...new Set([...unlike, ...runs])].slice(0, TRIED_MAX[runtime === 'sim' ? 'sim' : 'real']);
@@ -87,13 +91,18 @@ async function tryGroup(
     shown.push(
       ...(await Promise.all(chosen.slice(at, at + width).map((run) => tryRun(entry, run, failure, request)))),
     );
-  const same = shown.filter((kinds) => kinds.includes(failure)).length;
+  const same = shown.filter((kinds) => includesFailure(kinds, failure)).length;
   return {
     tried: chosen.length,
     same,
     seen: [...new Set(shown.flat())],
     doubt: findDoubt(entry, request.base),
   };
+}
+
+/** A change may move or rename the code that throws, and the base may run a release whose names have no place. */
+function includesFailure(names: readonly string[], failure: string): boolean {
+  return names.map(withoutPlace).includes(withoutPlace(failure));
 }
 
 function findDoubt({ testbed }: PlannedEntry, base: BaseSettings): string | undefined {
@@ -104,7 +113,7 @@ function findDoubt({ testbed }: PlannedEntry, base: BaseSettings): string | unde
 /** The kinds of failures that the run shows on the base. Rejects if it cannot be run there. */
 async function tryRun(
   entry: PlannedEntry,
-  run: RunLine,
+  run: RunPart,
   failure: string,
   request: BaseRequest,
 ): Promise<string[]> {
@@ -126,7 +135,7 @@ async function tryRun(
     seen.push(
       ...(made === undefined ? [fatalName(RUN_AWAY, error)] : (symptomsOf(made.results)?.names ?? [])),
     );
-    if (seen.includes(failure)) break;
+    if (includesFailure(seen, failure)) break;
     // A search that could not try its pairs does not show that the failure is new.
     if (entry.about.isRaces === true && made?.results.valid === 'unknown')
       throw new HarnessError(made.results.summary.replace(/\.$/, ''));
@@ -137,7 +146,7 @@ async function tryRun(
 /** The commands that repeat a run. A shrunk run is tried too, because a short run survives more changes to the code. */
 function listRepeatCommands(
   entry: PlannedEntry,
-  { seed, directory, failures = [], findings }: RunLine,
+  { seed, directory, failures = [], findings, finding }: RunPart,
   request: BaseRequest,
 ): string[][] {
   if (entry.createScenario === undefined) return Array.from({ length: REAL_TRIES }, () => entry.words(seed));
@@ -151,7 +160,8 @@ function listRepeatCommands(
   }
   const file = directory === undefined ? '' : join(request.store, directory, RUN_FILES.repro);
   const repro = existsSync(file) ? readRepro(file) : undefined;
-  const scenarios = [own, ...(repro?.shrunk === undefined ? [] : [repro.scenario])];
+  const shrunk = repro?.shrunk === undefined ? [] : [repro.scenario];
+  const scenarios = finding?.seed === seed && repro !== undefined ? [repro.scenario] : [own, ...shrunk];
   return scenarios.map((scenario) => ['replay', writeBaseRepro(scenario, request), '--runtime=sim']);
 }
 

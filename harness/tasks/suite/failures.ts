@@ -1,18 +1,21 @@
 /** Writes reports for the simulated failures of a shard, and shrinks the first few, as `explore` does. */
 import { resolve } from 'node:path';
+import type { SearchFinding } from '../../../reports/index.ts';
 import { messageOf } from '../../base/errors.ts';
 import type { Evaluator } from '../../explore/evaluate/evaluate.ts';
 import type { Found } from '../../explore/explore.ts';
+import type { Triage } from '../../explore/findings/triage.ts';
 import type { Testbed } from '../../run/testbed.ts';
 import type { NewRun } from '../../run/run.ts';
 import { simRuntime } from '../../simulator/runtime.ts';
 import { commandFor } from '../../suite/findings.ts';
 import type { Finding } from '../../suite/gate.ts';
-import type { JournalWriter, KeptLine } from '../../suite/journal.ts';
+import type { FindingLine, JournalWriter, KeptLine } from '../../suite/journal.ts';
 import type { Watch } from '../common/cluster-steps.ts';
 import { followUp } from '../failure/follow-up.ts';
 import { storeFailure } from '../failure/store.ts';
 import { type FailureSummary, summarizeFailure } from '../failure/summary.ts';
+import { followUpFindings } from '../search/findings.ts';
 import type { PlannedEntry } from './entry.ts';
 import { inStore } from './lines.ts';
 import { linkLatest } from '../../store/directory.ts';
@@ -67,6 +70,38 @@ export async function followUpFirstFailures(
       );
     journal.add(keptLine(place, summarizeFailure(failure, simRuntime), store));
   }
+}
+
+/** Stores and shrinks the findings of an entry. Together they get as much time as the first failures of a shard. */
+export async function journalFindings(
+  findings: Triage['findings'],
+  place: number,
+  { testbed, shrinkMs }: PlannedEntry,
+  journal: JournalWriter,
+  context: { readonly evaluator: Evaluator; readonly watch: Watch },
+): Promise<void> {
+  const { store } = journal;
+  const shrinking = shrinkMs === undefined ? undefined : { eachMs: shrinkMs, allMs: SHRUNK_MAX * shrinkMs };
+  const listed = await followUpFindings(findings, {
+    ...context,
+    testbed,
+    runtime: simRuntime,
+    store,
+    shrinking,
+  });
+  for (const finding of listed) journal.add(findingLine(place, finding, store));
+}
+
+export function findingLine(
+  entry: number,
+  { example, ...finding }: SearchFinding,
+  store: string,
+): FindingLine {
+  const kept = example && {
+    ...keptLine(entry, example, store),
+    sentence: example.sentence ?? example.summary,
+  };
+  return { ...finding, seeds: finding.seeds ?? [], ...kept, line: 'finding', entry };
 }
 
 export function keptLine(entry: number, kept: FailureSummary, store: string): KeptLine {

@@ -1,0 +1,56 @@
+/**
+ * The findings of a search in the terminal. A single one is shown in full. The more there are, the less is said about
+ * each: first the sentence goes, then the path of the report, and then the last ones are only counted.
+ */
+import { plural } from '../../harness/base/words.ts';
+import { labelled, plain, wrap } from '../terminal/layout.ts';
+import { listFailures } from './failure-lines.ts';
+import { type SearchFinding, describeNeeds, describeSize } from './finding.ts';
+
+/** A finding of a search or of a suite. */
+export interface ListItem {
+  readonly label: string;
+  readonly name: string;
+  readonly sentence: string | undefined;
+  readonly facts: readonly string[];
+  readonly path: string | undefined;
+}
+
+const DETAILS = ['sentence', 'path', 'facts'] as const;
+
+export function listFindings(findings: readonly SearchFinding[], linesMax: number, room: number): string[] {
+  const items = findings.map((finding, at): ListItem => {
+    const { name, runs, example } = finding;
+    const size = example === undefined ? 'no run was saved' : `repro: ${describeSize(example)}`;
+    return {
+      label: `Finding ${at + 1}`,
+      name,
+      sentence: example?.sentence ?? example?.summary,
+      facts: [plural(runs, 'run'), describeNeeds(finding), size],
+      path: example?.report ?? example?.directory,
+    };
+  });
+  const [{ example }] = findings;
+  if (findings.length > 1 || example === undefined) return fitList(items, linesMax, room);
+  const head = formatItem(items[0], 'facts', room);
+  return [...head, ...listFailures([{ ...example, names: undefined }], linesMax - head.length, room)];
+}
+
+export function fitList(items: readonly ListItem[], linesMax: number, room: number): string[] {
+  const lists = DETAILS.map((detail) => items.map((item) => formatItem(item, detail, room)));
+  const shown = lists.find((list) => list.flat().length <= linesMax) ?? lists[lists.length - 1];
+  if (shown.length === 1 || shown.flat().length <= linesMax) return shown.flat();
+  while (shown.length > 1 && shown.flat().length >= linesMax) shown.pop();
+  return [...shown.flat(), ...labelled('', [`… and ${plural(items.length - shown.length, 'more finding')}`])];
+}
+
+/** The name and the path are never cut, so that they can be pasted. */
+function formatItem(item: ListItem, detail: (typeof DETAILS)[number], room: number): string[] {
+  const { label, name, sentence = '', facts, path } = item;
+  return labelled(label, [
+    plain(name),
+    ...(detail === 'sentence' ? wrap(sentence, room, 2) : []),
+    ...wrap(facts.join('; '), room, 2),
+    ...(detail === 'facts' || path === undefined ? [] : [plain(path)]),
+  ]);
+}
