@@ -1,5 +1,5 @@
 /**
- * Tells which client's operation the running code belongs to. The bytes of a simulated application's requests do not
+ * Tells which client's operation the running code belongs to. The bytes of an application's requests do not
  * say so, nor whether they are only a probe of the harness.
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
@@ -12,9 +12,11 @@ export interface ClientOperation {
   readonly invokedNs: number;
 }
 
-/** A client thread. A connection keeps the context in which it was opened, so the operation in it changes. */
 export interface Caller {
-  operation?: ClientOperation | undefined;
+  /** A connection keeps the context in which it was opened, so the thread's operation changes. */
+  readonly thread: { operation?: ClientOperation | undefined };
+  /** The history's index of the invocation that has started the running code. */
+  readonly index: number | undefined;
 }
 
 export const callers = new AsyncLocalStorage<Caller>();

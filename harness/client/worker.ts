@@ -73,6 +73,8 @@ interface OpenClient {
 }
 
 export class ClientWorker {
+  /** The history's index of the invocation that `perform` gets next. */
+  invocationIndex: number | undefined;
   readonly #options: WorkerOptions;
   readonly #thread: number;
   #process: number;
@@ -87,7 +89,7 @@ export class ClientWorker {
   /** What happens to the requests of the latest operation. */
   #disturbance: Disturbance | undefined;
   readonly #refusals: Refusals | undefined;
-  readonly #caller: Caller = {};
+  readonly #caller: Caller['thread'] = {};
   readonly #onClose: (() => void)[] = [];
 
   constructor(thread: number, options: WorkerOptions) {
@@ -260,7 +262,7 @@ export class ClientWorker {
       Promise.resolve(this.#invoke(client, invocation, timeoutMs)).then(resolve, reject);
       return await promise;
     } finally {
-      this.#caller.operation = undefined;
+      this.#caller.operation = this.invocationIndex = undefined;
       finished.ring();
     }
   }
@@ -269,7 +271,7 @@ export class ClientWorker {
     const { time, followsCallers } = this.#options.cluster;
     if (followsCallers !== true) return client.invoke(invocation, timeoutMs);
     this.#caller.operation = { process: this.#process, invocation, invokedNs: time.now() };
-    return callers.run(this.#caller, () => client.invoke(invocation, timeoutMs));
+    return callers.run({ thread: this.#caller, index: this.invocationIndex }, () => client.invoke(invocation, timeoutMs));
   }
 }
 

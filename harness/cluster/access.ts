@@ -3,7 +3,6 @@
  * the functions `ready`, `leads`, `clock` and `setup` all get the same access.
  */
 import type { Json, JsonObject } from '../base/json.ts';
-import type { StackFrame } from '../base/stack.ts';
 import type { BackgroundEvent } from '../history/external/background.ts';
 import type { NodeId } from '../node/program.ts';
 import type { Application, DatabaseAddress } from './application.ts';
@@ -200,17 +199,6 @@ export interface SystemUsers extends Pick<Access, 'session'> {
   areUsed: boolean;
 }
 
-/** Bytes that an instance has written to a connection: from `start` up to `end`, counted since it was opened. */
-export interface TracedWrite {
-  readonly from: NodeId;
-  /** The port at the instance's end. */
-  readonly port: number;
-  readonly start: number;
-  readonly end: number;
-  /** The line behind them and its callers, as far as they are certain. */
-  readonly frames: readonly StackFrame[];
-}
-
 /** The part of a cluster that clients of an outside system use (external/client.ts). */
 export interface SystemAccess {
   /** The nodes over which clients are spread. */
@@ -229,8 +217,8 @@ export interface SystemAccess {
   /** Present if some nodes depend on databases. */
   readonly application?: Application | undefined;
   readonly operator?: Operator;
-  /** Present if the plan has `tracesOrigins`, and the instances are local processes. */
-  readonly origins?: { begin(): Promise<unknown>; end(): Promise<TracedWrite[]> } | undefined;
+  /** Present if the Node instances are traced (external/origins). */
+  readonly tracer?: object | undefined;
   /** The databases that invariants can query. */
   databases?(): readonly DatabaseAddress[];
   /** Passes on what the nodes report, beginning with any earlier events, until the returned function is called. */

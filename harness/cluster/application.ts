@@ -63,17 +63,23 @@ export interface Cue {
   readonly action: 'hold' | 'break';
 }
 
-export interface TracedStatement extends Statement {
+/** Where a statement lies in the stream of its connection. */
+export interface Position {
+  /** The connection's two ports (external/origins/requests.ts). */
+  readonly ports: string;
+  /** The bytes that the connection had carried before the chunk in which the statement ends, and with that chunk. */
+  readonly bytes: readonly [number, number];
+  /** The bytes that had come back with the chunk in which its reply ends. Absent unless that chunk was passed on. */
+  received?: number;
+}
+
+export interface TracedStatement extends Statement, Position {
   /** Unique in its proxy. */
   readonly id: number;
   /** The text without its values (external/statements/steering.ts). Empty if the statement runs nothing. */
   readonly template: string;
   /** PostgreSQL's process for the connection. */
   readonly backend?: number | undefined;
-  /** The port at the instance's end of the connection. */
-  readonly port: number;
-  /** The bytes that the connection had carried before the chunk in which the statement ends, and with that chunk. */
-  readonly bytes: readonly [number, number];
   readonly isCued: boolean;
   /** Whether it awaits its reply. */
   readonly isOpen: boolean;

@@ -22,7 +22,11 @@ const TLS_HANDSHAKE = Buffer.from([0x16, 0x03]);
 /** Some drivers take any end of the connection for the end of such an answer, and would accept a part of it. */
 const OPEN_ENDED_HTTP = /^HTTP\/1(?![^]*\n(content-length|transfer-encoding):)/i;
 
+/** Called for each connection to the node: the client's own, or one for the copy of a request. */
+export type Relayed = (inbound: Socket, outbound: Socket, isCopy: boolean) => void;
+
 interface ConnectionOptions {
+  readonly relayed?: Relayed | undefined;
   /** Shared by the connections to one node. */
   readonly gate: Gate;
   /** Called when the client dials or sends while `gate` is cut. */
@@ -66,6 +70,7 @@ export class ClientConnection extends Relay {
       options.stalled(this);
       return;
     }
+    options.relayed?.(inbound, this.outbound, false);
     inbound.on('data', (bytes: Buffer) => this.#sent(bytes));
     // Ahead of the relay's own listener, so that a strike can close the gate on these bytes.
     this.outbound.prependListener('data', (bytes: Buffer) => {
@@ -119,6 +124,7 @@ export class ClientConnection extends Relay {
    */
   async #twice({ request, isEarly, over, struck }: Strike): Promise<void> {
     const copy = connect({ ...this.#node, noDelay: true }).on('error', () => undefined);
+    this.#options.relayed?.(this.inbound, copy, true);
     const settled = new Bell();
     let isAnswered = false as boolean;
     copy.once('close', () => settled.ring());

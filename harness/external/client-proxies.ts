@@ -17,7 +17,7 @@ import { createRandom, type Random } from '../base/random.ts';
 import { Bell } from '../base/time.ts';
 import { TcpProxy } from '../cluster/links/tcp-proxy.ts';
 import type { NodeId } from '../node/program.ts';
-import { ClientConnection } from './client-connection.ts';
+import { ClientConnection, type Relayed } from './client-connection.ts';
 import type { AllAddresses } from './deployment.ts';
 import type { ClientWatch } from './sockets.ts';
 
@@ -56,12 +56,14 @@ class Course {
 export class ClientProxies implements ClientTroubles {
   readonly #watch: ClientWatch;
   readonly #random: Random;
+  readonly #relayed: Relayed | undefined;
   readonly #fronts = new Map<NodeId, Front>();
   readonly #inForce = new Map<ClientTrouble, Course>();
   #wasAsked = false;
   #isClosed = false;
 
-  constructor(watch: ClientWatch, seed: string) {
+  constructor(watch: ClientWatch, seed: string, relayed?: Relayed) {
+    this.#relayed = relayed;
     this.#watch = watch;
     this.#random = createRandom(seed).fork('client proxies');
   }
@@ -74,6 +76,7 @@ export class ClientProxies implements ClientTroubles {
     const accept = (inbound: Socket, address: string): ClientConnection =>
       new ClientConnection(inbound, hostAndPort(address), {
         gate: front.gate,
+        relayed: this.#relayed,
         stalled: (connection) => this.#countStall(node, connection),
         asked: (connection, request) => this.#asked(node, connection, request),
       });

@@ -159,7 +159,7 @@ export class OutsideCluster implements Cluster {
       Object.assign(this, { shutdowns: { terminate } });
     }
     if (plan.abilities?.has('client-proxy') === true)
-      this.#proxies = new ClientProxies(this.#watch, plan.seed);
+      this.#proxies = new ClientProxies(this.#watch, plan.seed, (...link) => deployment.tracer?.origins.relay(...link));
     this.system = {
       entries: deployment.entries ?? plan.nodes,
       keyPrefix: deployment.isBorrowed === true ? `${plan.runId}-` : '',
@@ -171,7 +171,7 @@ export class OutsideCluster implements Cluster {
       troubles: this.#proxies,
       application: this.#application,
       operator: this.#operator,
-      origins: deployment.origins,
+      tracer: deployment.tracer,
       databases: () => this.#listDatabases(),
       listen: (listener) => {
         const early = this.#earlyEvents ?? [];
@@ -182,6 +182,10 @@ export class OutsideCluster implements Cluster {
       },
       onStop: (close) => this.#beforeStop.push(close),
     };
+  }
+
+  get followsCallers(): boolean {
+    return this.#deployment.tracer !== undefined;
   }
 
   get notes(): readonly string[] {
@@ -357,6 +361,7 @@ export class OutsideCluster implements Cluster {
       access: (node, timeoutMs) => this.#access(node, timeoutMs),
       stepping: this.#spec.roles.flatMap((role) => (role.spec.start === undefined ? [] : role.nodes)),
       directory: this.#plan.directory,
+      findTracer: () => this.#deployment.tracer,
     });
   }
 

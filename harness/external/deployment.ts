@@ -6,10 +6,11 @@
 import type { Cluster, Parts } from '../cluster/cluster.ts';
 import type { JsonObject, Json } from '../base/json.ts';
 import type { NodeId } from '../node/program.ts';
-import type { Access, NodeAddresses, SystemAccess } from '../cluster/access.ts';
+import type { Access, NodeAddresses } from '../cluster/access.ts';
 import type { Remote } from '../platform/agents/agent.ts';
 import type { Simulation } from '../simulator/application/simulation.ts';
 import type { Stage } from './launch.ts';
+import type { Tracer } from './origins/tracer.ts';
 import type { OutputLog } from './output-log.ts';
 import type { StatementProxy } from './statements/proxy.ts';
 
@@ -56,7 +57,8 @@ export interface Deployment
   readonly isExclusive?: boolean;
   /** Present in the simulator. All methods must then be called within `enter`. */
   readonly simulation?: Pick<Simulation, 'time' | 'enter' | 'end'>;
-  readonly origins?: SystemAccess['origins'];
+  /** Present if the Node instances are traced. In the simulator, only from `start` on. */
+  readonly tracer?: Tracer | undefined;
   /** The time as the node's program reads it. Without this method, the user's `clock` confirms clock faults. */
   readClock?(node: NodeId): number;
   /** Starts all programs. Does not wait until they serve. */

@@ -4,7 +4,7 @@
  * after a fresh start, against serial runs from that start.
  */
 import { getOrInsert } from '../base/collections.ts';
-import { withOrigins } from '../external/origins/origins.ts';
+import { withOrigins } from '../external/origins/tracer.ts';
 import type { Anomaly, RaceDoubt, RaceFinding } from '../history/external/races.ts';
 import { describeViolation } from './invariants.ts';
 import { judgeBreak, judgeSchedule } from './judge/judge.ts';
@@ -111,8 +111,9 @@ export class Findings {
     const anomaly = anomalies.find((one) => nameAnomaly(one) === nameAnomaly(cause.anomaly));
     if (anomaly === undefined) return;
     const { outcomes, statements, sent } = trial;
+    const places = locate(sent);
     const placed = statements.map((statement, at) => {
-      const place = locate(sent[at]);
+      const place = places.at(at);
       return { ...statement, ...(place && { place }) };
     });
     cause.finding = { ...anomaly, requests, outcomes, statements: placed };

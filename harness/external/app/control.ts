@@ -19,6 +19,7 @@ import type {
 import type { Remote } from '../../platform/agents/agent.ts';
 import { STATEMENTS_FILE } from '../../history/external/statement.ts';
 import type { NodeId } from '../../node/program.ts';
+import type { Tracer } from '../origins/tracer.ts';
 import type { StatementProxy } from '../statements/proxy.ts';
 import { readCatalog } from './catalog.ts';
 import { CONTROL, CONTROL_PORT, type InstanceInfo } from './instance-protocol.ts';
@@ -39,6 +40,7 @@ export interface ControlOptions extends Pick<Application, 'instances' | 'databas
   readonly stepping: readonly NodeId[];
   /** The run's directory; empty for a simulation in memory. */
   readonly directory: string;
+  readonly findTracer?: () => Tracer | undefined;
 }
 
 export class ApplicationControl implements Application {
@@ -154,8 +156,12 @@ export class ApplicationControl implements Application {
   async saveStatements(isLast: boolean): Promise<void> {
     const taken = await this.#atEachProxy((proxy) => proxy('takeStatements', isLast));
     if (this.#options.directory === '' || this.#savedBytes > SAVED_BYTES_MAX) return;
-    const text = this.services
-      .flatMap((to, at) => taken[at].map((statement) => `${JSON.stringify({ ...statement, to })}\n`))
+    const tracer = this.#options.findTracer?.();
+    const flushing = isLast ? tracer?.flush() : undefined;
+    if (flushing !== undefined) await flushing;
+    const all = this.services.flatMap((to, at) => taken[at].map((statement) => Object.assign(statement, { to })));
+    const text = (tracer?.origins.join(all, isLast) ?? all.map((statement) => [statement, {}] as const))
+      .map(([statement, origin]) => `${JSON.stringify({ ...statement, ...origin })}\n`)
       .join('');
     this.#savedBytes += text.length;
     appendFileSync(join(this.#options.directory, STATEMENTS_FILE), text);

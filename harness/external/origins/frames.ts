@@ -3,41 +3,76 @@
  * there are the source maps of code that a loader has compiled in memory.
  */
 import { readFileSync } from 'node:fs';
-import { SourceMap, type SourceMapPayload, findSourceMap } from 'node:module';
+import Module, { SourceMap, type SourceMapPayload, findSourceMap } from 'node:module';
 import { isAbsolute } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { getOrInsert } from '../../base/collections.ts';
 import { type StackFrame, isOfHarness, isOfPackage, pathOf, placeName } from '../../base/stack.ts';
 
-/** The making of a promise, or a write. */
+/** The making of a promise. */
 export interface Call {
-  readonly order: number;
-  readonly sites: readonly NodeJS.CallSite[];
-  /** The making of the promise whose continuation was running. */
-  readonly parent: Call | undefined;
+  readonly stack: Error | undefined;
+  /** The stack of the promise whose continuation was running. */
+  readonly outer: Error | undefined;
 }
 
+/** In the instance's own directory, because its user may be unable to read splitbrain's files. */
+export const PRELOAD_FILE = '.splitbrain-origins.cjs';
+/** Each frame costs time for each promise. */
+const FRAMES = { captured: 30, kept: 6 };
+const CONNECTS = /connect|acquire|reserve/i;
 /** Drivers, pools and query builders, whose lines say nothing about the application. */
 const PLUMBING = [
-  /^(pg(-\w+)?|postgres|(io)?redis|@redis|undici|tarn|retry-as-promised)\//,
+  /^(pg(-\w+)?|postgres|mysql2?|(io)?redis|@redis|undici|tarn|retry-as-promised)\//,
   /^(knex|kysely|@?sequelize(-pool)?|typeorm|drizzle-orm|[@.]prisma|@mikro-orm)\//,
 ];
 
 const maps = new Map<string, { readonly map: SourceMap; readonly url: URL } | undefined>();
 
+/** V8 leaves the frames as they are until somebody reads them, which happens for few promises. */
+export function captureStack(): Error {
+  const limit = Error.stackTraceLimit;
+  Error.stackTraceLimit = FRAMES.captured;
+  const error = new Error();
+  Error.stackTraceLimit = limit;
+  return error;
+}
+
+function readSites(error: Error | undefined): readonly NodeJS.CallSite[] {
+  const prepare = Reflect.get(Error, 'prepareStackTrace') as unknown;
+  Error.prepareStackTrace = (_, sites) => sites.filter((site) => isAbsolute(findFile(site)));
+  const sites = error?.stack as unknown;
+  Reflect.set(Error, 'prepareStackTrace', prepare);
+  return Array.isArray(sites) ? (sites as NodeJS.CallSite[]) : [];
+}
+
+/** Empty for the frames of the harness and of this script. */
+function findFile(site: NodeJS.CallSite): string {
+  const file = pathOf(site.getFileName() ?? '');
+  return file.endsWith(PRELOAD_FILE) || isOfHarness({ file }) ? '' : file;
+}
+
+/** Whether the promise is for a connection, and not for a response. Pools and drivers agree on these names. */
+export function waitsForConnection(call: Call): boolean {
+  return readSites(call.stack)
+    .slice(0, 2)
+    .some((site, at) => (at === 0 || isOfPackage({ file: findFile(site) })) && CONNECTS.test(site.getFunctionName() ?? ''));
+}
+
 /** The user's nearest frame, and its callers. Without one, the nearest frame of a library that is not plumbing. */
-export function findFrames(start: Call): StackFrame[] {
+export function findFrames({ stack, outer }: Call): StackFrame[] {
   const own: StackFrame[] = [];
   let ofLibrary: StackFrame | undefined;
   try {
-    for (let call: Call | undefined = start; call !== undefined && own.length === 0; call = call.parent)
-      for (const site of call.sites) {
-        const frame = locate(site);
-        if (frame === undefined || isOfHarness(frame)) continue;
-        const inPackages = frame.file.replace(/.*\/node_modules\//, '');
-        if (!isOfPackage(frame)) own.push(frame);
-        else if (!PLUMBING.some((names) => names.test(inPackages))) ofLibrary ??= frame;
-      }
+    for (const error of [stack, outer])
+ for (const site of own.length === 0 ? readSites(error) : []) {
+      const frame = locate(site);
+      const inPackages = frame.file.replace(/.*\/node_modules\//, '');
+      if (isOfHarness(frame)) continue;
+      if (!isOfPackage(frame)) own.push(frame);
+      else if (!PLUMBING.some((names) => names.test(inPackages))) ofLibrary ??= frame;
+      if (own.length === FRAMES.kept) break;
+    }
   } catch {
     // The line of this frame is unknown, and a farther one would mislead.
     return own;
@@ -54,11 +89,10 @@ export function findCommonFrames(stacks: readonly (readonly StackFrame[])[]): re
   return end < 0 ? first : first.slice(0, end);
 }
 
-/** Undefined for Node's frames and this script's. Throws if the code was compiled, and no map tells its source. */
-function locate(site: NodeJS.CallSite): StackFrame | undefined {
+/** Throws if the code was compiled, and no map tells its source. */
+function locate(site: NodeJS.CallSite): StackFrame {
   const script = site.getFileName() ?? '';
   const file = pathOf(script);
-  if (!isAbsolute(file) || file === __filename) return undefined;
   const line = site.getLineNumber() ?? 1;
   const column = site.getColumnNumber() ?? 1;
   const frame = { function: site.getFunctionName() ?? '', file, line, column };
@@ -80,7 +114,7 @@ function loadMap(script: string, file: string): { map: SourceMap; url: URL } | u
   // Node's own way to run TypeScript keeps the lines. Loaders such as ts-node do not.
   if (
     /\.[cm]?tsx?$/.test(file) &&
-    (!process.features.typescript || '.ts' in Reflect.get(require, 'extensions'))
+    (!process.features.typescript || '.ts' in Reflect.get(Module, '_extensions'))
   )
     throw new Error(`${file} has no source map`);
   const address = /^\/\/# sourceMappingURL=(\S+)\s*$(?![^])/m.exec(readFileSync(file, 'utf8'))?.[1];

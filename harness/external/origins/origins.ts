@@ -1,60 +1,215 @@
 /**
- * Finds the user's line behind each statement of a Node application. The proxy knows which bytes of a connection a
- * statement was, and a script in the instances knows the line behind those bytes (writes.ts).
+ * Finds the operation and the user's line behind each statement of a Node application. The proxy knows at which byte of
+ * a connection each response ends, and the instances note the promises that they settle there (recorder.ts). Responses
+ * come in order, so those of one read are paired with its promises. Whatever is ambiguous gets no origin.
  */
+import type { Socket } from 'node:net';
 import { getOrInsert } from '../../base/collections.ts';
 import { SCRIPT } from '../../base/loading/compile.ts';
-import { placeName } from '../../base/stack.ts';
-import type { TracedWrite } from '../../cluster/access.ts';
-import type { Cluster } from '../../cluster/cluster.ts';
-import type { CodePlace } from '../../history/code-place.ts';
-import { placeAt, withoutPasswords } from '../../platform/read-place.ts';
+import { type StackFrame, placeName } from '../../base/stack.ts';
+import { callers } from '../../client/caller.ts';
+import type { Position } from '../../cluster/application.ts';
+import type { Statement } from '../../history/external/statement.ts';
+import { findPosition } from '../statements/connection.ts';
 import { findCommonFrames } from './frames.ts';
+import { END, type Cause, type Notes, type Settled, type Write } from './recorder.ts';
+import { followSentRequests, nameAccepted, nameDialled, whenConnected } from './requests.ts';
 
-/** A statement as the proxy has seen it. */
-export interface Sent {
-  /** The instance. */
-  readonly from: string;
-  /** The port at the instance's end of the connection. */
-  readonly port: number;
-  /** The bytes that the instance had sent on that connection before the chunk with the statement's end, and with it. */
-  readonly bytes: readonly [number, number];
+/** Of requests, of connections, and of the notes on a connection that leads to no proxy. Older ones are forgotten. */
+const KEPT_MAX = 50_000;
+
+type Origin = Pick<Statement, 'operation' | 'line' | 'copyOf'>;
+
+interface Connection {
+  /** Stands for the instance's process. */
+  readonly process: object;
+  readonly number: number;
+  readonly writes: Write[];
+  readonly settled: Settled[];
+  read: number;
+  readonly waiting: Entry[];
 }
 
-/**
- * Makes the Node instances note the line behind whatever they send during the work. Returns the work's result, and a
- * function that finds those lines. Needs a cluster whose plan has `tracesOrigins`.
- */
-export async function withOrigins<T>(
-  cluster: Cluster,
-  work: () => Promise<T>,
-): Promise<[T, (sent: Sent) => CodePlace | undefined]> {
-  const origins = cluster.system?.origins;
-  await origins?.begin();
-  const working = work();
-  await Promise.allSettled([working]);
-  const writes = (await origins?.end()) ?? [];
-  const helpers = listHelpers(writes);
-  const find = ({ from, port, bytes: [before, after] }: Sent): CodePlace | undefined => {
-    const inChunk = writes.filter(
-      (write) => write.from === from && write.port === port && write.start < after && write.end > before,
+interface Entry {
+  readonly statement: Statement;
+  readonly position: Position;
+  /** Those of the chunk in which it ends. */
+  writes: readonly Write[];
+  origin?: Origin;
+}
+
+export class Origins {
+  /** By name: the operation that has sent the request, or the request that has caused it. */
+  readonly #requests = new Map<string, number | string | null>();
+  /** For a connection from a proxy, the client's own. For any connection, its latest request. */
+  readonly #relayed = new Map<string, string>();
+  readonly #latest = new Map<string, string>();
+  readonly #connections = new Map<string, Connection>();
+  /** The lines that have several callers. Most applications send all statements through one, which tells nothing. */
+  readonly #helpers = new Set<string>();
+  readonly #callers = new Map<string, string>();
+  /** The statements on connections of which no instance has told yet. */
+  #early: Entry[] = [];
+  readonly #busy = new Set<Connection>();
+  /** By text: the statements whose callers went on waiting when their connections ended. A driver may resend them. */
+  readonly #orphans = new Map<string, (Entry & { readonly process: object })[]>();
+
+  /** Notes the operation behind each request of this process, until the returned function is called. */
+  followClients(): () => void {
+    return followSentRequests(
+      () => callers.getStore()?.index ?? null,
+      (request, operation) => this.#addRequest(request, operation),
     );
-    const frames = findCommonFrames(inChunk.map((write) => write.frames));
-    const frame = frames.find((one) => !helpers.has(placeName(one))) ?? frames.at(0);
-    // Reports get published, and a source map can name any file.
-    return frame !== undefined && SCRIPT.test(frame.file) ? withoutPasswords(placeAt(frame)) : undefined;
-  };
-  return [await working, find];
-}
+  }
 
-/** The lines that have several callers. Most applications send all statements through one, which tells nothing. */
-function listHelpers(writes: readonly TracedWrite[]): Set<string> {
-  const callers = new Map<string, string>();
-  const helpers = new Set<string>();
-  for (const { frames } of writes) {
+  /** Call when a proxy passes on a client's connection, or sends a copy of its latest request. */
+  relay(inbound: Socket, outbound: Socket, isCopy: boolean): void {
+    const client = nameAccepted(inbound);
+    const original = this.#latest.get(client);
+    whenConnected(outbound, () => {
+      if (!isCopy) keep(this.#relayed, nameDialled(outbound), client);
+      else if (original !== undefined) this.#addRequest(`${nameDialled(outbound)}#1`, original);
+    });
+  }
+
+  add({ connections, requests }: Notes, process: object): void {
+    for (const [request, cause] of requests) this.#addRequest(request, cause);
+    for (const { name, number, read, writes, settled } of connections) {
+      let connection = this.#connections.get(name);
+      if (connection?.process !== process || connection.number !== number)
+        keep(this.#connections, name, (connection = { process, number, read, writes: [], settled: [], waiting: [] }));
+      connection.read = read;
+      if (connection.writes.length > KEPT_MAX) connection.writes.length = connection.settled.length = 0;
+      for (const write of writes) connection.writes.push(write);
+      for (const one of settled) {
+        connection.settled.push(one);
+        this.#learnHelpers(one.frames);
+      }
+    }
+  }
+
+  /**
+   * Takes statements in the order of their responses, and returns them with their origins. Those whose notes may still
+   * come are returned by a later call, unless this is the last.
+   */
+  join<One extends Statement>(
+    statements: readonly One[],
+    isLast: boolean,
+    locate: (statement: One) => Position | undefined = findPosition,
+  ): (readonly [One, Origin])[] {
+    const done: Pick<Entry, 'statement' | 'origin'>[] = [];
+    const early = this.#early.splice(0);
+    const enter = (entry: Entry, mayWait: boolean): void => {
+      const connection = this.#connections.get(entry.position.ports);
+      (connection?.waiting ?? (mayWait ? this.#early : done)).push(entry);
+      if (connection !== undefined) this.#busy.add(connection);
+    };
+    for (const entry of early) enter(entry, false);
+    for (const statement of statements) {
+      const position = locate(statement);
+      if (position === undefined) done.push({ statement });
+      else enter({ statement, position, writes: [] }, !isLast);
+    }
+    // A copy comes on a later connection than its original.
+    for (const connection of [...this.#busy].sort((a, b) => a.number - b.number)) {
+      while (connection.waiting.length > 0 && (isLast || findEnd(connection.waiting[0]) <= connection.read))
+        for (const entry of this.#pairNextRead(connection)) done.push(entry);
+      if (connection.waiting.length === 0) this.#busy.delete(connection);
+    }
+    if (isLast) for (const orphan of [...this.#orphans.values()].flat()) done.push(orphan);
+    if (isLast) this.#orphans.clear();
+    return done.map(({ statement, origin = {} }) => [statement as One, origin]);
+  }
+
+  /** Pairs the oldest statements with the promises of the read that has completed their responses. */
+  #pairNextRead({ waiting, writes, settled, process, ...connection }: Connection): Entry[] {
+    const isAfter = ({ read }: Write | Settled): boolean => read >= findEnd(waiting[0]);
+    const last = connection.read < findEnd(waiting[0]) ? END : connection.read;
+    const read = Math.min(writes.find(isAfter)?.read ?? last, settled.find(isAfter)?.read ?? last);
+    const entries = takeWhile(waiting, (entry) => findEnd(entry) <= read);
+    takeWhile(writes, ({ end }) => end <= entries[0].position.bytes[0]);
+    for (const entry of entries) {
+      const [first, last] = entry.position.bytes.map((byte, at) => writes.findIndex(({ end }) => end + at > byte));
+      entry.writes = last < 0 ? [] : writes.slice(first, last + 1);
+    }
+    // A promise that is younger than the statement, or was settled before it, is not the driver's promise for it.
+    const fits = (one: Settled, entry: Entry): boolean => entry.writes.some(({ order }) => one.order < order);
+    const readBefore = writes.at(0)?.read ?? END;
+    const calls = takeWhile(settled, (one) => one.read <= read).filter(
+      (one) => one.read > readBefore && entries.some((entry) => fits(one, entry)),
+    );
+    if (calls.length === 0 && read === END) {
+      for (const entry of entries) getOrInsert(this.#orphans, entry.statement.text, () => []).push({ ...entry, process });
+      return [];
+    }
+    const isPaired = calls.length === entries.length && calls.every((one, at) => fits(one, entries[at]));
+    for (const [at, entry] of entries.entries()) {
+      const own = isPaired ? [calls[at]] : calls.length > entries.length ? calls : [];
+      if (own.length > 0) entry.origin = this.#describe(own);
+      if (own.length === 1) this.#adoptOrphans(entry, own[0], process);
+    }
+    return entries;
+  }
+
+  /** A promise that is older than an earlier copy of its statement shows that the driver has sent both for one call. */
+  #adoptOrphans(entry: Entry, call: Settled, process: object): void {
+    const { origin } = entry;
+    const copies: Entry[] = [];
+    for (const orphan of this.#orphans.get(entry.statement.text) ?? []) {
+      const { writes, statement, position } = orphan;
+      if (orphan.process !== process || orphan.origin !== undefined || statement.connection === entry.statement.connection) continue;
+      const isSameCall = writes.some(({ order, cause }) => call.order < order && (cause ?? call.cause) === call.cause);
+      if (isSameCall && !copies.some((other) => other.position.ports === position.ports)) copies.push(orphan);
+    }
+    for (const [at, copy] of [...copies, entry].entries())
+      copy.origin = at === 0 ? { ...origin } : { ...origin, copyOf: copies[at - 1].statement.connection };
+  }
+
+  /** What all these promises agree on. */
+  #describe(calls: readonly Settled[]): Origin {
+    const operations = new Set(calls.map(({ cause }) => this.#findOperation(cause)));
+    const operation = operations.size === 1 ? [...operations][0] : undefined;
+    const frames = findCommonFrames(calls.map((one) => one.frames));
+    const frame = frames.find((one) => !this.#helpers.has(placeName(one))) ?? frames.at(0);
+    // Reports get published, and a source map can name any file.
+    const line = frame && SCRIPT.test(frame.file) && { column: 1, ...frame };
+    return { ...(operation !== undefined && { operation }), ...(line && { line }) };
+  }
+
+  #findOperation(start: Cause): Origin['operation'] {
+    let cause: Cause | number = start;
+    // Ports are used again, so the chain could be a circle.
+    for (let hops = 0; typeof cause === 'string' && hops < 10; hops++) {
+      const [connection, number]: string[] = cause.split('#');
+      cause = this.#requests.get(`${this.#relayed.get(connection) ?? connection}#${number}`);
+    }
+    return typeof cause === 'string' ? undefined : cause;
+  }
+
+  #addRequest(request: string, cause: number | string | null): void {
+    const [connection] = request.split('#');
+    keep(this.#requests, request, cause);
+    keep(this.#latest, connection, request);
+    this.#relayed.delete(connection);
+  }
+
+  #learnHelpers(frames: readonly StackFrame[]): void {
     const lines = frames.map(placeName);
     for (const [at, caller] of lines.slice(1).entries())
-      if (getOrInsert(callers, lines[at], () => caller) !== caller) helpers.add(lines[at]);
+      if (getOrInsert(this.#callers, lines[at], () => caller) !== caller) this.#helpers.add(lines[at]);
   }
-  return helpers;
+}
+
+const findEnd = ({ position }: Entry): number => position.received ?? END;
+
+function takeWhile<T>(list: T[], matches: (item: T) => boolean): T[] {
+  const end = list.findIndex((item) => !matches(item));
+  return list.splice(0, end < 0 ? list.length : end);
+}
+
+/** Sets the entry as the youngest, and now and then drops the older half. */
+function keep<T>(map: Map<string, T>, key: string, value: T): void {
+  map.delete(key);
+  map.set(key, value);
+  if (map.size > 2 * KEPT_MAX) for (const old of [...map.keys()].slice(0, KEPT_MAX)) map.delete(old);
 }

@@ -1,23 +1,42 @@
 /**
- * Every Node process of an instance loads this before its own code. It only waits for the harness (tracer.ts), on a
- * connection that does not keep the process alive.
+ * Every Node process of an instance loads this before its own code. It sends its notes to the harness (tracer.ts) in
+ * each turn of the event loop, so a kill loses few. That connection does not keep the process alive.
  */
 import { connect } from 'node:net';
 import { isMainThread } from 'node:worker_threads';
-import { traceWrites } from './writes.ts';
+import { Recorder } from './recorder.ts';
 
-declare const SETTINGS: { readonly port: number; readonly secret: string; readonly node: string };
+declare const SETTINGS: { readonly port: number; readonly secret: string; readonly isTracing: boolean };
 
 if (isMainThread) {
-  const harness = connect(SETTINGS.port, '127.0.0.1').unref();
-  let end: ReturnType<typeof traceWrites> | undefined;
-  harness.on('error', () => undefined);
-  harness.write(`${SETTINGS.secret}\n`);
+  const harness = connect({ port: SETTINGS.port, host: '127.0.0.1', noDelay: true }).unref();
+  // The application may fake its timers.
+  const { setImmediate } = globalThis;
+  let recorder: Recorder | undefined;
+  let isSending = false;
+  const send = (line: string): void => {
+    isSending = true;
+    harness.write(`${line}\n`);
+    isSending = false;
+  };
+  const flush = (): void => recorder && send(JSON.stringify(recorder.take()));
+  const obey = (command: string): void => {
+    flush();
+    if (command === 'begin')
+      recorder ??= new Recorder({ isInside: () => !isSending, noted: () => setImmediate(flush), outside: (run) => run() });
+    if (command !== 'end') return;
+    recorder?.stop();
+    recorder = undefined;
+  };
+  harness.on('error', () => undefined).on('close', () => obey('end'));
+  send(SETTINGS.secret);
   harness.on('data', (chunk) => {
     for (const command of String(chunk).trim().split('\n')) {
-      const writes = end?.() ?? [];
-      end = command === 'begin' ? traceWrites() : undefined;
-      harness.write(`${JSON.stringify(writes.map((write) => ({ ...write, from: SETTINGS.node })))}\n`);
+      obey(command);
+      send('');
     }
   });
+  if (SETTINGS.isTracing) obey('begin');
+  // An uncaught error ends the turn early.
+  process.on('exit', flush);
 }

@@ -8,109 +8,170 @@ import { type AddressInfo, type Socket, createServer } from 'node:net';
 import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
+import { tryParseJson } from '../../base/attempt.ts';
 import { moduleBeside } from '../../base/module-url.ts';
 import { within } from '../../base/settle.ts';
-import type { TracedWrite } from '../../cluster/access.ts';
-import type { NodeId } from '../../node/program.ts';
+import type { Cluster, ClusterPlan } from '../../cluster/cluster.ts';
+import type { Position } from '../../cluster/application.ts';
+import type { CodePlace } from '../../history/code-place.ts';
+import type { Statement } from '../../history/external/statement.ts';
+import { placeAt, withoutPasswords } from '../../platform/read-place.ts';
 import type { Launch } from '../launch.ts';
+import { PRELOAD_FILE } from './frames.ts';
+import { Origins } from './origins.ts';
+import type { Notes } from './recorder.ts';
 
 const MAIN = fileURLToPath(moduleBeside(import.meta.url, './preload-main'));
-/** In the instance's own directory, because its user may be unable to read splitbrain's files. */
-const FILE = '.splitbrain-origins.cjs';
-/** A process that waits for its child with `execSync` never responds. */
-const RESPONSE_MS = 5000;
+/** A process that is paused, or waits for its child with `execSync`, does not respond. */
+const RESPONSE_MS = { command: 5000, flush: 200 };
 
-type Command = 'begin' | 'end';
-type Lines = AsyncIterator<string, undefined>;
+/** Follows the instances of one cluster. */
+export interface Tracer {
+  readonly origins: Origins;
+  /** Resolves when `origins` has the notes of all that has happened. */
+  flush(): Promise<unknown> | undefined;
+}
 
-export class OriginTracer {
-  readonly #server = createServer((socket) => void this.#accept(socket));
+/** Whether a run notes the origins of all its statements. Only a run that is stored has a use for them. */
+export function tracesRun({ directory, tracesOrigins }: ClusterPlan): boolean {
+  return directory !== '' && tracesOrigins !== true && process.env['SPLITBRAIN_NO_ORIGINS'] === undefined;
+}
+
+/**
+ * Makes the Node instances note the line behind whatever they send during the work. Returns the work's result, and a
+ * function that finds those lines. Needs a cluster whose plan has `tracesOrigins`.
+ */
+export async function withOrigins<T>(
+  cluster: Cluster,
+  work: () => Promise<T>,
+): Promise<[T, (sent: readonly (Statement & Position)[]) => (CodePlace | undefined)[]]> {
+  const tracer = cluster.system?.tracer;
+  if (!(tracer instanceof ProcessTracer)) return [await work(), () => []];
+  await tracer.begin();
+  const result = await work().finally(() => tracer.end());
+  const { origins } = tracer;
+  return [
+    result,
+    (sent) => {
+      const found = new Map(origins.join(sent, true, (one) => one));
+      return sent.map((one) => {
+        const line = found.get(one)?.line;
+        return line && withoutPasswords(placeAt(line));
+      });
+    },
+  ];
+}
+
+let script: Promise<string> | undefined;
+
+async function buildScript(): Promise<string> {
+  const { build } = await import('esbuild');
+  const { outputFiles } = await build({
+    entryPoints: [MAIN],
+    absWorkingDir: dirname(MAIN),
+    bundle: true,
+    write: false,
+    platform: 'node',
+    target: 'node14',
+    // stack.ts recognizes the frames of the harness by its own address.
+    define: { 'import.meta.url': JSON.stringify(moduleBeside(import.meta.url, '../../base/stack')) },
+  });
+  // An old Node, or a runtime that imitates Node, lacks the hooks and must run all the same.
+  return `try {\n${outputFiles[0].text}} catch {}\n`;
+}
+
+export class ProcessTracer implements Tracer {
+  origins = new Origins();
+  readonly #server = createServer((socket) => this.#accept(socket));
   readonly #sockets = new Set<Socket>();
-  readonly #processes = new Map<Socket, Lines>();
+  /** For each process, those who wait for its responses. */
+  readonly #processes = new Map<Socket, (() => void)[]>();
   /** Keeps other programs of this machine from naming files for the report. */
   readonly #secret = randomUUID();
+  readonly #tracesRun: boolean;
   #script = '';
   #isTracing = false;
+  #stopFollowing: (() => void) | undefined;
 
-  async open(): Promise<void> {
-    const { build } = await import('esbuild');
-    const { outputFiles } = await build({
-      entryPoints: [MAIN],
-      absWorkingDir: dirname(MAIN),
-      bundle: true,
-      write: false,
-      platform: 'node',
-      target: 'node16',
-      // stack.ts recognizes the frames of the harness by its own address.
-      define: { 'import.meta.url': JSON.stringify(moduleBeside(import.meta.url, '../../base/stack')) },
-    });
-    this.#script = outputFiles[0].text;
-    await once(this.#server.listen(0, '127.0.0.1'), 'listening');
+  /** @param tracesRun whether it traces from the start, and not only between `begin` and `end` */
+  constructor(tracesRun: boolean) {
+    this.#tracesRun = tracesRun;
   }
 
-  addPreload(launch: Launch, node: NodeId, directory: string): Launch {
+  async open(): Promise<void> {
+    this.#script = await (script ??= buildScript());
+    await once(this.#server.listen(0, '127.0.0.1'), 'listening');
+    if (this.#tracesRun) this.#stopFollowing = this.origins.followClients();
+  }
+
+  addPreload(launch: Launch, directory: string): Launch {
     const { NODE_OPTIONS: own = '' } = launch.env as Partial<Launch['env']>;
     // With these flags, Node would refuse to load the script, or to let it capture stacks.
     if (/--((experimental-)?permission|frozen-intrinsics)\b/.test([own, launch.args].join(' ')))
       return launch;
     const { port } = this.#server.address() as AddressInfo;
-    const settings = JSON.stringify({ port, secret: this.#secret, node });
+    const settings = JSON.stringify({ port, secret: this.#secret, isTracing: this.#tracesRun });
     return {
       ...launch,
       env: {
         ...launch.env,
-        NODE_OPTIONS: `--require ${JSON.stringify(join(directory, FILE))} ${own}`.trim(),
+        NODE_OPTIONS: `--require ${JSON.stringify(join(directory, PRELOAD_FILE))} ${own}`.trim(),
       },
-      files: { ...launch.files, [FILE]: `const SETTINGS = ${settings};\n${this.#script}` },
+      files: { ...launch.files, [PRELOAD_FILE]: `const SETTINGS = ${settings};\n${this.#script}` },
     };
   }
 
   begin(): Promise<unknown> {
-    return this.#askAll('begin');
+    this.origins = new Origins();
+    this.#isTracing = true;
+    return this.#askAll('begin', RESPONSE_MS.command);
   }
 
-  end(): Promise<TracedWrite[]> {
-    return this.#askAll('end');
+  end(): Promise<unknown> {
+    this.#isTracing = false;
+    return this.#askAll('end', RESPONSE_MS.command);
+  }
+
+  flush(): Promise<unknown> {
+    return this.#askAll('flush', RESPONSE_MS.flush);
   }
 
   close(): void {
+    this.#stopFollowing?.();
     this.#server.close();
     for (const socket of this.#sockets) socket.destroy();
   }
 
-  async #accept(socket: Socket): Promise<void> {
+  #accept(socket: Socket): void {
+    const waiting: (() => void)[] = [];
     this.#sockets.add(socket);
-    socket.on('error', () => undefined);
     socket.on('close', () => {
       this.#sockets.delete(socket);
       this.#processes.delete(socket);
+      for (const respond of waiting) respond();
     });
-    const lines = createInterface(socket)[Symbol.asyncIterator]();
-    const greeting = await lines.next().catch(() => undefined);
-    if (greeting?.value !== this.#secret) return void socket.destroy();
-    // A trial may begin with a restart. The process responds only after loading its code, so don't wait.
-    if (this.#isTracing) {
-      socket.write('begin\n');
-      lines.next().catch(() => undefined);
-    }
-    this.#processes.set(socket, lines);
+    const lines = createInterface(socket).on('error', () => undefined);
+    lines.once('line', (greeting) => {
+      if (greeting !== this.#secret) return void socket.destroy();
+      this.#processes.set(socket, waiting);
+      // A trial may begin with a restart. The process responds only after loading its code, so don't wait.
+      if (this.#isTracing) void this.#ask(socket, 'begin');
+      lines.on('line', (line) => {
+        // A kill may cut the last line.
+        const notes = tryParseJson(line) as Notes | undefined;
+        if (line === '') waiting.shift()?.();
+        else if (notes !== undefined) this.origins.add(notes, waiting);
+      });
+    });
+    socket.on('error', () => undefined);
   }
 
-  async #askAll(command: Command): Promise<TracedWrite[]> {
-    this.#isTracing = command === 'begin';
-    const responses = [...this.#processes].map(([socket, lines]) => ask(socket, lines, command));
-    return (await Promise.all(responses)).flat();
-  }
-}
-
-async function ask(socket: Socket, lines: Lines, command: Command): Promise<TracedWrite[]> {
-  try {
+  #ask(socket: Socket, command: string): Promise<void> {
     socket.write(`${command}\n`);
-    const { value = '' } = await within(RESPONSE_MS, lines.next());
-    return JSON.parse(value) as TracedWrite[];
-  } catch {
-    // Its late response would be taken for the next one.
-    socket.destroy();
-    return [];
+    return new Promise((resolve) => this.#processes.get(socket)?.push(resolve));
+  }
+
+  #askAll(command: string, ms: number): Promise<unknown> {
+    return Promise.allSettled([...this.#processes.keys()].map((socket) => within(ms, this.#ask(socket, command))));
   }
 }

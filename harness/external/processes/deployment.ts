@@ -19,7 +19,7 @@ import type { NodeId } from '../../node/program.ts';
 import type { Addresses, NodeAddresses } from '../../cluster/access.ts';
 import type { Deployment, Site } from '../deployment.ts';
 import { FIRST_STAGE, type Stage, atStage, launchOf, portNames } from '../launch.ts';
-import { OriginTracer } from '../origins/tracer.ts';
+import { ProcessTracer, tracesRun } from '../origins/tracer.ts';
 import { Power } from '../power.ts';
 import {
   type PlacedRole,
@@ -58,7 +58,7 @@ export class ProcessDeployment extends NodeGroup<Member> implements Deployment {
   readonly disks: Parts['disks'];
   readonly fileCalls: FileCalls;
   readonly power: Power;
-  readonly origins: OriginTracer | undefined;
+  readonly tracer: ProcessTracer | undefined;
   readonly entries: readonly NodeId[];
   readonly bystanders: readonly NodeId[];
   readonly shutdowns: Parts['shutdowns'] = {
@@ -81,7 +81,8 @@ export class ProcessDeployment extends NodeGroup<Member> implements Deployment {
     this.#roles = roles;
     this.entries = listClientNodes(roles);
     this.bystanders = listNodes(roles, isBystander);
-    this.origins = plan.tracesOrigins === true ? new OriginTracer() : undefined;
+    const isTraced = splitApplication(roles) !== undefined && (plan.tracesOrigins === true || tracesRun(plan));
+    this.tracer = isTraced ? new ProcessTracer(tracesRun(plan)) : undefined;
     this.#plan = plan;
     this.#site = site;
     this.#marks = new RunMarks(plan.runId);
@@ -110,7 +111,7 @@ export class ProcessDeployment extends NodeGroup<Member> implements Deployment {
     for (const { id, role } of members)
       await this.#add(containers.get(id) ?? this.#createNode(id, role), role);
     await this.#pings.open();
-    await this.origins?.open();
+    await this.tracer?.open();
     for (const { id, role } of members) await this.#openStatementProxy(this.member(id), role);
     for (const { id, role } of members) await this.#prepare(this.member(id), role);
     await settleAll(this.#all.map((node) => this.#site.launch(node.id, () => node.start())));
@@ -166,7 +167,7 @@ export class ProcessDeployment extends NodeGroup<Member> implements Deployment {
       this.#marks.remove();
     } finally {
       this.#pings.close();
-      this.origins?.close();
+      this.tracer?.close();
       for (const proxy of this.#statementProxies.values()) proxy.close();
       for (const port of this.#entrances.values()) port.release();
       await this.links.close();
@@ -229,7 +230,7 @@ export class ProcessDeployment extends NodeGroup<Member> implements Deployment {
     const { role, placement } = requireNode(this.#placed, node);
     const launch = launchOf(atStage(role.spec, stage), { ...placement, rejoins: stage.rejoins });
     const isInstance = splitApplication(this.#roles)?.instances.includes(node) === true;
-    const traced = isInstance ? this.origins?.addPreload(launch, node, placement.config) : undefined;
+    const traced = isInstance ? this.tracer?.addPreload(launch, placement.config) : undefined;
     this.#local(node).install(traced ?? launch, stage.isUpgraded ? role.upgraded : undefined);
   }
 

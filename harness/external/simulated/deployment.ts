@@ -20,6 +20,7 @@ import { supervisor } from '../../simulator/guard/supervisor.ts';
 import { loadDriver } from '../app/queries.ts';
 import type { Deployment, Site } from '../deployment.ts';
 import { portNames } from '../launch.ts';
+import { tracesRun } from '../origins/tracer.ts';
 import {
   type PlacedRole,
   isBystander,
@@ -31,6 +32,7 @@ import {
 import { StatementProxy } from '../statements/proxy.ts';
 import type { Role, ServerProgram } from '../system.ts';
 import { Narrator } from './narration/narrator.ts';
+import { SimulatedTracer } from './narration/tracer.ts';
 import { type ProgramHooks, SimulatedNode } from './node.ts';
 import { DIRECTORIES, createInstanceProgram } from './program.ts';
 import { SimulatedServer } from './servers/server.ts';
@@ -52,6 +54,7 @@ export class SimulatedDeployment extends NodeGroup<SimulatedNode> implements Dep
   readonly shutdowns: Parts['shutdowns'] = {
     terminate: (node, graceMs) => this.member(node).terminate(graceMs),
   };
+  tracer: SimulatedTracer | undefined;
   readonly #options: SimulatedOptions;
   readonly #site: Site;
   readonly #ports = new Map<NodeId, { readonly name: string; readonly port: number }>();
@@ -94,6 +97,8 @@ export class SimulatedDeployment extends NodeGroup<SimulatedNode> implements Dep
 
   async start(): Promise<void> {
     this.#narrateIfFollowed();
+    if (tracesRun(this.#options.plan) || this.simulation.world.observer?.statements !== undefined)
+      this.tracer = new SimulatedTracer(this.simulation);
     await this.#options.copy.load(this.simulation.harness);
     for (const { server, ...role } of this.#options.copy.roles)
       for (const id of role.nodes) {
@@ -166,6 +171,7 @@ export class SimulatedDeployment extends NodeGroup<SimulatedNode> implements Dep
 
   async stop(): Promise<void> {
     const programs = [...this.members.values()].map(({ program }) => program);
+    this.tracer?.stop();
     this.simulation.world.observer = undefined;
     for (const program of programs) program.kill();
     for (const proxy of this.#proxies.values()) proxy.close();
@@ -192,7 +198,7 @@ export class SimulatedDeployment extends NodeGroup<SimulatedNode> implements Dep
     for (const [to, proxy] of this.#proxies)
       proxy.follower = {
         mayBreak: narrator.mayBreak,
-        record: (statement) => world.observer?.statements?.push({ ...statement, to }),
+        record: (statement) => world.observer?.statements?.push(Object.assign(statement, { to })),
       };
   }
 

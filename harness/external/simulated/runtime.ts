@@ -70,8 +70,8 @@ class SimulatedApplication extends OutsideCluster implements SimulatedCluster {
     return this.#copy.target;
   }
 
-  get followsCallers(): boolean {
-    return this.#simulation.tcp.tap !== undefined;
+  override get followsCallers(): boolean {
+    return super.followsCallers || this.#simulation.tcp.tap !== undefined;
   }
 }
 

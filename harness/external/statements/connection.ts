@@ -6,10 +6,11 @@
  */
 import type { Socket } from 'node:net';
 import type { Random } from '../../base/random.ts';
-import type { StatementTrouble, Wire } from '../../cluster/application.ts';
+import type { Position, StatementTrouble, Wire } from '../../cluster/application.ts';
 import { Relay, type Route } from '../../cluster/links/relay.ts';
 import { type Statement, describeDelay } from '../../history/external/statement.ts';
 import type { NodeId } from '../../node/program.ts';
+import { nameAccepted } from '../origins/requests.ts';
 import { ByteFraming, type Framing, type GetEffects } from './framing.ts';
 import { HttpFraming } from './http.ts';
 import { MysqlFraming } from './mysql.ts';
@@ -52,6 +53,11 @@ export interface ConnectionOptions {
   readonly record: (statement: Statement) => void;
 }
 
+/** Kept apart from the statements, which are stored. */
+const positions = new WeakMap<Statement, Position>();
+
+export const findPosition = (statement: Statement): Position | undefined => positions.get(statement);
+
 const now = (): number => performance.timeOrigin + performance.now();
 
 export class DatabaseConnection extends Relay implements Steerable {
@@ -64,7 +70,9 @@ export class DatabaseConnection extends Relay implements Steerable {
   readonly #open: { readonly statement: Draft; readonly end: number }[] = [];
   /** The first words of the statements that the open transaction has run. */
   readonly #verbs = new Set<string>();
+  readonly #ports: string;
   #arrivedBytes = 0;
+  #receivedBytes = 0;
   #forwardedBytes = 0;
   #activeMs = now();
   #isEnding = false;
@@ -73,6 +81,7 @@ export class DatabaseConnection extends Relay implements Steerable {
     super(inbound, options.route);
     this.#options = options;
     this.from = options.from;
+    this.#ports = nameAccepted(inbound);
     this.#framing = new FRAMINGS[options.wire](options.getEffects);
     void this.closed.then(() => {
       this.flush();
@@ -144,9 +153,11 @@ export class DatabaseConnection extends Relay implements Steerable {
     for (const [at, text] of texts.entries()) {
       const statement = { atMs: now(), from, connection, text, outcome: '', continues, fault };
       this.#open.push({ statement, end: this.#arrivedBytes });
+      const position = { ports: this.#ports, bytes: span };
+      positions.set(statement, position);
       if (steering === undefined) continue;
       const { sources, backend } = this.#framing;
-      const sent = { source: sources?.[at], backend, port: this.inbound.remotePort ?? 0, bytes: span };
+      const sent = { source: sources?.[at], backend, ...position };
       if (steering.begin(statement, sent, this)) isBroken = true;
     }
     if (!isBroken) return { bytes, delayMs };
@@ -157,6 +168,7 @@ export class DatabaseConnection extends Relay implements Steerable {
   #passReply(bytes: Buffer): { bytes: Buffer; delayMs: number } {
     const { take, random, record } = this.#options;
     this.heardMs = now();
+    this.#receivedBytes += bytes.length;
     const replies = this.#read((framing) => framing.received(bytes));
     for (const { statement } of this.#open.slice(0, replies.length))
       this.#verbs.add(statement.text.replace(LEADING_COMMENTS, '').split(' ', 1)[0]);
@@ -169,8 +181,9 @@ export class DatabaseConnection extends Relay implements Steerable {
     const fault = isLost ? 'reply lost' : isCut ? 'reply cut' : undefined;
     for (const { outcome } of replies) {
       const statement = this.#open.shift()?.statement;
-      if (statement !== undefined)
-        record(Object.assign(statement, { outcome, fault: fault ?? statement.fault }));
+      if (statement === undefined) continue;
+      if (fault === undefined) (positions.get(statement) as Position).received = this.#receivedBytes;
+      record(Object.assign(statement, { outcome, fault: fault ?? statement.fault }));
     }
     if (fault === undefined) return { bytes, delayMs: 0 };
     this.#isEnding = true;

@@ -24,7 +24,7 @@ import { TcpProxy } from '../../cluster/links/tcp-proxy.ts';
 import type { Statement } from '../../history/external/statement.ts';
 import type { Address } from '../../node/config.ts';
 import type { NodeId } from '../../node/program.ts';
-import { DatabaseConnection } from './connection.ts';
+import { DatabaseConnection, findPosition } from './connection.ts';
 import type { Effects } from './framing.ts';
 import { Steering } from './steering.ts';
 import { Turns } from './turns.ts';
@@ -204,7 +204,7 @@ export class StatementProxy {
       take: (kind, shape, doubt) => this.#take(kind, from, shape, doubt),
       record: (statement) => {
         if (this.#steering === undefined) this.#statements.push(statement);
-        else this.#steering.end(statement);
+        else this.#steering.end(statement, findPosition(statement));
         this.follower?.record(statement);
       },
     });

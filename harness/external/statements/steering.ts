@@ -6,7 +6,7 @@
  */
 import { getOrInsert } from '../../base/collections.ts';
 import { tokenizeSql } from '../../base/sql.ts';
-import type { Cue, Trace, TracedStatement, Wire } from '../../cluster/application.ts';
+import type { Cue, Position, Trace, TracedStatement, Wire } from '../../cluster/application.ts';
 import type { Statement } from '../../history/external/statement.ts';
 
 /** An ORM numbers their names. */
@@ -25,7 +25,7 @@ export interface Steerable {
   hold(isHeld: boolean): void;
 }
 
-type Sent = Pick<TracedStatement, 'backend' | 'port' | 'bytes'> & {
+type Sent = Pick<TracedStatement, 'backend' | 'ports' | 'bytes'> & {
   /** The whole text, where the statement's own is shortened. */
   readonly source: string | undefined;
 };
@@ -76,9 +76,9 @@ export class Steering {
     return false;
   }
 
-  end(statement: Statement): void {
+  end(statement: Statement, position?: Position): void {
     const extra = this.#pending.get(statement);
-    if (extra !== undefined) this.#pending.set(statement, { ...extra, isOpen: false });
+    if (extra !== undefined) this.#pending.set(statement, { ...extra, ...position, isOpen: false });
   }
 
   forget(connection: Steerable): void {

@@ -17,7 +17,9 @@ export interface Statement {
   /** The operation that it belongs to, by the index of the invocation; null for other work. Absent if not traced. */
   readonly operation?: number | null;
   /** The user's line that sent it. */
-  readonly line?: { readonly file: string; readonly line: number; readonly column: number };
+  readonly line?: { readonly file: string; readonly line: number; readonly column: number; readonly function?: string };
+  /** Present if the trace shows that the driver had sent it before, for the same call: the connection of that copy. */
+  readonly copyOf?: number;
 }
 
 /** A line of the file. `to` is the database. */

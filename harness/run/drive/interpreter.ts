@@ -183,7 +183,8 @@ class Interpreter {
   #invoke(operation: PlannedOperation): void {
     const { thread } = operation;
     this.#workers.occupy(thread);
-    this.#record(operation, { type: thread === 'nemesis' ? 'info' : 'invoke' });
+    const { index } = this.#record(operation, { type: thread === 'nemesis' ? 'info' : 'invoke' });
+    if (thread !== 'nemesis') this.#options.clients[thread].invocationIndex = index;
     this.#unsent.push(operation);
     // The generator's next answer depends on what the nemesis has begun.
     if (this.#options.batches === undefined || thread === 'nemesis') this.#sendUnsent();
@@ -222,7 +223,7 @@ class Interpreter {
     }
   }
 
-  #record(operation: PlannedOperation, outcome: Outcome): void {
+  #record(operation: PlannedOperation, outcome: Outcome): Operation {
     const { time, sink } = this.#options;
     const { f, key, thread } = operation;
     const { type, value = operation.value, error, node } = outcome;
@@ -239,5 +240,6 @@ class Interpreter {
     if (node !== undefined) entry.node = node;
     const event = sink.record(entry);
     this.#generator = this.#generator.update(this.#workers.at(event.time), event, thread);
+    return event;
   }
 }

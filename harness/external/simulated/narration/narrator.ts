@@ -106,7 +106,7 @@ export class Narrator implements Tap, Stage {
     if (from === HARNESS) {
       // A fault sends the copy of a request while the original reaches the proxy.
       const original = this.#arrival?.flow instanceof RequestFlow ? this.#arrival.flow.operation : undefined;
-      const forth = new RequestFlow(this, () => original ?? callers.getStore()?.operation);
+      const forth = new RequestFlow(this, () => original ?? callers.getStore()?.thread.operation);
       return { name, forth, back: forth.responses };
     }
     const dialogue = new Dialogue(this.#roles.get(to)?.protocol);
