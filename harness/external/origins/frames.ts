@@ -9,13 +9,6 @@ import { pathToFileURL } from 'node:url';
 import { getOrInsert } from '../../base/collections.ts';
 import { type StackFrame, isOfHarness, isOfPackage, pathOf, placeName } from '../../base/stack.ts';
 
-/** The making of a promise. */
-export interface Call {
-  readonly stack: Error | undefined;
-  /** The stack of the promise whose continuation was running. */
-  readonly outer: Error | undefined;
-}
-
 /** In the instance's own directory, because its user may be unable to read splitbrain's files. */
 export const PRELOAD_FILE = '.splitbrain-origins.cjs';
 /** Each frame costs time for each promise. */
@@ -53,18 +46,18 @@ function findFile(site: NodeJS.CallSite): string {
 }
 
 /** Whether the promise is for a connection, and not for a response. Pools and drivers agree on these names. */
-export function waitsForConnection(call: Call): boolean {
-  return readSites(call.stack)
+export function waitsForConnection(stack: Error): boolean {
+  return readSites(stack)
     .slice(0, 2)
     .some((site, at) => (at === 0 || isOfPackage({ file: findFile(site) })) && CONNECTS.test(site.getFunctionName() ?? ''));
 }
 
-/** The user's nearest frame, and its callers. Without one, the nearest frame of a library that is not plumbing. */
-export function findFrames({ stack, outer }: Call): StackFrame[] {
+/** The user's frames in the first stack that has any, or else the nearest frame of a library that is not plumbing. */
+export function findFrames(stacks: readonly (Error | undefined)[]): StackFrame[] {
   const own: StackFrame[] = [];
   let ofLibrary: StackFrame | undefined;
   try {
-    for (const error of [stack, outer])
+    for (const error of stacks)
  for (const site of own.length === 0 ? readSites(error) : []) {
       const frame = locate(site);
       const inPackages = frame.file.replace(/.*\/node_modules\//, '');

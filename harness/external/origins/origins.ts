@@ -83,7 +83,7 @@ export class Origins {
       for (const write of writes) connection.writes.push(write);
       for (const one of settled) {
         connection.settled.push(one);
-        this.#learnHelpers(one.frames);
+        this.#learnHelpers(one.frames ?? []);
       }
     }
   }
@@ -145,6 +145,8 @@ export class Origins {
     const isPaired = calls.length === entries.length && calls.every((one, at) => fits(one, entries[at]));
     for (const [at, entry] of entries.entries()) {
       const own = isPaired ? [calls[at]] : calls.length > entries.length ? calls : [];
+      // Without a stack, the promise could be another caller's, unless the context of the write agrees.
+      if (own.some(({ frames, cause }) => !frames && !entry.writes.some((write) => write.cause === cause))) continue;
       if (own.length > 0) entry.origin = this.#describe(own);
       if (own.length === 1) this.#adoptOrphans(entry, own[0], process);
     }
@@ -169,7 +171,7 @@ export class Origins {
   #describe(calls: readonly Settled[]): Origin {
     const operations = new Set(calls.map(({ cause }) => this.#findOperation(cause)));
     const operation = operations.size === 1 ? [...operations][0] : undefined;
-    const frames = findCommonFrames(calls.map((one) => one.frames));
+    const frames = findCommonFrames(calls.map((one) => one.frames ?? []));
     const frame = frames.find((one) => !this.#helpers.has(placeName(one))) ?? frames.at(0);
     // Reports get published, and a source map can name any file.
     const line = frame && SCRIPT.test(frame.file) && { column: 1, ...frame };

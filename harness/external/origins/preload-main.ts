@@ -8,6 +8,9 @@ import { Recorder } from './recorder.ts';
 
 declare const SETTINGS: { readonly port: number; readonly secret: string; readonly isTracing: boolean };
 
+/** A few tenths of a second. A trial of `races` is short, and gets all. */
+const STACKS = 10_000;
+
 if (isMainThread) {
   const harness = connect({ port: SETTINGS.port, host: '127.0.0.1', noDelay: true }).unref();
   // The application may fake its timers.
@@ -23,7 +26,7 @@ if (isMainThread) {
   const obey = (command: string): void => {
     flush();
     if (command === 'begin')
-      recorder ??= new Recorder({ isInside: () => !isSending, noted: () => setImmediate(flush), outside: (run) => run() });
+      recorder ??= new Recorder({ stacks: SETTINGS.isTracing ? STACKS : Infinity, isInside: () => !isSending, noted: () => setImmediate(flush), outside: (run) => run() });
     if (command !== 'end') return;
     recorder?.stop();
     recorder = undefined;

@@ -12,7 +12,8 @@ import { createHook, executionAsyncId, executionAsyncResource } from 'node:async
 import { Socket } from 'node:net';
 import { promiseHooks } from 'node:v8';
 import type { StackFrame } from '../../base/stack.ts';
-import { type Call, captureStack, findFrames, waitsForConnection } from './frames.ts';
+import { captureStack, findFrames, waitsForConnection } from './frames.ts';
+import { type Progress, StackSampler } from './sampler.ts';
 import { followReceivedRequests, followSentRequests, nameDialled, whenConnected } from './requests.ts';
 
 /** The position of what happens when a connection ends. */
@@ -30,7 +31,8 @@ interface Note {
 }
 /** `end`: the bytes that the socket has written with it. Its cause is not certain. */
 export type Write = Note & { readonly end: number };
-export type Settled = Note & { readonly frames: readonly StackFrame[] };
+/** Without frames, its stack was not captured. It may then be the promise for a connection. */
+export type Settled = Note & { readonly frames?: readonly StackFrame[] | undefined };
 
 /** What has happened since the last notes. */
 export interface Notes {
@@ -49,6 +51,8 @@ export interface ConnectionNotes {
 }
 
 export interface RecorderOptions {
+  /** For how many promises the stack is captured in any case (sampler.ts). */
+  readonly stacks: number;
   /** Whether the running code is the application's. */
   readonly isInside: () => boolean;
   /** Called when there is something to take. */
@@ -57,10 +61,10 @@ export interface RecorderOptions {
   readonly outside: <T>(run: () => T) => T;
 }
 
-interface Context {
-  readonly cause?: Cause;
+interface Context extends Progress {
+  readonly cause: Cause;
   /** Present while a read is handled. */
-  readonly connection?: Connection;
+  readonly connection: Connection | undefined;
 }
 
 interface Connection {
@@ -74,12 +78,18 @@ interface Connection {
   hasEnded?: true;
 }
 
+/** The making of a promise. `outer` is that of the promise whose continuation was running. */
+interface Call {
+  readonly order: number;
+  readonly context: Context;
+  readonly own: { readonly place: number; readonly stack: Error | undefined };
+  readonly outer: Call['own'] | undefined;
+}
+
 const CONTEXT = Symbol('splitbrain.context');
 const CALL = Symbol('splitbrain.call');
-type Resource = { [CONTEXT]?: Context; [CALL]?: (Call & Pick<Note, 'order' | 'cause'>) | undefined };
+type Resource = { [CONTEXT]?: Context; [CALL]?: Call | undefined };
 
-const BACKGROUND: Context = { cause: null };
-const UNKNOWN: Context = {};
 const READS = new Set<unknown>(['data', 'readable']);
 const ENDS = new Set<unknown>(['end', 'error', 'close']);
 
@@ -91,15 +101,18 @@ export class Recorder {
   readonly #changed = new Set<Connection>();
   readonly #requests: [string, string | null][] = [];
   readonly #stops: (() => void)[];
+  readonly #sampler: StackSampler;
+  readonly #background = createContext(null);
+  readonly #unknown = createContext(undefined);
   #emitting: Context | undefined;
   /** The latest promise, if `then` or `await` has made it. */
   #derived: Resource | undefined;
   #count = 0;
-  /** Stacks cost time, and a wrapper such as npm never needs any. */
   #hasDialled = false;
 
   constructor(options: RecorderOptions) {
     this.#options = options;
+    this.#sampler = new StackSampler(options.stacks);
     const hook = createHook({ init: (_id, type, _trigger, resource) => this.#inherit(type, resource) }).enable();
     this.#stops = [
       () => hook.disable(),
@@ -107,7 +120,7 @@ export class Recorder {
         init: (promise, parent) => this.#noteMade(promise as Resource, parent as Resource),
         settled: (promise) => this.#noteSettled(promise as Resource),
       }) as () => void,
-      followReceivedRequests((cause) => ((executionAsyncResource() as Resource)[CONTEXT] = { cause })),
+      followReceivedRequests((cause) => ((executionAsyncResource() as Resource)[CONTEXT] = createContext(cause))),
       followSentRequests(
         () => (options.isInside() ? this.#findContext().cause : undefined),
         (request, cause) => cause === undefined || this.#requests.push([request, cause]),
@@ -134,14 +147,14 @@ export class Recorder {
 
   #findContext(): Context {
     const read = this.#emitting ?? this.#reads.get(executionAsyncId());
-    return read ?? (executionAsyncResource() as Resource)[CONTEXT] ?? BACKGROUND;
+    return read ?? (executionAsyncResource() as Resource)[CONTEXT] ?? this.#background;
   }
 
   #inherit(type: string, resource: Resource): void {
     const context = this.#findContext();
     // Some drivers finish a read in the next tick. A session of HTTP/2 serves many requests.
     const isLost = context.connection === undefined ? type === 'HTTP2SESSION' : type !== 'TickObject';
-    resource[CONTEXT] = isLost ? UNKNOWN : context;
+    resource[CONTEXT] = isLost ? this.#unknown : context;
   }
 
   #noteMade(promise: Resource, parent: Resource | undefined): void {
@@ -149,10 +162,12 @@ export class Recorder {
     const made = parent === undefined ? promise : parent === this.#derived ? parent : undefined;
     this.#derived = parent && promise;
     if (made === undefined || !this.#options.isInside()) return;
-    const { cause } = this.#findContext();
-    const stack = this.#hasDialled || cause !== null ? captureStack() : undefined;
-    const outer = (executionAsyncResource() as Resource)[CALL]?.stack;
-    made[CALL] = { order: this.#count++, cause, stack, outer };
+    const context = this.#findContext();
+    const place = this.#sampler.count(context);
+    // A wrapper such as npm never needs a stack.
+    const isWanted = (this.#hasDialled || context.cause !== null) && this.#sampler.wants(place);
+    const outer = (executionAsyncResource() as Resource)[CALL]?.own;
+    made[CALL] = { order: this.#count++, context, own: { place, stack: isWanted ? captureStack() : undefined }, outer };
   }
 
   #noteSettled(promise: Resource): void {
@@ -161,10 +176,14 @@ export class Recorder {
     promise[CALL] = undefined;
     const { connection } = this.#findContext();
     if (connection === undefined) return;
+    const { order, context, own, outer } = call;
+    for (const one of outer === undefined ? [own] : [own, outer]) this.#sampler.learn(one.place, one.stack !== undefined);
     // A pool hands the connection to its next caller in the same read.
-    const frames = this.#options.outside(() => (waitsForConnection(call) ? undefined : findFrames(call)));
-    if (frames === undefined) return;
-    connection.settled.push({ order: call.order, cause: call.cause, read: findPosition(connection), frames });
+    if (own.stack !== undefined && waitsForConnection(own.stack)) return;
+    const frames = own.stack && this.#options.outside(() => findFrames([own.stack, outer?.stack]));
+    connection.settled.push({ order, cause: context.cause, read: findPosition(connection), frames });
+    context.responses++;
+    context.promises = 0;
     this.#change(connection);
   }
 
@@ -189,7 +208,7 @@ export class Recorder {
       if (socket.localPort === undefined) return void this.#connections.delete(socket);
       connection.name = nameDialled(socket);
       connection.readId = (Reflect.get(socket, '_handle') as { getAsyncId(): number }).getAsyncId();
-      this.#reads.set(connection.readId, { connection });
+      this.#reads.set(connection.readId, createContext(undefined, connection));
       this.#change(connection);
     });
     return connection;
@@ -207,7 +226,7 @@ export class Recorder {
       this.#reads.delete(connection.readId);
     }
     const outer = this.#emitting;
-    this.#emitting = connection === undefined ? UNKNOWN : { connection };
+    this.#emitting = connection === undefined ? this.#unknown : createContext(undefined, connection);
     try {
       return emit();
     } finally {
@@ -219,6 +238,10 @@ export class Recorder {
     if (this.#changed.size === 0) this.#options.noted();
     this.#changed.add(connection);
   }
+}
+
+function createContext(cause: Cause, connection?: Connection): Context {
+  return { cause, connection, responses: 0, promises: 0 };
 }
 
 function findPosition({ socket, hasEnded }: Connection): number {

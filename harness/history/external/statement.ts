@@ -34,4 +34,4 @@ export const describeDelay = (ms: number): string => `${DELAYED}${Math.round(ms)
 export const isHttpWrite = ({ text }: Pick<Statement, 'text'>): boolean =>
   /^(?:POST|PUT|PATCH|DELETE) \/(?!\*)/.test(text);
 /** Whether a fault has broken the statement's connection, or its reply. The file has only the words. */
-export const wasBroken = ({ fault }: Statement): boolean => fault !== '' && !fault.startsWith(DELAYED);
+export const wasBroken = ({ fault }: Pick<Statement, 'fault'>): boolean => fault !== '' && !fault.startsWith(DELAYED);

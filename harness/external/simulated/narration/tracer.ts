@@ -8,6 +8,9 @@ import { Origins } from '../../origins/origins.ts';
 import { Recorder } from '../../origins/recorder.ts';
 import type { Tracer } from '../../origins/tracer.ts';
 
+/** Enough for all of a shrunk run. */
+const STACKS = 30_000;
+
 const outside = <T>(run: () => T): T => runOnHost(undefined, run);
 
 export class SimulatedTracer implements Tracer {
@@ -20,7 +23,7 @@ export class SimulatedTracer implements Tracer {
     const { harness } = simulation;
     const isInside = (): boolean => (currentHost() ?? harness) !== harness;
     this.#simulation = simulation;
-    this.#recorder = outside(() => new Recorder({ isInside, outside, noted: () => undefined }));
+    this.#recorder = outside(() => new Recorder({ stacks: STACKS, isInside, outside, noted: () => undefined }));
     // What a host subscribes to hears only that host.
     this.#stopFollowing = runOnHost(harness, () => this.#origins.followClients());
   }
