@@ -271,7 +271,9 @@ export class ClientWorker {
     const { time, followsCallers } = this.#options.cluster;
     if (followsCallers !== true) return client.invoke(invocation, timeoutMs);
     this.#caller.operation = { process: this.#process, invocation, invokedNs: time.now() };
-    return callers.run({ thread: this.#caller, index: this.invocationIndex }, () => client.invoke(invocation, timeoutMs));
+    return callers.run({ thread: this.#caller, index: this.invocationIndex }, () =>
+      client.invoke(invocation, timeoutMs),
+    );
   }
 }
 

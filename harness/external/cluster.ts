@@ -159,7 +159,9 @@ export class OutsideCluster implements Cluster {
       Object.assign(this, { shutdowns: { terminate } });
     }
     if (plan.abilities?.has('client-proxy') === true)
-      this.#proxies = new ClientProxies(this.#watch, plan.seed, (...link) => deployment.tracer?.origins.relay(...link));
+      this.#proxies = new ClientProxies(this.#watch, plan.seed, (...link) =>
+        deployment.tracer?.origins.relay(...link),
+      );
     this.system = {
       entries: deployment.entries ?? plan.nodes,
       keyPrefix: deployment.isBorrowed === true ? `${plan.runId}-` : '',

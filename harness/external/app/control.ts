@@ -159,7 +159,9 @@ export class ApplicationControl implements Application {
     const tracer = this.#options.findTracer?.();
     const flushing = isLast ? tracer?.flush() : undefined;
     if (flushing !== undefined) await flushing;
-    const all = this.services.flatMap((to, at) => taken[at].map((statement) => Object.assign(statement, { to })));
+    const all = this.services.flatMap((to, at) =>
+      taken[at].map((statement) => Object.assign(statement, { to })),
+    );
     const text = (tracer?.origins.join(all, isLast) ?? all.map((statement) => [statement, {}] as const))
       .map(([statement, origin]) => `${JSON.stringify({ ...statement, ...origin })}\n`)
       .join('');

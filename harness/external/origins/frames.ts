@@ -13,7 +13,7 @@ import { type StackFrame, isOfHarness, isOfPackage, pathOf, placeName } from '..
 export const PRELOAD_FILE = '.splitbrain-origins.cjs';
 /** Each frame costs time for each promise. */
 const FRAMES = { captured: 30, kept: 6 };
-const CONNECTS = /connect|acquire|reserve/i;
+const POOLING = /connect|acquire|reserve|grant/i;
 /** Drivers, pools and query builders, whose lines say nothing about the application. */
 const PLUMBING = [
   /^(pg(-\w+)?|postgres|mysql2?|(io)?redis|@redis|undici|tarn|retry-as-promised)\//,
@@ -45,11 +45,12 @@ function findFile(site: NodeJS.CallSite): string {
   return file.endsWith(PRELOAD_FILE) || isOfHarness({ file }) ? '' : file;
 }
 
-/** Whether the promise is for a connection, and not for a response. Pools and drivers agree on these names. */
-export function waitsForConnection(stack: Error): boolean {
-  return readSites(stack)
-    .slice(0, 2)
-    .some((site, at) => (at === 0 || isOfPackage({ file: findFile(site) })) && CONNECTS.test(site.getFunctionName() ?? ''));
+/** Whether the promise is for a connection or for its end, and not for a response. Drivers agree on these names. */
+export function isForConnection(stack: Error): boolean {
+  const names = readSites(stack)
+    .slice(0, 3)
+    .map((site, at) => (at === 0 || isOfPackage({ file: findFile(site) }) ? site.getFunctionName() : ''));
+  return names.includes('connect') || POOLING.test(names.slice(0, 2).join());
 }
 
 /** The user's frames in the first stack that has any, or else the nearest frame of a library that is not plumbing. */
@@ -58,14 +59,14 @@ export function findFrames(stacks: readonly (Error | undefined)[]): StackFrame[]
   let ofLibrary: StackFrame | undefined;
   try {
     for (const error of stacks)
- for (const site of own.length === 0 ? readSites(error) : []) {
-      const frame = locate(site);
-      const inPackages = frame.file.replace(/.*\/node_modules\//, '');
-      if (isOfHarness(frame)) continue;
-      if (!isOfPackage(frame)) own.push(frame);
-      else if (!PLUMBING.some((names) => names.test(inPackages))) ofLibrary ??= frame;
-      if (own.length === FRAMES.kept) break;
-    }
+      for (const site of own.length === 0 ? readSites(error) : []) {
+        const frame = locate(site);
+        const inPackages = frame.file.replace(/.*\/node_modules\//, '');
+        if (isOfHarness(frame)) continue;
+        if (!isOfPackage(frame)) own.push(frame);
+        else if (!PLUMBING.some((names) => names.test(inPackages))) ofLibrary ??= frame;
+        if (own.length === FRAMES.kept) break;
+      }
   } catch {
     // The line of this frame is unknown, and a farther one would mislead.
     return own;

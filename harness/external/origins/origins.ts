@@ -77,7 +77,11 @@ export class Origins {
     for (const { name, number, read, writes, settled } of connections) {
       let connection = this.#connections.get(name);
       if (connection?.process !== process || connection.number !== number)
-        keep(this.#connections, name, (connection = { process, number, read, writes: [], settled: [], waiting: [] }));
+        keep(
+          this.#connections,
+          name,
+          (connection = { process, number, read, writes: [], settled: [], waiting: [] }),
+        );
       connection.read = read;
       if (connection.writes.length > KEPT_MAX) connection.writes.length = connection.settled.length = 0;
       for (const write of writes) connection.writes.push(write);
@@ -129,7 +133,9 @@ export class Origins {
     const entries = takeWhile(waiting, (entry) => findEnd(entry) <= read);
     takeWhile(writes, ({ end }) => end <= entries[0].position.bytes[0]);
     for (const entry of entries) {
-      const [first, last] = entry.position.bytes.map((byte, at) => writes.findIndex(({ end }) => end + at > byte));
+      const [first, last] = entry.position.bytes.map((byte, at) =>
+        writes.findIndex(({ end }) => end + at > byte),
+      );
       entry.writes = last < 0 ? [] : writes.slice(first, last + 1);
     }
     // A promise that is younger than the statement, or was settled before it, is not the driver's promise for it.
@@ -139,14 +145,16 @@ export class Origins {
       (one) => one.read > readBefore && entries.some((entry) => fits(one, entry)),
     );
     if (calls.length === 0 && read === END) {
-      for (const entry of entries) getOrInsert(this.#orphans, entry.statement.text, () => []).push({ ...entry, process });
+      for (const entry of entries)
+        getOrInsert(this.#orphans, entry.statement.text, () => []).push({ ...entry, process });
       return [];
     }
     const isPaired = calls.length === entries.length && calls.every((one, at) => fits(one, entries[at]));
     for (const [at, entry] of entries.entries()) {
       const own = isPaired ? [calls[at]] : calls.length > entries.length ? calls : [];
       // Without a stack, the promise could be another caller's, unless the context of the write agrees.
-      if (own.some(({ frames, cause }) => !frames && !entry.writes.some((write) => write.cause === cause))) continue;
+      if (own.some(({ frames, cause }) => !frames && !entry.writes.some((write) => write.cause === cause)))
+        continue;
       if (own.length > 0) entry.origin = this.#describe(own);
       if (own.length === 1) this.#adoptOrphans(entry, own[0], process);
     }
@@ -159,8 +167,15 @@ export class Origins {
     const copies: Entry[] = [];
     for (const orphan of this.#orphans.get(entry.statement.text) ?? []) {
       const { writes, statement, position } = orphan;
-      if (orphan.process !== process || orphan.origin !== undefined || statement.connection === entry.statement.connection) continue;
-      const isSameCall = writes.some(({ order, cause }) => call.order < order && (cause ?? call.cause) === call.cause);
+      if (
+        orphan.process !== process ||
+        orphan.origin !== undefined ||
+        statement.connection === entry.statement.connection
+      )
+        continue;
+      const isSameCall = writes.some(
+        ({ order, cause }) => call.order < order && (cause ?? call.cause) === call.cause,
+      );
       if (isSameCall && !copies.some((other) => other.position.ports === position.ports)) copies.push(orphan);
     }
     for (const [at, copy] of [...copies, entry].entries())

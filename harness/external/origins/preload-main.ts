@@ -26,7 +26,12 @@ if (isMainThread) {
   const obey = (command: string): void => {
     flush();
     if (command === 'begin')
-      recorder ??= new Recorder({ stacks: SETTINGS.isTracing ? STACKS : Infinity, isInside: () => !isSending, noted: () => setImmediate(flush), outside: (run) => run() });
+      recorder ??= new Recorder({
+        stacks: SETTINGS.isTracing ? STACKS : Infinity,
+        isInside: () => !isSending,
+        noted: () => setImmediate(flush),
+        outside: (run) => run(),
+      });
     if (command !== 'end') return;
     recorder?.stop();
     recorder = undefined;

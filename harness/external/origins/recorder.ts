@@ -12,7 +12,7 @@ import { createHook, executionAsyncId, executionAsyncResource } from 'node:async
 import { Socket } from 'node:net';
 import { promiseHooks } from 'node:v8';
 import type { StackFrame } from '../../base/stack.ts';
-import { captureStack, findFrames, waitsForConnection } from './frames.ts';
+import { captureStack, findFrames, isForConnection } from './frames.ts';
 import { type Progress, StackSampler } from './sampler.ts';
 import { followReceivedRequests, followSentRequests, nameDialled, whenConnected } from './requests.ts';
 
@@ -76,6 +76,8 @@ interface Connection {
   /** The asynchronous id of its reads. */
   readId?: number | undefined;
   hasEnded?: true;
+  /** Up to here, it has settled all that it will. */
+  read: number;
 }
 
 /** The making of a promise. `outer` is that of the promise whose continuation was running. */
@@ -113,14 +115,18 @@ export class Recorder {
   constructor(options: RecorderOptions) {
     this.#options = options;
     this.#sampler = new StackSampler(options.stacks);
-    const hook = createHook({ init: (_id, type, _trigger, resource) => this.#inherit(type, resource) }).enable();
+    const hook = createHook({
+      init: (_id, type, _trigger, resource) => this.#inherit(type, resource),
+    }).enable();
     this.#stops = [
       () => hook.disable(),
       promiseHooks.createHook({
         init: (promise, parent) => this.#noteMade(promise as Resource, parent as Resource),
         settled: (promise) => this.#noteSettled(promise as Resource),
       }) as () => void,
-      followReceivedRequests((cause) => ((executionAsyncResource() as Resource)[CONTEXT] = createContext(cause))),
+      followReceivedRequests(
+        (cause) => ((executionAsyncResource() as Resource)[CONTEXT] = createContext(cause)),
+      ),
       followSentRequests(
         () => (options.isInside() ? this.#findContext().cause : undefined),
         (request, cause) => cause === undefined || this.#requests.push([request, cause]),
@@ -135,7 +141,7 @@ export class Recorder {
       .filter(({ name }) => name !== '')
       .map((connection) => {
         const { name, number, writes, settled } = connection;
-        return { name, number, read: findPosition(connection), writes: writes.splice(0), settled: settled.splice(0) };
+        return { name, number, read: connection.read, writes: writes.splice(0), settled: settled.splice(0) };
       });
     this.#changed.clear();
     return { connections, requests: this.#requests.splice(0) };
@@ -167,7 +173,12 @@ export class Recorder {
     // A wrapper such as npm never needs a stack.
     const isWanted = (this.#hasDialled || context.cause !== null) && this.#sampler.wants(place);
     const outer = (executionAsyncResource() as Resource)[CALL]?.own;
-    made[CALL] = { order: this.#count++, context, own: { place, stack: isWanted ? captureStack() : undefined }, outer };
+    made[CALL] = {
+      order: this.#count++,
+      context,
+      own: { place, stack: isWanted ? captureStack() : undefined },
+      outer,
+    };
   }
 
   #noteSettled(promise: Resource): void {
@@ -177,9 +188,10 @@ export class Recorder {
     const { connection } = this.#findContext();
     if (connection === undefined) return;
     const { order, context, own, outer } = call;
-    for (const one of outer === undefined ? [own] : [own, outer]) this.#sampler.learn(one.place, one.stack !== undefined);
+    for (const one of outer === undefined ? [own] : [own, outer])
+      this.#sampler.learn(one.place, one.stack !== undefined);
     // A pool hands the connection to its next caller in the same read.
-    if (own.stack !== undefined && waitsForConnection(own.stack)) return;
+    if (own.stack !== undefined && isForConnection(own.stack)) return;
     const frames = own.stack && this.#options.outside(() => findFrames([own.stack, outer?.stack]));
     connection.settled.push({ order, cause: context.cause, read: findPosition(connection), frames });
     context.responses++;
@@ -201,7 +213,14 @@ export class Recorder {
   #open(socket: Socket): Connection | undefined {
     const isPlain = !Reflect.get(socket, 'server') && !('encrypted' in socket);
     if (!isPlain || !this.#options.isInside() || !(socket.connecting || socket.localPort)) return undefined;
-    const connection: Connection = { name: '', number: this.#count++, socket, writes: [], settled: [] };
+    const connection: Connection = {
+      name: '',
+      number: this.#count++,
+      socket,
+      read: 0,
+      writes: [],
+      settled: [],
+    };
     this.#connections.set(socket, connection);
     this.#hasDialled = true;
     whenConnected(socket, () => {
@@ -218,12 +237,15 @@ export class Recorder {
     const connection = this.#connections.get(socket);
     const isEnd = ENDS.has(event);
     // An HTTP server's parser has the context of its request.
-    if (!(isEnd || READS.has(event)) || (connection === undefined && Reflect.get(socket, 'parser'))) return emit();
+    if (!(isEnd || READS.has(event)) || (connection === undefined && Reflect.get(socket, 'parser')))
+      return emit();
     if (connection !== undefined && isEnd) {
       connection.hasEnded = true;
-      this.#change(connection);
-      if (event === 'close') this.#connections.delete(socket);
       this.#reads.delete(connection.readId);
+    }
+    if (connection !== undefined && event === 'close') {
+      this.#change(connection, END);
+      this.#connections.delete(socket);
     }
     const outer = this.#emitting;
     this.#emitting = connection === undefined ? this.#unknown : createContext(undefined, connection);
@@ -234,7 +256,8 @@ export class Recorder {
     }
   }
 
-  #change(connection: Connection): void {
+  #change(connection: Connection, read = connection.socket.bytesRead): void {
+    connection.read = Math.max(connection.read, read);
     if (this.#changed.size === 0) this.#options.noted();
     this.#changed.add(connection);
   }
@@ -261,5 +284,7 @@ function wrapMethod(
     return around(this, () => original.apply(this, args), args[0]);
   });
   return () =>
-    void (own ? Reflect.defineProperty(Socket.prototype, name, own) : Reflect.deleteProperty(Socket.prototype, name));
+    void (own
+      ? Reflect.defineProperty(Socket.prototype, name, own)
+      : Reflect.deleteProperty(Socket.prototype, name));
 }

@@ -172,6 +172,8 @@ export class ProcessTracer implements Tracer {
   }
 
   #askAll(command: string, ms: number): Promise<unknown> {
-    return Promise.allSettled([...this.#processes.keys()].map((socket) => within(ms, this.#ask(socket, command))));
+    return Promise.allSettled(
+      [...this.#processes.keys()].map((socket) => within(ms, this.#ask(socket, command))),
+    );
   }
 }

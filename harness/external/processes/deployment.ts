@@ -81,7 +81,8 @@ export class ProcessDeployment extends NodeGroup<Member> implements Deployment {
     this.#roles = roles;
     this.entries = listClientNodes(roles);
     this.bystanders = listNodes(roles, isBystander);
-    const isTraced = splitApplication(roles) !== undefined && (plan.tracesOrigins === true || tracesRun(plan));
+    const isTraced =
+      splitApplication(roles) !== undefined && (plan.tracesOrigins === true || tracesRun(plan));
     this.tracer = isTraced ? new ProcessTracer(tracesRun(plan)) : undefined;
     this.#plan = plan;
     this.#site = site;

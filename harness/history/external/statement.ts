@@ -17,7 +17,12 @@ export interface Statement {
   /** The operation that it belongs to, by the index of the invocation; null for other work. Absent if not traced. */
   readonly operation?: number | null;
   /** The user's line that sent it. */
-  readonly line?: { readonly file: string; readonly line: number; readonly column: number; readonly function?: string };
+  readonly line?: {
+    readonly file: string;
+    readonly line: number;
+    readonly column: number;
+    readonly function?: string;
+  };
   /** Present if the trace shows that the driver had sent it before, for the same call: the connection of that copy. */
   readonly copyOf?: number;
 }
@@ -34,4 +39,5 @@ export const describeDelay = (ms: number): string => `${DELAYED}${Math.round(ms)
 export const isHttpWrite = ({ text }: Pick<Statement, 'text'>): boolean =>
   /^(?:POST|PUT|PATCH|DELETE) \/(?!\*)/.test(text);
 /** Whether a fault has broken the statement's connection, or its reply. The file has only the words. */
-export const wasBroken = ({ fault }: Pick<Statement, 'fault'>): boolean => fault !== '' && !fault.startsWith(DELAYED);
+export const wasBroken = ({ fault }: Pick<Statement, 'fault'>): boolean =>
+  fault !== '' && !fault.startsWith(DELAYED);

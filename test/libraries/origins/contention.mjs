@@ -27,7 +27,9 @@ const calls = {
     await pool.query("SELECT 'tag_pool', $1::text", [id]);
     const client = await pool.connect();
     await client.query(`SELECT 'tag_client', '${id}'`).finally(() => client.release());
-    await new Promise((resolve) => setImmediate(() => pool.query(`SELECT 'tag_later', '${id}'`).then(resolve, resolve)));
+    await new Promise((resolve) =>
+      setImmediate(() => pool.query(`SELECT 'tag_later', '${id}'`).then(resolve, resolve)),
+    );
   },
   // Its reply hands the connection to another request, whose promise is then the only one to be settled.
   callback: (id) => void pool.query(`SELECT 'untraced', '${id}'`, ignore),
@@ -62,7 +64,11 @@ const calls = {
   },
   async forward(id) {
     const headers = { 'content-type': 'application/json' };
-    await fetch(`http://127.0.0.1:${PORT}/ioredis`, { method: 'POST', headers, body: JSON.stringify({ id }) });
+    await fetch(`http://127.0.0.1:${PORT}/ioredis`, {
+      method: 'POST',
+      headers,
+      body: JSON.stringify({ id }),
+    });
   },
 };
 

@@ -23,7 +23,9 @@ export class SimulatedTracer implements Tracer {
     const { harness } = simulation;
     const isInside = (): boolean => (currentHost() ?? harness) !== harness;
     this.#simulation = simulation;
-    this.#recorder = outside(() => new Recorder({ stacks: STACKS, isInside, outside, noted: () => undefined }));
+    this.#recorder = outside(
+      () => new Recorder({ stacks: STACKS, isInside, outside, noted: () => undefined }),
+    );
     // What a host subscribes to hears only that host.
     this.#stopFollowing = runOnHost(harness, () => this.#origins.followClients());
   }

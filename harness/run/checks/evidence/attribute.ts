@@ -68,7 +68,8 @@ function guessOperations(statements: readonly Draft[], calls: readonly Call[]): 
     const traced = transaction.find(({ isGuess }) => !isGuess);
     const operation = traced === undefined ? chooseCandidate(transaction, candidates) : traced.operation;
     // What comes before the first call is the start.
-    hasBackgroundWork ||= next > 0 && (traced === undefined ? candidates.length === 0 : operation === undefined);
+    hasBackgroundWork ||=
+      next > 0 && (traced === undefined ? candidates.length === 0 : operation === undefined);
     for (const statement of transaction.filter(({ isGuess }) => isGuess)) {
       statement.operation = operation;
       if (traced === undefined && candidates.length === 1) unrivalled.push(statement);
@@ -79,7 +80,10 @@ function guessOperations(statements: readonly Draft[], calls: readonly Call[]): 
   if (!hasBackgroundWork && wasOftenAlone) for (const statement of unrivalled) statement.isGuess = false;
 }
 
-function chooseCandidate(transaction: readonly Draft[], candidates: readonly Candidate[]): number | undefined {
+function chooseCandidate(
+  transaction: readonly Draft[],
+  candidates: readonly Candidate[],
+): number | undefined {
   const text = transaction.map((statement) => statement.text).join('\n');
   const best = candidates
     .map((candidate) => ({
