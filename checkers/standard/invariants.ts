@@ -3,13 +3,15 @@
  * tested only if the data that it reads has changed, and if it was checked after all faults.
  *
  * A violation shows as rows, and nothing in them says which request is to blame. So the suspects are the operations
- * since the invariant last held, and among them those that share values with the rows.
+ * since the invariant last held, and among them those that share values with the rows. A run replaces
+ * this guess if its statements show who wrote the rows (harness/run/checks/evidence).
  */
 import { type Json, canonical, listScalars } from '../../harness/base/json.ts';
 import { formatList, plural } from '../../harness/base/words.ts';
 import {
   INVARIANTS,
   type InvariantOutcome,
+  SUSPECTS_ARE_GUESSED,
   backgroundEntries,
 } from '../../harness/history/external/background.ts';
 import type { Checker, Problem } from '../../harness/history/checker.ts';
@@ -78,9 +80,7 @@ function explainViolation(
     title: `Invariant "${name}" violated`,
     kind: name,
     sentence: `The invariant "${name}" is violated${by}.`,
-    explanation:
-      `${listed}The operations shown are the likeliest cause: ` +
-      'they ran after it last held, and resemble the violation most.',
+    explanation: listed + SUSPECTS_ARE_GUESSED,
     operations: suspects.map(({ invoke }) => invoke.index),
     window,
     clues: listScalars(rows[0]).map(([, text]) => text),

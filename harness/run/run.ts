@@ -35,7 +35,7 @@ import {
   downgradeExpectedErrors,
 } from './checks/check-run.ts';
 import { addCodeLocations } from './checks/places.ts';
-import { addStatements } from './checks/statements.ts';
+import { addStatements } from './checks/evidence/statements.ts';
 import { addTimeoutAdvice } from '../history/time-up.ts';
 import { assertHealthy } from './cluster-health.ts';
 import { clusterNodes } from './cluster-nodes.ts';

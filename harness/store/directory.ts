@@ -14,6 +14,7 @@ export const RUN_FILES = {
   trace: 'trace.jsonl',
   log: 'harness.log',
   repro: 'repro.json',
+  violated: 'violated.jsonl',
   running: 'running.jsonl',
   reserve: '.reserve',
 } as const;

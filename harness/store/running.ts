@@ -9,6 +9,7 @@
 import { randomBytes } from 'node:crypto';
 import { appendFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import type { ViolatedInvariant } from '../history/external/background.ts';
 import type { Failure, FaultRecord } from './results.ts';
 import { RUN_FILES } from './directory.ts';
 
@@ -20,6 +21,8 @@ export interface RunFacts {
   readonly watched?: readonly string[];
   /** By their index in the order of injection. */
   readonly faults?: Readonly<Record<number, FaultRecord>>;
+  /** Goes to a file of its own, which stays. */
+  readonly violated?: ViolatedInvariant;
   /** The test came to its end, and the logs were collected. Only the checks remain. */
   readonly recorded?: true;
   /** The failure of a simulated node that ended the harness's process. */
@@ -32,7 +35,8 @@ const RESERVES_KIB = [1024, 512, 256];
 export function noteFacts(directory: string, facts: RunFacts): void {
   try {
     // The line begins with its line break, so that a torn line before it does not spoil it.
-    appendFileSync(join(directory, RUN_FILES.running), `\n${JSON.stringify(facts)}`);
+    const file = facts.violated === undefined ? RUN_FILES.running : RUN_FILES.violated;
+    appendFileSync(join(directory, file), `\n${JSON.stringify(facts.violated ?? facts)}`);
   } catch {
     // A full disk must not keep a fault from being healed; the recorder of the history reports it.
   }

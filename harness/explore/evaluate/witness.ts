@@ -1,12 +1,14 @@
 /** The two runs that describe a small failure: one tells the whole run, and the other one event with its code. */
 import { defined } from '../../base/json.ts';
 import { NANOS_PER_MS } from '../../base/time.ts';
+import type { Problem } from '../../history/checker.ts';
 import type { CodePlace } from '../../history/code-place.ts';
 import { callsAt, pairCalls } from '../../history/operation.ts';
 import type { SavedStatement } from '../../history/external/statement.ts';
 import { placeAt } from '../../platform/read-place.ts';
 import { addCodeLocations } from '../../run/checks/places.ts';
-import { withStatements } from '../../run/checks/statements.ts';
+import { attributeStatements } from '../../run/checks/evidence/attribute.ts';
+import { withStatements } from '../../run/checks/evidence/statements.ts';
 import type { Need, NodeEvent, Sighting } from '../../store/diagnosis.ts';
 import { findDecidingCheck, type Diagnosis, type FaultRecord } from '../../store/results.ts';
 import { simulate, type Judgement, type SimulateOptions, type SimulatedRun } from './simulate.ts';
@@ -60,7 +62,7 @@ export async function witnessRun(
       nodes: scenario.nodes.length,
       concurrency: scenario.concurrency,
       checker: check.checker,
-      problem: await withStatements(problem, orderStatements(log, run), run),
+      problem: withSimulatedStatements(problem, orderStatements(log, run), run),
       history: entries.sort((a, b) => a.index - b.index),
       faults: faults.map((fault) => withTrueStart(fault, run, log)),
       startedMs,
@@ -75,6 +77,16 @@ export async function witnessRun(
     wrongRead: read && { f: read.f, time: startedNs + read.time },
     hasOnlyStalls: (await findDiagnostics(testbed, scenario)).hasOnlyStalls,
   };
+}
+
+/** The problem as a run with a directory would have it. */
+export function withSimulatedStatements(
+  problem: Problem,
+  statements: readonly SavedStatement[],
+  run: SimulatedRun,
+): Problem {
+  const violated = run.facts.flatMap((facts) => facts.violated ?? []);
+  return withStatements(problem, { ...run, statements: attributeStatements(statements, run), violated });
 }
 
 /** A shrunk run has statements in the same nanosecond, and only its events tell which of them ran first. */

@@ -14,6 +14,7 @@ import type { Json } from '../../base/json.ts';
 import { atFunction, describeThrown, describeValue, isProgrammingError } from '../../base/mistake.ts';
 import { within } from '../../base/settle.ts';
 import type { DatabaseAddress } from '../../cluster/application.ts';
+import type { InvariantReads } from '../../history/external/background.ts';
 import type { Operation } from '../../history/operation.ts';
 import { PostgresSessions } from '../app/queries.ts';
 import type { Lessons, ReaderOptions } from './readers.ts';
@@ -40,6 +41,8 @@ interface Answer {
   readonly digest: string;
   /** Only the last look lists them. */
   readonly emptyTables: readonly string[];
+  /** Empty if the invariant holds. */
+  readonly reads: InvariantReads;
   /** Why an earlier attempt of this look did not hold, though that proved nothing. */
   readonly doubt?: string | undefined;
 }
@@ -154,6 +157,7 @@ export class InvariantReader {
       violations: answer.status === 'fulfilled' ? listViolations(answer.value) : [messageOf(answer.reason)],
       isSilent: isSilent && !ASSERTS.test(String(check).replaceAll(STRINGS, '')),
       emptyTables: phase === 'last' ? await reads.listEmptyTables() : [],
+      reads: isHeld ? {} : reads.listTables(this.#hasDriver),
       digest: wantsDigest ? await reads.digest(succeeded.length) : '',
     };
   }

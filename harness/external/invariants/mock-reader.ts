@@ -7,6 +7,7 @@ import { type ReaderOptions, Unreachable } from './readers.ts';
 export class MockReader {
   /** The number of requests, once they have been read. */
   readonly digests: string[] = [];
+  readonly tables = undefined;
   readonly #options: ReaderOptions;
   #received: Promise<readonly ReceivedRequest[]> | undefined;
 

@@ -56,6 +56,8 @@ interface SchemaObject {
 export class MysqlReader {
   /** Of the tables that the queries name. */
   readonly digests: string[] = [];
+  /** The names in the queries. Views and functions are not resolved. */
+  readonly tables: string[] = [];
   readonly #options: ReaderOptions;
   readonly #queries: string[] = [];
   #client: Promise<MysqlClient> | undefined;
@@ -74,6 +76,7 @@ export class MysqlReader {
 
   async query(text: string, values: unknown[]): Promise<unknown[]> {
     this.#queries.push(text);
+    this.tables.push(...listNames(text));
     const rows = await this.#send(text, values);
     if (this.#options.wantsDigest) await this.#digest(await this.#findTables([text]));
     if (this.#queries.length > 1)

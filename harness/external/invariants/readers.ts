@@ -8,8 +8,10 @@ import type pg from 'pg';
 import { getOrInsert } from '../../base/collections.ts';
 import { UsageError, messageOf } from '../../base/errors.ts';
 import { oneAtATime } from '../../base/settle.ts';
+import { tokenizeSql } from '../../base/sql.ts';
 import type { ReceivedRequest } from '../app/http-mock.ts';
 import { type PostgresSessions, withRedis } from '../app/queries.ts';
+import { showCommand } from '../statements/redis-commands.ts';
 
 const USER_TABLES = 'SELECT schemaname, relname FROM pg_stat_user_tables ORDER BY 1, 2';
 /** The tables that this transaction has read, and whether they still have the file and name of its snapshot. */
@@ -82,6 +84,8 @@ export function connect<Client>(
 export class PostgresReader {
   /** Of the tables in the plans of the queries. */
   readonly digests: string[] = [];
+  /** What the queries have read, also through views and functions. `hasReplacedTable` finds them. */
+  tables: readonly string[] | undefined;
   readonly #options: ReaderOptions;
   /** The driver warns if it gets a query while another one runs. */
   readonly #inTurn = oneAtATime();
@@ -122,6 +126,7 @@ export class PostgresReader {
     // The name makes it a prepared statement. Planning it would cost more than most invariants do.
     const query = { name: 'locked_tables', text: LOCKED_TABLES };
     const tables = await this.#inspect<{ name: string; isLockable: boolean; isReplaced: boolean }>(query);
+    if (tables.length > 0) this.tables = tables.flatMap(({ name }) => tokenizeSql(name).at(-1)?.word ?? []);
     if (!tables.some(({ isReplaced }) => isReplaced)) return false;
     this.#options.lessons.tables = tables.flatMap(({ name, isLockable }) => (isLockable ? name : []));
     return true;
@@ -209,6 +214,14 @@ export class RedisReader {
   get moments(): number {
     // An invariant with a `MULTI` of its own has taken care of this.
     return this.#hasSent('MULTI') ? 1 : this.#sentAlone + Number(this.#hasUsedPrefetched);
+  }
+
+  /** Its keys, as saved statements have them. Undefined if a script or a pattern may stand for any. */
+  get tables(): string[] | undefined {
+    if (['EVAL', 'KEYS', 'SCAN'].some((name) => this.#hasSent(name))) return undefined;
+    return this.#commands.flatMap(([name, ...words]) =>
+      showCommand({ name: name.toUpperCase(), words: words.map(String), count: words.length }).split(' ').slice(1),
+    );
   }
 
   async command(command: RedisCommand): Promise<unknown> {

@@ -7,6 +7,7 @@ import { inspect } from 'node:util';
 import { UsageError } from '../../base/errors.ts';
 import type { Json } from '../../base/json.ts';
 import type { DatabaseAddress, Wire } from '../../cluster/application.ts';
+import type { InvariantReads } from '../../history/external/background.ts';
 import type { ReceivedRequest } from '../app/http-mock.ts';
 import { type UsedService, describeService } from '../app/place.ts';
 import { MockReader } from './mock-reader.ts';
@@ -24,6 +25,7 @@ export interface Database extends UsedService {
 }
 
 type SqlReader = PostgresReader | MysqlReader;
+type Reader = SqlReader | RedisReader | MockReader;
 const SQL_READERS: Readonly<Partial<Record<Wire, new (options: ReaderOptions) => SqlReader>>> = {
   postgres: PostgresReader,
   mysql: MysqlReader,
@@ -49,12 +51,13 @@ class Result<T> extends Promise<T> {
 /** The reads of one call of the function. */
 export class Reads {
   readonly databases: Record<string, Database> = {};
-  readonly readers: (SqlReader | RedisReader | MockReader)[] = [];
+  readonly readers: Reader[] = [];
   /** The first read that a database did not serve. */
   failure: Unreachable | undefined;
   /** Whether the function has returned or thrown. */
   hasEnded = false;
   readonly #reads: { readonly result: Result<unknown>; isPending: boolean; reply?: unknown }[] = [];
+  readonly #services: (Pick<DatabaseAddress, 'name' | 'wire'> & { reader: Reader | undefined })[] = [];
   #hasUnreadable = false;
 
   add({ name, wire, address, isMock }: DatabaseAddress, options: ReaderOptions, onAddress: () => void): void {
@@ -62,6 +65,7 @@ export class Reads {
     const redis = wire === 'redis' ? new RedisReader(options) : undefined;
     const mock = isMock === true ? new MockReader(options) : undefined;
     const reader = sqlReader ?? redis ?? mock;
+    this.#services.push({ name, wire, reader });
     if (reader === undefined) this.#hasUnreadable = true;
     else this.readers.push(reader);
     const refuse = (method: string, needed: string): never => {
@@ -111,6 +115,14 @@ export class Reads {
     if (isUnseen) for (const reader of this.readers) await reader.digestAll();
     const digests = this.readers.flatMap((reader) => reader.digests.toSorted());
     return hash('sha1', [...digests, isUnseen && this.#hasUnreadable ? successes : ''].join());
+  }
+
+  /** Asks no database, because a further query would change a stored simulation. */
+  listTables(hasDriver: boolean): InvariantReads {
+    const used = this.#services.filter(({ reader }) => hasDriver || (reader?.moments ?? 0) > 0);
+    return Object.fromEntries(
+      used.map(({ name, wire, reader }) => [name, { wire, tables: hasDriver ? undefined : reader?.tables }]),
+    );
   }
 
   rememberCommands(): void {

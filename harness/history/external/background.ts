@@ -46,6 +46,8 @@ export type Holding = {
   readonly atMs: number;
   /** When the instance last woke up from a pause, on the same clock. 0 if it was never paused. */
   readonly resumedMs: number;
+  /** Present if this entry ends the hold instead: the library has told the holder that the lock is lost. */
+  readonly isLost?: true;
   /**
    * The latest fault that may have kept the instance from its databases: `active`, or its end in nanoseconds. The run
    * adds this. Absent if there was none.
@@ -89,6 +91,21 @@ export type InvariantOutcome = {
   /** The tables that it reads and that never had a row. */
   readonly emptyTables?: readonly string[];
 };
+
+/** By service: the tables, or the keys of Redis, that an invariant has read. Without `tables`, it may have read any. */
+export type InvariantReads = Readonly<
+  Record<string, { readonly wire: string; readonly tables?: readonly string[] | undefined }>
+>;
+
+/** It is kept beside the history, because stored runs replay byte for byte. */
+export interface ViolatedInvariant {
+  readonly name: string;
+  readonly reads: InvariantReads;
+}
+
+/** How the explanation of a violation ends, unless the run's statements tell better. */
+export const SUSPECTS_ARE_GUESSED =
+  'The operations shown are a guess: they ran after it last held, and resemble the violation most.';
 
 type Entry<Value> = Operation & { readonly value: Value };
 

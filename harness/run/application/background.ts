@@ -26,6 +26,7 @@ import type { Recorder } from '../../history/recorder.ts';
 import { waitsIn } from '../../history/recovery.ts';
 import type { NodeId } from '../../node/program.ts';
 import type { EarlyStop, TestPlan } from '../../store/results.ts';
+import type { RunFacts } from '../../store/running.ts';
 import { stopsAtFailure } from '../checks/online-checks.ts';
 import { type Background, type Target, type Workload, listDataInvariants } from '../target.ts';
 import { InvariantWatch } from './invariants.ts';
@@ -51,6 +52,7 @@ export interface BackgroundOptions {
   readonly findCutOff: (node: NodeId) => Holding['cutOff'];
   readonly stopEarly: (violation: Omit<EarlyStop, 'time'>) => void;
   readonly mistake: (error: UsageError) => void;
+  readonly note?: (facts: RunFacts) => void;
   readonly progress: (line: string) => void;
 }
 

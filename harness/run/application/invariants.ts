@@ -11,6 +11,7 @@ import type { DatabaseAddress } from '../../cluster/application.ts';
 import type { InvariantOutcome, SomeChecks } from '../../history/external/background.ts';
 import { isClient } from '../../history/operation.ts';
 import type { Recorder } from '../../history/recorder.ts';
+import type { RunFacts } from '../../store/running.ts';
 import {
   type DataInvariant,
   InvariantReader,
@@ -31,6 +32,7 @@ export interface InvariantOptions {
   /** How long the last check may wait for the database, and for an `eventually` to become true. */
   readonly limitMs: number;
   readonly record: (outcome: InvariantOutcome) => void;
+  readonly note?: (facts: RunFacts) => void;
   readonly mistake: (error: UsageError) => void;
 }
 
@@ -142,6 +144,7 @@ export class InvariantWatch {
         this.#refuted = addCheck(this.#refuted, hidePasswords(doubt));
     } else if (mustHold) {
       const rows = violations.slice(0, ROWS_MAX).map(toRow);
+      this.#options.note?.({ violated: { name: this.#name, reads: look.reads } });
       this.#conclude({ broken: { rows, count: violations.length, heldNs: this.#heldNs } });
     }
     return look;

@@ -14,7 +14,7 @@ import {
   downgradeExpectedErrors,
 } from '../../run/checks/check-run.ts';
 import { addCodeLocations } from '../../run/checks/places.ts';
-import { addStatements } from '../../run/checks/statements.ts';
+import { addStatements } from '../../run/checks/evidence/statements.ts';
 import { addTimeoutAdvice } from '../../history/time-up.ts';
 import { placeLines } from '../../history/code-place.ts';
 import { withParam } from '../../base/loading/parameters.ts';

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { addStatements } from '../../../../../harness/run/checks/statements.ts';
-import { temporaryDirectory } from '../../../../support/e2e/cli.ts';
+import { addStatements } from '../../../../../../harness/run/checks/evidence/statements.ts';
+import { temporaryDirectory } from '../../../../../support/e2e/cli.ts';
 
 /** Three requests at once on one instance. The problem names the first two. */
 const REQUESTS = [

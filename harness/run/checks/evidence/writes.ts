@@ -1,0 +1,127 @@
+/**
+ * The committed writes to an invariant's tables, and the races among them. Two writes have raced if one of them rests
+ * on a read that the other has made stale. No serial order of their requests has that.
+ */
+import { type InvariantReads, roleOf } from '../../../history/external/background.ts';
+import { wasBroken } from '../../../history/external/statement.ts';
+import { type Call, type History, pairCalls } from '../../../history/operation.ts';
+import { type AttributedStatement, groupTransactions } from './attribute.ts';
+import { type Footprint, listFootprints, mayOverlap } from './footprint.ts';
+
+/** A request, or else the other work on one connection. */
+interface Sender {
+  readonly call: Call | undefined;
+  readonly statements: readonly AttributedStatement[];
+  /** Its reads of the invariant's tables, and its writes to them that were committed. */
+  readonly accesses: Access[];
+}
+
+export interface Access extends Footprint {
+  readonly statement: AttributedStatement;
+  readonly transaction: readonly AttributedStatement[];
+  readonly sender: Sender;
+  /** When its transaction's last statement reached the database. */
+  readonly commitNs: number;
+  /** When the sender went on after that. A real server commits at some moment between the two. */
+  readonly doneNs: number;
+}
+
+export interface Race {
+  /** The write that rests on a stale read. */
+  readonly late: Access;
+  /** The write that this read has missed. */
+  readonly missed: Access;
+  /** False if the two were so close that the read may have seen that write. */
+  readonly isSure: boolean;
+}
+
+const NO_EFFECT = /^(?:(?:INSERT(?: \d+)?|UPDATE|DELETE|MERGE) 0$|nil$|4\d\d\b)/;
+const UNDONE = /^(?:error|ROLLBACK|skipped|never arrived)/;
+const isRead = ({ kind }: Footprint): boolean => kind === 'read' || kind === 'lock';
+
+export const isWrite = (access: Access): boolean => !isRead(access) && !NO_EFFECT.test(access.statement.outcome);
+
+/** In the order of their commits. */
+export function listAccesses(
+  statements: readonly AttributedStatement[],
+  reads: InvariantReads,
+  history: History,
+): Access[] {
+  const calls = new Map(pairCalls(history).map((call) => [call.invoke.index, call]));
+  const bySender = Map.groupBy(statements, (one) => one.operation ?? `${one.to} ${one.connection}`);
+  const all = [...bySender].flatMap(([id, own]) => {
+    const sender: Sender = { call: calls.get(Number(id)), statements: own, accesses: [] };
+    const followers = new Map(own.map((statement, at) => [statement, own.at(at + 1)]));
+    for (const transaction of groupTransactions(own)) {
+      const last = transaction[transaction.length - 1];
+      const service = roleOf(last.to);
+      if (!Object.hasOwn(reads, service)) continue;
+      const isOpen = /^(?:BEGIN|START|MULTI)/i.test(transaction[0].text) && !/COMMIT|END|EXEC/i.test(last.text);
+      const isUndone = isOpen || UNDONE.test(last.outcome) || (last.continues && last.outcome === 'nil');
+      const doneNs = Math.max(last.time, followers.get(last)?.time ?? sender.call?.completion?.time ?? 0);
+      const about = { transaction, sender, commitNs: last.time, doneNs };
+      for (const statement of transaction.filter(({ outcome }) => !UNDONE.test(outcome)))
+        for (const footprint of listFootprints(statement, reads[service]))
+          if (isRead(footprint) || !isUndone) sender.accesses.push({ ...footprint, ...about, statement });
+    }
+    return sender.accesses;
+  });
+  return all.sort((a, b) => a.commitNs - b.commitNs);
+}
+
+/** The races that these writes have lost against any of `all`. */
+export function findRaces(writes: readonly Access[], all: readonly Access[]): Race[] {
+  return writes.flatMap((late) =>
+    listPremises(late).flatMap((read) => {
+      const { time, outcome } = read.statement;
+      const rivals = all.filter(
+        (one) =>
+          one.sender !== late.sender && one.doneNs > time && one.commitNs <= late.commitNs && mayOverlap(read, one),
+      );
+      // A read that has returned the value of a write has come after it, whatever the times say.
+      const returned = /(?:^|: )([-\d., ]+)$/.exec(outcome)?.[1].split(', ') ?? [];
+      const seen = rivals.findLastIndex(
+        ({ sets, commitNs }) => commitNs <= read.doneNs && listAll(sets).some((value) => returned.includes(value)),
+      );
+      return rivals.slice(seen + 1).map((missed) => {
+        const hasOtherValue = returned.length > 0 && missed.sets.size > 0;
+        return { late, missed, isSure: hasOtherValue || missed.commitNs >= time };
+      });
+    }),
+  );
+}
+
+export const listAll = (columns: Footprint['sets']): string[] => [...columns.values()].flat();
+
+/** The reads on which the write rests. A DELETE counts as one, because it misses the rows that come after it. */
+function listPremises(write: Access): Access[] {
+  const { accesses } = write.sender;
+  const position = accesses.indexOf(write);
+  // Other work on a connection has no beginning, so only its latest reads count.
+  const start = write.sender.call === undefined ? Math.max(0, position - 3) : 0;
+  return accesses.slice(start, position).filter((read, at) => {
+    if (read.kind !== 'read' && read.kind !== 'delete') return false;
+    const later = accesses.slice(start + at + 1).filter(({ statement }) => statement !== read.statement);
+    const next = later.find((one) => mayOverlap(read, one) && (isWrite(one) || isSameRead(read, one)));
+    return (next ?? later.find(isWrite)) === write;
+  });
+}
+
+const isSameRead = (a: Access, b: Access): boolean => b.kind === 'lock' || a.statement.text === b.statement.text;
+
+/** Whether the write has replaced a value that its request never saw. */
+export function isLostUpdate({ late, missed }: Race): boolean {
+  return late.sets.size > 0 && missed.kind === 'update' && mayOverlap(late, missed);
+}
+
+/** Whether its sender was disturbed, had not made all its writes by that time, or has repeated this one. */
+export function isInterrupted(write: Access, timeNs: number): boolean {
+  const { sender, transaction, statement } = write;
+  const isCopy = (one: Access): boolean => one.statement !== statement && one.statement.text === statement.text;
+  if (sender.call === undefined) return transaction.some(wasBroken);
+  return (
+    sender.call.completion?.type !== 'ok' ||
+    sender.statements.some(wasBroken) ||
+    sender.accesses.some((one) => isWrite(one) && (one.commitNs > timeNs || isCopy(one)))
+  );
+}
