@@ -5,16 +5,21 @@ import type { Call } from '../harness/history/operation.ts';
 import { callWords, nodeOf, showKey } from '../harness/history/words.ts';
 import { plural, printable } from '../harness/base/words.ts';
 import type { Scene } from './scene.ts';
+import { wrap } from './terminal/layout.ts';
 import { cut, seconds } from './words.ts';
 
 const HEADINGS = [' ', 'start', 'end', 'node', 'key', 'operation'];
+const REMARK_LINES = 2;
 const NAME_WIDTH_MAX = 16;
 
 /** Empty if there is nothing to show. `linesMax` is at least 4: a heading, two rows and a count of the rest. */
 export function formatProofTable(scene: Scene, room: number, linesMax: number): string[] {
   const retry =
     scene.figures.map((figure) => formatRetry(figure, room)).find(({ length }) => length > 0) ?? [];
-  const lines = [...formatCalls(scene, linesMax - retry.length), ...retry];
+  // The remark gets only lines that leave room for two operations.
+  const spare = Math.min(REMARK_LINES, linesMax - retry.length - (scene.calls.length > 0 ? 3 : 0));
+  const remark = scene.remark === undefined || spare < 1 ? [] : wrap(printable(scene.remark), room, spare);
+  const lines = [...formatCalls(scene, linesMax - retry.length - remark.length), ...retry, ...remark];
   return lines.map((line) => cut(line.trimEnd(), room));
 }
 

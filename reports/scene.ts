@@ -21,6 +21,7 @@ export interface Scene {
   readonly nodes: readonly string[];
   readonly period: Period | undefined;
   readonly figures: readonly Figure[];
+  readonly remark?: string | undefined;
 }
 
 type Run = Pick<RunRecord, 'plan' | 'history'> & {
@@ -52,6 +53,7 @@ export function buildScene(problem: Problem, run: Run): Scene {
     nodes: problem.nodes ?? [...new Set(answering)],
     period: periodOf(times) ?? periodOf(timesOf(calls)),
     figures: problem.statements === undefined ? figures : [...figures, problem.statements],
+    remark: problem.remark,
   };
 }
 

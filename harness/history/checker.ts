@@ -55,6 +55,8 @@ export interface Problem {
   readonly clues?: readonly string[];
   /** Set by splitbrain for an application: the statements that `operations` sent to the databases. */
   readonly statements?: Figure;
+  /** Set by splitbrain for an application: what the statements show and `operations` do not, in short sentences. */
+  readonly remark?: string;
   /** For a linearizability violation: the data for the report's diagram of the attempted order. */
   readonly linearization?: Linearization;
   /** The verdict of another algorithm on the same operations. */

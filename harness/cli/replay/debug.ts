@@ -16,6 +16,7 @@ import { CHECK_MS } from '../../explore/evaluate/evaluate.ts';
 import { findDecidingCheck } from '../../store/results.ts';
 import { RUN_AWAY } from '../../explore/evaluate/pool.ts';
 import { judge, type Judgement, type SimulatedRun } from '../../explore/evaluate/simulate.ts';
+import { withSimulatedStatements } from '../../explore/evaluate/witness.ts';
 import {
   compareHistories,
   readStoredRun,
@@ -23,6 +24,7 @@ import {
   type StoredRun,
 } from '../../explore/replay.ts';
 import type { Testbed } from '../../run/testbed.ts';
+import { INVARIANTS } from '../../history/external/background.ts';
 import { formatLine } from '../../history/formats/jsonl.ts';
 import { withoutEventLimit } from '../../simulator/guard/run-away.ts';
 import { RUN_FILES } from '../../store/directory.ts';
@@ -38,6 +40,7 @@ import {
   parsePoint,
   formatBreakTime,
   chooseDefaultTurns,
+  preferCulprits,
   type Choice,
   type Point,
 } from '../../tasks/debug/points.ts';
@@ -125,11 +128,13 @@ function compareEarly(stored: StoredRun, run: SimulatedRun, point: Point | undef
 
 function listChoices({ path, file, repro }: StoredRun, rehearsal: Rehearsal, judged: Judgement): Choice[] {
   const kind = findDecidingCheck(judged, false)?.kind;
-  const problem = judged.checks.find(({ checker }) => checker === kind)?.problems.at(0);
+  const first = judged.checks.find(({ checker }) => checker === kind)?.problems.at(0);
+  const problem = first && withSimulatedStatements(first, rehearsal.statements, rehearsal.run);
   const certain = path === file && repro?.failure.kind === kind ? repro?.certain : undefined;
   if (kind !== undefined && certain === undefined)
     say('the event that triggers this failure is not known yet; `splitbrain shrink` looks for one');
-  return chooseDefaultTurns(rehearsal, certain, problem);
+  const choices = chooseDefaultTurns(rehearsal, certain, problem);
+  return kind === INVARIANTS && problem !== undefined ? preferCulprits(choices, problem, rehearsal) : choices;
 }
 
 /** Finds and announces the stop of the first choice that has one. */

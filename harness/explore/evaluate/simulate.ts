@@ -20,6 +20,7 @@ import { assertHealthy } from '../../run/cluster-health.ts';
 import { startCluster } from '../../run/start.ts';
 import { findWorkload } from '../../run/load-target.ts';
 import { type TestPlan, formatProblem } from '../../store/results.ts';
+import type { RunFacts } from '../../store/running.ts';
 import { listScheduledFamilies } from '../../run/faults/schedule.ts';
 import { type Judgement as RunJudgement, judgeRun } from '../../run/checks/verdicts.ts';
 import { checkHere, findSimRuntime, type Testbed } from '../../run/testbed.ts';
@@ -36,6 +37,8 @@ export interface SimulatedRun extends DriveOutcome {
   /** The virtual time at time 0 of the history. */
   readonly startedNs: number;
   readonly logs: Readonly<Record<string, readonly LogEntry[]>>;
+  /** What the run has noted beside its history. */
+  readonly facts: readonly RunFacts[];
 }
 
 /** Only `future` changes the run. */
@@ -88,6 +91,7 @@ export async function simulate(
       ? selectDecidingCheckers(target, workload, plan)
       : [];
   const follower = checkers.length === 0 ? undefined : await followHere(checkers);
+  const facts: RunFacts[] = [];
   const request = {
     plan,
     target,
@@ -99,6 +103,7 @@ export async function simulate(
     operations: scenario.operations,
     final: scenario.final,
     worked: () => options.future?.calmDown(),
+    note: (noted: RunFacts) => void facts.push(noted),
     follower,
     signal: options.signal ?? new AbortController().signal,
     observer: SILENT,
@@ -125,6 +130,7 @@ export async function simulate(
     scenario,
     plan,
     history: recorder.operations,
+    facts,
     checksum,
     simulatedNs: cluster.time.now(),
     startedNs,

@@ -19,7 +19,10 @@ export const UNCAUGHT = 'uncaught';
 export const UNCAUGHT_KIND = 'uncaught error';
 /** A program has exited on its own, and no supervisor restarts it. */
 export const EXITED = 'exited';
-/** Not an entry, but an event in a node's log: its supervisor has restarted it. `message` says why it had exited. */
+/**
+ * The supervisor has restarted a node. An entry after a crash that fails the run, and otherwise an event in the node's
+ * log, whose `message` says why it had exited.
+ */
 export const RESTARTED = 'restarted';
 /** The wait for background work is over. The value is a `Drained`. */
 export const DRAINED = 'drained';
@@ -120,7 +123,7 @@ export function isApplicationRun(history: History): boolean {
 /** Entries that share the process `nemesis`, though they say what the system did and not what was done to it. */
 // prettier-ignore
 const OBSERVATIONS = [
-  RAN, HOLDING, UNCAUGHT, EXITED, DRAINED, INVARIANTS, SERVICES, CREDENTIALS, ANSWER, ASSERTIONS, RACES,
+  RAN, HOLDING, UNCAUGHT, EXITED, DRAINED, INVARIANTS, SERVICES, CREDENTIALS, ANSWER, ASSERTIONS, RACES, RESTARTED,
 ];
 
 /** Whether the entry belongs to a fault, or to the recovery from it. */

@@ -24,6 +24,8 @@ export interface Choice {
   readonly why: string;
   /** The line to prefer to the turn's first. */
   readonly line?: number | undefined;
+  /** Whether reruns have shown that the failure is decided here. */
+  readonly isDeciding?: boolean;
 }
 
 /** Throws a UsageError unless the text is a value of `--break-at`. */
@@ -100,11 +102,37 @@ export function chooseDefaultTurns(
       turns: from.filter(({ number }) => number >= (tied?.number ?? 0)),
       why: `${rehearsal.style.words.at} the event after which at least 7 of 8 reruns fail`,
       line: certain?.line,
+      isDeciding: true,
     },
     ...(problem === undefined ? [] : chooseAtProblem(problem, rehearsal)),
     start,
   ];
   return choices.filter((choice) => choice.turns.length > 0);
+}
+
+/**
+ * For a violated invariant, the stop lies in a request that wrote the offending rows. The event that decides may lie in
+ * one too, and then stays first.
+ */
+export function preferCulprits(choices: Choice[], problem: Problem, rehearsal: Rehearsal): Choice[] {
+  const { run, statements } = rehearsal;
+  const calls = callsAt(problem.operations ?? [], run.history);
+  const write = statements.findLast(
+    ({ operation, line }) =>
+      line !== undefined && line.line === problem.place?.line && problem.operations?.includes(operation ?? -1),
+  );
+  const call = calls.find(({ invoke }) => invoke.index === write?.operation) ?? calls.at(-1);
+  if (call === undefined) return choices;
+  const turns = findHandlingTurns(call, rehearsal);
+  const why = `where the problem appears (${problem.title}), at ${describeCall(call)}`;
+  const sentNs = ((write?.atMs ?? -Infinity) - run.startedMs) * NANOS_PER_MS + LOG_ROUNDING_NS;
+  const sending = turns.findLast(({ time }) => time <= sentNs)?.time;
+  const atWrite = { turns: turns.filter(({ time }) => time === sending), why, line: write?.line?.line };
+  const deciding = choices.filter(
+    (choice) =>
+      choice.isDeciding && calls.some((one) => findHandlingTurns(one, rehearsal).includes(choice.turns[0])),
+  );
+  return [...deciding, atWrite, { turns, why }, ...choices].filter((choice) => choice.turns.length > 0);
 }
 
 /** The problem's impossible operation, and then the last turn up to its time. */

@@ -7,6 +7,7 @@ import type { ClientContext, ClientFactory } from '../../client/client.ts';
 import type { Reply } from '../../cluster/cluster.ts';
 import { simulate, type SimulatedRun } from '../../explore/evaluate/simulate.ts';
 import { type Testbed, pickForSimulation } from '../../run/testbed.ts';
+import type { SavedStatement } from '../../history/external/statement.ts';
 import { typeOf } from '../../node/message-type.ts';
 import type { FunctionOutcome, NodeId } from '../../node/program.ts';
 import { findClient } from '../../run/drive/clients.ts';
@@ -77,6 +78,7 @@ export interface Rehearsal {
   readonly turns: readonly Turn[];
   /** The turns of clients, each under the node whose answer it handles. */
   readonly answers: readonly Turn[];
+  readonly statements: readonly SavedStatement[];
   /** For each call of a function, its outcome if it timed out. */
   readonly timeouts: readonly (FunctionOutcome | undefined)[];
 }
@@ -107,11 +109,13 @@ export async function rehearse(scenario: Scenario, testbed: Testbed): Promise<Re
       return outcome;
     },
   };
+  const statements: SavedStatement[] = [];
+  const observer = style.isBehindPackages ? { statements, note: () => undefined } : undefined;
   const run = await supervised(recording, () =>
-    simulate(scenario, tracer.testbed, defined({ journal: tracer.journal })),
+    simulate(scenario, tracer.testbed, defined({ journal: tracer.journal, observer })),
   );
   for (const turn of [...turns, ...answers]) turn.time -= run.startedNs;
-  return { run, style, turns, answers, timeouts };
+  return { run, style, turns, answers, statements, timeouts };
 }
 
 /** The request from which each event of an application follows. Its handler may run only in a later one. */

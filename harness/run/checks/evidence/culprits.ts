@@ -25,6 +25,8 @@ export interface Culprits {
   /** The write that is most likely wrong. */
   readonly decisive: Access;
   readonly explanation: string;
+  /** The part of it that a list of the requests would hide. Empty if there is none. */
+  readonly remark: string;
 }
 
 type Fields = ReturnType<typeof listScalars>;
@@ -151,11 +153,20 @@ function explain(chosen: readonly Access[], isNamed: boolean, why: string | unde
     isNamed
       ? `The violation's values were written to ${tables} by ${writers}.`
       : `No write mentions the violation's values. Since the invariant last held, ${writers} wrote to ${tables}.`,
-    why ?? (!isNamed && senders.length > 1 && 'Nothing sets one of them apart, so these last ones are a guess.'),
+    why,
     rest > 0 && `The same holds for ${plural(rest, 'more writer')}.`,
+  ];
+  const doubts = [
+    why === undefined && !isNamed && senders.length > 1 && 'These are only the last writers, and so a guess.',
     writes.some(({ statement }) => statement.isGuess) && 'Which request sent which statement is a guess.',
   ];
-  return { writes, decisive: chosen[0], explanation: sentences.filter(Boolean).join(' ') };
+  const hasOtherWork = writes.some(({ sender }) => sender.call === undefined);
+  return {
+    writes,
+    decisive: chosen[0],
+    explanation: [...sentences, ...doubts].filter(Boolean).join(' '),
+    remark: [hasOtherWork && `Written by ${writers}.`, ...doubts].filter(Boolean).join(' '),
+  };
 }
 
 function nameWriter({ statement: { operation, isGuess, from } }: Access): string {

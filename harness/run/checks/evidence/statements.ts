@@ -105,8 +105,10 @@ function withCulprits(problem: Problem, run: RunStatements): Problem | undefined
   const culprits = findCulprits(accesses, row, window);
   if (culprits === undefined) return undefined;
 
-  const { writes, decisive, explanation } = culprits;
-  const operations = [...new Set(writes.flatMap(({ statement }) => statement.operation ?? []))];
+  const { writes, decisive, explanation, remark } = culprits;
+  const known = writes.flatMap(({ statement }) => statement.operation ?? []);
+  const isUnknown = known.length === 0 && writes.some(({ statement }) => statement.isGuess);
+  const operations = isUnknown ? (problem.operations ?? []) : [...new Set(known)];
   const calls = callsAt(operations, history);
   const written = new Set(writes.map(({ statement }) => statement));
   const transactions = new Set(writes.flatMap(({ transaction }) => transaction));
@@ -121,7 +123,10 @@ function withCulprits(problem: Problem, run: RunStatements): Problem | undefined
   const isOwn = line !== undefined && SCRIPT.test(line.file) && !isAbsolute(fromHere(line.file));
   return {
     ...problem,
-    explanation: problem.explanation.replace(SUSPECTS_ARE_GUESSED, () => explanation),
+    explanation: problem.explanation.replace(SUSPECTS_ARE_GUESSED, (guess) =>
+      isUnknown ? `${explanation} ${guess}` : explanation,
+    ),
+    ...(remark !== '' && { remark }),
     operations: calls.map(({ invoke }) => invoke.index),
     statements: tabulateCalls(calls, sent, weigh),
     ...(isOwn && { place: withoutPasswords(placeAt(line)) }),
