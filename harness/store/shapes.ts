@@ -263,6 +263,7 @@ const factsShape = z.object({
   startedMs: z.number().optional(),
   watched: z.array(z.string()).optional(),
   faults: z.record(z.string(), faultShape).optional(),
+  violated: unchecked,
   recorded: z.literal(true).optional(),
   fatal: z.object({ kind: z.string(), summary: z.string() }).optional(),
 } satisfies FieldShapes<RunFacts>);

@@ -1,26 +1,15 @@
-/** invitations.ts, whose requests return the ids of their new rows. A violation's second row has the offending ids. */
-import { defineTarget } from 'splitbrain';
+/** invitations.ts, whose violation has a second row with the ids of the offending invitations. */
 import target from './invitations.ts';
 
-const audit = (query) =>
-  async function check({ db }) {
-    const [{ ids, ...row } = {}] = await db.query(query);
-    return ids === undefined || [row, { culprits: ids }];
-  };
+const OPEN_TWICE = `SELECT email, array_agg(id) AS ids FROM invitation WHERE status = 'pending'
+  GROUP BY "organizationId", email HAVING count(*) > 1`;
 
-export default defineTarget({
-  name: 'invitations-audited',
-  system: target.system,
-  workloads: target.workloads,
-  client: {
-    ...requests,
-    async invite(c) {
-      await requests.invite(c);
-      return c.state[c.value];
+export default {
+  ...target,
+  invariants: {
+    async 'one open invitation'({ db }) {
+      const [row] = await db.query(OPEN_TWICE);
+      return row === undefined || [{ email: row.email }, { culprits: row.ids }];
     },
   },
-  invariants: {
-    'one open invitation': audit(`SELECT email, array_agg(id) AS ids FROM invitation WHERE status = 'pending'
-      GROUP BY "organizationId", email HAVING count(*) > 1`),
-  },
-});
+};

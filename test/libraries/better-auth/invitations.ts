@@ -27,6 +27,7 @@ export default defineTarget({
     async invite({ session, state, value }) {
       const invitation = { email: emailOf(value), role: 'member', organizationId: state.organizationId };
       state[value] = (await session('boss').post('/organization/invite-member', invitation)).id;
+      return state[value];
     },
     async accept({ session, state, value }) {
       await session(value).post('/organization/accept-invitation', { invitationId: state[value] });
