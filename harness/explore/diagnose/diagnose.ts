@@ -15,6 +15,8 @@ import { findCertain } from './certainty.ts';
 
 /** The time that shrinking leaves for the later steps: a share of the budget, but more of a short one. */
 const RESERVE = { share: 0.2, leastMs: 2000, mostShare: 0.45 };
+/** How long a run may go on after the budget. The runs that describe the result begin late, and are worth a wait. */
+const GRACE = { share: 0.25, leastMs: 15_000 };
 
 export interface DiagnoseOptions extends ShrinkOptions {
   /** Whether the search for the event goes on after the budget. */
@@ -29,7 +31,7 @@ export interface Diagnosed extends Shrunk {
 export async function diagnose(
   scenario: Scenario,
   failure: Failure,
-  evaluator: Evaluator,
+  unlimited: Evaluator,
   options: DiagnoseOptions,
 ): Promise<Diagnosed> {
   const { budgetMs, signal } = options;
@@ -44,10 +46,27 @@ export async function diagnose(
     budgetMs: budgetMs - reserveMs / 3,
     proofMs: reserveMs / 6,
   };
+  // A run that kills its process has a limit of its own, which must come first.
+  const isLimited = !isFatal(failure.kind) && deadline < Infinity;
+  const evaluator = isLimited ? limitRuns(unlimited, deadline + Math.max(GRACE.leastMs, GRACE.share * budgetMs)) : unlimited;
   const shrunk = await shrink(scenario, failure, evaluator, { ...options, ...times });
   if (isFatal(failure.kind) || signal?.aborted === true) return shrunk;
   const isOver = (): boolean => signal?.aborted === true || performance.now() > deadline;
   return { ...shrunk, ...defined({ diagnosis: await examine(shrunk, evaluator, isOver) }) };
+}
+
+/** A run that does not end by the deadline rejects with a HarnessError, because a part of it proves nothing. */
+function limitRuns(evaluator: Evaluator, deadline: number): Evaluator {
+  return {
+    width: evaluator.width,
+    async evaluate(scenario, extras) {
+      const realLimitMs = Math.ceil(deadline - performance.now());
+      const outcome = realLimitMs > 0 && (await evaluator.evaluate(scenario, { ...extras, realLimitMs }));
+      if (outcome !== false && outcome.wasCutShort !== true) return outcome;
+      throw new HarnessError('a run takes longer than the budget; use "splitbrain shrink" with a larger --budget');
+    },
+    close: () => evaluator.close(),
+  };
 }
 
 async function examine(

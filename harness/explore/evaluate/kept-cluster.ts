@@ -1,9 +1,10 @@
 /**
  * Keeps a started cluster of an external system from one short run to the next, because its start takes longer than
- * such a run. Each run gets keys of its own and its own part of the logs.
+ * such a run. Each run gets its own part of the logs. On a server it gets keys of its own. An application is restored
+ * instead (snapshot.ts), because its invariants read all data.
  *
- * Nothing can prove that old data is harmless: a client may ignore its key. So a failure on a used cluster is only a
- * hint, and the caller must see it again on a fresh one.
+ * Nothing can prove that earlier runs are harmless: a client may ignore its key, and an instance has its memory. So a
+ * failure on a used cluster is only a hint, and the caller must see it again on a fresh one.
  */
 import { appendFileSync, existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -13,8 +14,11 @@ import { isClient } from '../../history/operation.ts';
 import { RECOVERY } from '../../history/recovery.ts';
 import { operationsOf } from '../../external/client.ts';
 import { OutputLog } from '../../external/output-log.ts';
+import { findWorkload } from '../../run/load-target.ts';
+import type { Scenario } from '../../run/repro/scenario.ts';
 import { type Target, findSystem } from '../../run/target.ts';
 import type { RunRecord } from '../../store/reporter.ts';
+import { type Snapshot, takeSnapshot } from './snapshot.ts';
 
 /** Faults with these abilities may leave damage that healing does not undo. */
 export const DAMAGING: readonly Ability[] = [
@@ -37,6 +41,7 @@ interface Kept {
   /** How many bytes of each node's log belong to earlier runs. */
   readonly logged: Map<string, number>;
   runs: number;
+  snapshot?: Snapshot | undefined;
 }
 
 /** Whether splitbrain starts the system's nodes, and hands the keys to its client. */
@@ -50,13 +55,22 @@ export function mayKeep(target: Target, variant = ''): boolean {
   return hasPrefix && (kind === 'service' || kind === 'compose');
 }
 
-/** Whether the run has left the cluster whole, and has left data only under its own keys. */
-export function leftClean({ results, history, logs }: Omit<RunRecord, 'plan'>): boolean {
+/** Whether splitbrain starts the application's services, and nothing works on their data between the requests. */
+export function mayRestore(target: Target, { variant, workload }: Scenario): boolean {
+  const { kind } = findSystem(target, variant) ?? {};
+  return (kind === 'roles' || kind === 'compose') && findWorkload(target, workload).background === undefined;
+}
+
+export function usedOnlyKeys({ history }: Pick<RunRecord, 'history'>): boolean {
+  return history.every((entry) => !isClient(entry) || entry.key !== undefined);
+}
+
+/** Whether the run has left the cluster whole. */
+export function leftClean({ results, logs }: Omit<RunRecord, 'plan'>): boolean {
   return (
     results.harnessProblems.length === 0 &&
     results.faults.every(({ healed }) => healed) &&
     results.checks.every(({ checker, valid }) => checker !== RECOVERY || valid === true) &&
-    history.every((entry) => !isClient(entry) || entry.key !== undefined) &&
     Object.values(logs).every((log) => log.every(({ level }) => level !== 'error'))
   );
 }
@@ -84,6 +98,11 @@ export class KeptCluster {
     return (this.#kept?.runs ?? 0) > 1;
   }
 
+  /** Takes an application back to its start. See `Snapshot.restore`. */
+  async restore(): Promise<string[] | undefined> {
+    return this.#kept?.snapshot?.restore();
+  }
+
   /** Stops the cluster, so that the next run gets a fresh one. */
   async release(): Promise<void> {
     const all = [this.#replaced, this.#kept];
@@ -100,7 +119,7 @@ export class KeptCluster {
     let isUp = false;
     const own: Partial<Cluster> = {
       start: async () => {
-        await (isUsed ? requireReady(cluster) : this.#start(cluster));
+        await (isUsed ? requireReady(cluster) : this.#start(kept));
         isUp = true;
       },
       collect: async () => {
@@ -109,7 +128,7 @@ export class KeptCluster {
       },
       // A cluster that did not start may hold ports for which the next one waits.
       stop: () => (isUp ? Promise.resolve() : this.release()),
-      ...(isUsed && cluster.system && { system: { ...cluster.system, keyPrefix: `try${kept.runs}-` } }),
+      ...(isUsed && !kept.snapshot && cluster.system && { system: { ...cluster.system, keyPrefix: `try${kept.runs}-` } }),
     };
     return new Proxy(cluster, {
       get(_, name) {
@@ -128,20 +147,23 @@ export class KeptCluster {
     return { cluster: this.#inner.create(plan), plan, logged: new Map(), runs: 0 };
   }
 
-  async #start(cluster: Cluster): Promise<void> {
+  async #start(kept: Kept): Promise<void> {
     const replaced = this.#replaced;
     this.#replaced = undefined;
     await stop(replaced);
     // An interruption may have released the cluster meanwhile. Nothing would stop it then.
-    if (this.#kept?.cluster === cluster) await cluster.start();
+    if (this.#kept !== kept) return;
+    await kept.cluster.start();
+    const { system } = kept.cluster;
+    if (system?.application !== undefined) kept.snapshot = await takeSnapshot(system);
   }
 }
 
-/** A runtime prepares a cluster for the faults of its first run only. */
+/** A runtime prepares a cluster for the faults of its first run only. The proxies of statements are always there. */
 function fits({ abilities = new Set(), nodes }: ClusterPlan, next: ClusterPlan): boolean {
   return (
     nodes.join() === next.nodes.join() &&
-    [...(next.abilities ?? [])].every((ability) => abilities.has(ability)) &&
+    [...(next.abilities ?? [])].every((ability) => abilities.has(ability) || ability === 'statements') &&
     !abilities.has('upgrade') &&
     !DAMAGING.some((ability) => abilities.has(ability))
   );
@@ -166,6 +188,7 @@ function copyLogs({ plan, logged, runs }: Kept, directory: string): void {
 
 async function stop(kept: Kept | undefined): Promise<void> {
   if (kept === undefined) return;
+  await kept.snapshot?.close();
   await kept.cluster.stop();
   rmSync(kept.plan.directory, { recursive: true, force: true });
 }

@@ -5,7 +5,7 @@
  */
 import fc from 'fast-check';
 import type { Scenario } from '../../run/repro/scenario.ts';
-import { passes, type Cursor, type Manner, type Rules } from './simplify/index.ts';
+import { REMOVALS, passes, type Cursor, type Manner, type Rules } from './simplify/index.ts';
 import { isSimpler, stepsOf } from './size.ts';
 
 /** The effort of one round of all passes. */
@@ -45,6 +45,8 @@ const BEGINNING: ShrinkPosition = { round: 0, pass: 0, cursor: [] };
 export interface TestbedRules extends Omit<Rules, 'partsMax'> {
   /** The most other seeds for a candidate. Default: as many as its round has. */
   readonly seedsMax?: number;
+  /** A list of at most this many operations and faults only loses some of them. Default: it is tidied too. */
+  readonly fewSteps?: number;
 }
 
 export type Draw = (seed: number) => Scenario;
@@ -76,13 +78,15 @@ export class ScenarioArbitrary extends fc.Arbitrary<Scenario> {
 
   /** All passes once in each round that is left, starting from the last accepted step. */
   *#simpler(scenario: Scenario, place: ShrinkPosition): Generator<fc.Value<Scenario>, void> {
-    const { seedsMax = Infinity } = this.#rules;
+    const { seedsMax = Infinity, fewSteps = -1 } = this.#rules;
+    const isFew = scenario.operations !== undefined && stepsOf(scenario) <= fewSteps;
     for (const [round, { partsMax, seeds, tidyMax }] of ROUNDS.entries()) {
       if (round < place.round) continue;
       for (let turn = 0; turn <= passes.length; turn++) {
         const index = (place.pass + turn) % passes.length;
         const [pass, manner] = passes[index];
         if (manner === 'tidy' && stepsOf(scenario) > tidyMax) continue;
+        if (isFew && !REMOVALS.includes(pass)) continue;
         const from = turn === 0 && round === place.round ? place.cursor : [];
         for (const { scenario: candidate, cursor } of pass(scenario, from, { ...this.#rules, partsMax })) {
           if (!isSimpler(candidate, scenario)) continue;

@@ -35,13 +35,13 @@ export interface FailedRun {
   readonly struck: readonly FaultPlan[];
 }
 
-interface Step {
+export interface Step {
   readonly operation: ScheduledOperation;
   readonly call: Call;
 }
 
 /** What a problem singles out of its run. Times are in milliseconds. */
-interface Clues {
+export interface Clues {
   readonly from: number;
   readonly to: number;
   /** The steps until the violation, those that the checker names, those on their keys, and the recent ones there. */
@@ -56,7 +56,7 @@ interface Clues {
 }
 
 const msOf = (ns: number): number => ns / NANOS_PER_MS;
-const endOf = ({ invoke, completion }: Call): number => msOf((completion ?? invoke).time);
+export const endOf = ({ invoke, completion }: Call): number => msOf((completion ?? invoke).time);
 
 /** The first problem, unless another of its kind has evidence that lies much closer together. */
 export function pickProblem(problems: readonly Problem[]): Problem | undefined {
@@ -124,7 +124,7 @@ function listRecipes(planned: Scenario, { from, to, named, faults }: Clues): Sce
   ];
 }
 
-function readClues(run: FailedRun, stepsMax: number): Clues | undefined {
+export function readClues(run: FailedRun, stepsMax: number): Clues | undefined {
   const { scenario, history, problem } = run;
   const culprit = callsAt(problem.culprit === undefined ? [] : [problem.culprit], history);
   const evidence = [...callsAt(problem.operations ?? [], history), ...culprit];
@@ -183,7 +183,7 @@ function withNeighbours(named: readonly Step[], steps: readonly Step[], count: n
   return [...new Set(near)];
 }
 
-function distinct(leads: readonly Scenario[]): Scenario[] {
+export function distinct(leads: readonly Scenario[]): Scenario[] {
   return [...new Map(leads.map((one) => [JSON.stringify(one), one])).values()];
 }
 
@@ -207,7 +207,7 @@ function faultsOf({ scenario, history, struck }: FailedRun): ScheduledFault[] {
 }
 
 /** The faults in force during these steps, and the next one, which may have destroyed what the steps wrote. */
-function around(steps: readonly Step[], faults: readonly ScheduledFault[]): ScheduledFault[] {
+export function around(steps: readonly Step[], faults: readonly ScheduledFault[]): ScheduledFault[] {
   const from = steps.at(0)?.operation.at ?? 0;
   const to = steps.reduce((last, { call }) => Math.max(last, endOf(call)), from);
   const next = faults.find(({ start }) => start > to);

@@ -7,6 +7,7 @@ import type { Problem } from '../../history/checker.ts';
 import type { History } from '../../history/operation.ts';
 import { asRecorded, type Scenario } from '../../run/repro/scenario.ts';
 import { leadsOf } from './clues.ts';
+import { listRequestLeads } from './requests.ts';
 import { withFaults } from './simplify/faults.ts';
 import { endedAt, startedAt } from './simplify/times.ts';
 
@@ -43,6 +44,11 @@ export function simulatedLeads(scenario: Scenario, history: History, problem: Pr
   // The prefix nearly always fails, so the guesses before it must not cost much more than it does.
   const affordable = Math.ceil((2 * (listed.operations?.length ?? 0)) / cheap);
   return [calm, ...[...guesses, ...clues.slice(2), thinned(brief, cheap)].slice(0, affordable), prefix];
+}
+
+export function simulatedApplicationLeads(scenario: Scenario, history: History, problem: Problem): Scenario[] {
+  const run = { scenario: asRecorded(scenario, history), history, problem, struck: [] };
+  return [...listRequestLeads(run, SEEDS), ...simulatedLeads(scenario, history, problem)];
 }
 
 /** The same faults with about this number of generated operations. */

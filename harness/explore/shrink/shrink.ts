@@ -30,8 +30,8 @@ const OTHER_SEEDS = ['1', '2', '3'];
 /** If unfinished shrinking has left more faults, most of them matter only by shifting the run. */
 const UNFINISHED_FAULTS_MAX = 3;
 
-/** The most other seeds if even the smallest run starts its databases and instances. */
-const COSTLY_SEEDS = 1;
+/** If even the smallest run starts its databases and instances, tidying it would take the time that its cause needs. */
+const COSTLY = { seedsMax: 1, fewSteps: 12 };
 
 export interface ShrinkProgress {
   /** The smallest failing scenario so far. */
@@ -76,7 +76,7 @@ export function rulesOf({ families, target }: ShrinkOptions['testbed']): Testbed
   const nodes = hasAlikeNodes
     ? { families, nodesMin: target.nodesMin ?? 1 }
     : { families: [], nodesMin: Infinity };
-  return { ...nodes, ...(isCostly ? { seedsMax: COSTLY_SEEDS } : { ranges: rangesByWorkload(target) }) };
+  return { ...nodes, ...(isCostly ? COSTLY : { ranges: rangesByWorkload(target) }) };
 }
 
 /** Identifies a scenario. The full texts of long scenarios would fill the memory. */

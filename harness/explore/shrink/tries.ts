@@ -5,31 +5,37 @@ import { join } from 'node:path';
 import { z } from 'zod';
 import { HarnessError, messageOf } from '../../base/errors.ts';
 import { readJson } from '../../base/files/json-file.ts';
+import { type Json, canonical, defined } from '../../base/json.ts';
 import type { Runtime } from '../../cluster/cluster.ts';
 import type { FaultPlan } from '../../cluster/fault.ts';
+import { type Kind, findKind } from '../../run/kind.ts';
 import { asItRan, type Scenario } from '../../run/repro/scenario.ts';
 import { RUN_FILES } from '../../store/directory.ts';
-import { KeptCluster, leftClean, mayKeep } from '../evaluate/kept-cluster.ts';
+import type { RunRecord } from '../../store/reporter.ts';
+import { KeptCluster, leftClean, mayKeep, mayRestore, usedOnlyKeys } from '../evaluate/kept-cluster.ts';
 import { outcomeOfRun } from '../evaluate/real-evaluator.ts';
 import { writeRun, type WrittenRun } from '../../run/write-run.ts';
 import { UNMADE } from '../explore.ts';
 import type { Testbed } from '../../run/testbed.ts';
 import { pickProblem, realLeadsOf } from './clues.ts';
 import type { Trier, Try } from './real.ts';
+import { listRequestLeads } from './requests.ts';
+
+/** After this many failures that a fresh start did not repeat, a kept application is no longer worth its tries. */
+const UNCONFIRMED_MAX = 2;
 
 const plansShape = z.array(z.object({ family: z.string(), kind: z.string(), parameters: z.json() }));
 
 /** A finished run of this scenario as a try on a fresh cluster. */
-export function tryOf(given: Scenario, { directory, record }: WrittenRun): Try {
+export function tryOf(given: Scenario, { directory, record }: WrittenRun, kind?: Kind['name']): Try {
   const { history, results } = record;
   const outcome = outcomeOfRun(record);
   const check = results.checks.find(({ checker }) => checker === outcome.failure?.kind);
   const problem = pickProblem(check?.problems ?? []);
   const scenario = asItRan(given, history);
-  const leads =
-    problem === undefined
-      ? []
-      : realLeadsOf({ scenario, history, problem, struck: struckIn(directory) }, given);
+  const run = problem && { scenario, history, problem, struck: struckIn(directory) };
+  const bold = run && kind === 'application' ? listRequestLeads(run, []) : [];
+  const leads = run ? [...bold, ...realLeadsOf(run, given)] : [];
   const hasJudged = (check?.examined?.judged ?? 0) > 0;
   return { outcome, leads, hasJudged, isFresh: true };
 }
@@ -45,46 +51,100 @@ export class Tries implements Trier {
   readonly #signal: AbortSignal;
   readonly #scratch = mkdtempSync(join(tmpdir(), 'splitbrain-shrink-'));
   readonly #kept: KeptCluster;
-  /** False once the system has refused the longer keys of a used cluster. */
-  #takesPrefix = true;
+  readonly #kind: Kind['name'];
+  /** False once the system has refused the longer keys of a used cluster, or an undo has not served. */
+  #mayReuse = true;
+  /** Whether a run has repeated after an undo. */
+  #isUndoTested = false;
+  /** The scenario of the latest try, if that failed on a kept application. */
+  #suspect: Scenario | undefined;
+  #unconfirmed = 0;
 
   constructor(testbed: Testbed, runtime: Runtime, signal: AbortSignal) {
     this.#testbed = testbed;
     this.#runtime = runtime;
     this.#signal = signal;
     this.#kept = new KeptCluster(runtime, this.#scratch);
+    this.#kind = findKind(testbed.target, runtime).name;
   }
 
   async attempt(scenario: Scenario, needsFresh: boolean): Promise<Try> {
-    const keeps = this.#takesPrefix && mayKeep(this.#testbed.target, scenario.variant);
-    const store = join(this.#scratch, 'store');
-    let isClean = false;
     try {
-      if (needsFresh || !keeps) await this.#kept.release();
-      const runtime = keeps ? this.#kept.runtime : this.#runtime;
-      const options = { store, runtime, reporters: [], signal: this.#signal };
-      const run = await writeRun(scenario, this.#testbed, options);
-      isClean = leftClean(run.record);
-      const isFresh = !this.#kept.wasUsed;
-      const counts = Object.values(run.record.results.counts);
-      const isRefused = !isFresh && counts.length > 0 && counts.every(({ ok }) => ok === 0);
-      if (!isRefused || this.#signal.aborted) return { ...tryOf(scenario, run), isFresh };
-      this.#takesPrefix = false;
+      const attempt = this.#kind === 'application' ? this.#tryApplication : this.#tryServer;
+      return await attempt(scenario, needsFresh);
     } catch (error) {
+      await this.#release();
       if (!(error instanceof HarnessError)) throw error;
       // The wrapping error names a directory that is about to be removed.
       const unknown = messageOf(error.cause instanceof HarnessError ? error.cause : error);
       return { outcome: { ...UNMADE, unknown }, leads: [], isFresh: true };
-    } finally {
-      rmSync(store, { recursive: true, force: true });
-      // A cluster that cannot be stopped is reaped at the next start, and must not cost the result.
-      if (!isClean) await this.#kept.release().catch(() => undefined);
     }
-    return this.attempt(scenario, true);
   }
 
   /** Stops the last cluster. */
   async close(): Promise<void> {
     await this.#kept.release().finally(() => rmSync(this.#scratch, { recursive: true, force: true }));
+  }
+
+  readonly #tryServer = async (scenario: Scenario, needsFresh: boolean): Promise<Try> => {
+    const keeps = this.#mayReuse && mayKeep(this.#testbed.target, scenario.variant);
+    if (needsFresh || !keeps) await this.#kept.release();
+    const { tried, record } = await this.#run(scenario, keeps);
+    const isFresh = !this.#kept.wasUsed;
+    if (!leftClean(record) || !usedOnlyKeys(record)) await this.#release();
+    const counts = Object.values(record.results.counts);
+    const isRefused = !isFresh && counts.length > 0 && counts.every(({ ok }) => ok === 0);
+    if (!isRefused || this.#signal.aborted) return { ...tried, isFresh };
+    this.#mayReuse = false;
+    return this.#tryServer(scenario, true);
+  };
+
+  /** The log of changes adds triggers to the database, so even the first run on a kept application is not fresh. */
+  readonly #tryApplication = async (scenario: Scenario, needsFresh: boolean): Promise<Try> => {
+    if (needsFresh || !this.#mayReuse || !mayRestore(this.#testbed.target, scenario)) {
+      await this.#kept.release();
+      const { tried } = await this.#run(scenario, false);
+      if (scenario === this.#suspect && tried.outcome.valid !== false)
+        this.#mayReuse &&= ++this.#unconfirmed < UNCONFIRMED_MAX;
+      this.#suspect = undefined;
+      return tried;
+    }
+    const first = await this.#runAndUndo(scenario);
+    if (this.#isUndoTested || first.effect === undefined) return first.tried;
+    // What instances remember could hide every failure. So the first run that has written must repeat after its undo.
+    const again = await this.#runAndUndo(scenario);
+    if (again.effect === undefined && again.tried.outcome.valid === false) return again.tried;
+    this.#isUndoTested = true;
+    this.#mayReuse &&= again.effect === first.effect;
+    return first.tried;
+  };
+
+  /** `effect` has the run's outcomes and the tables that it changed, if it changed any and was undone. */
+  async #runAndUndo(scenario: Scenario): Promise<{ tried: Try; effect?: string }> {
+    const { tried, record } = await this.#run(scenario, true);
+    const { valid, counts } = record.results;
+    this.#suspect = valid === false ? scenario : undefined;
+    const isClean = valid !== false && leftClean(record);
+    const tables = isClean ? await this.#kept.restore() : undefined;
+    if (isClean && tables === undefined) this.#mayReuse = false;
+    if (tables === undefined) await this.#release();
+    const effect = tables?.length ? canonical([tables, { ...counts } as Json]) : undefined;
+    return { tried: { ...tried, isFresh: false }, ...defined({ effect }) };
+  }
+
+  async #run(scenario: Scenario, keeps: boolean): Promise<{ tried: Try; record: RunRecord }> {
+    const store = join(this.#scratch, 'store');
+    const runtime = keeps ? this.#kept.runtime : this.#runtime;
+    try {
+      const run = await writeRun(scenario, this.#testbed, { store, runtime, reporters: [], signal: this.#signal });
+      return { tried: tryOf(scenario, run, this.#kind), record: run.record };
+    } finally {
+      rmSync(store, { recursive: true, force: true });
+    }
+  }
+
+  /** A cluster that cannot be stopped is reaped at the next start, and must not cost the result. */
+  #release(): Promise<void> {
+    return this.#kept.release().catch(() => undefined);
   }
 }

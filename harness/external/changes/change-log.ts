@@ -1,7 +1,7 @@
 /** The log of changes of a whole application: one log for each of its services (change.ts), moved together. */
 import { UsageError } from '../../base/errors.ts';
 import type { DatabaseAddress } from '../../cluster/application.ts';
-import type { Change, PostgresLog, ServiceLog } from './change.ts';
+import type { Change, LogOptions, PostgresLog, ServiceLog } from './change.ts';
 import { openMockLog } from './mock.ts';
 import { openPostgresLog } from './postgres.ts';
 import { openRedisLog } from './redis.ts';
@@ -17,10 +17,10 @@ export class ChangeLog {
   readonly #logs: ServiceLog[] = [];
 
   /** The log changes the databases, so splitbrain must have started them itself. */
-  static async open(services: readonly DatabaseAddress[]): Promise<ChangeLog> {
+  static async open(services: readonly DatabaseAddress[], options: LogOptions = {}): Promise<ChangeLog> {
     const log = new ChangeLog();
     try {
-      for (const service of services) await log.#add(service);
+      for (const service of services) await log.#add(service, options);
     } catch (error) {
       await log.close();
       throw error;
@@ -44,11 +44,11 @@ export class ChangeLog {
     await Promise.allSettled(this.#logs.map((log) => log.close()));
   }
 
-  async #add(service: DatabaseAddress): Promise<void> {
+  async #add(service: DatabaseAddress, options: LogOptions): Promise<void> {
     const { name, wire, isMock } = service;
     if (wire === 'mysql') throw new UsageError(`${name}: changes to MySQL cannot be logged; use postgres()`);
     if (wire === 'postgres') {
-      const log = await openPostgresLog(service);
+      const log = await openPostgresLog(service, undefined, options);
       this.postgres.set(name, log);
       this.#logs.push(log);
     } else if (wire === 'redis') this.#logs.push(await openRedisLog(service));

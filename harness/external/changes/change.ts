@@ -7,6 +7,11 @@ import type { JsonObject } from '../../base/json.ts';
 /** Opening a log moves each sequence of PostgreSQL to a range of its own from here on. An undo never resets it. */
 export const SEQUENCES_FROM = 1_000_000_000;
 
+export interface LogOptions {
+  /** Whether the sequences stay where they are instead, and every undo resets them to their values at the opening. */
+  readonly repeatsIds?: boolean;
+}
+
 /** The net effect on one row. A row that ends as it began has none. */
 export interface Change {
   /** The name in the application's `uses`. */

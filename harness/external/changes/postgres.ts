@@ -7,9 +7,9 @@ import { HarnessError, UsageError, messageOf } from '../../base/errors.ts';
 import { oneAtATime, settleAll } from '../../base/settle.ts';
 import { hostAndPort } from '../../cluster/access.ts';
 import type { DatabaseAddress } from '../../cluster/application.ts';
-import { type Change, type PostgresLog, SEQUENCES_FROM, type Schema } from './change.ts';
+import { type Change, type LogOptions, type PostgresLog, SEQUENCES_FROM, type Schema } from './change.ts';
 import { DatabaseLog } from './postgres-database.ts';
-import { HOLD_LOCK, INSTALL, MOVABLE_SEQUENCES, SESSION } from './postgres-sql.ts';
+import { HOLD_LOCK, INSTALL, MOVABLE_SEQUENCES, SEQUENCE_RESETS, SESSION } from './postgres-sql.ts';
 
 const MAIN_DATABASE = 'postgres';
 /** All ranges fit into an `integer`, because a sequence of `bigint` often fills such a column. */
@@ -21,8 +21,9 @@ const IS_BLOCKED = `
 export async function openPostgresLog(
   service: DatabaseAddress,
   lockTimeoutMs = 10_000,
+  { repeatsIds = false }: LogOptions = {},
 ): Promise<PostgresLog> {
-  const log = new ServerLog(service, lockTimeoutMs);
+  const log = new ServerLog(service, lockTimeoutMs, repeatsIds);
   try {
     await log.mark();
   } catch (error) {
@@ -42,8 +43,11 @@ class ServerLog implements PostgresLog {
   /** The database that was found last, and the first position at which it was logged. */
   #newest = { name: MAIN_DATABASE, position: 0 };
   #movedSequences = 0;
+  /** With `repeatsIds`: the statements that reset the sequences of each database. */
+  readonly #resets: Map<DatabaseLog, string> | undefined;
 
-  constructor(service: DatabaseAddress, lockTimeoutMs: number) {
+  constructor(service: DatabaseAddress, lockTimeoutMs: number, repeatsIds: boolean) {
+    this.#resets = repeatsIds ? new Map() : undefined;
     this.#service = service;
     this.#lockTimeoutMs = lockTimeoutMs;
   }
@@ -69,9 +73,10 @@ class ServerLog implements PostgresLog {
   }
 
   undo(to: number): Promise<void> {
-    return this.#update('undo changes', to, () =>
-      settleAll([...this.#databases.values()].map((log) => log.undo(to))),
-    );
+    return this.#update('undo changes', to, async () => {
+      await settleAll([...this.#databases.values()].map((log) => log.undo(to)));
+      for (const [database, resets] of this.#resets ?? []) await database.query(resets);
+    });
   }
 
   async isBlocked(backends: readonly number[]): Promise<boolean> {
@@ -134,7 +139,7 @@ class ServerLog implements PostgresLog {
     const databases = [...this.#databases.values()];
     for (const database of databases.filter(({ isStale }) => isStale)) {
       await database.attach();
-      await this.#moveSequences(database);
+      if (this.#resets === undefined) await this.#moveSequences(database);
       this.schema = describeSchema(databases);
     }
   }
@@ -152,6 +157,7 @@ class ServerLog implements PostgresLog {
     await client.query(INSTALL);
     const database = new DatabaseLog(this.#service.name, client);
     this.#databases.set(name, database);
+    this.#resets?.set(database, (await database.query<{ sql: string }>(SEQUENCE_RESETS))[0].sql);
     return database;
   }
 

@@ -7,14 +7,16 @@ import { formatDuration } from '../../base/time.ts';
 import { type DiagnoseOptions, type Diagnosed, diagnose } from '../../explore/diagnose/diagnose.ts';
 import type { Outcome } from '../../explore/evaluate/evaluate.ts';
 import { isFatal } from '../../explore/evaluate/pool.ts';
-import { simulatedLeads } from '../../explore/shrink/leads.ts';
+import { simulatedApplicationLeads, simulatedLeads } from '../../explore/shrink/leads.ts';
 import { shrinkReal } from '../../explore/shrink/real.ts';
 import { failsAlike, reproOf, type ShrinkProgress } from '../../explore/shrink/shrink.ts';
 import { isSmaller } from '../../explore/shrink/size.ts';
 import { Tries, tryOf } from '../../explore/shrink/tries.ts';
 import { isClient } from '../../history/operation.ts';
+import { findKind } from '../../run/kind.ts';
 import { countRepeats, summarizeRecipe } from '../../run/repro/recipe.ts';
 import { type Repro, nameSimulator } from '../../run/repro/repro.ts';
+import { type Testbed, pickForSimulation } from '../../run/testbed.ts';
 import type { Recipe } from '../../store/reporter.ts';
 import { symptomsOf } from '../../store/results.ts';
 import { withProgress } from '../common/cluster-steps.ts';
@@ -92,22 +94,24 @@ function locateCertainEvent({ diagnosis }: Diagnosed): Pick<Repro, 'certain'> {
   return { certain: sent ?? { node: event.node, time: event.time, tied } };
 }
 
-function shrinkSimulated(found: FoundFailure, shrinking: Shrinking): Promise<Diagnosed> {
+async function shrinkSimulated(found: FoundFailure, shrinking: Shrinking): Promise<Diagnosed> {
   assert.ok(shrinking.evaluator, 'a simulated failure needs an evaluator');
   return diagnose(found.scenario, found.failure, shrinking.evaluator, {
-    leads: findLeads(found),
+    leads: await findLeads(found, shrinking.testbed),
     ...shrinking,
   });
 }
 
 /** Small scenarios that the checker's evidence suggests. */
-function findLeads({ record, scenario, failure }: FoundFailure): DiagnoseOptions['leads'] {
+async function findLeads({ record, scenario, failure }: FoundFailure, testbed: Testbed): Promise<DiagnoseOptions['leads']> {
   if (record === undefined || isFatal(failure.kind)) return undefined;
   const story = buildStory(record);
   const symptoms = symptomsOf(record.results);
   if (story === undefined || symptoms === undefined) return undefined;
   const problem = { ...story.problem, ...(story.scene.period && { window: story.scene.period }) };
-  return { scenarios: simulatedLeads(scenario, record.history, problem), symptoms };
+  const table = { program: simulatedLeads, application: simulatedApplicationLeads };
+  const listLeads = await pickForSimulation(testbed, scenario.variant, table);
+  return { scenarios: listLeads(scenario, record.history, problem), symptoms };
 }
 
 /** Without a stored run on this runtime, the scenario is first run until it fails. */
@@ -119,10 +123,11 @@ async function shrinkOnClusters(
   const { failFast: _failFast, ...given } = scenario;
   const deadline = performance.now() + budgetMs;
   const reruns = countRepeats(fails, RERUNS_MIN);
+  const { name } = findKind(testbed.target, runtime);
   const tries = new Tries(testbed, runtime, signal);
   try {
     const isStored = directory !== undefined && record?.plan.runtime === runtime.name;
-    let first = isStored ? tryOf(given, { directory, record }) : await tries.attempt(given, true);
+    let first = isStored ? tryOf(given, { directory, record }, name) : await tries.attempt(given, true);
     const misses: Outcome[] = [];
     while (!failsAlike(first.outcome, { failure })) {
       misses.push(first.outcome);

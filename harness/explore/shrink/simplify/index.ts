@@ -67,3 +67,6 @@ export const passes: readonly (readonly [Pass, Manner])[] = [
   [rounderFaults, 'tidy'],
   [smallNumbers, 'tidy'],
 ];
+
+/** The passes that remove what a report counts. */
+export const REMOVALS: readonly Pass[] = [noProgressPhase, fewerFaults, fewerOperations, fewerChoices];
