@@ -198,6 +198,8 @@ export interface ClientTroubles {
 export interface SystemUsers extends Pick<Access, 'session'> {
   /** Whether the target is known to call `session`. */
   areUsed: boolean;
+  /** Returns a function that restores the users of this moment, with their cookies and headers. */
+  mark(): () => void;
 }
 
 /** Bytes that an instance has written to a connection: from `start` up to `end`, counted since it was opened. */

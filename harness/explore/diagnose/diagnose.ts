@@ -48,7 +48,9 @@ export async function diagnose(
   };
   // A run that kills its process has a limit of its own, which must come first.
   const isLimited = !isFatal(failure.kind) && deadline < Infinity;
-  const evaluator = isLimited ? limitRuns(unlimited, deadline + Math.max(GRACE.leastMs, GRACE.share * budgetMs)) : unlimited;
+  const evaluator = isLimited
+    ? limitRuns(unlimited, deadline + Math.max(GRACE.leastMs, GRACE.share * budgetMs))
+    : unlimited;
   const shrunk = await shrink(scenario, failure, evaluator, { ...options, ...times });
   if (isFatal(failure.kind) || signal?.aborted === true) return shrunk;
   const isOver = (): boolean => signal?.aborted === true || performance.now() > deadline;
@@ -63,7 +65,9 @@ function limitRuns(evaluator: Evaluator, deadline: number): Evaluator {
       const realLimitMs = Math.ceil(deadline - performance.now());
       const outcome = realLimitMs > 0 && (await evaluator.evaluate(scenario, { ...extras, realLimitMs }));
       if (outcome !== false && outcome.wasCutShort !== true) return outcome;
-      throw new HarnessError('a run takes longer than the budget; use "splitbrain shrink" with a larger --budget');
+      throw new HarnessError(
+        'a run takes longer than the budget; use "splitbrain shrink" with a larger --budget',
+      );
     },
     close: () => evaluator.close(),
   };

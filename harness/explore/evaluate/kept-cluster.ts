@@ -128,7 +128,9 @@ export class KeptCluster {
       },
       // A cluster that did not start may hold ports for which the next one waits.
       stop: () => (isUp ? Promise.resolve() : this.release()),
-      ...(isUsed && !kept.snapshot && cluster.system && { system: { ...cluster.system, keyPrefix: `try${kept.runs}-` } }),
+      ...(isUsed &&
+        !kept.snapshot &&
+        cluster.system && { system: { ...cluster.system, keyPrefix: `try${kept.runs}-` } }),
     };
     return new Proxy(cluster, {
       get(_, name) {

@@ -49,7 +49,8 @@ export function markDeeply(root: object): () => void {
       parts = entries.map(([, part]) => part);
       restores.push(() => {
         value.clear();
-        for (const [key, part] of entries) void (value instanceof Map ? value.set(key, part) : value.add(part));
+        for (const [key, part] of entries)
+          void (value instanceof Map ? value.set(key, part) : value.add(part));
       });
     } else if (Array.isArray(value) || isPlain(value)) {
       const fields = { ...value };

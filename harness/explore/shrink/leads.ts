@@ -46,7 +46,11 @@ export function simulatedLeads(scenario: Scenario, history: History, problem: Pr
   return [calm, ...[...guesses, ...clues.slice(2), thinned(brief, cheap)].slice(0, affordable), prefix];
 }
 
-export function simulatedApplicationLeads(scenario: Scenario, history: History, problem: Problem): Scenario[] {
+export function simulatedApplicationLeads(
+  scenario: Scenario,
+  history: History,
+  problem: Problem,
+): Scenario[] {
   const run = { scenario: asRecorded(scenario, history), history, problem, struck: [] };
   return [...listRequestLeads(run, SEEDS), ...simulatedLeads(scenario, history, problem)];
 }

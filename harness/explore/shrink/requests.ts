@@ -37,11 +37,17 @@ export function listRequestLeads(run: FailedRun, seeds: readonly string[]): Scen
     steps.filter((step) => culprits.includes(step) || others.includes(step));
   const isRelated = (step: Step): boolean => culprits.some((culprit) => countShared(step, culprit) > 0);
   const needed = culprits.flatMap((culprit) => findDependencies(culprit, steps));
-  const few = [culprits, withCulprits(needed.filter(isRelated)), withCulprits(needed)];
+  // An earlier request of the same function often prevents the bug: what it has created is refused the next time.
+  const preparing = needed.filter(({ operation }) =>
+    culprits.every((one) => one.operation.f !== operation.f),
+  );
+  const few = [[], preparing.filter(isRelated), preparing, needed].map(withCulprits);
   const many = withCulprits(steps.filter((step) => step.call.completion?.type !== 'fail' && isRelated(step)));
 
   const touching = faults.filter(({ start, end }) =>
-    culprits.some(({ operation, call }) => end >= operation.at && start <= (named.length > 0 ? endOf(call) : to)),
+    culprits.some(
+      ({ operation, call }) => end >= operation.at && start <= (named.length > 0 ? endOf(call) : to),
+    ),
   );
   // A fault of statements takes its first occasion. To reach a later statement, it needs other requests before.
   const isBeside = ({ operation: { f, at } }: Step): boolean =>
@@ -57,7 +63,11 @@ export function listRequestLeads(run: FailedRun, seeds: readonly string[]): Scen
     ...delayed(kept),
     ...(touching.length > 0 ? [asRan(kept)] : []),
   ];
-  const repeated = [...byChance(culprits), ...delayed(few[1]), ...(touching.length > 0 ? [asRan(beside)] : [])];
+  const repeated = [
+    ...byChance(culprits),
+    ...delayed(few[1]),
+    ...(touching.length > 0 ? [asRan(beside)] : []),
+  ];
   return distinct([
     ...few.flatMap((kept) => [together(kept), ...byChance(kept)]),
     asRan(culprits, []),
@@ -84,14 +94,12 @@ function countShared({ operation: { key = null, value }, call }: Step, later: St
 }
 
 /**
- * One earlier request of each other function: the last of those that have most in common with the culprit. That may be
+ * One earlier request of each function: the last of those that have most in common with the culprit. That may be
  * nothing, because ids also travel through `state`, cookies and the database, where no history shows them.
  */
 function findDependencies(culprit: Step, steps: readonly Step[]): Step[] {
-  const { f, thread, at } = culprit.operation;
-  const earlier = steps.filter(
-    ({ operation, call }) => operation.f !== f && call.completion?.type === 'ok' && endOf(call) <= at,
-  );
+  const { thread, at } = culprit.operation;
+  const earlier = steps.filter(({ call }) => call.completion?.type === 'ok' && endOf(call) <= at);
   const score = (step: Step): number =>
     countShared(step, culprit) || (step.operation.thread === thread ? 0.5 : 0);
   return [...Map.groupBy(earlier, ({ operation }) => operation.f).values()].map((alike) =>
@@ -140,7 +148,10 @@ function trim(scenario: Scenario): Scenario {
   const { operations = [], faults, operationTimeoutMs } = scenario;
   const firstMs = Math.min(operations[0].at, ...faults.map(({ start }) => start));
   const moved = mapTimes(scenario, (ms) => Math.round(1000 * (ms - firstMs)) / 1000);
-  return { ...moved, timeLimitMs: Math.ceil(lengthOf({ ...moved, timeLimitMs: Infinity })) + operationTimeoutMs };
+  return {
+    ...moved,
+    timeLimitMs: Math.ceil(lengthOf({ ...moved, timeLimitMs: Infinity })) + operationTimeoutMs,
+  };
 }
 
 /** Slow statements widen the window of a race. Requests then take longer, so they get more time. */

@@ -128,7 +128,7 @@ export class Tries implements Trier {
     const tables = isClean ? await this.#kept.restore() : undefined;
     if (isClean && tables === undefined) this.#mayReuse = false;
     if (tables === undefined) await this.#release();
-    const effect = tables?.length ? canonical([tables, { ...counts } as Json]) : undefined;
+    const effect = tables?.length ? canonical([tables, counts] as unknown as Json) : undefined;
     return { tried: { ...tried, isFresh: false }, ...defined({ effect }) };
   }
 
@@ -136,7 +136,12 @@ export class Tries implements Trier {
     const store = join(this.#scratch, 'store');
     const runtime = keeps ? this.#kept.runtime : this.#runtime;
     try {
-      const run = await writeRun(scenario, this.#testbed, { store, runtime, reporters: [], signal: this.#signal });
+      const run = await writeRun(scenario, this.#testbed, {
+        store,
+        runtime,
+        reporters: [],
+        signal: this.#signal,
+      });
       return { tried: tryOf(scenario, run, this.#kind), record: run.record };
     } finally {
       rmSync(store, { recursive: true, force: true });

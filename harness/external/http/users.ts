@@ -89,6 +89,17 @@ export class Users implements SystemUsers {
       throw new TypeError(`session: expected the name of a user, such as 'ann', got ${describeValue(name)}`);
     return getOrInsert(this.#users, String(name), () => new User(this.#options));
   };
+
+  mark(): () => void {
+    const marked = [...this.#users].map(([name, user]) => ({ name, user, restore: user.mark() }));
+    return () => {
+      this.#users.clear();
+      for (const { name, user, restore } of marked) {
+        restore();
+        this.#users.set(name, user);
+      }
+    };
+  }
 }
 
 /** One request on its way, also through redirects. */
@@ -100,7 +111,7 @@ interface Outgoing extends UserRequest {
 
 class User implements UserSession {
   headers: UserSession['headers'] = {};
-  readonly #ownJar = new CookieJar();
+  #ownJar = new CookieJar();
   readonly #credentials = new Set<string>();
   readonly #options: UsersOptions;
 
@@ -124,6 +135,15 @@ class User implements UserSession {
 
   get cookies(): Record<string, string> {
     return Object.fromEntries(this.#jar.list().map(({ name, value }) => [name, value]));
+  }
+
+  mark(): () => void {
+    const jar = this.#ownJar.copy();
+    const headers = { ...this.headers };
+    return () => {
+      this.#ownJar = jar.copy();
+      this.headers = { ...headers };
+    };
   }
 
   /** An operation may return its user, and the history must not get the headers. */

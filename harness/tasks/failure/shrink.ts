@@ -103,7 +103,10 @@ async function shrinkSimulated(found: FoundFailure, shrinking: Shrinking): Promi
 }
 
 /** Small scenarios that the checker's evidence suggests. */
-async function findLeads({ record, scenario, failure }: FoundFailure, testbed: Testbed): Promise<DiagnoseOptions['leads']> {
+async function findLeads(
+  { record, scenario, failure }: FoundFailure,
+  testbed: Testbed,
+): Promise<DiagnoseOptions['leads']> {
   if (record === undefined || isFatal(failure.kind)) return undefined;
   const story = buildStory(record);
   const symptoms = symptomsOf(record.results);
