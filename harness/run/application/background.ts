@@ -12,7 +12,6 @@ import type { Application } from '../../cluster/application.ts';
 import {
   type BackgroundEvent,
   DRAINED,
-  EXITED,
   HOLDING,
   type Holding,
   INVARIANTS,
@@ -21,11 +20,13 @@ import {
   roleOf,
   UNCAUGHT,
 } from '../../history/external/background.ts';
+import { findCrashChecker, isCrash } from '../../history/external/crashes.ts';
 import type { Operation } from '../../history/operation.ts';
 import type { Recorder } from '../../history/recorder.ts';
 import { waitsIn } from '../../history/recovery.ts';
 import type { NodeId } from '../../node/program.ts';
 import type { EarlyStop, TestPlan } from '../../store/results.ts';
+import type { RunFacts } from '../../store/running.ts';
 import { stopsAtFailure } from '../checks/online-checks.ts';
 import { type Background, type Target, type Workload, listDataInvariants } from '../target.ts';
 import { InvariantWatch } from './invariants.ts';
@@ -51,6 +52,7 @@ export interface BackgroundOptions {
   readonly findCutOff: (node: NodeId) => Holding['cutOff'];
   readonly stopEarly: (violation: Omit<EarlyStop, 'time'>) => void;
   readonly mistake: (error: UsageError) => void;
+  readonly note?: (facts: RunFacts) => void;
   readonly progress: (line: string) => void;
 }
 
@@ -163,8 +165,8 @@ export class BackgroundWork {
     const entry = attempt(() => record({ ...event, value }));
     if (entry === undefined) return;
     const who = node ?? "a client's driver";
-    if (f === UNCAUGHT) this.#stopAt(entry, UNCAUGHT, `${who} threw an error that nothing caught`);
-    if (f === EXITED) this.#stopAt(entry, 'log-patterns', `${who} exited`);
+    const what = f === UNCAUGHT ? 'threw an error that nothing caught' : 'exited';
+    if (isCrash(entry)) this.#stopAt(entry, findCrashChecker(f), `${who} ${what}`);
   }
 
   #stopAt({ index }: Operation, checker: string, why: string): void {
