@@ -1,6 +1,7 @@
 /** Work that Node.js gives to other threads is done at once, or while time stands still. Its result is an event. */
 import crypto from 'node:crypto';
 import zlib from 'node:zlib';
+import { rememberPasswordHashes } from './password-hashes.ts';
 import { withOptionalCallback } from './randomness.ts';
 import { type AnyFunction, replace, type Simulated } from './replace.ts';
 import { callBackLater, completeLater, settleLater } from './timers.ts';
@@ -30,6 +31,7 @@ export function bySyncTwin(holder: object, name: string): Simulated {
 }
 
 export function replaceThreadPool(): void {
+  rememberPasswordHashes();
   for (const name of ['pbkdf2', 'scrypt', 'hkdf', 'argon2', 'checkPrime', 'generateKey', 'randomFill'])
     replace(crypto, name, bySyncTwin(crypto, name));
   const atOnce = withOptionalCallback((_, args, self, real) => real.apply(self, args));
