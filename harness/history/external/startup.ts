@@ -1,12 +1,37 @@
 /**
  * A first start that failed, although the system can start. Such a run ends before its first operation, and this entry
  * is its whole history.
+ *
+ * A search also disturbs some starts. The nemesis begins with the clients, so that is a field of the plan and not a
+ * fault, and no pass can rest on it.
  */
+import { z } from 'zod';
 import { type Uncaught, backgroundEntries } from './background.ts';
 import type { History, Operation } from '../operation.ts';
 
 /** The name of the checker, and of the entry. The value is a `StartFailure`. */
 export const STARTUP = 'startup';
+
+/** What happens to the statements of an application while its instances start for the first time. */
+export interface StartTrouble {
+  /** The longest delay of a statement. */
+  readonly delayMs?: number;
+  /** The kind of the fault `statements` that breaks connections. An instance that exits is then started again. */
+  readonly breaks?: 'reply' | 'transaction' | 'commit';
+}
+
+export const startTroubleShape = z.strictObject({
+  delayMs: z.number().min(0).exactOptional(),
+  breaks: z.enum(['reply', 'transaction', 'commit']).exactOptional(),
+});
+
+/** One phrase for each part of the trouble. */
+export function describeStartTrouble({ delayMs, breaks }: StartTrouble = {}): string[] {
+  return [
+    ...(delayMs === undefined ? [] : [`statements delayed by up to ${delayMs} ms`]),
+    ...(breaks === undefined ? [] : [`broken connections (statements:${breaks})`]),
+  ].map((what) => `${what} while the instances start`);
+}
 
 /** How a program ended, such as `exit code 1`, and the error or the line of output that explains it. */
 export type Exit = { readonly ending: string } & Partial<Uncaught>;
@@ -17,6 +42,8 @@ export type StartFailure = {
   readonly message: string;
   /** Absent if the program kept running, but never got ready. */
   readonly exit?: Exit;
+  /** From `describeStartTrouble`, if the start was disturbed. */
+  readonly troubles?: readonly string[];
 };
 
 export function findFailedStart(
