@@ -16,7 +16,7 @@
 import { isNemesisAction } from '../../harness/history/external/background.ts';
 import type { CheckContext, Problem, Verdict } from '../../harness/history/checker.ts';
 import type { Call, History } from '../../harness/history/operation.ts';
-import type { Json } from '../../harness/base/json.ts';
+import { type Json, canonical } from '../../harness/base/json.ts';
 import { entriesOf } from '../common/calls.ts';
 import { callWords, show } from '../../harness/history/words.ts';
 import type { Named } from '../../harness/history/tag.ts';
@@ -39,6 +39,8 @@ export interface DurabilityOptions {
    * replaced. Default: a read returns one value, or null.
    */
   readonly siblings?: boolean;
+  /** If true, the store is a cache and may drop values. A key whose last read returns null is then not judged. */
+  readonly mayMiss?: boolean;
   /** Reads from the logs where keys are and when they moved, for the figures of a failure. */
   readonly locate?: Locator;
 }
@@ -52,7 +54,8 @@ function shownBy(read: Read, siblings: boolean): readonly Json[] {
 }
 
 /** Judges the operations on one key. Reads that begin before the history index `quietFrom` may miss values. */
-function judge(calls: readonly Call[], siblings: boolean, quietFrom: number): Verdict {
+function judge(calls: readonly Call[], options: DurabilityOptions, quietFrom: number): Verdict {
+  const { siblings = false, mayMiss = false } = options;
   const values = new Elements(Value);
   for (const call of calls) if (call.invoke.f !== 'read') values.of(valueOf(call)).attempt(call);
   const reads = calls.filter(isRead);
@@ -65,10 +68,11 @@ function judge(calls: readonly Call[], siblings: boolean, quietFrom: number): Ve
   const all = values.all().filter(({ value }) => value !== null);
   const last = reads.findLast(({ invoke }) => invoke.index > quietFrom);
   const findLosses = siblings ? lossesAmongSiblings : lossesInRegister;
-  const losses = last === undefined ? [] : findLosses(calls, values, last);
+  const isMiss = mayMiss && last?.completion.value === null;
+  const losses = last === undefined || isMiss ? [] : findLosses(calls, values, last);
   const lossesOf = (kind: Loss): readonly LossFound[] => losses.filter((loss) => loss.kind === kind);
   const { tested = [], unread = [] } = Object.groupBy(
-    calls.filter((call) => call.invoke.f !== 'read' && returnOf(call) < Infinity),
+    calls.filter((call) => !isMiss && call.invoke.f !== 'read' && returnOf(call) < Infinity),
     (call) => (last !== undefined && returnOf(call) < last.invoke.index ? 'tested' : 'unread'),
   );
   return verdictOn(
@@ -103,6 +107,13 @@ function lastFault(history: History): number {
   return history.findLast(isNemesisAction)?.index ?? -1;
 }
 
+/** Whether the last read of some key has returned a value. All entries of a cache may have expired by then. */
+function endsWithHit(history: History): boolean {
+  const reads = history.filter(({ type, f }) => type === 'ok' && f === 'read');
+  const last = new Map(reads.map(({ key = null, value }) => [canonical(key), value]));
+  return [...last.values()].some((value) => value !== null);
+}
+
 /** Adds why acknowledged writes were not read back, if there are any. */
 function explainUnread(verdict: Verdict, history: History): Verdict {
   const { examined, details } = verdict;
@@ -122,7 +133,7 @@ function explainUnread(verdict: Verdict, history: History): Verdict {
 function checkKeys(
   history: History,
   context: CheckContext,
-  { siblings = false, locate }: DurabilityOptions,
+  options: DurabilityOptions,
   harmless: readonly string[],
 ): Verdict {
   const quietFrom = lastFault(history);
@@ -133,7 +144,7 @@ function checkKeys(
     functions: ['write', 'delete', 'read'],
     harmless,
     judge(calls) {
-      const own = judge(calls, siblings, quietFrom);
+      const own = judge(calls, options, quietFrom);
       for (const { kind = '' } of own.problems) damages.push({ key: calls[0].invoke.key ?? null, kind });
       unread += Number(own.details?.['unread']);
       return own;
@@ -142,7 +153,7 @@ function checkKeys(
   const verdict = addKeyMoves(keys.check(history, context) as Verdict, damages, {
     ...context,
     history,
-    locate,
+    locate: options.locate,
   });
   const note =
     unread === 0 || verdict.valid === 'unknown'
@@ -174,6 +185,7 @@ export function durability(options: DurabilityOptions = {}): WorkloadChecker & N
   const ignoring = (harmless: readonly string[]): WorkloadChecker => ({
     name,
     ignoring: (...more) => ignoring([...harmless, ...more]),
+    ...(options.mayMiss === true && { applies: endsWithHit }),
     check(history, context) {
       const verdict =
         history.some(({ f }) => f === 'txn') && !harmless.includes('txn')

@@ -25,9 +25,13 @@ import { returnOf } from '../common/elements.ts';
 
 const READS: readonly string[] = ['read', 'get'];
 const WRITES: readonly string[] = ['write', 'put'];
+const ALL_MISSED =
+  'Every read returned null: make sure that read and write use the same cache and the same key.';
 
 export interface StalenessBound {
   readonly maxStalenessMs: number;
+  /** If true, a read of null is a cache miss: it is never stale, and it is no evidence. Default: false. */
+  readonly mayMiss?: boolean;
 }
 
 function titleOf(what: string, key: Json): string {
@@ -74,9 +78,9 @@ function problemsOf(
 const isNullRead = ({ invoke, completion }: Call): boolean =>
   READS.includes(invoke.f) && completion?.type === 'ok' && completion.value === null;
 
-/** The history with writes in place of deletes, and without the reads that may have seen a delete. */
-function withoutDeletes(history: History, deletedKeys: readonly (readonly Call[])[]): History {
-  const unclear = new Set(entriesOf(deletedKeys.flat().filter(isNullRead)));
+/** The history with writes in place of deletes, and without the reads of null on these keys. */
+function withoutDeletes(history: History, keys: readonly (readonly Call[])[]): History {
+  const unclear = new Set(entriesOf(keys.flat().filter(isNullRead)));
   return history
     .filter(({ index }) => !unclear.has(index))
     .map((entry) =>
@@ -109,12 +113,12 @@ function missedWrites(calls: readonly Call[], maxNs: number): Problem[] {
   });
 }
 
-function check(history: History, maxNs: number): Verdict {
-  const deletedKeys = byKey(pairCalls(history)).filter((calls) =>
-    calls.some(({ invoke }) => invoke.f === 'delete'),
+function check(history: History, maxNs: number, mayMiss: boolean): Verdict {
+  const emptiedKeys = byKey(pairCalls(history)).filter(
+    (calls) => mayMiss || calls.some(({ invoke }) => invoke.f === 'delete'),
   );
-  const missed = deletedKeys.flatMap((calls) => missedWrites(calls, maxNs));
-  const result = measureStaleness(withoutDeletes(history, deletedKeys));
+  const missed = mayMiss ? [] : emptiedKeys.flatMap((calls) => missedWrites(calls, maxNs));
+  const result = measureStaleness(withoutDeletes(history, emptiedKeys));
   const { keys, why, deltaNs } = result;
   const valid = missed.length === 0 && freshness(result, maxNs);
   const found =
@@ -127,7 +131,9 @@ function check(history: History, maxNs: number): Verdict {
     valid,
     summary,
     problems: firstProblems([...missed, ...bad.flatMap((key) => problemsOf(key, maxNs, history))]),
-    examined: { judged: reads.length, what: 'reads' },
+    examined: mayMiss
+      ? { judged: reads.filter(({ value }) => value !== null).length, what: 'cache hits', remedy: ALL_MISSED }
+      : { judged: reads.length, what: 'reads' },
     details: { keys: keys.length, deltaNs, stale: bad.length },
   });
 }
@@ -136,10 +142,10 @@ function check(history: History, maxNs: number): Verdict {
  * Checks `read`, `write` and `delete` for bounded staleness. Fails if a read was staler than the bound. `unknown` if
  * a value that was read had been written twice.
  */
-export function boundedStaleness({ maxStalenessMs }: StalenessBound): Checker {
+export function boundedStaleness({ maxStalenessMs, mayMiss = false }: StalenessBound): Checker {
   return {
     name: 'staleness',
     applies: (history) => history.some(({ type, f }) => type === 'ok' && f === 'read'),
-    check: (history) => check(history, maxStalenessMs * NANOS_PER_MS),
+    check: (history) => check(history, maxStalenessMs * NANOS_PER_MS, mayMiss),
   };
 }

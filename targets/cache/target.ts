@@ -4,7 +4,7 @@ import { canonical } from '../../harness/base/json.ts';
 import { moduleBeside } from '../../harness/base/module-url.ts';
 import { defineTarget, type Need } from '../../harness/run/target.ts';
 import { noNodeFails, progressOf, safe, variantsBeside } from '../lib/claims.ts';
-import { cached, cachedLarge, expiring, LEASE_MS, MAX_STALENESS_MS, ROOM } from '../workloads/cached.ts';
+import { cachedLarge, expiring, LEASE_MS, MAX_STALENESS_MS, readThrough, ROOM } from '../workloads/cached.ts';
 import { client } from './client.ts';
 import { membership } from './membership.ts';
 import { STORE } from './placement.ts';
@@ -74,7 +74,7 @@ export default defineTarget({
   client,
   membership,
   nemesis: 'partition,kill,pause,membership:join+leave+replace',
-  workloads: [cached, expiring, cachedLarge],
+  workloads: [readThrough, expiring, cachedLarge],
   checkers: [progress],
   claims: [
     safe('bounded staleness', 'staleness', cachedValueReplaced),

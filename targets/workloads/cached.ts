@@ -1,6 +1,7 @@
 /**
  * Registers behind a cache. Reads may be stale, but only by a limited time. So the final reads wait until every old
- * value must be gone. Each of them must then give the latest value.
+ * value must be gone. Each of them must then give the latest value, or miss. A cache that reads through to a store
+ * has no misses that a client could see, so there a null is a lost write.
  *
  * A client names the node that had the value as the node of its read. So checkers see which reads reached the store.
  */
@@ -27,6 +28,7 @@ import type { Workload, WorkloadOptions } from '../../harness/run/target.ts';
 import { large } from '../lib/large-values.ts';
 import { VALUE_BYTES_MAX } from '../lib/sizes.ts';
 import { onManyKeys, readEveryKey, type KeyedOperations } from './keys.ts';
+import { requireOptions } from './messages/common.ts';
 import { readsAndWrites } from './read-write.ts';
 
 /** The staleness that the cache promises not to exceed, in milliseconds. */
@@ -54,14 +56,35 @@ const staleness = boundedStaleness({ maxStalenessMs: MAX_STALENESS_MS });
 const readInTheEnd = (keys: readonly Json[]): Generator =>
   sequence(sleep(MAX_STALENESS_MS), readEveryKey(keys));
 
-export const cached: Workload = {
-  name: 'cached',
-  summary: 'read and write keys through a cache; reads may be up to a second stale, and no write may be lost',
-  ...readsAndWrites,
-  generator: (options) => onManyKeys(options, () => ({ updates }), { operations: OPERATIONS_PER_KEY }),
-  finalGenerator: ({ keys }) => readInTheEnd(keys),
-  checkers: [staleness, durability()],
+/** The options of `cached.with()`. */
+export interface CachedOptions {
+  /**
+   * Whether a read may return null although the key has a value. Set this to false if reads fall back to a store, which
+   * must lose no write. Default: true.
+   */
+  readonly mayMiss?: boolean;
+}
+
+function createCached(options: CachedOptions): Workload {
+  requireOptions('cached', options, { mayMiss: [true, false] });
+  const { mayMiss = true } = options;
+  const rule = mayMiss ? 'or miss' : 'and no write may be lost';
+  return {
+    name: 'cached',
+    summary: `read and write keys through a cache; reads may be up to a second stale, ${rule}`,
+    ...readsAndWrites,
+    generator: (given) => onManyKeys(given, () => ({ updates }), { operations: OPERATIONS_PER_KEY }),
+    finalGenerator: ({ keys }) => readInTheEnd(keys),
+    checkers: [boundedStaleness({ maxStalenessMs: MAX_STALENESS_MS, mayMiss }), durability({ mayMiss })],
+  };
+}
+
+export const cached: Workload & { readonly with: typeof createCached } = {
+  ...createCached({}),
+  with: createCached,
 };
+
+export const readThrough = createCached({ mayMiss: false });
 
 /** The time to live of a key such as `[{ ttlMs: 200 }, 7]`. It is part of the key, so that the history shows it. */
 export function ttlOf(key: Json): number | undefined {
@@ -152,7 +175,7 @@ const burst = {
 const operationsOn = (index: number): KeyedOperations => (LARGE_KEYS.includes(index) ? burst : { updates });
 
 export const cachedLarge: Workload = {
-  ...cached,
+  ...readThrough,
   name: 'cached-large',
   summary: 'read and write keys through a cache, with bursts of large values',
   generator: (options) => onManyKeys(options, operationsOn, { operations: OPERATIONS_PER_KEY }),

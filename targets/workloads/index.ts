@@ -42,6 +42,7 @@ export type { OneHolderOptions } from './application/one-holder.ts';
 export { randomOperations } from './application/random-operations.ts';
 export { type ChangeFeed, changeFeed } from './feeds/change-feed.ts';
 export { type LeaseProtocol, type RenewedLeases, renewedLeases } from './feeds/leases.ts';
+export type { CachedOptions } from './cached.ts';
 export type { FeedEvent, FeedProtocol } from './feeds/protocol.ts';
 export type { SettleOptions } from './messages/common.ts';
 export { type IdempotentOptions, requestKey, retriedAfterUnknown } from './messages/idempotent.ts';
