@@ -9,6 +9,8 @@
  * A holder that is cut off from its database loses its lease too. It could give up in time by its own clock, but most
  * libraries wait until the database tells them. So unless the check is strict, being cut off is like a pause. It ends
  * when the instance gets any lock again, because a driver may stay away for longer than the fault.
+ *
+ * A lock must also last: lost-locks.ts finds those that were lost without a fault.
  */
 import { addTo, getOrInsert } from '../../harness/base/collections.ts';
 import { plural, spanWords } from '../../harness/base/words.ts';
@@ -18,6 +20,7 @@ import type { Checker, Problem, Verdict } from '../../harness/history/checker.ts
 import type { History } from '../../harness/history/operation.ts';
 import type { Named } from '../../harness/history/tag.ts';
 import { finding, verdictOn } from '../common/findings.ts';
+import { findLostLocks } from './lost-locks.ts';
 
 /** No lease runs out this soon after its grant, whatever the faults are. */
 const FRESH_MS = 500;
@@ -49,7 +52,8 @@ function groupReports(history: History, { noticeMs, strict }: HolderRules): Repo
   const backMs = new Map<string, number>();
   for (const report of backgroundEntries<Holding>(history, HOLDING)) {
     const { node, value } = report;
-    const { hold, atMs, resumedMs, cutOff } = value;
+    const { hold, atMs, resumedMs, cutOff, isLost } = value;
+    if (isLost === true) continue;
     const own = getOrInsert(holds, `${node} ${hold}`, () => ({ first: value, gaps: 0 }));
     const fault = `${node} ${cutOff}`;
     if (own.first === value && !backMs.has(fault)) backMs.set(fault, atMs);
@@ -133,13 +137,13 @@ function check(history: History, rules: HolderRules): Verdict {
   };
   return verdictOn(
     plural(handovers, 'handover'),
-    [finding('overlapping', overlaps, explain)],
+    [finding('overlapping', overlaps, explain), ...findLostLocks(history)],
     { holds: holds.length },
     examined,
   );
 }
 
-/** Fails if two instances held a lock at once. */
+/** Fails if two instances held a lock at once, or if locks were lost without a fault. */
 export function oneHolder(rules: HolderRules): Checker & Named<'one-holder'> {
   return { name: 'one-holder', prefixClosed: true, check: (history) => check(history, rules) };
 }

@@ -64,6 +64,53 @@ describe('the checker one-holder', () => {
     });
   });
 
+  describe('with locks that are lost', () => {
+    /** A report that reaches the history `lateMs` after it was made. */
+    const report = (hold, atMs, { lateMs = 0, ...more } = {}) => ({
+      time: (atMs + lateMs) * 1e6,
+      f: 'holding',
+      node: 'app-1',
+      value: { key: 'a', hold, atMs, resumedMs: 0, ...more },
+    });
+    const lost = (hold, atMs, more = {}) => [
+      report(hold, atMs),
+      report(hold, atMs + 50, { isLost: true, ...more }),
+    ];
+    const fault = (atMs) => ({ time: atMs * 1e6, f: 'start-pause', value: { id: 0 } });
+    function listKinds(...parts) {
+      const entries = parts.flat().map((one, index) => ({ index, process: 'nemesis', type: 'info', ...one }));
+      return oneHolder({ noticeMs: 100, strict: false })
+        .check(entries, {})
+        .problems.map(({ kind }) => kind);
+    }
+    const LOST = ['lock lost without a fault', 'lock lost without a fault'];
+    const EARLY = lost('early', 1000);
+
+    it('should fail if that happens again before any fault', () => {
+      assert.deepEqual(listKinds(EARLY, lost('late', 9000), fault(9500)), LOST);
+      assert.deepEqual(listKinds(EARLY, fault(2000), lost('late', 9000)), []);
+    });
+
+    it('should excuse the losses that one stall of the database can cause', () => {
+      assert.deepEqual(listKinds(EARLY, lost('waiting', 1100)), []);
+    });
+
+    it('should excuse a loss soon after a stall of the instance or the harness', () => {
+      const withStall = (...stall) => listKinds(EARLY, stall, lost('late', 9000));
+      assert.deepEqual(withStall(report('other', 7000), report('other', 7100, { lateMs: 50 })), LOST);
+      assert.deepEqual(withStall(report('other', 7000), report('other', 7400)), []);
+      assert.deepEqual(withStall(report('other', 7000, { lateMs: 400 })), []);
+      assert.deepEqual(withStall(report('other', 7000, { resumedMs: 6900 })), []);
+      assert.deepEqual(withStall(report('other', 4000, { resumedMs: 3900 })), LOST);
+    });
+
+    it('should not count the report of a loss as holding', () => {
+      const second = holds('app-2', [2000, 3000]);
+      assert.equal(judge(FIRST, second, holds('app-1', [2500], { isLost: true })), true);
+      assert.equal(judge(FIRST, second, holds('app-1', [2500])), 'two holders');
+    });
+  });
+
   it('should have examined nothing if no lock changed hands', () => {
     assert.equal(check(FIRST).examined.judged, 0);
   });
