@@ -6,7 +6,10 @@ import type { Checker, Problem } from '../../harness/history/checker.ts';
 import { messageTemplate } from '../../harness/history/failure-name.ts';
 import { STARTUP, type StartFailure, findFailedStart } from '../../harness/history/external/startup.ts';
 
-function explain({ node, message, exit }: StartFailure, time: number): Problem & { sentence: string } {
+function explain(
+  { node, message, exit, troubles }: StartFailure,
+  time: number,
+): Problem & { sentence: string } {
   const cause = exit && (exit.message?.split('\n', 1)[0] ?? exit.ending);
   const what = cause === undefined ? 'never got ready' : 'exited while it started';
   const sentence = `${node} ${what}, although it starts alone or in other runs`;
@@ -15,7 +18,7 @@ function explain({ node, message, exit }: StartFailure, time: number): Problem &
     kind: cause === undefined ? 'not ready' : 'exited',
     ...(cause !== undefined && { origin: messageTemplate(cause) }),
     sentence: cause === undefined ? `${sentence}.` : `${sentence}: ${cause.replace(/\.?$/, '.')}`,
-    explanation: `With no fault active, ${message}`,
+    explanation: `${troubles === undefined ? 'With no fault active' : `After ${troubles.join(' and ')}`}, ${message}`,
     ...(exit?.stack !== undefined && { stack: exit.stack }),
     window: [0, time],
     nodes: [node],

@@ -9,7 +9,13 @@ import type { Scenario } from '../run/repro/scenario.ts';
 
 const ROWS_MAX = 40;
 const PARAMETERS_MAX = 100;
-const WHO = { habit: 'clients', options: 'options', 'rare paths': 'nodes', 'late messages': 'network' };
+const WHO = {
+  habit: 'clients',
+  options: 'options',
+  'rare paths': 'nodes',
+  'late messages': 'network',
+  start: 'network',
+};
 
 interface Row {
   readonly at: number;

@@ -59,6 +59,16 @@ export function drawServerClients(
   };
 }
 
+/** A race inside one statement lasts microseconds, and no delay can widen it. Only many attempts meet it. */
+export function drawFastClients(
+  space: SearchSpace,
+  run: Omit<ServerRun, 'stretches'>,
+  random: Random,
+): Clients {
+  const concurrency = space.concurrency ?? (() => WEIGHTS.clients.ofApplication.countAtFullSpeed);
+  return drawServerClients({ ...space, concurrency }, { ...run, stretches: [] }, random);
+}
+
 function drawHabits(
   { parts, isTimely, allowsPatience, fixed }: SearchSpace,
   nodes: readonly NodeId[],

@@ -11,9 +11,15 @@ type FamilyWeights = Pick<FaultFamily, 'searchShare' | 'intervalMsMin'>;
 export interface ApplicationTurn {
   /**
    * Only delays; all faults of connections; only deaths; all short faults; those and a long one of its family's first
-   * and most common kind; all short faults and any long one.
+   * and most common kind; all short faults and any long one; one kind that breaks connections, again and again.
    */
-  readonly faults: 'delays' | 'connections' | 'deaths' | 'short' | 'first' | 'any';
+  readonly faults: 'delays' | 'connections' | 'deaths' | 'short' | 'first' | 'any' | 'repeated';
+  /** The share of the run that passes before its first fault. */
+  readonly calm?: number;
+  /** Whether statements are delayed while the instances start, or connections are broken too. */
+  readonly start?: 'delayed' | 'broken';
+  /** Whether many clients work without a rate limit. */
+  readonly isFullSpeed?: boolean;
   /** The length of a brief run. */
   readonly ms?: number;
   readonly intervalMs?: LogRange;
@@ -23,6 +29,10 @@ export interface ApplicationTurn {
 
 const BRIEF = { intervalMs: { low: 600, high: 1500 } };
 const LIGHT = { rate: { low: 8, high: 20 } };
+/** A fault breaks at most ten connections in a second. A leak must drain the pools of all instances to show. */
+const REPEATED = { faults: 'repeated', intervalMs: { low: 15_000, high: 15_000 } } as const;
+const SIMULATED_REPEATED = { ...REPEATED, rate: { low: 25, high: 35 } };
+const AFTER_START = { faults: 'connections', ms: 1000, ...BRIEF } as const;
 
 export const WEIGHTS = {
   /** A small cluster reaches more states in the same time: it loses quorum and splits votes sooner. */
@@ -63,7 +73,14 @@ export const WEIGHTS = {
     focus: { every: 4, others: [0, 1, 1, 2] },
     /** An application's runs (application-turns.ts). One without a long fault is shorter. */
     application: {
-      turns: [{ faults: 'first' }, { faults: 'deaths' }, { faults: 'any' }, { faults: 'short' }],
+      turns: [
+        { faults: 'first' },
+        { faults: 'deaths', ms: 10_000, calm: 0.7, isFullSpeed: true, start: 'delayed', ...BRIEF },
+        { faults: 'deaths' },
+        { ...REPEATED, start: 'broken' },
+        { faults: 'any' },
+        { faults: 'short', start: 'delayed' },
+      ],
       simulatedTurns: [
         { faults: 'delays', ms: 1000, ...BRIEF },
         { faults: 'connections', ms: 2000, ...BRIEF },
@@ -74,7 +91,16 @@ export const WEIGHTS = {
         { faults: 'any', ...LIGHT },
         { faults: 'connections', ms: 2000, ...BRIEF },
         { faults: 'any', rate: { low: 20, high: 60 } },
+        { ...AFTER_START, start: 'delayed' },
+        SIMULATED_REPEATED,
+        { ...AFTER_START, start: 'broken' },
+        { faults: 'connections', ms: 20_000, calm: 0.9, start: 'delayed', ...BRIEF, ...LIGHT },
+        SIMULATED_REPEATED,
+        { ...AFTER_START, start: 'delayed' },
       ],
+      /** In the order of their turns. A cut reply can meet any statement, and so any of the code that handles errors. */
+      breaks: ['reply', 'transaction', 'commit'],
+      startDelayMs: { low: 20, high: 400 },
       shortRun: 0.6,
       intervalMs: { low: 1500, high: 5000 },
     },
@@ -151,7 +177,7 @@ export const WEIGHTS = {
     /** Operations of one client in a second. A slower client would lose every lease between two of its steps. */
     rateEachMin: 2,
     /** A fault of connections lasts about a second and holds up some clients. It needs other requests in that time. */
-    ofApplication: { counts: [5, 10, 10, 20], rate: { low: 80, high: 160 } },
+    ofApplication: { counts: [5, 10, 10, 20], rate: { low: 80, high: 160 }, countAtFullSpeed: 40 },
     /**
      * Most races of a server need load. Many servers refuse a hundredth connection. A workload that limits its rate has
      * final operations that grow with the work, so it gets a multiple of that rate.

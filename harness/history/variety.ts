@@ -1,6 +1,7 @@
 /** What a search has varied in a run besides faults, in words for reports and for the terminal. */
 import { isJsonObject, type Json, type JsonObject } from '../base/json.ts';
 import { formatDuration } from '../base/time.ts';
+import { type StartTrouble, describeStartTrouble } from './external/startup.ts';
 import type { Habits } from './habits.ts';
 
 /** The fields that plans and scenarios share. */
@@ -9,20 +10,28 @@ interface Varied {
   readonly options?: JsonObject;
   readonly rarePaths?: number;
   readonly settings?: JsonObject;
+  readonly startTrouble?: StartTrouble;
 }
 
 export interface Variation {
-  readonly subject: 'habit' | 'options' | 'rare paths' | 'late messages';
+  readonly subject: 'habit' | 'options' | 'rare paths' | 'late messages' | 'start';
   readonly words: string;
 }
 
-export function varietyOf({ habits, options = {}, rarePaths = 0, settings }: Varied): Variation[] {
+export function varietyOf({
+  habits,
+  options = {},
+  rarePaths = 0,
+  settings,
+  startTrouble,
+}: Varied): Variation[] {
   const about = (subject: Variation['subject'], all: readonly string[]): Variation[] =>
     all.map((words) => ({ subject, words }));
   const values = Object.entries(options).map(([name, value]) => `${name} = ${JSON.stringify(value)}`);
   // Nothing has checked the settings of a stored plan.
   const late = isJsonObject(settings) && Array.isArray(settings['late']) ? (settings['late'] as Json[]) : [];
   return [
+    ...about('start', describeStartTrouble(startTrouble)),
     ...about('habit', habits === undefined ? [] : habitWords(habits)),
     ...about('options', values.length === 0 ? [] : [values.join(', ')]),
     ...about(

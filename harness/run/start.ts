@@ -10,7 +10,7 @@ import { HarnessError } from '../base/errors.ts';
 import type { Cluster, ClusterPlan, Runtime } from '../cluster/cluster.ts';
 import { NotStarted, startUnlessAborted } from '../cluster/not-started.ts';
 import type { Recorder } from '../history/recorder.ts';
-import { STARTUP, type StartFailure } from '../history/external/startup.ts';
+import { STARTUP, type StartFailure, describeStartTrouble } from '../history/external/startup.ts';
 import type { DriveOutcome } from './drive/request.ts';
 
 /** The most trials. A simulated one is cheap, and a real one that never gets ready takes a minute. */
@@ -46,7 +46,8 @@ export async function startCluster(
   const error = await tryStart(cluster, request);
   if (error === undefined) return undefined;
   const time = cluster.time.now() - startedNs;
-  const value = await confirmFailure(error, request);
+  const troubles = describeStartTrouble(request.plan.startTrouble);
+  const value = { ...(await confirmFailure(error, request)), ...(troubles.length > 0 && { troubles }) };
   request.recorder.record({ process: 'nemesis', type: 'info', f: STARTUP, time, value });
   return { startedMs, faults: [], happened: [], problems: [], notes: [], keyPrefix: '' };
 }
@@ -101,8 +102,9 @@ async function runTrial(
   number: number,
   request: StartRequest,
 ): Promise<NotStarted | undefined> {
-  const { runtime, plan } = request;
-  const cluster = runtime.create({
+  // A system that starts only when it is left alone has a bug, and its target has none.
+  const { startTrouble: _trouble, ...plan } = request.plan;
+  const cluster = request.runtime.create({
     ...plan,
     trial,
     runId: `${plan.runId}-trial${number}`,

@@ -30,7 +30,7 @@ export function describeStartTrouble({ delayMs, breaks }: StartTrouble = {}): st
   return [
     ...(delayMs === undefined ? [] : [`statements delayed by up to ${delayMs} ms`]),
     ...(breaks === undefined ? [] : [`broken connections (statements:${breaks})`]),
-  ].map((what) => `${what} while the instances start`);
+  ].map((what) => `${what} at the start`);
 }
 
 /** How a program ended, such as `exit code 1`, and the error or the line of output that explains it. */

@@ -197,7 +197,7 @@ export function asRecorded(scenario: Scenario, history: History): Scenario {
     recoveryLimitMs: _limit,
     ...rest
   } = withoutGenerator(scenario);
-  // Nothing that was planned has had a part in a failed start.
+  // No fault and no operation has had a part in a failed start.
   if (findFailedStart(history) !== undefined)
     return { ...rest, faults: [], operations: [], timeLimitMs: 1, progressLimitMs: 0 };
   const last = waitsIn(history).at(-1);
