@@ -12,6 +12,7 @@
  */
 import assert from 'node:assert';
 import type { Json, JsonObject } from '../base/json.ts';
+import type { StartTrouble } from '../history/external/startup.ts';
 import type { NodeId, NodeStatus } from '../node/program.ts';
 import type { Ambush, ClockSkew, CrashPoint, DiskTrouble } from '../node/fault-state.ts';
 import type { SystemAccess } from './access.ts';
@@ -222,6 +223,7 @@ export interface ClusterPlan {
   readonly trial?: { readonly alone?: NodeId | undefined };
   /** Whether an application's Node instances can be asked for the lines behind their statements. */
   readonly tracesOrigins?: boolean;
+  readonly startTrouble?: StartTrouble;
   /** Whether an application's instance is restarted after a crash, which still fails the run. */
   readonly keepsGoing?: boolean;
 }

@@ -32,6 +32,7 @@ import type { LogEntry } from '../history/checker.ts';
 import { ApplicationControl } from './app/control.ts';
 import { CONTROL_PORT } from './app/instance-protocol.ts';
 import { awaitMigration } from './app/migration-job.ts';
+import { DisturbedStart } from './app/start-trouble.ts';
 import { Supervisor } from './app/supervisor.ts';
 import { Workers } from './app/workers.ts';
 import { ClientProxies } from './client-proxies.ts';
@@ -74,6 +75,7 @@ export class OutsideCluster implements Cluster {
   readonly #supervisor: Supervisor;
   readonly #application: ApplicationControl | undefined;
   readonly #workers: Workers | undefined;
+  readonly #disturbed: DisturbedStart | undefined;
   /** Created on first use, because a simulation loads the target's settings anew as it starts. */
   #http: HttpClient | undefined;
   readonly #users = new Users({
@@ -134,7 +136,7 @@ export class OutsideCluster implements Cluster {
       kill: (node) => this.kill(node),
       launch: (node, start) => {
         this.#hasLaunched = true;
-        return this.#startup.launch(node, start);
+        return this.#startup.launch(node, this.#disturbed?.wrap(node, start) ?? start);
       },
       explain: (unready) => this.#explain(unready),
       stopped: this.#stopping.signal,
@@ -148,6 +150,8 @@ export class OutsideCluster implements Cluster {
     this.#operator = new SystemOperator(system);
     this.#application = this.#createApplication();
     this.#workers = this.#application && new Workers(spec.roles, this.#application);
+    if (plan.startTrouble !== undefined && this.#application !== undefined)
+      this.#disturbed = new DisturbedStart(plan.startTrouble, this.#application, this.#supervisor, this.#stopping.signal);
     this.runtime = deployment.runtime;
     for (const part of Object.keys(PARTS) as (keyof Parts)[])
       Object.assign(this, { [part]: deployment[part] });
@@ -202,6 +206,7 @@ export class OutsideCluster implements Cluster {
     this.#wasReady = true;
     if (this.#plan.trial?.alone !== undefined) return;
     await this.#workers?.awaitConnections(() => this.#requireUp());
+    if (this.#disturbed !== undefined) await this.#disturbed.end().then(() => this.#requireReady(this.#serving));
     await this.#probes.tryOut();
     for (const { spec, nodes } of this.#startup.unprepared) await this.#setUp(spec.setup, nodes[0]);
     await this.#setUp(this.#spec.protocol.setup, this.system.entries[0]);

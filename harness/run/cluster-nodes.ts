@@ -24,8 +24,9 @@ export function clusterNodes(
     variant,
     options = {},
     rarePaths,
+    startTrouble,
     keepsGoing,
-  }: Pick<TestPlan, 'nodes' | 'spares' | 'variant' | 'options' | 'rarePaths' | 'keepsGoing'>,
+  }: Pick<TestPlan, 'nodes' | 'spares' | 'variant' | 'options' | 'rarePaths' | 'startTrouble' | 'keepsGoing'>,
   target: Target,
   abilities: ReadonlySet<Ability>,
 ): Omit<ClusterPlan, 'runId' | 'seed' | 'settings' | 'directory' | 'progress'> {
@@ -33,7 +34,7 @@ export function clusterNodes(
   return {
     nodes,
     options: withDrawn(target.options ?? {}, options),
-    ...defined({ nodeModule, rarePaths, keepsGoing }),
+    ...defined({ nodeModule, rarePaths, startTrouble, keepsGoing }),
     abilities,
     // Preparing each version takes time, so only runs with upgrades do it.
     ...(abilities.has('upgrade') && { versions: listVersions(target, nodeModule) }),

@@ -8,6 +8,7 @@ import { UsageError } from '../base/errors.ts';
 import { readJson } from '../base/files/json-file.ts';
 import type { FaultEffect } from '../cluster/fault.ts';
 import type { RaceSettings } from '../history/external/races.ts';
+import { startTroubleShape } from '../history/external/startup.ts';
 import type { Habits } from '../history/habits.ts';
 import { certainShape, needShape } from './diagnosis.ts';
 import type { FieldShapes } from './field-shapes.ts';
@@ -124,6 +125,7 @@ export const runFieldShapes = {
   options: z.record(z.string(), z.json()).exactOptional(),
   rarePaths: z.number().min(0).max(1).exactOptional(),
   habits: habitsShape.exactOptional(),
+  startTrouble: startTroubleShape.exactOptional(),
   races: racesShape.exactOptional(),
   recordedIn: z.string().exactOptional(),
 };

@@ -158,6 +158,8 @@ export class BackgroundWork {
     const { record, findCutOff } = this.#options;
     const { f, node, value: given } = event;
     const isHolding = f === HOLDING && node !== undefined && isJsonObject(given);
+    // Only a loss without a fault is evidence, and stored histories have no others.
+    if (isHolding && given['isLost'] === true && findCutOff(node) !== undefined) return;
     const value = isHolding ? { ...given, ...defined({ cutOff: findCutOff(node) }) } : given;
     // If the history cannot be written, the entry waits in memory, and the next operation ends the run.
     const entry = attempt(() => record({ ...event, value }));
