@@ -197,6 +197,8 @@ export interface ClientTroubles {
 export interface SystemUsers extends Pick<Access, 'session'> {
   /** Whether the target is known to call `session`. */
   areUsed: boolean;
+  /** Returns a function that restores the users of this moment, with their cookies and headers. */
+  mark(): () => void;
 }
 
 /** The part of a cluster that clients of an outside system use (external/client.ts). */
