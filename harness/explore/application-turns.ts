@@ -142,9 +142,11 @@ function scheduleTurn(
   const chosen = fitting.length > 0 ? fitting : parts;
   const isShort = parts.some(isLong) && !chosen.some(isLong);
   const usualMs = Math.round(limitMs * (isShort ? application.shortRun : 1));
-  const timeLimitMs = Math.min(limitMs, turn.ms ?? usualMs);
+  // A turn that has fallen back on long faults needs the whole run for them.
+  const { ms = usualMs, calm = 0 } = fitting.length === 0 && chosen.some(isLong) ? {} : turn;
+  const timeLimitMs = Math.min(limitMs, ms);
   const intervalMs = logBetween(random, turn.intervalMs ?? application.intervalMs);
-  const calmMs = Math.floor(timeLimitMs * (turn.calm ?? 0));
+  const calmMs = Math.floor(timeLimitMs * calm);
   const times = { limitMs: timeLimitMs - calmMs, intervalMs };
   const faults = generateStretches(chosen, nodes, random.fork('stretches'), times);
   return {

@@ -77,7 +77,7 @@ export const WEIGHTS = {
         { faults: 'first' },
         { faults: 'deaths', ms: 10_000, calm: 0.7, isFullSpeed: true, start: 'delayed', ...BRIEF },
         { faults: 'deaths' },
-        { ...REPEATED, start: 'broken' },
+        { ...REPEATED, ms: 18_000, start: 'broken' },
         { faults: 'any' },
         { faults: 'short', start: 'delayed' },
       ],
@@ -100,7 +100,7 @@ export const WEIGHTS = {
       ],
       /** In the order of their turns. A cut reply can meet any statement, and so any of the code that handles errors. */
       breaks: ['reply', 'transaction', 'commit'],
-      startDelayMs: { low: 20, high: 400 },
+      startDelayMs: { low: 30, high: 400 },
       shortRun: 0.6,
       intervalMs: { low: 1500, high: 5000 },
     },

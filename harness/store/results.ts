@@ -9,6 +9,7 @@ import type { History, OutcomeCounts } from '../history/operation.ts';
 import { problemKind, problemSentence } from '../history/problem-kind.ts';
 import { ASSERTIONS } from '../history/assertions.ts';
 import type { RaceSettings } from '../history/external/races.ts';
+import type { StartTrouble } from '../history/external/startup.ts';
 import type { Habits } from '../history/habits.ts';
 import { PROGRESS } from '../history/progress.ts';
 import { RECOVERY } from '../history/recovery.ts';
@@ -74,6 +75,8 @@ export interface RunFields {
   readonly rarePaths?: number;
   /** How the clients crowd, pace themselves and lose patience; default: as the workload says. */
   readonly habits?: Habits;
+  /** What happens to an application's statements while its instances start; default: nothing. */
+  readonly startTrouble?: StartTrouble;
   /** Present if the run is a search for races. It then has no clients and no faults. */
   readonly races?: RaceSettings;
   /** The directory in which the command of `races.record` runs, relative to that of the target's file. */

@@ -223,6 +223,8 @@ class Instance {
       await sleep(endMs - performance.now(), lost);
       clearInterval(timer);
       tell();
+      if (lost?.aborted === true)
+        this.#report(HOLDING, { key, hold, atMs: this.#awakeMs, resumedMs: this.#resumedMs, isLost: true });
     };
   }
 

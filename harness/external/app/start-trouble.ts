@@ -17,8 +17,8 @@ const LASTS_MS = 4000;
 const POLL_MS = 100;
 /** The time that an instance gets to exit after the last broken connection. */
 const AFTERMATH_MS = 500;
-/** Half of the statements are on time, so that one instance overtakes another. */
-const SHARE = { delayed: 0.5, broken: 0.15 };
+/** Each statement gets its own delay. Instances run the same code, so they stay close, and overtake each other often. */
+const SHARE = { delayed: 1, broken: 0.15 };
 
 export class DisturbedStart {
   readonly #trouble: StartTrouble;
