@@ -35,9 +35,15 @@ export type Retry = (scenario: Scenario) => Promise<Witness | 'gone' | 'unknown'
 /** A failure that seems to need more kinds than this is only sensitive to shifts. */
 const NEEDS_MAX = 3;
 const PARTS_MAX = 4;
+const BARE_TRIES = 2;
 
-/** Undefined if the reruns prove nothing. */
-export async function findCause(first: Witness, retry: Retry): Promise<Cause | undefined> {
+/**
+ * Undefined if the reruns prove nothing.
+ *
+ * @param attempts how often this failure was investigated before. One that keeps coming back under other faults may
+ * only be rare, so it gets more tries without any.
+ */
+export async function findCause(first: Witness, retry: Retry, attempts: number): Promise<Cause | undefined> {
   let witness = first;
   let needs = first.faults;
   const takeFirst = async (scenarios: readonly Scenario[]): Promise<boolean | 'unknown'> => {
@@ -51,12 +57,15 @@ export async function findCause(first: Witness, retry: Retry): Promise<Cause | u
     }
     return false;
   };
+  const bare = keepFaults(first.scenario, []);
+  const others = Array.from({ length: BARE_TRIES * attempts }, (_, turn) => reseed(bare, turn + 1));
+  if (bare !== first.scenario && (await takeFirst([bare, ...others])) === 'unknown') return undefined;
   for (;;) {
     const { scenario } = witness;
     if (calmDown(scenario) === scenario) return { needs: [], isProved: true, witness };
     // It needs the simulator's own troubles, such as lost messages, and no name can say that.
     const hasOnlyTroubles = keepFaults(scenario, []) === scenario;
-    const isTaken = await takeFirst(listSimpler(scenario, needs, witness === first));
+    const isTaken = await takeFirst(listSimpler(scenario, needs));
     if (isTaken === 'unknown') return undefined;
     if (hasOnlyTroubles && !isTaken) return { needs: [], isProved: false, witness };
     if (!isTaken) break;
@@ -69,14 +78,13 @@ export async function findCause(first: Witness, retry: Retry): Promise<Cause | u
 }
 
 /** Scenarios with fewer faults, the likeliest first. */
-function listSimpler(scenario: Scenario, needs: readonly string[], isFirst: boolean): Scenario[] {
+function listSimpler(scenario: Scenario, needs: readonly string[]): Scenario[] {
   const keep = (kept: readonly string[]): Scenario => keepFaults(scenario, kept);
-  const bare = keep([]);
-  if (bare === scenario) return [calmDown(scenario)];
+  if (keep([]) === scenario) return [calmDown(scenario)];
   const halves = needs.length > 1 ? split(needs, 2) : [];
   const rests = split(needs, PARTS_MAX).map((part) => keep(needs.filter((need) => !part.includes(need))));
   const shifted = needs.length > NEEDS_MAX ? [] : rests.map((rest) => reseed(rest, 1));
-  return [...(isFirst ? [bare] : []), ...halves.map(keep), ...rests, ...shifted];
+  return [...halves.map(keep), ...rests, ...shifted];
 }
 
 function split<T>(items: readonly T[], partsMax: number): T[][] {

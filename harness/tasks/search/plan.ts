@@ -10,6 +10,7 @@ import { type PlannedSearch, planSearch } from '../../plan/search.ts';
 import { duration, prepareOutDirectory, parseJobs } from '../../plan/values.ts';
 import { assertFlagApplies, findKind } from '../../run/kind.ts';
 import { canSimulate } from '../../stock/registry.ts';
+import { findFaultTypo } from '../../suite/fault-typos.ts';
 import { type Shard, parseShard } from '../../suite/shards.ts';
 import { LCOV, prepareLcovFile } from '../common/coverage-files.ts';
 import type { Destination } from '../failure/store.ts';
@@ -90,7 +91,11 @@ export async function prepareExploration(
 /** Where the run with this seed is stored. Its command repeats the search with that seed, so it needs no file. */
 export function seedDestination(search: PreparedExploration, seed: string): Destination {
   const { flags, command, invocation } = search;
-  return { store: flags.out, command: command({ seeds: `${seed}..${seed}`, keepGoing: flags.keepGoing }), invocation };
+  return {
+    store: flags.out,
+    command: command({ seeds: `${seed}..${seed}`, keepGoing: flags.keepGoing }),
+    invocation,
+  };
 }
 
 function goPastFailures(search: PlannedSearch, flags: ExploreOptions): PlannedSearch {
@@ -98,6 +103,9 @@ function goPastFailures(search: PlannedSearch, flags: ExploreOptions): PlannedSe
   if (knownFailure === undefined && flags.keepGoing !== true) return search;
   if (knownFailure !== undefined && shard !== undefined)
     throw new UsageError('--known-failure cannot be combined with --shard; use a suite with knownFailures');
+  const typos = knownFailure?.map((name) => findFaultTypo(name, search.testbed.families));
+  const typo = typos?.find((one) => one?.isCertain);
+  if (typo !== undefined) throw new UsageError(`--known-failure: ${typo.message}`);
   return {
     ...search,
     createScenario(seed) {

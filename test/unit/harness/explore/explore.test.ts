@@ -65,6 +65,33 @@ describe('exploring', () => {
     );
   });
 
+  it('should limit the real time of runs only if the search has a budget', async () => {
+    async function findLimit(budgetMs) {
+      let limit;
+      const evaluate = async (_, { realLimitMs }) => ((limit = realLimitMs), RIGHT);
+      await explore({ ...evaluatorOf(() => RIGHT), evaluate }, { runs: 1, budgetMs });
+      return limit;
+    }
+    assert.deepEqual([await findLimit(undefined), await findLimit(3_600_000)], [undefined, 1_200_000]);
+  });
+
+  it('should count a run that was cut short as unknown, unless the end of the budget has cut it', async () => {
+    const cut: Outcome = { ...RIGHT, valid: 'unknown', wasCutShort: true };
+    async function count(second, budgetMs) {
+      const evaluator = evaluatorOf((seed) => (seed === 2 ? second : RIGHT));
+      const { runs, next, unjudged, found } = await explore(evaluator, { runs: 2, budgetMs });
+      return { runs, next, unknown: unjudged.runs, found: found.length };
+    }
+    assert.deepEqual(await count(cut, 3_600_000), { runs: 2, next: 3, unknown: 1, found: 0 });
+    assert.deepEqual(await count(cut, 20_000), { runs: 1, next: 2, unknown: 0, found: 0 });
+    assert.deepEqual(await count({ ...WRONG, wasCutShort: true }, 20_000), {
+      runs: 2,
+      next: 3,
+      unknown: 0,
+      found: 1,
+    });
+  });
+
   it('should report the shortest of the runs that fail side by side', async () => {
     const draw = (seed) => ({ ...scenario('none', seed), timeLimitMs: seed === '1' ? 2000 : 1000 });
     const { found } = await explore(

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { describeThrow } from '../../../../harness/history/external/throw-site.ts';
 import { fatalName, matchesFailure, messageTemplate } from '../../../../harness/history/failure-name.ts';
 
 describe('the name of a failure', () => {
@@ -30,5 +31,26 @@ describe('the name of a failure', () => {
       [],
     );
     assert.ok(!matchesFailure('linearizable: stale read', 'linearizable: stale read after a crash'));
+  });
+
+  it('should match a name with faults only in a run that had them', () => {
+    const known = 'logs: error under statements:reply and kill or pause';
+    const matches = (...faults) => matchesFailure(known, 'logs: error [disk is full]', faults);
+    assert.ok(matches('kill:one', 'statements:reply') && matches('pause:all'));
+    assert.ok(!matches() && !matches('kill:one', 'statements:idle') && !matches('paused:one'));
+    assert.ok(!matchesFailure(known, 'logs: warning', ['pause:all']));
+    assert.ok(matchesFailure('logs: error without faults', 'logs: error', ['kill:one']));
+    assert.ok(matchesFailure('invariants: fast under load', 'invariants: fast under load'));
+  });
+
+  it('should tell uncaught errors apart by their places, and match a name without the place', () => {
+    const name = (frame) =>
+      `uncaught: error [${describeThrow({ message: 'Error: no 7', stack: `Error: no 7\n    at ${frame}` })}]`;
+    const sell = name('Object.sell (/app/shop.ts:3:1)');
+    assert.equal(sell, 'uncaught: error [Error: no …, thrown in sell of shop.ts]');
+    assert.equal(name('async Shop.sell (file:///base/shop.ts:40:1)'), sell);
+    assert.equal(name('Timeout._onTimeout (/app/shop.ts:3:1)'), name('/app/shop.ts:3:1'));
+    assert.ok(!matchesFailure(name('refund (/app/shop.ts:9:1)'), sell));
+    assert.ok(matchesFailure('uncaught: error [Error: no …]', sell));
   });
 });

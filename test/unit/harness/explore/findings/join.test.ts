@@ -1,0 +1,51 @@
+import assert from 'node:assert/strict';
+import { joinFindings } from '../../../../../harness/explore/findings/join.ts';
+
+const failure = 'linearizable: stale read';
+const createFinding = (needs, more = {}) => ({
+  failure,
+  needs,
+  runs: 1,
+  isProved: true,
+  afterMs: 9,
+  ...more,
+});
+const summarize = (findings) => joinFindings(findings).map(({ name, runs }) => `${runs} ${name}`);
+
+describe('joining the findings of shards', () => {
+  it('should add up equal findings, and keep others apart', () => {
+    const findings = [
+      createFinding(['kill']),
+      createFinding(['pause']),
+      createFinding(['kill'], { runs: 2 }),
+    ];
+    assert.deepEqual(summarize(findings), [`3 ${failure} under kill`, `1 ${failure} under pause`]);
+  });
+
+  it('should count a finding to one that needs fewer faults, in any order', () => {
+    const findings = [createFinding(['kill'], { afterMs: 2 }), createFinding([], { example: 'calm' })];
+    for (const order of [findings, findings.toReversed()]) {
+      const [{ name, runs, afterMs, example }, ...others] = joinFindings(order);
+      assert.deepEqual(
+        [name, runs, afterMs, example, others],
+        [`${failure} without faults`, 2, 2, 'calm', []],
+      );
+    }
+  });
+
+  it('should keep what unproved findings have in common, and never call that "without faults"', () => {
+    const guess = (...needs) => createFinding(needs, { isProved: false });
+    assert.deepEqual(summarize([guess('kill', 'pause'), guess('clock', 'kill')]), [
+      `2 ${failure} under kill`,
+    ]);
+    assert.deepEqual(summarize([guess('pause'), guess('kill')]), [`2 ${failure}`]);
+  });
+
+  it('should not change a list that is joined already', () => {
+    const joined = joinFindings(['kill', 'pause', 'clock'].map((need) => createFinding([need])));
+    assert.deepEqual(summarize(joined), [`3 ${failure} under clock or kill or pause`]);
+    assert.deepEqual(summarize([createFinding(['kill']), ...joined]), [
+      `4 ${failure} under clock or kill or pause`,
+    ]);
+  });
+});
