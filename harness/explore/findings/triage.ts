@@ -216,7 +216,7 @@ function foldCompanions(counted: readonly Counted[]): Finding[] {
       continue;
     }
     const { also = [], seeds, afterMs } = leaders[at];
-    const all = seeds.union(one.seeds);
+    const all = new Set([...seeds, ...one.seeds]);
     const joined = { also: [...new Set([...also, one.failure])], afterMs: Math.min(afterMs, one.afterMs) };
     leaders[at] = { ...leaders[at], ...joined, seeds: all, runs: all.size };
   }
@@ -230,5 +230,5 @@ function isCompanion(one: Counted, leader: Counted): boolean {
   if (standsAlone || one.failure === leader.failure || checker !== checkerInName(leader.failure))
     return false;
   const hasOtherNeeds = one.isProved && leader.isProved && one.needs.join() !== leader.needs.join();
-  return !hasOtherNeeds && 2 * one.seeds.intersection(leader.seeds).size >= one.runs;
+  return !hasOtherNeeds && 2 * [...one.seeds].filter((seed) => leader.seeds.has(seed)).length >= one.runs;
 }
