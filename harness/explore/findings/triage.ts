@@ -5,7 +5,6 @@
  */
 import { getOrInsert } from '../../base/collections.ts';
 import type { FaultFamily } from '../../cluster/fault.ts';
-import { ASSERTIONS } from '../../history/assertions.ts';
 import { INVARIANTS } from '../../history/external/background.ts';
 import { checkerInName, fatalName, hasFaults, isKnownFailure } from '../../history/failure-name.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
@@ -225,8 +224,8 @@ function foldCompanions(counted: readonly Counted[]): Finding[] {
 
 function isCompanion(one: Counted, leader: Counted): boolean {
   const checker = checkerInName(one.failure);
-  // Each invariant is a check of its own.
-  const standsAlone = [INVARIANTS, ASSERTIONS].includes(checker) || hasPlace(one.failure);
+  // Each invariant on data is a check of its own. The assertions of a node program break one after another.
+  const standsAlone = checker === INVARIANTS || hasPlace(one.failure);
   if (standsAlone || one.failure === leader.failure || checker !== checkerInName(leader.failure))
     return false;
   const hasOtherNeeds = one.isProved && leader.isProved && one.needs.join() !== leader.needs.join();

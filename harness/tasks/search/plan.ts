@@ -31,6 +31,7 @@ export interface ExploreOptions extends RunOptions {
   readonly shrinkBudget?: string;
   readonly out: string;
   readonly json?: boolean;
+  readonly verbose?: boolean;
 }
 
 export interface PreparedExploration extends PlannedSearch {

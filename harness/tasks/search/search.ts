@@ -2,6 +2,7 @@
 import { type ExplorationReport, explorationLine } from '../../../reports/index.ts';
 import { messageOf } from '../../base/errors.ts';
 import { defined } from '../../base/json.ts';
+import { printable } from '../../base/words.ts';
 import { writtenAssertions } from '../../explore/coverage/program.ts';
 import { Tally, unmet } from '../../explore/coverage/tally.ts';
 import { poolEvaluator } from '../../explore/evaluate/pool.ts';
@@ -92,11 +93,14 @@ async function searchAndJudge(context: SearchContext): Promise<SearchResult> {
   return { report, harnessFailed: didHarnessFail(exploration) };
 }
 
-function createTriage({ testbed, budgetMs, jobs, watch }: SearchContext): Triage {
+function createTriage({ testbed, budgetMs, jobs, watch, flags }: SearchContext): Triage {
+  // --json silences the observer, but a program that also asks for --verbose wants to follow the findings.
+  const isFollowed = flags.json === true && flags.verbose === true;
   return new Triage({
     families: testbed.families,
     budgetMs: budgetMs && budgetMs * jobs,
-    announce: (line) => watch.observer.phase(line),
+    announce: (line) =>
+      isFollowed ? void process.stderr.write(`· ${printable(line)}\n`) : watch.observer.phase(line),
   });
 }
 
