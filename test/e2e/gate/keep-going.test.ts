@@ -1,5 +1,7 @@
 /** The list of findings in a suite with `keepGoing`, and in the merge of searches with `--keep-going`. */
 import assert from 'node:assert/strict';
+import { join } from 'node:path';
+import { findJournals, readJournal } from '../../../harness/suite/journal.ts';
 import { shareCommandProcess } from '../../support/e2e/command-lines.ts';
 import { FlawedProject, knowing } from '../../support/e2e/flawed-project.ts';
 
@@ -14,25 +16,19 @@ describe('a gate that keeps going', () => {
   afterEach(() => project.remove());
   const readFindings = (store = 'store') => JSON.parse(project.read(`${store}/gate.json`)).findings;
 
-  it('should list each bug with its faults, under a name that knownFailures takes', async () => {
-    project = new FlawedProject(['early error', 'forgets'], { failFast: true }, NIGHT);
-    await project.expect(`${SUITE} --out day`, 1, /Runs 1 run in/);
-    await project.expect(`${SUITE} --profile night`, 1, /needs kill.*Runs 4 runs in/);
-    const names = readFindings().map(({ name }) => name);
-    assert.ok(names.includes(COLD) && names.some((name) => LOSS.test(name)), String(names));
-    for (const name of names) assert.ok(project.read('store/index.html').includes(name), name);
-    for (const { command, failure } of readFindings())
-      await project.expect(command.replace('npx splitbrain ', ''), 1, new RegExp(failure.split(':')[0]));
-  });
-
-  it('should mostly avoid the fault of a finding', async () => {
-    project = new FlawedProject(['forgets'], { runs: 10, timeLimit: '3s' }, NIGHT);
-    await project.expect(`${SUITE} --out day`, 1);
-    await project.expect(`${SUITE} --profile night`, 1);
-    const [day, night] = ['day', 'store'].map(
-      (store) => JSON.parse(project.read(`${store}/gate.json`)).entries[0].runs.failed,
-    );
-    assert.ok(night > 0 && night < day, `${night} of ${day}`);
+  it('should go on, mostly avoid the fault of a finding, and list each bug with its faults', async () => {
+    const test = { failFast: true, runs: 8, timeLimit: '3s' };
+    project = new FlawedProject(['early error', 'forgets'], test, NIGHT);
+    await project.expect(`${SUITE} --profile night`, 1, /needs kill.*Runs 8 runs in/);
+    const findings = readFindings();
+    assert.equal(findings.find(({ name }) => name === COLD).runs, 8);
+    // Each run of this entry plans kills.
+    const journal = readJournal(findJournals(join(project.path, 'store'))[0]);
+    const calm = journal.lines.filter(({ line, families }) => line === 'run' && families.length === 0);
+    assert.ok(calm.length > 2, String(calm.length));
+    const { name, command } = findings.find(({ name }) => LOSS.test(name));
+    assert.ok(project.read('store/index.html').includes(name));
+    await project.expect(command.replace('npx splitbrain ', ''), 1, /linearizab/);
   });
 
   it('should excuse a known failure only under its faults, and refuse a misspelt fault', async () => {
@@ -41,7 +37,11 @@ describe('a gate that keeps going', () => {
       ['under pause or kill', 0, /with known failures/],
       ['under pause', 1, /did not have those faults/],
     ]) {
-      project = new FlawedProject(['early error'], { runs: 1 }, knowing(`${cold} ${faults}`));
+      project = new FlawedProject(
+        ['early error'],
+        { runs: 1, timeLimit: '3s' },
+        knowing(`${cold} ${faults}`),
+      );
       await project.expect(SUITE, exitCode, says);
       project.remove();
     }

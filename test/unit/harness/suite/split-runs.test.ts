@@ -91,7 +91,8 @@ describe('the findings of shards', () => {
     const gate = judge(
       journalWith([...first, failed(5, ['clock:jump']), failed(6, ['kill:one'], [LOST, STUCK])]),
     );
-    assert.deepEqual(count(gate), [`1 ${STUCK}`, `2 ${LOST}`, `2 ${LOST} under kill`]);
+    assert.deepEqual(count(gate), [`2 ${LOST}`, `2 ${LOST} under kill`]);
+    assert.deepEqual(gate.findings.find(({ name }) => name === undefined).also, [STUCK]);
   });
 
   it('should each be old or new by themselves', () => {
