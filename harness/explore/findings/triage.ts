@@ -5,13 +5,12 @@
  */
 import { getOrInsert } from '../../base/collections.ts';
 import type { FaultFamily } from '../../cluster/fault.ts';
-import { ASSERTIONS } from '../../history/assertions.ts';
 import { INVARIANTS } from '../../history/external/background.ts';
 import { checkerInName, fatalName, hasFaults, isKnownFailure } from '../../history/failure-name.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import type { Outcome } from '../evaluate/evaluate.ts';
 import { type Joinable, hasPlace, joinFindings } from './join.ts';
-import { type Cause, type Witness, findCause } from './needs.ts';
+import { type Cause, type Retry, type Witness, findCause } from './needs.ts';
 import { avoidFaults, calmDown, listPlannedKinds, listSuspects } from './scenarios.ts';
 
 export interface Finding extends Joinable {
@@ -93,14 +92,15 @@ export class Triage {
     if (next === undefined || !this.#mayRerun) return false;
     const { failure, ledger, witness } = next;
     ledger.isBusy = true;
-    ledger.attempts.add(witness.seed);
-    const cause = await findCause(witness, async (scenario) => {
+    const retry: Retry = async (scenario) => {
       const outcome = await this.#rerun(scenario, rerun);
       if (outcome === undefined) return 'unknown';
       const shown = this.#note(scenario, outcome, witness);
       const isWhole = outcome.shown !== undefined && !outcome.wasCutShort && !outcome.harnessFailed;
       return shown.get(failure) ?? (isWhole ? 'gone' : 'unknown');
-    });
+    };
+    const cause = await findCause(witness, retry, ledger.attempts.size);
+    ledger.attempts.add(witness.seed);
     ledger.isBusy = false;
     if (cause !== undefined) this.#settle(failure, ledger, cause);
     return true;
@@ -156,7 +156,8 @@ export class Triage {
     const before = ledger.runs.get(seed);
     if (before === undefined || faults.length < before.faults.length)
       ledger.runs.set(seed, { faults, afterMs: before?.afterMs ?? afterMs });
-    if (calmDown(scenario) === scenario) this.#settle(failure, ledger, { needs: [], isProved: true, witness });
+    if (calmDown(scenario) === scenario)
+      this.#settle(failure, ledger, { needs: [], isProved: true, witness });
     if (ledger.causes.some(({ needs }) => hasFaults(faults, needs))) return;
     const rank = (one: Witness): number =>
       // A failure that decides its run can be stored as it is.
@@ -189,7 +190,8 @@ function intersect(runs: readonly { readonly faults: readonly string[] }[]): str
 /** One finding for each cause, and one for the runs that none explains. */
 function listFindings(failure: string, { runs, causes, unexplained }: Ledger): Counted[] {
   const explain = ([seed, { faults }]: [string, Pick<Witness, 'faults'>]): Cause | undefined =>
-    causes.find(({ witness }) => witness.seed === seed) ?? causes.find(({ needs }) => hasFaults(faults, needs));
+    causes.find(({ witness }) => witness.seed === seed) ??
+    causes.find(({ needs }) => hasFaults(faults, needs));
   return [...Map.groupBy(runs, explain)].flatMap(([cause, own]) => {
     const seeds = new Set(own.map(([seed]) => seed));
     const witness = cause?.witness ?? unexplained.find(({ seed }) => seeds.has(seed));
@@ -213,7 +215,7 @@ function foldCompanions(counted: readonly Counted[]): Finding[] {
       continue;
     }
     const { also = [], seeds, afterMs } = leaders[at];
-    const all = seeds.union(one.seeds);
+    const all = new Set([...seeds, ...one.seeds]);
     const joined = { also: [...new Set([...also, one.failure])], afterMs: Math.min(afterMs, one.afterMs) };
     leaders[at] = { ...leaders[at], ...joined, seeds: all, runs: all.size };
   }
@@ -222,9 +224,10 @@ function foldCompanions(counted: readonly Counted[]): Finding[] {
 
 function isCompanion(one: Counted, leader: Counted): boolean {
   const checker = checkerInName(one.failure);
-  // Each invariant is a check of its own.
-  const standsAlone = [INVARIANTS, ASSERTIONS].includes(checker) || hasPlace(one.failure);
-  if (standsAlone || one.failure === leader.failure || checker !== checkerInName(leader.failure)) return false;
+  // Each invariant on data is a check of its own. The assertions of a node program break one after another.
+  const standsAlone = checker === INVARIANTS || hasPlace(one.failure);
+  if (standsAlone || one.failure === leader.failure || checker !== checkerInName(leader.failure))
+    return false;
   const hasOtherNeeds = one.isProved && leader.isProved && one.needs.join() !== leader.needs.join();
-  return !hasOtherNeeds && 2 * one.seeds.intersection(leader.seeds).size >= one.runs;
+  return !hasOtherNeeds && 2 * [...one.seeds].filter((seed) => leader.seeds.has(seed)).length >= one.runs;
 }
