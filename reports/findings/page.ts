@@ -4,13 +4,13 @@
  * has printed never shows the findings of a later one.
  */
 import { randomBytes } from 'node:crypto';
+import { mkdirSync } from 'node:fs';
 import { join, relative, sep } from 'node:path';
 import { writeRunFile } from '../../harness/base/files/run-file.ts';
 import { fromHere } from '../../harness/base/shell.ts';
 import { formatDuration } from '../../harness/base/time.ts';
 import { version } from '../../harness/base/version.ts';
 import { capitalized, formatCount, plural } from '../../harness/base/words.ts';
-import { makeDirectory } from '../../harness/store/directory.ts';
 import type { ExplorationReport } from '../exploration.ts';
 import { codeFrame } from '../html/code-frame.ts';
 import { framedPage } from '../html/frame.ts';
@@ -42,7 +42,7 @@ section:target { outline: 2px solid var(--doubt); } .facts button { font-size: 1
 @media (max-width: 640px) { dl.facts { grid-template-columns: minmax(0, 1fr); } }`;
 
 /**
- * Returns the page's path, from the working directory. Throws a HarnessError if it cannot be written.
+ * Returns the page's path, from the working directory. Throws if it cannot be written.
  *
  * @param directory the results directory
  */
@@ -50,7 +50,7 @@ export function writeFindingsPage(report: ListedSearch, directory: string): stri
   const home = join(directory, 'findings');
   const stamp = new Date().toISOString().replaceAll(/[-:]|\.\d+/g, '');
   const name = `${stamp}-${randomBytes(3).toString('hex')}.html`;
-  makeDirectory(home);
+  mkdirSync(home, { recursive: true });
   writeRunFile(home, name, renderPage(report, home));
   return fromHere(join(home, name));
 }
