@@ -159,7 +159,13 @@ export class OutputLog {
     return line.slice(0, match.index);
   }
 
-  #append(entries: readonly LogEntry[]): void {
+  #append(given: readonly LogEntry[]): void {
+    // An uncaught AssertionError is a finding already, so its stack must not be a failed assertion in the log too.
+    const entries = given.map((entry) =>
+      this.#hasReportedError && /assertion/i.test(JSON.stringify(entry))
+        ? { ...entry, mayAbort: true }
+        : entry,
+    );
     if (this.#file === '') for (const entry of entries) this.entries.push(entry);
     if (this.#file === '' || entries.length === 0) return;
     try {

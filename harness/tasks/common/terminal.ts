@@ -75,14 +75,19 @@ export function terminalObserver(
   };
   const watch = (show: (columns: number) => string): void => {
     clearInterval(timer);
-    const log = (waitMs: number): void => {
-      timer = setTimeout(() => {
-        stream.write(`  ${printable(show(PLAIN_COLUMNS))}\n`);
-        log(brief ? Math.min(2 * waitMs, BRIEF_INTERVAL_MS.longest) : waitMs);
-      }, waitMs);
+    const { first, longest } = BRIEF_INTERVAL_MS;
+    let silentMs = 0;
+    let pauseMs = first;
+    const log = (): void => {
+      silentMs += first;
+      if (brief && silentMs < pauseMs) return;
+      silentMs = 0;
+      pauseMs = Math.min(2 * pauseMs, longest);
+      stream.write(`  ${printable(show(PLAIN_COLUMNS))}\n`);
     };
-    if (isTerminal) timer = setInterval(() => draw(show), TERMINAL_INTERVAL_MS);
-    else log(brief ? BRIEF_INTERVAL_MS.first : PLAIN_INTERVAL_MS);
+    timer = isTerminal
+      ? setInterval(() => draw(show), TERMINAL_INTERVAL_MS)
+      : setInterval(log, brief ? first : PLAIN_INTERVAL_MS);
   };
   return {
     end,

@@ -15,6 +15,7 @@ import { moduleBeside } from '../../../harness/base/module-url.ts';
 import { MARKER } from '../../fixtures/targets/fatal-target.ts';
 import { testbedOf, scenarioOf } from '../../support/simulate.ts';
 import { skip } from '../../support/skip.ts';
+import { DEADLINE_MS, until } from '../../support/until.ts';
 
 const FATAL = moduleBeside(import.meta.url, '../../fixtures/targets/fatal-target');
 const RUMOURS = moduleBeside(import.meta.url, '../../fixtures/targets/rumour-target');
@@ -128,6 +129,23 @@ describe('a pool of evaluating processes', function () {
     assert.equal(failure?.kind, RUN_AWAY);
     assert.match(failure.summary, /did not respond within/);
     assert.equal((await pool.evaluate(scenario('fine'))).valid, true);
+  });
+
+  it('should not fail a run that was cut short by a check that needs its end', async () => {
+    start();
+    const { valid, unknown } = await pool.evaluate({ ...scenario('wrong'), eventLimit: 50 });
+    assert.equal(valid, 'unknown');
+    assert.match(unknown, /^the run was out of real time while the clients were working/);
+  });
+
+  it('should give no verdict if the checks outlast the real time limit, and say which run is slow', async () => {
+    start();
+    assert.equal(pool.describeSlowRun(), undefined);
+    const evaluating = pool.evaluate(scenario('waiting'), { realLimitMs: 0 });
+    await until(() => pool.describeSlowRun());
+    assert.match(pool.describeSlowRun(), /^seed 1 has taken/);
+    assert.partialDeepStrictEqual(await evaluating, { valid: 'unknown', wasCutShort: true });
+    assert.equal((await pool.evaluate(scenario('fine'), { realLimitMs: DEADLINE_MS })).valid, true);
   });
 
   it('should wait for a process that is starved, and end one that computes for ever', async function () {

@@ -41,7 +41,30 @@ async function waitFor(isServed: (second: number, starts: readonly number[]) => 
   return { starts, endedAt: second - 1, isStuck: waits[0].stuck !== undefined };
 }
 
+/** Nothing succeeds after the first second. Returns how many waits were recorded until the clients' work ended. */
+function countWaits(restartSecond: number) {
+  const waits: Wait[] = [];
+  const recovery = new Recovery({
+    plan: { ...PLAN, stallMs: 100_000 },
+    mayFail: undefined,
+    nemesis: { records: [{} as FaultRecord], inForce: [], failures: [] },
+    startMembers: () => Promise.resolve(),
+    record: (wait) => waits.push(wait),
+    report: () => undefined,
+  });
+  for (let time = 0; recovery.until(time, ['nemesis']) > time; time += SECOND) {
+    for (const type of ['invoke', time === 0 ? 'ok' : 'fail'])
+      recovery.add({ process: 0, f: 'read', value: null, time, type } as Operation);
+    if (time === restartSecond * SECOND) recovery.noteRestart(time, false);
+  }
+  return waits.length;
+}
+
 describe('the wait for recovery', () => {
+  it('should have no outcome if a crash has spoilt it', () => {
+    assert.deepEqual([countWaits(0), countWaits(30)], [1, 0]);
+  });
+
   it('should start no members if the system soon serves by itself', async () => {
     assert.deepEqual(await waitFor((second) => second >= 4), { starts: [], endedAt: 4, isStuck: false });
   });

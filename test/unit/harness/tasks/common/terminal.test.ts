@@ -69,6 +69,14 @@ describe('terminal observer', () => {
     assert.deepEqual(terminal, ['starting', 'checking', '· disk full\n']);
   });
 
+  it('should log a long step ever more rarely when it is brief, but at least every five minutes', () => {
+    const stream = streamOf(false);
+    let seconds = 0;
+    terminalObserver(false, stream, true).watch(() => String(seconds));
+    while (++seconds <= 1100) mock.timers.tick(1000);
+    assert.deepEqual(stream.written.map(Number), [15, 45, 105, 225, 465, 765, 1065]);
+  });
+
   it('should say nothing when it is quiet', () => {
     const stream = streamOf(false);
     const observer = terminalObserver(true, stream);
