@@ -25,6 +25,7 @@ import { startCluster } from '../../run/start.ts';
 import { findKind } from '../../run/kind.ts';
 import { findWorkload } from '../../run/load-target.ts';
 import { type TestPlan, formatProblem } from '../../store/results.ts';
+import type { RunFacts } from '../../store/running.ts';
 import { listScheduledFamilies } from '../../run/faults/schedule.ts';
 import { type Judgement as RunJudgement, judgeRun } from '../../run/checks/verdicts.ts';
 import { checkHere, findSimRuntime, type Testbed } from '../../run/testbed.ts';
@@ -44,6 +45,8 @@ export interface SimulatedRun extends DriveOutcome {
   readonly logs: Readonly<Record<string, readonly LogEntry[]>>;
   /** With `timeUp`, for an application: the number of events that had run at each entry of the history. */
   readonly eventCounts: readonly number[];
+  /** What the run has noted beside its history. */
+  readonly facts: readonly RunFacts[];
 }
 
 /** Only `future` and the signals change the run. */
@@ -100,6 +103,7 @@ export async function simulate(
       ? selectDecidingCheckers(target, workload, plan)
       : [];
   const follower = checkers.length === 0 ? undefined : await followHere(checkers);
+  const facts: RunFacts[] = [];
   const request = {
     plan,
     target,
@@ -111,6 +115,7 @@ export async function simulate(
     operations: scenario.operations,
     final: scenario.final,
     worked: () => options.future?.calmDown(),
+    note: (noted: RunFacts) => void facts.push(noted),
     follower,
     signal: options.signal ?? new AbortController().signal,
     timeUp,
@@ -147,6 +152,7 @@ export async function simulate(
     eventCounts,
     plan,
     history: recorder.operations,
+    facts,
     checksum,
     simulatedNs: cluster.time.now(),
     startedNs,

@@ -26,6 +26,7 @@ import type { Recorder } from '../../history/recorder.ts';
 import { waitsIn } from '../../history/recovery.ts';
 import type { NodeId } from '../../node/program.ts';
 import type { EarlyStop, TestPlan } from '../../store/results.ts';
+import type { RunFacts } from '../../store/running.ts';
 import { stopsAtFailure } from '../checks/online-checks.ts';
 import { type Background, type Target, type Workload, listDataInvariants } from '../target.ts';
 import { InvariantWatch } from './invariants.ts';
@@ -51,6 +52,7 @@ export interface BackgroundOptions {
   readonly findCutOff: (node: NodeId) => Holding['cutOff'];
   readonly stopEarly: (violation: Omit<EarlyStop, 'time'>) => void;
   readonly mistake: (error: UsageError) => void;
+  readonly note?: (facts: RunFacts) => void;
   readonly progress: (line: string) => void;
 }
 
@@ -158,6 +160,8 @@ export class BackgroundWork {
     const { record, findCutOff } = this.#options;
     const { f, node, value: given } = event;
     const isHolding = f === HOLDING && node !== undefined && isJsonObject(given);
+    // Only a loss without a fault is evidence, and stored histories have no others.
+    if (isHolding && given['isLost'] === true && findCutOff(node) !== undefined) return;
     const value = isHolding ? { ...given, ...defined({ cutOff: findCutOff(node) }) } : given;
     // If the history cannot be written, the entry waits in memory, and the next operation ends the run.
     const entry = attempt(() => record({ ...event, value }));
