@@ -56,7 +56,8 @@ export function mayKeep(target: Target, variant = ''): boolean {
 }
 
 /** Whether splitbrain starts the application's services, and nothing works on their data between the requests. */
-export function mayRestore(target: Target, { variant, workload }: Scenario): boolean {
+export function mayRestore(target: Target, { variant, workload, startTrouble }: Scenario): boolean {
+  if (startTrouble !== undefined) return false;
   const { kind } = findSystem(target, variant) ?? {};
   return (kind === 'roles' || kind === 'compose') && findWorkload(target, workload).background === undefined;
 }

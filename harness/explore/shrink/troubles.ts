@@ -2,6 +2,7 @@
  * Everything in a scenario that a user would call a fault. Besides the schedule, a simulated network can lose, repeat
  * and hold back messages. A failure that needs one of those does not fail "without any fault".
  */
+import { describeStartTrouble } from '../../history/external/startup.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { withLate } from './simplify/cluster.ts';
 import { withFaults } from './simplify/faults.ts';
@@ -16,6 +17,7 @@ export interface Trouble {
 export function unscheduledOf(scenario: Scenario): Trouble[] {
   const { settings } = scenario;
   const { impatience, ...habits } = scenario.habits ?? { untilMs: 0 };
+  const { startTrouble, ...undisturbed } = scenario;
   const { loss, duplicates, delays, late = [] } = settings;
   const calmed = (change: Partial<typeof settings>): Scenario => ({
     ...scenario,
@@ -30,6 +32,7 @@ export function unscheduledOf(scenario: Scenario): Trouble[] {
       without: withLate(scenario, late.toSpliced(place, 1)),
     })),
     impatience !== undefined && { words: 'clients that give up early', without: { ...scenario, habits } },
+    startTrouble !== undefined && { words: describeStartTrouble(startTrouble).join(' and '), without: undisturbed },
   ].filter((trouble) => trouble !== false);
 }
 
