@@ -1,0 +1,52 @@
+/**
+ * Splits a failed run into one part for each finding that it shows, so that each is counted, excused and tried on the
+ * base by itself. A search for races names its findings in its run. A search that keeps going names them at its end,
+ * and the lists of all shards are joined. Counts come from the runs, so a shard that was repeated counts once.
+ */
+import { joinFindings } from '../explore/findings/join.ts';
+import type { FindingLine, Line, RunLine } from './journal.ts';
+
+export interface RunPart extends RunLine {
+  /** The run of which this is a part. */
+  readonly whole?: RunLine;
+  readonly finding?: FindingLine;
+}
+
+/** Lower is better: the size of a shrunk repro, then a run with a report, then any stored run. */
+export function rankRepro({
+  shrunk,
+  hasReport,
+  directory,
+}: Pick<FindingLine, 'shrunk' | 'hasReport' | 'directory'>): number {
+  if (shrunk !== undefined) return shrunk.operations + shrunk.faults;
+  return Number.MAX_SAFE_INTEGER - (hasReport === true ? 2 : directory === undefined ? 0 : 1);
+}
+
+/** @param lines those of all journals of one suite */
+export function createSplitter(lines: readonly Line[] = []): (run: RunLine) => RunPart[] {
+  const listed = lines.filter((line) => line.line === 'finding').sort((a, b) => rankRepro(a) - rankRepro(b));
+  const joined = [...Map.groupBy(listed, ({ entry }) => entry).values()].flatMap((own) => joinFindings(own));
+  const byRun = Map.groupBy(
+    joined.flatMap((finding) => finding.seeds.map((seed) => ({ finding, seed }))),
+    ({ finding, seed }) => `${finding.entry} ${seed}`,
+  );
+  return (run) => {
+    const { entry, seed, failures, findings } = run;
+    if (failures === undefined) return [run];
+    const part = (own: Partial<RunPart>): RunPart => ({ ...run, whole: run, ...own });
+    if (findings !== undefined)
+      return failures.map((name) => part({ failures: [name], sentence: findings[name].sentence }));
+    const parts = (byRun.get(`${entry} ${seed}`) ?? []).map(({ finding }) =>
+      part({
+        finding,
+        failures: [finding.failure, ...failures.filter((name) => finding.also?.includes(name))],
+        // The search has set known failures aside. What it lists has shown without their faults, perhaps in a rerun.
+        faultKinds: undefined,
+        sentence: finding.sentence ?? run.sentence,
+        directory: finding.seed === seed ? finding.directory : undefined,
+      }),
+    );
+    const others = failures.filter((name) => !parts.some((one) => one.failures?.includes(name)));
+    return others.length === 0 ? parts : [...parts, part({ failures: others })];
+  };
+}
