@@ -54,9 +54,7 @@ export const uncaught: Checker = {
   applies: (history) => listErrors(history).length > 0,
   check(history) {
     const errors = listErrors(history);
-    const problems = [...Map.groupBy(errors, ({ value }) => describeThrow(value)).values()].map(
-      explain,
-    );
+    const problems = [...Map.groupBy(errors, ({ value }) => describeThrow(value)).values()].map(explain);
     return {
       valid: errors.length === 0,
       summary: problems.at(0)?.sentence ?? `${plural(errors.length, 'uncaught error')}.`,

@@ -120,7 +120,11 @@ async function explore(
       // The failures of a shard are annotated when the shards are merged.
       if (shard === undefined)
         annotate(
-          (report.findings?.flatMap(({ example }) => example ?? []) ?? report.found).map((one) => ({ ...one, title: one.kind, sentence: one.sentence ?? one.summary })),
+          (report.findings?.flatMap(({ example }) => example ?? []) ?? report.found).map((one) => ({
+            ...one,
+            title: one.kind,
+            sentence: one.sentence ?? one.summary,
+          })),
         );
       watch.observer.end();
       print(json ? report : explorationSummary(report, terminalStyle()));

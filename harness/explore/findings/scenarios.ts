@@ -41,7 +41,8 @@ function filterFaults(scenario: Scenario, keeps: (kind: string) => boolean): Sce
   return kept.length === kinds.length ? scenario : withFaults(scenario, kept);
 }
 
-const isAmong = (kind: string, needs: readonly string[]): boolean => needs.some((need) => hasFaults([kind], [need]));
+const isAmong = (kind: string, needs: readonly string[]): boolean =>
+  needs.some((need) => hasFaults([kind], [need]));
 
 /** The scenario with only these faults, and its mild ones. */
 export function keepFaults(scenario: Scenario, needs: readonly string[]): Scenario {

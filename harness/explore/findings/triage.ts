@@ -156,7 +156,8 @@ export class Triage {
     const before = ledger.runs.get(seed);
     if (before === undefined || faults.length < before.faults.length)
       ledger.runs.set(seed, { faults, afterMs: before?.afterMs ?? afterMs });
-    if (calmDown(scenario) === scenario) this.#settle(failure, ledger, { needs: [], isProved: true, witness });
+    if (calmDown(scenario) === scenario)
+      this.#settle(failure, ledger, { needs: [], isProved: true, witness });
     if (ledger.causes.some(({ needs }) => hasFaults(faults, needs))) return;
     const rank = (one: Witness): number =>
       // A failure that decides its run can be stored as it is.
@@ -189,7 +190,8 @@ function intersect(runs: readonly { readonly faults: readonly string[] }[]): str
 /** One finding for each cause, and one for the runs that none explains. */
 function listFindings(failure: string, { runs, causes, unexplained }: Ledger): Counted[] {
   const explain = ([seed, { faults }]: [string, Pick<Witness, 'faults'>]): Cause | undefined =>
-    causes.find(({ witness }) => witness.seed === seed) ?? causes.find(({ needs }) => hasFaults(faults, needs));
+    causes.find(({ witness }) => witness.seed === seed) ??
+    causes.find(({ needs }) => hasFaults(faults, needs));
   return [...Map.groupBy(runs, explain)].flatMap(([cause, own]) => {
     const seeds = new Set(own.map(([seed]) => seed));
     const witness = cause?.witness ?? unexplained.find(({ seed }) => seeds.has(seed));
@@ -224,7 +226,8 @@ function isCompanion(one: Counted, leader: Counted): boolean {
   const checker = checkerInName(one.failure);
   // Each invariant is a check of its own.
   const standsAlone = [INVARIANTS, ASSERTIONS].includes(checker) || hasPlace(one.failure);
-  if (standsAlone || one.failure === leader.failure || checker !== checkerInName(leader.failure)) return false;
+  if (standsAlone || one.failure === leader.failure || checker !== checkerInName(leader.failure))
+    return false;
   const hasOtherNeeds = one.isProved && leader.isProved && one.needs.join() !== leader.needs.join();
   return !hasOtherNeeds && 2 * one.seeds.intersection(leader.seeds).size >= one.runs;
 }

@@ -32,7 +32,10 @@ export function unscheduledOf(scenario: Scenario): Trouble[] {
       without: withLate(scenario, late.toSpliced(place, 1)),
     })),
     impatience !== undefined && { words: 'clients that give up early', without: { ...scenario, habits } },
-    startTrouble !== undefined && { words: describeStartTrouble(startTrouble).join(' and '), without: undisturbed },
+    startTrouble !== undefined && {
+      words: describeStartTrouble(startTrouble).join(' and '),
+      without: undisturbed,
+    },
   ].filter((trouble) => trouble !== false);
 }
 

@@ -34,7 +34,8 @@ export async function followUp<Stored extends Omit<StoredFailure, 'file'>>(
 ): Promise<Stored & FollowedUp> {
   const { directory, record, scenario, failure } = stored;
   const { runtime, watch } = context;
-  if (!isFatal(failure.kind) && record?.results.valid !== false) return { ...stored, unrepeatable: true };
+  if (!isFatal(failure.kind) && record?.results.valid !== false)
+    return watch.signal.aborted ? stored : { ...stored, unrepeatable: true };
   const attempt = <T>(problem: string, step: Promise<T>): Promise<T | undefined> =>
     step.catch((error: unknown) => {
       if (!watch.signal.aborted) watch.observer.phase(`${problem}: ${messageOf(error)}`);

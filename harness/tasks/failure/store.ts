@@ -52,6 +52,8 @@ type Written = Pick<StoredFailure, 'directory' | 'record'>;
 
 /** Time limit for checks in a pool process. A hanging checker must time out before the pool kills the process. */
 const POOL_CHECK_MS = 30_000;
+/** After an interruption, a run that ends within this time still gets its report. */
+const INTERRUPTED_MS = 3000;
 
 /** A real run cannot be made again, so it must have its directory already. */
 export async function storeFailure(
@@ -87,7 +89,13 @@ export function storeSimulated(
     const run = destination.run ?? createRun(destination.store, testbed.target.name, scenario.seed);
     const { directory } = run;
     try {
-      if (!killsProcess) return await writeRun(scenario, testbed, { ...destination, run, reporters });
+      if (!killsProcess)
+        return await writeRun(scenario, testbed, {
+          ...destination,
+          run,
+          reporters,
+          signal: delayAbort(watch.signal),
+        });
       const written = { ...destination, run, checkLimitMs: POOL_CHECK_MS };
       const failure = (await evaluator?.evaluate(scenario, { written }))?.failure;
       if (failure !== undefined && isFatal(failure.kind)) noteFacts(directory, { fatal: failure });
@@ -98,6 +106,15 @@ export function storeSimulated(
       return { directory };
     }
   });
+}
+
+function delayAbort(signal: AbortSignal): AbortSignal {
+  const late = new AbortController();
+  const abortSoon = (): void => void setTimeout(() => late.abort(), INTERRUPTED_MS).unref();
+  if (signal.aborted) abortSoon();
+  // A signal of its own, because the listeners of many stored runs would pile up on the caller's.
+  else AbortSignal.any([signal]).addEventListener('abort', abortSoon);
+  return late.signal;
 }
 
 /** Writes `repro.json`, and returns the path to replay: the run's directory if the file does not fit on the disk. */

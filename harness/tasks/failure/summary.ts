@@ -60,7 +60,13 @@ function summarizeShrinking(shrunk: ShrunkFailure): FailureSummary['shrunk'] {
 
 /** Rare paths and options come first, because the summary may have no room for the rest. */
 function listRandomChoices(scenario: Scenario): string[] {
-  const prefixes = { 'rare paths': '', options: 'options ', 'late messages': '', habit: 'clients ' };
+  const prefixes = {
+    start: '',
+    'rare paths': '',
+    options: 'options ',
+    'late messages': '',
+    habit: 'clients ',
+  };
   const variety = varietyOf(scenario);
   return Object.entries(prefixes).flatMap(([subject, prefix]) =>
     variety.filter((one) => one.subject === subject).map(({ words }) => prefix + words),

@@ -49,7 +49,10 @@ export async function followUpSearch(
 }
 
 /** The findings stand even if their page cannot be written. */
-export function addFindingsPage(report: ExplorationReport, { flags, watch }: SearchContext): ExplorationReport {
+export function addFindingsPage(
+  report: ExplorationReport,
+  { flags, watch }: SearchContext,
+): ExplorationReport {
   if (report.findings === undefined || report.findings.length === 0) return report;
   try {
     return { ...report, findingsPage: writeFindingsPage(report, flags.out) };

@@ -87,7 +87,8 @@ function correctNeeds(
   { testbed, runtime }: FindingsContext,
 ): Partial<SearchFinding> {
   if (shrunk?.outcome.symptoms?.names[0] !== finding.failure) return {};
-  if (calmDown(shrunk.scenario) === shrunk.scenario) return { needs: [], triggers: undefined, isProved: true };
+  if (calmDown(shrunk.scenario) === shrunk.scenario)
+    return { needs: [], triggers: undefined, isProved: true };
   const left = listSuspects(listPlannedKinds(shrunk.scenario), testbed.families);
   // Other runs of a finding with several triggers had other faults.
   if (listTriggers(finding).length > 1 || !hasFaults(finding.needs, left)) return {};
@@ -107,7 +108,9 @@ async function storeFinding(
   const failure = decides ? deciding : { kind: checkerInName(name), summary: name };
   // With known failures, a run of node programs would no longer end at its broken assertion.
   const isAsFound = decides && witness.scenario.keepsGoing !== true;
-  const scenario = isAsFound ? witness.scenario : setAside(witness.scenario, [...(symptoms?.names ?? []), ...names], name);
+  const scenario = isAsFound
+    ? witness.scenario
+    : setAside(witness.scenario, [...(symptoms?.names ?? []), ...names], name);
   const real = directories?.get(witness.seed);
   const directory = real === undefined || decides ? real : await copyRun(real, name, context);
   const stored = await storeFailure({ scenario, failure, directory }, { store }, context);
@@ -120,7 +123,9 @@ async function storeFinding(
 
 /** The scenario in which these failures are known, except the one that is to decide. */
 function setAside(scenario: Scenario, others: readonly string[], name: string): Scenario {
-  const known = [...new Set([...(scenario.known ?? []), ...others])].filter((one) => !matchesFailure(one, name));
+  const known = [...new Set([...(scenario.known ?? []), ...others])].filter(
+    (one) => !matchesFailure(one, name),
+  );
   return known.length === 0 ? scenario : { ...scenario, known };
 }
 
@@ -131,10 +136,15 @@ async function copyRun(from: string, name: string, { store, testbed }: FindingsC
   cpSync(from, directory, { recursive: true, filter: (path) => basename(path) !== 'data' });
   const toFront = <T>(items: readonly T[], isOwn: (item: T) => boolean): T[] =>
     items.toSorted((a, b) => Number(isOwn(b)) - Number(isOwn(a)));
-  const checks = toFront(record.results.checks, (check) => namedFailures(check).includes(name)).map((check) => ({
-    ...check,
-    problems: toFront(check.problems, (problem) => failureName(check.checker, problem) === name),
-  }));
-  await updateReports({ directory, record: { ...record, results: { ...record.results, checks } } }, undefined);
+  const checks = toFront(record.results.checks, (check) => namedFailures(check).includes(name)).map(
+    (check) => ({
+      ...check,
+      problems: toFront(check.problems, (problem) => failureName(check.checker, problem) === name),
+    }),
+  );
+  await updateReports(
+    { directory, record: { ...record, results: { ...record.results, checks } } },
+    undefined,
+  );
   return directory;
 }

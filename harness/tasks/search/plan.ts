@@ -90,7 +90,11 @@ export async function prepareExploration(
 /** Where the run with this seed is stored. Its command repeats the search with that seed, so it needs no file. */
 export function seedDestination(search: PreparedExploration, seed: string): Destination {
   const { flags, command, invocation } = search;
-  return { store: flags.out, command: command({ seeds: `${seed}..${seed}`, keepGoing: flags.keepGoing }), invocation };
+  return {
+    store: flags.out,
+    command: command({ seeds: `${seed}..${seed}`, keepGoing: flags.keepGoing }),
+    invocation,
+  };
 }
 
 function goPastFailures(search: PlannedSearch, flags: ExploreOptions): PlannedSearch {
