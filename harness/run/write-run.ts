@@ -44,7 +44,7 @@ export interface WriteRunOptions {
   readonly wasChecked?: boolean;
   /** When the budget of a search for races began, by `performance.now()`. Default: now. */
   readonly begunMs?: number | undefined;
-  /** The real time after which the clients' work and all waits are cut short. It includes the start, but cannot end it. */
+  /** The real time after which the run is cut short. It includes the start, but cannot end it. */
   readonly realLimitMs?: number | undefined;
   /** Whether to write `trace.jsonl`; only the simulator can. */
   readonly trace?: boolean;

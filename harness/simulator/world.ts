@@ -50,7 +50,7 @@ const BATCH = drain === undefined ? { callbacks: 256, events: 1 } : { callbacks:
 
 /** A callback ends early after this much real time, so that real timers and signals get their turn. */
 const CALLBACK_MS = 25;
-/** One event in this many is counted for its subject, and reads the real clock. A prime, because programs have cycles. */
+/** One event in this many is counted for its subject, and reads the real clock. A prime, as programs loop. */
 const SAMPLE_EVENTS = 13;
 /** Taken before hosts get clocks of their own. */
 const readRealMs = performance.now.bind(performance);

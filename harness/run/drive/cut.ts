@@ -3,7 +3,7 @@
  * loop makes a wait of a minute take many. The history ends at the cut, so a wait that was under way has no outcome,
  * and only what is wrong in any continuation fails the run (checks/check-run.ts). Such a run never passes.
  *
- * In the simulator the cut falls between two events. Their number, as the plan's `eventLimit`, repeats it on any machine.
+ * In the simulator the cut falls between two events. Their number, as the plan's `eventLimit`, repeats it.
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { NANOS_PER_MS, formatDuration, timerMs } from '../../base/time.ts';
