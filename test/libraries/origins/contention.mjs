@@ -64,7 +64,7 @@ const calls = {
   },
   async forward(id) {
     const headers = { 'content-type': 'application/json' };
-    await fetch(`http://127.0.0.1:${PORT}/ioredis`, {
+    await fetch(`http://127.0.0.1:${PORT}/redis`, {
       method: 'POST',
       headers,
       body: JSON.stringify({ id }),

@@ -14,8 +14,8 @@ export default defineTarget({
     args: ['contention.mjs'],
     env: ({ db, cache, mock, port }) => ({ DB: db.url, CACHE: cache.url, MOCK: mock.url, PORT: port }),
   }),
-  client: Object.fromEntries(
-    CALLS.map((f) => [f, ({ post, value }) => post('http', `/${f}`, { id: value })]),
-  ),
-  workloads: [randomOperations(Object.fromEntries(CALLS.map((f) => [f, id])))],
+  client: {
+    all: ({ post, value }) => Promise.all(CALLS.map((name) => post('http', `/${name}`, { id: value }))),
+  },
+  workloads: [randomOperations({ all: id })],
 });

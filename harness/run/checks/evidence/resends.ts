@@ -31,7 +31,8 @@ export function findResends(statements: readonly AttributedStatement[]): Resend[
       const [first, second] = [alike[at - 1], alike[at]];
       if (first.connection === second.connection) continue;
       const isLost = wasBroken(first) || first.outcome === 'no reply';
-      const sender = first.isGuess || second.isGuess ? 'unknown' : 'application';
+      // Only a trace gives lines, and it shows that the first call had ended.
+      const sender = first.line && second.line ? 'application' : 'unknown';
       if (second.copyOf !== undefined && (isLost || second.copyOf === first.connection))
         resends.push({ first, second, sender: 'driver' });
       else if (isLost && first.operation !== undefined) resends.push({ first, second, sender });

@@ -5,7 +5,8 @@ import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { build } from 'esbuild';
 import { hostAndPort } from '../../../../harness/cluster/access.ts';
-import { withOrigins } from '../../../../harness/external/origins/origins.ts';
+import { withOrigins } from '../../../../harness/external/origins/tracer.ts';
+import { nameAccepted } from '../../../../harness/external/origins/requests.ts';
 import { serviceAsProcesses } from '../../../../harness/external/processes/runtime.ts';
 import { placeRoles } from '../../../../harness/external/roles.ts';
 import { app, postgres, redis } from '../../../../harness/index.ts';
@@ -31,24 +32,30 @@ describe('the origins of statements', () => {
   async function listen(serve) {
     const server = createServer((socket) => {
       let bytes = 0;
+      let asked = [];
       socket.on('error', () => undefined);
       socket.on('data', (chunk) => {
-        const sent = { from: 'app', port: socket.remotePort, bytes: [bytes, (bytes += chunk.length)] };
-        for (const [tag] of String(chunk).matchAll(/tag_[a-z]+/g)) tagged.push({ tag, sent });
+        const position = { ports: nameAccepted(socket), bytes: [bytes, (bytes += chunk.length)] };
+        asked = [...String(chunk).matchAll(/tag_[a-z]+/g)].map(([text]) => ({ text, ...position }));
+        tagged.push(...asked);
       });
-      serve(socket);
+      serve(socket, () => {
+        for (const statement of asked) statement.received = socket.bytesWritten;
+      });
     });
     servers.push(server);
     await once(server.listen(0, '127.0.0.1'), 'listening');
     return `127.0.0.1:${server.address().port}`;
   }
-  const forwardTo = (node) => (socket) => {
+  const forwardTo = (node) => (socket, replied) => {
     const target = connect(hostAndPort(cluster.endpoint(node))).on('error', () => undefined);
     socket.pipe(target).pipe(socket);
+    target.on('data', replied);
   };
-  const respond = (socket) =>
+  const respond = (socket, replied) =>
     socket.on('data', (chunk) => {
       if (String(chunk).includes('tag_')) socket.write('HTTP/1.1 200 OK\r\ncontent-length: 0\r\n\r\n');
+      replied();
     });
   const call = (name) => cluster.system.access('app', 60_000).get('http', `/${encodeURI(name)}`);
 
@@ -58,7 +65,7 @@ describe('the origins of statements', () => {
       await prepare();
       await call(name);
     });
-    return tagged.map(({ tag, sent }) => ({ tag, place: find(sent) }));
+    return find(tagged).map((place, at) => ({ tag: tagged[at].text, place }));
   }
   const readLine = (place) => place?.source.lines[place.line - place.source.firstLine];
 
@@ -110,6 +117,7 @@ describe('the origins of statements', () => {
     'postgres.js': 2,
     ioredis: 2,
     'node-redis': 2,
+    batch: 2,
     fetch: 2,
     knex: 2,
     kysely: 2,
@@ -123,13 +131,6 @@ describe('the origins of statements', () => {
       assert.equal(new Set(places.map(({ tag }) => tag)).size, count);
       for (const { tag, place } of places) assert.match(String(readLine(place)), new RegExp(tag));
     });
-
-  it('should name no line if the statements of two lines are sent as one', async () => {
-    assert.deepEqual(await findPlaces('batch'), [
-      { tag: 'tag_one', place: undefined },
-      { tag: 'tag_two', place: undefined },
-    ]);
-  });
 
   it('should follow a source map, and hide passwords', async () => {
     const [{ place }] = await findPlaces('compiled');
