@@ -8,7 +8,7 @@ import { splitbrain, temporaryDirectory } from '../../../support/e2e/cli.ts';
 import { Attached, startDebugging } from '../../../support/e2e/debugger.ts';
 import { requirePrograms } from '../../../support/programs.ts';
 
-const FLAGS = '--runtime sim --nemesis statements:delay --no-shrink';
+const FLAGS = '--runtime sim --nemesis statements:delay --rate 300 --time-limit 20s --no-shrink';
 
 describe('the culprits of a simulated violation', () => {
   const store = temporaryDirectory();
