@@ -9,18 +9,11 @@ import { pathToFileURL } from 'node:url';
 import { getOrInsert } from '../../base/collections.ts';
 import { type StackFrame, isOfHarness, isOfPackage, pathOf, placeName } from '../../base/stack.ts';
 
-/** The making of a promise. */
-export interface Call {
-  readonly stack: Error | undefined;
-  /** The stack of the promise whose continuation was running. */
-  readonly outer: Error | undefined;
-}
-
 /** In the instance's own directory, because its user may be unable to read splitbrain's files. */
 export const PRELOAD_FILE = '.splitbrain-origins.cjs';
 /** Each frame costs time for each promise. */
 const FRAMES = { captured: 30, kept: 6 };
-const CONNECTS = /connect|acquire|reserve/i;
+const POOLING = /connect|acquire|reserve|grant/i;
 /** Drivers, pools and query builders, whose lines say nothing about the application. */
 const PLUMBING = [
   /^(pg(-\w+)?|postgres|mysql2?|(io)?redis|@redis|undici|tarn|retry-as-promised)\//,
@@ -52,27 +45,28 @@ function findFile(site: NodeJS.CallSite): string {
   return file.endsWith(PRELOAD_FILE) || isOfHarness({ file }) ? '' : file;
 }
 
-/** Whether the promise is for a connection, and not for a response. Pools and drivers agree on these names. */
-export function waitsForConnection(call: Call): boolean {
-  return readSites(call.stack)
-    .slice(0, 2)
-    .some((site, at) => (at === 0 || isOfPackage({ file: findFile(site) })) && CONNECTS.test(site.getFunctionName() ?? ''));
+/** Whether the promise is for a connection or for its end, and not for a response. Drivers agree on these names. */
+export function isForConnection(stack: Error): boolean {
+  const names = readSites(stack)
+    .slice(0, 3)
+    .map((site, at) => (at === 0 || isOfPackage({ file: findFile(site) }) ? site.getFunctionName() : ''));
+  return names.includes('connect') || POOLING.test(names.slice(0, 2).join());
 }
 
-/** The user's nearest frame, and its callers. Without one, the nearest frame of a library that is not plumbing. */
-export function findFrames({ stack, outer }: Call): StackFrame[] {
+/** The user's frames in the first stack that has any, or else the nearest frame of a library that is not plumbing. */
+export function findFrames(stacks: readonly (Error | undefined)[]): StackFrame[] {
   const own: StackFrame[] = [];
   let ofLibrary: StackFrame | undefined;
   try {
-    for (const error of [stack, outer])
- for (const site of own.length === 0 ? readSites(error) : []) {
-      const frame = locate(site);
-      const inPackages = frame.file.replace(/.*\/node_modules\//, '');
-      if (isOfHarness(frame)) continue;
-      if (!isOfPackage(frame)) own.push(frame);
-      else if (!PLUMBING.some((names) => names.test(inPackages))) ofLibrary ??= frame;
-      if (own.length === FRAMES.kept) break;
-    }
+    for (const error of stacks)
+      for (const site of own.length === 0 ? readSites(error) : []) {
+        const frame = locate(site);
+        const inPackages = frame.file.replace(/.*\/node_modules\//, '');
+        if (isOfHarness(frame)) continue;
+        if (!isOfPackage(frame)) own.push(frame);
+        else if (!PLUMBING.some((names) => names.test(inPackages))) ofLibrary ??= frame;
+        if (own.length === FRAMES.kept) break;
+      }
   } catch {
     // The line of this frame is unknown, and a farther one would mislead.
     return own;
