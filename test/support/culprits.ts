@@ -7,8 +7,8 @@ export function compareCulprits(problem, history) {
   const { broken } = backgroundEntries(history, INVARIANTS).find(({ value }) => value.broken).value;
   const { culprits, others = [] } = broken.rows[1];
   const find = (name) =>
-    pairCalls(history).find(({ invoke, completion }) => invoke.key === name || completion?.value === name)?.invoke
-      .index ?? name;
+    pairCalls(history).find(({ invoke, completion }) => invoke.key === name || completion?.value === name)
+      ?.invoke.index ?? name;
   const shown = callsAt(problem.operations, history).map(({ invoke }) => invoke.index);
   const related = new Set([...culprits, ...others].map(find));
   return {

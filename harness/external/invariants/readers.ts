@@ -220,7 +220,9 @@ export class RedisReader {
   get tables(): string[] | undefined {
     if (['EVAL', 'KEYS', 'SCAN'].some((name) => this.#hasSent(name))) return undefined;
     return this.#commands.flatMap(([name, ...words]) =>
-      showCommand({ name: name.toUpperCase(), words: words.map(String), count: words.length }).split(' ').slice(1),
+      showCommand({ name: name.toUpperCase(), words: words.map(String), count: words.length })
+        .split(' ')
+        .slice(1),
     );
   }
 

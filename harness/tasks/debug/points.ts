@@ -119,7 +119,9 @@ export function preferCulprits(choices: Choice[], problem: Problem, rehearsal: R
   const calls = callsAt(problem.operations ?? [], run.history);
   const write = statements.findLast(
     ({ operation, line }) =>
-      line !== undefined && line.line === problem.place?.line && problem.operations?.includes(operation ?? -1),
+      line !== undefined &&
+      line.line === problem.place?.line &&
+      problem.operations?.includes(operation ?? -1),
   );
   const call = calls.find(({ invoke }) => invoke.index === write?.operation) ?? calls.at(-1);
   if (call === undefined) return choices;

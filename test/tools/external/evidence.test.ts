@@ -11,7 +11,11 @@ const AUTH = 'test/libraries/better-auth';
 /** The folder, the target, and the number of failures in the simulator and on processes. */
 const APPLICATIONS = [
   [AUTH, './invitations-audited.ts', { sim: 3, process: 2 }],
-  ...['duplicate', 'sum', 'orphan'].map((sort) => [SMALL, `./culprits.ts --param sort=${sort}`, { sim: 3, process: 2 }]),
+  ...['duplicate', 'sum', 'orphan'].map((sort) => [
+    SMALL,
+    `./culprits.ts --param sort=${sort}`,
+    { sim: 3, process: 2 },
+  ]),
 ];
 const FLAGS = '--nemesis statements:delay --interval 1s --time-limit 20s --no-shrink --json';
 const FIRST_SEED = Number(process.env.FIRST_SEED ?? 1);
@@ -32,10 +36,14 @@ describe('the evidence of 20 violated invariants', () => {
           for (let spare = 0; spare < SPARE_SEEDS; spare++) {
             const seed = FIRST_SEED + number + spare * count;
             const line = `test ${target} --runtime ${runtime} --seed ${seed} ${FLAGS}`;
-            const ended = await splitbrain([...line.split(' '), '--out', store.path], { cwd: join(ROOT, folder) });
+            const ended = await splitbrain([...line.split(' '), '--out', store.path], {
+              cwd: join(ROOT, folder),
+            });
             assert.notEqual(ended.stdout, '', ended.stderr);
             const { results, history } = await loadRun(join(store.path, 'latest'));
-            const check = results.checks.find(({ checker, valid }) => checker === 'invariants' && valid === false);
+            const check = results.checks.find(
+              ({ checker, valid }) => checker === 'invariants' && valid === false,
+            );
             if (check === undefined) continue;
             all.push({ line, ...compareCulprits(check.problems[0], history) });
             return;
@@ -47,7 +55,9 @@ describe('the evidence of 20 violated invariants', () => {
     const complete = all.filter(({ missing }) => missing.length === 0).length;
     const pure = all.filter(({ unrelated }) => unrelated.length === 0).length;
     const wrong = all.filter(({ missing, unrelated }) => missing.length + unrelated.length > 0);
-    const lines = [`Of ${all.length} failures, ${complete} have all culprits, and ${pure} no unrelated request.`];
+    const lines = [
+      `Of ${all.length} failures, ${complete} have all culprits, and ${pure} no unrelated request.`,
+    ];
     process.stdout.write(`${[...lines, ...wrong.map((one) => JSON.stringify(one))].join('\n')}\n`);
     assert.ok(complete >= 19 && pure >= 18);
   });

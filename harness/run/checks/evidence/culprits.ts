@@ -10,7 +10,15 @@ import { type Json, listScalars } from '../../../base/json.ts';
 import { formatList, plural } from '../../../base/words.ts';
 import { SLACK_NS, listValues, measureMentions } from './attribute.ts';
 import { mayOverlap } from './footprint.ts';
-import { type Access, type Race, findRaces, isInterrupted, isLostUpdate, isWrite, listAll } from './writes.ts';
+import {
+  type Access,
+  type Race,
+  findRaces,
+  isInterrupted,
+  isLostUpdate,
+  isWrite,
+  listAll,
+} from './writes.ts';
 
 /** More requests than these do not fit side by side. */
 const SENDERS_MAX = 6;
@@ -62,7 +70,11 @@ export function findCulprits(
   const isNamed = named !== undefined;
   if (lost.length > 0) return blameRaces(lost, isNamed, 'One has overwritten a value that it had not read.');
   if (races.length > 0 && (isNamed || interrupted.length === 0))
-    return blameRaces(listLastCluster(races), isNamed, 'One has acted on a read that missed the write of another.');
+    return blameRaces(
+      listLastCluster(races),
+      isNamed,
+      'One has acted on a read that missed the write of another.',
+    );
   const last = interrupted.length > 0 ? interrupted : recent;
   const chosen = isNamed ? addEarlierRows(last[last.length - 1], suspects) : last.toReversed();
   const why = interrupted.length > 0 ? 'The work was interrupted, unfinished or repeated.' : undefined;
@@ -71,7 +83,8 @@ export function findCulprits(
 
 function mentions({ picks, sets, statement }: Access, fields: Fields): boolean {
   const plain = (name: string): string => name.toLowerCase().replaceAll('_', '');
-  const isAlike = (a: string, b: string): boolean => plain(a).includes(plain(b)) || plain(b).includes(plain(a));
+  const isAlike = (a: string, b: string): boolean =>
+    plain(a).includes(plain(b)) || plain(b).includes(plain(a));
   const columns = [...picks, ...sets];
   return fields.some(([name, value]) =>
     COMMON.test(value) && columns.length > 0
@@ -82,7 +95,8 @@ function mentions({ picks, sets, statement }: Access, fields: Fields): boolean {
 
 /** Whether it picks another row by one of the violation's columns. */
 function contradicts({ picks }: Access, fields: Fields): boolean {
-  const isKnown = (own: string): boolean => fields.some(([, value]) => value.startsWith(own.replace(/…$/, '')));
+  const isKnown = (own: string): boolean =>
+    fields.some(([, value]) => value.startsWith(own.replace(/…$/, '')));
   return fields.some(([name]) => picks.get(name.toLowerCase())?.some(isKnown) === false);
 }
 
@@ -107,7 +121,11 @@ function dropReplaced(suspects: readonly Access[], all: readonly Access[]): read
   return suspects.slice(-SUSPECTS_MAX).filter((write) => write.kind !== 'insert' || !isReplaced(write));
 }
 
-function listRaces(recent: readonly Access[], all: readonly Access[], suspects: Set<Access>): readonly Race[] {
+function listRaces(
+  recent: readonly Access[],
+  all: readonly Access[],
+  suspects: Set<Access>,
+): readonly Race[] {
   const isSuspect = (write: Access): boolean => suspects.has(write);
   // The other side of an orphan is in another table, and need not mention the violation's values.
   const races = findRaces(recent, all.slice(-2 * SUSPECTS_MAX)).filter(({ late, missed }) =>

@@ -36,14 +36,17 @@ export function listFootprints(statement: Statement, { wire, tables }: Invariant
   if (wire === 'postgres' || wire === 'mysql') return readSql(statement).filter(({ table }) => isRead(table));
   if (wire === 'redis') return readCommand(statement).filter(({ table }) => isRead(table));
   const table = statement.text.split(/[ ?]/, 2).join(' ');
-  return wire === 'bytes' || isHttpWrite(statement) ? [{ table, kind: 'insert', picks: NONE, sets: NONE }] : [];
+  return wire === 'bytes' || isHttpWrite(statement)
+    ? [{ table, kind: 'insert', picks: NONE, sets: NONE }]
+    : [];
 }
 
 function readCommand({ text }: Statement): Footprint[] {
   const [name, ...words] = text.split(' ');
   const effect = guessEffect(name);
   if (effect === undefined) return [];
-  const kind = effect === 'read' ? effect : (REDIS_KINDS.find(([names]) => names.test(name))?.[1] ?? 'update');
+  const kind =
+    effect === 'read' ? effect : (REDIS_KINDS.find(([names]) => names.test(name))?.[1] ?? 'update');
   const isHash = name.startsWith('H') && words.length > 1;
   const picks = new Map(isHash ? [['field', [words[1]]]] : kind === 'update' ? [] : [['', words.slice(1)]]);
   const sets = /^H?SET$/.test(name) ? new Map([['', words.slice(isHash ? 2 : 1)]]) : NONE;
@@ -77,7 +80,8 @@ function readSql({ text, outcome }: Statement): Footprint[] {
       if (kind === 'insert') inserted = listItems(tokens, name + 1).map((item) => tokens[item].word ?? '');
     } else if (word === 'set' || word === 'where') isSetting = word === 'set';
     else if (word === 'values')
-      for (const [place, item] of listItems(tokens, at + 1).entries()) add(picks, inserted[place] ?? '', item);
+      for (const [place, item] of listItems(tokens, at + 1).entries())
+        add(picks, inserted[place] ?? '', item);
     else if (next?.text === '=') add(isSetting ? sets : picks, word, at + 2);
     else if (next?.word === 'in') for (const item of listItems(tokens, at + 2)) add(picks, word, item);
   }
@@ -109,7 +113,11 @@ function listItems(tokens: readonly SqlToken[], open: number): number[] {
 }
 
 /** Undefined unless a parameter or a literal stands here by itself. */
-function readValue(tokens: readonly SqlToken[], at: number, parameters: readonly string[]): string | undefined {
+function readValue(
+  tokens: readonly SqlToken[],
+  at: number,
+  parameters: readonly string[],
+): string | undefined {
   const sign = tokens.at(at)?.text === '-' ? '-' : '';
   const [token, next] = [tokens.at(at + sign.length), tokens.at(at + sign.length + 1)];
   if (token === undefined || /^[-+*/|.]$/.test(next?.text ?? '')) return undefined;

@@ -42,6 +42,7 @@ import {
   measureMentions,
 } from './attribute.ts';
 import { findCulprits } from './culprits.ts';
+import { describeResends } from './resends.ts';
 import { tabulateCalls, tabulateStart } from './table.ts';
 import { listAccesses } from './writes.ts';
 
@@ -59,12 +60,18 @@ export async function addStatements(
   { history, startedMs }: { readonly history: History; readonly startedMs?: number | undefined },
 ): Promise<readonly CheckResult[]> {
   const file = join(directory, STATEMENTS_FILE);
-  if (startedMs === undefined || !existsSync(file) || checks.every(({ valid }) => valid !== false)) return checks;
-  const statements = attributeStatements(await readLines<SavedStatement>(file, 'text'), { history, startedMs });
+  if (startedMs === undefined || !existsSync(file) || checks.every(({ valid }) => valid !== false))
+    return checks;
+  const statements = attributeStatements(await readLines<SavedStatement>(file, 'text'), {
+    history,
+    startedMs,
+  });
   const violated = await readLines<ViolatedInvariant>(join(directory, RUN_FILES.violated), 'name');
   const add = (problem: Problem, position: number): Problem =>
     position < SHOWN.problems ? withStatements(problem, { history, statements, violated }) : problem;
-  return checks.map((check) => (check.valid === false ? { ...check, problems: check.problems.map(add) } : check));
+  return checks.map((check) =>
+    check.valid === false ? { ...check, problems: check.problems.map(add) } : check,
+  );
 }
 
 /** The objects that have this field. The file may be large, and its last line torn. */
@@ -80,7 +87,11 @@ async function readLines<Line>(file: string, field: keyof Line & string): Promis
 
 export function withStatements(problem: Problem, run: RunStatements): Problem {
   const found = withCulprits(problem, run) ?? { ...problem, statements: tabulate(problem, run) };
-  return found.statements?.shape === 'table' && found.statements.rows.length > 0 ? found : problem;
+  const shown = found.statements?.shape === 'table' && found.statements.rows.length > 0 ? found : problem;
+  const resent = describeResends(shown, run.statements, run.history);
+  if (resent === undefined) return shown;
+  const remark = `${resent} ${shown.remark ?? ''}`.trimEnd();
+  return { ...shown, explanation: `${shown.explanation} ${resent}`, remark };
 }
 
 function tabulate(problem: Problem, run: RunStatements): NonNullable<Problem['statements']> {
@@ -96,7 +107,9 @@ function withCulprits(problem: Problem, run: RunStatements): Problem | undefined
   const { history, statements, violated } = run;
   const { kind, window } = problem;
   const reads = violated.find(({ name }) => name === kind)?.reads;
-  const outcome = backgroundEntries<InvariantOutcome>(history, INVARIANTS).find(({ value }) => value.name === kind);
+  const outcome = backgroundEntries<InvariantOutcome>(history, INVARIANTS).find(
+    ({ value }) => value.name === kind,
+  );
   const row = outcome?.value.broken?.rows[0];
   if (reads === undefined || row === undefined || window === undefined || window[1] !== outcome?.time)
     return undefined;

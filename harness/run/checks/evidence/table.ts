@@ -44,7 +44,11 @@ export function tabulateCalls(
     title: `Their statements, in the order in which the database got them${describePart(shown, sent)}${doubt}`,
     columns: ['time', ...columns],
     rows: shown.map((one) =>
-      toRow(one, findCall(one) < 0 ? calls.length + senders.indexOf(one.from) : findCall(one), columns.length),
+      toRow(
+        one,
+        findCall(one) < 0 ? calls.length + senders.indexOf(one.from) : findCall(one),
+        columns.length,
+      ),
     ),
   };
 }

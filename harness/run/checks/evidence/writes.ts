@@ -39,7 +39,8 @@ const NO_EFFECT = /^(?:(?:INSERT(?: \d+)?|UPDATE|DELETE|MERGE) 0$|nil$|4\d\d\b)/
 const UNDONE = /^(?:error|ROLLBACK|skipped|never arrived)/;
 const isRead = ({ kind }: Footprint): boolean => kind === 'read' || kind === 'lock';
 
-export const isWrite = (access: Access): boolean => !isRead(access) && !NO_EFFECT.test(access.statement.outcome);
+export const isWrite = (access: Access): boolean =>
+  !isRead(access) && !NO_EFFECT.test(access.statement.outcome);
 
 /** In the order of their commits. */
 export function listAccesses(
@@ -56,7 +57,8 @@ export function listAccesses(
       const last = transaction[transaction.length - 1];
       const service = roleOf(last.to);
       if (!Object.hasOwn(reads, service)) continue;
-      const isOpen = /^(?:BEGIN|START|MULTI)/i.test(transaction[0].text) && !/COMMIT|END|EXEC/i.test(last.text);
+      const isOpen =
+        /^(?:BEGIN|START|MULTI)/i.test(transaction[0].text) && !/COMMIT|END|EXEC/i.test(last.text);
       const isUndone = isOpen || UNDONE.test(last.outcome) || (last.continues && last.outcome === 'nil');
       const doneNs = Math.max(last.time, followers.get(last)?.time ?? sender.call?.completion?.time ?? 0);
       const about = { transaction, sender, commitNs: last.time, doneNs };
@@ -76,12 +78,16 @@ export function findRaces(writes: readonly Access[], all: readonly Access[]): Ra
       const { time, outcome } = read.statement;
       const rivals = all.filter(
         (one) =>
-          one.sender !== late.sender && one.doneNs > time && one.commitNs <= late.commitNs && mayOverlap(read, one),
+          one.sender !== late.sender &&
+          one.doneNs > time &&
+          one.commitNs <= late.commitNs &&
+          mayOverlap(read, one),
       );
       // A read that has returned the value of a write has come after it, whatever the times say.
       const returned = /(?:^|: )([-\d., ]+)$/.exec(outcome)?.[1].split(', ') ?? [];
       const seen = rivals.findLastIndex(
-        ({ sets, commitNs }) => commitNs <= read.doneNs && listAll(sets).some((value) => returned.includes(value)),
+        ({ sets, commitNs }) =>
+          commitNs <= read.doneNs && listAll(sets).some((value) => returned.includes(value)),
       );
       return rivals.slice(seen + 1).map((missed) => {
         const hasOtherValue = returned.length > 0 && missed.sets.size > 0;
@@ -107,7 +113,8 @@ function listPremises(write: Access): Access[] {
   });
 }
 
-const isSameRead = (a: Access, b: Access): boolean => b.kind === 'lock' || a.statement.text === b.statement.text;
+const isSameRead = (a: Access, b: Access): boolean =>
+  b.kind === 'lock' || a.statement.text === b.statement.text;
 
 /** Whether the write has replaced a value that its request never saw. */
 export function isLostUpdate({ late, missed }: Race): boolean {
@@ -117,7 +124,8 @@ export function isLostUpdate({ late, missed }: Race): boolean {
 /** Whether its sender was disturbed, had not made all its writes by that time, or has repeated this one. */
 export function isInterrupted(write: Access, timeNs: number): boolean {
   const { sender, transaction, statement } = write;
-  const isCopy = (one: Access): boolean => one.statement !== statement && one.statement.text === statement.text;
+  const isCopy = (one: Access): boolean =>
+    one.statement !== statement && one.statement.text === statement.text;
   if (sender.call === undefined) return transaction.some(wasBroken);
   return (
     sender.call.completion?.type !== 'ok' ||

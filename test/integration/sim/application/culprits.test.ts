@@ -28,7 +28,8 @@ describe('the culprits of a simulated violation', () => {
       const { history } = await loadRun(latest);
       assert.deepEqual(compareCulprits(problem, history), { missing: [], unrelated: [] });
       assert.equal(problem.statements.columns.length, 1 + problem.operations.length);
-      for (const [, ...cells] of problem.statements.rows) assert.match(cells.join(''), / at culprits\.mjs:\d+$/);
+      for (const [, ...cells] of problem.statements.rows)
+        assert.match(cells.join(''), / at culprits\.mjs:\d+$/);
       assert.match(problem.place.source.lines[problem.place.line - problem.place.source.firstLine], write);
     });
 
@@ -47,6 +48,9 @@ describe('the culprits of a simulated violation', () => {
     attached.detach();
     await ended;
     assert.match(text, /INSERT INTO follows/);
-    assert.ok(operations.some((index) => history[index].key === key), key);
+    assert.ok(
+      operations.some((index) => history[index].key === key),
+      key,
+    );
   });
 });

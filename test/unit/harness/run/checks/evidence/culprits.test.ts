@@ -36,9 +36,13 @@ function explain(row, reads, steps, { failed = '', isTraced = true } = {}) {
     return { atMs: at * 10, from, to: 'db', connection, text, outcome, continues, fault: '', ...traced };
   });
   const statements = attributeStatements(saved, { history, startedMs: 0 });
-  const violated = [{ name: 'rule', reads: { db: Array.isArray(reads) ? { wire: 'postgres', tables: reads } : reads } }];
+  const violated = [
+    { name: 'rule', reads: { db: Array.isArray(reads) ? { wire: 'postgres', tables: reads } : reads } },
+  ];
   const problem = withStatements(invariants.check(history).problems[0], { history, statements, violated });
-  const terminal = formatProofTable(buildScene(problem, { history, plan: {}, results: {} }), 90, 6).join('\n');
+  const terminal = formatProofTable(buildScene(problem, { history, plan: {}, results: {} }), 90, 6).join(
+    '\n',
+  );
   return { ...problem, terminal, culprits: problem.operations.map((index) => REQUESTS[index]).join('') };
 }
 
@@ -48,8 +52,20 @@ describe('the culprits of a violated invariant', () => {
   const follows = (steps, more) => explain({ person: 3 }, ['follows'], steps, more);
 
   it('should be the writers of a duplicate, and not those of other rows, tables or times', () => {
-    const race = [check('a', 3), check('b', 3), check('c', 2), insert('a', 3), insert('b', 3), insert('c', 2)];
-    const others = ['d: INSERT INTO comment VALUES (3) → INSERT 0 1', insert('d', 3, 0), 'seen', insert('d', 3)];
+    const race = [
+      check('a', 3),
+      check('b', 3),
+      check('c', 2),
+      insert('a', 3),
+      insert('b', 3),
+      insert('c', 2),
+    ];
+    const others = [
+      'd: INSERT INTO comment VALUES (3) → INSERT 0 1',
+      insert('d', 3, 0),
+      'seen',
+      insert('d', 3),
+    ];
     const { culprits, explanation, remark } = follows([...race, ...others]);
     assert.deepEqual([culprits, remark], ['ab', undefined]);
     assert.match(explanation, /written to follows by the operations shown\. They raced/);
@@ -76,13 +92,20 @@ describe('the culprits of a violated invariant', () => {
     assert.equal(orphan([publish, clear, read, reply, remove, other]), 'ab');
   });
 
-  const read = (who, id, value, lock = '') => `${who}: SELECT n FROM account WHERE id = ${id}${lock} → SELECT 1: ${value}`;
-  const write = (who, id, value) => `${who}: UPDATE account SET n = $1 WHERE id = $2 -- ${value}, ${id} → UPDATE 1`;
+  const read = (who, id, value, lock = '') =>
+    `${who}: SELECT n FROM account WHERE id = ${id}${lock} → SELECT 1: ${value}`;
+  const write = (who, id, value) =>
+    `${who}: UPDATE account SET n = $1 WHERE id = $2 -- ${value}, ${id} → UPDATE 1`;
   const sum = (steps, more) => explain({ sum: 395 }, ['account'], steps, more);
   const SERIAL = [read('c', 2, 100), write('c', 2, 1), read('d', 2, 1), write('d', 2, 7)];
 
   it('should be the two sides of a lost update for a sum, unless the read has waited for a lock', () => {
-    const steps = (lock) => [read('a', 1, 100, lock), read('b', 1, 100, lock), write('a', 1, 95), write('b', 1, 90)];
+    const steps = (lock) => [
+      read('a', 1, 100, lock),
+      read('b', 1, 100, lock),
+      write('a', 1, 95),
+      write('b', 1, 90),
+    ];
     assert.equal(sum([...steps(''), ...SERIAL]).culprits, 'ab');
     assert.match(sum([...steps(' FOR UPDATE'), ...SERIAL]).terminal, /only the last writers, and so a guess/);
   });
@@ -93,11 +116,20 @@ describe('the culprits of a violated invariant', () => {
   });
 
   it("should be found in MySQL's and Redis's statements", () => {
-    const get = (who, id) => `${who}: SELECT \`n\` FROM \`shop\`.\`account\` WHERE \`id\` = ? -- ${id} → SELECT 1: 9`;
-    const set = (who, id) => `${who}: UPDATE \`account\` SET \`n\` = ? WHERE \`id\` = ? -- 8, ${id} → UPDATE 1`;
+    const get = (who, id) =>
+      `${who}: SELECT \`n\` FROM \`shop\`.\`account\` WHERE \`id\` = ? -- ${id} → SELECT 1: 9`;
+    const set = (who, id) =>
+      `${who}: UPDATE \`account\` SET \`n\` = ? WHERE \`id\` = ? -- 8, ${id} → UPDATE 1`;
     const sql = [get('a', 1), get('b', 1), get('c', 2), set('a', 1), set('c', 2), set('b', 1)];
     assert.equal(explain(false, { wire: 'mysql', tables: ['account'] }, sql).culprits, 'ab');
-    const commands = ['a: GET n → 1', 'c: GET n → 1', 'b: GET m → 1', 'd: GET m → 1', 'a: SET n 2', 'c: SET n 2'];
+    const commands = [
+      'a: GET n → 1',
+      'c: GET n → 1',
+      'b: GET m → 1',
+      'd: GET m → 1',
+      'a: SET n 2',
+      'c: SET n 2',
+    ];
     const redis = [...commands, 'b: SET m 2', 'd: SET m 2'];
     assert.equal(explain(false, { wire: 'redis', tables: ['n'] }, redis).culprits, 'ac');
   });
@@ -106,7 +138,9 @@ describe('the culprits of a violated invariant', () => {
     const worker = follows([insert('a', 2), insert('-', 3), insert('-', 3)]);
     assert.deepEqual([worker.culprits, worker.terminal], ['', 'Written by background work on mailer.']);
     assert.deepEqual(worker.statements.columns, ['time', 'other work on mailer']);
-    const untraced = follows([insert('a', 3), insert('b', 3), insert('c', 2), insert('d', 1)], { isTraced: false });
+    const untraced = follows([insert('a', 3), insert('b', 3), insert('c', 2), insert('d', 1)], {
+      isTraced: false,
+    });
     assert.match(untraced.terminal, /a guess/);
   });
 
