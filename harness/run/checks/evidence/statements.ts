@@ -42,6 +42,7 @@ import {
   measureMentions,
 } from './attribute.ts';
 import { findCulprits } from './culprits.ts';
+import { describeResends } from './resends.ts';
 import { tabulateCalls, tabulateStart } from './table.ts';
 import { listAccesses } from './writes.ts';
 
@@ -86,7 +87,11 @@ async function readLines<Line>(file: string, field: keyof Line & string): Promis
 
 export function withStatements(problem: Problem, run: RunStatements): Problem {
   const found = withCulprits(problem, run) ?? { ...problem, statements: tabulate(problem, run) };
-  return found.statements?.shape === 'table' && found.statements.rows.length > 0 ? found : problem;
+  const shown = found.statements?.shape === 'table' && found.statements.rows.length > 0 ? found : problem;
+  const resent = describeResends(shown, run.statements, run.history);
+  if (resent === undefined) return shown;
+  const remark = `${resent} ${shown.remark ?? ''}`.trimEnd();
+  return { ...shown, explanation: `${shown.explanation} ${resent}`, remark };
 }
 
 function tabulate(problem: Problem, run: RunStatements): NonNullable<Problem['statements']> {
