@@ -50,7 +50,8 @@ export function markDeeply(root: object): () => void {
       restores.push(() => {
         value.clear();
         for (const [key, part] of entries)
-          void (value instanceof Map ? value.set(key, part) : value.add(part));
+          if (value instanceof Map) value.set(key, part);
+          else value.add(part);
       });
     } else if (Array.isArray(value) || isPlain(value)) {
       const fields = { ...value };
