@@ -36,7 +36,7 @@ function ignoreRefusal(error: unknown): undefined {
 }
 
 /**
- * Returns a function that restores plain objects, arrays, maps and sets in place, because the target may keep references
+ * Returns a function that restores plain objects, arrays, maps and sets in place, because the target may refer
  * to them. Other objects, such as sessions and drivers, stay as they are.
  */
 export function markDeeply(root: object): () => void {

@@ -202,7 +202,8 @@ export function writeWithoutHooks({ sqlName, hooks }: Relation, statements: stri
 /** One statement that gives the application's sequences their present values again. */
 export const SEQUENCE_RESETS = `
   SELECT 'SELECT ARRAY[' || coalesce(string_agg(
-    format('setval(%s, %s, %L)', seqrelid, coalesce(last, seqstart), last IS NOT NULL), ', '), '') || ']::bigint[]' AS sql
+    format('setval(%s, %s, %L)', seqrelid, coalesce(last, seqstart), last IS NOT NULL), ', '), '')
+    || ']::bigint[]' AS sql
   FROM (
     SELECT seqrelid, seqstart, pg_sequence_last_value(seqrelid) AS last
     FROM pg_sequence JOIN pg_class c ON c.oid = seqrelid
