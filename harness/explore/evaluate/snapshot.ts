@@ -36,7 +36,7 @@ function ignoreRefusal(error: unknown): undefined {
 }
 
 /**
- * Returns a function that restores plain objects, arrays, maps and sets in place, because the target may keep references
+ * Returns a function that restores plain objects, arrays, maps and sets in place, because the target may refer
  * to them. Other objects, such as sessions and drivers, stay as they are.
  */
 export function markDeeply(root: object): () => void {
@@ -50,7 +50,8 @@ export function markDeeply(root: object): () => void {
       restores.push(() => {
         value.clear();
         for (const [key, part] of entries)
-          void (value instanceof Map ? value.set(key, part) : value.add(part));
+          if (value instanceof Map) value.set(key, part);
+          else value.add(part);
       });
     } else if (Array.isArray(value) || isPlain(value)) {
       const fields = { ...value };
