@@ -25,6 +25,8 @@ import { type EsScript, OWN_GLOBALS, compileGenerated, loadScript } from './scri
 
 /** `fs.promises` is the same object as `node:fs/promises`. */
 const SUBMODULES = new Set<Key>(['promises', 'posix', 'types']);
+/** By URL. Each start would otherwise parse thousands of them. */
+const paths = new Map<string, string>();
 
 export class ModuleRegistry {
   readonly #host: Host;
@@ -111,7 +113,7 @@ export class ModuleRegistry {
       throw codedError('ERR_UNKNOWN_BUILTIN_MODULE', `No such built-in module: ${url}`);
     if (!url.startsWith('file:'))
       throw codedError('ERR_UNSUPPORTED_ESM_URL_SCHEME', `The simulator imports only files, and not ${url}`);
-    const file = fileURLToPath(url);
+    const file = getOrInsert(paths, url, () => fileURLToPath(url));
     const script = loadScript(file, this.#param);
     if (script.format === 'module') return this.#createEsModule(url, script);
     if (script.format === 'shared') return new ForeignModule(() => script.exports, true);

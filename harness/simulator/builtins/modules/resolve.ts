@@ -4,6 +4,7 @@
  */
 import { realpathSync, statSync } from 'node:fs';
 import module from 'node:module';
+import { resolve } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { getOrInsert } from '../../../base/collections.ts';
 import { messageOf } from '../../../base/errors.ts';
@@ -21,6 +22,8 @@ interface Failure {
 /** By importer and specifier. */
 const imported = new Map<string, Map<string, string | Failure>>();
 const required = new Map<string, Map<string, string | Failure>>();
+/** What Node.js has found for the files of packages, by `share`'s key. */
+const shared = new Map<string, string>();
 
 /** Does work that only the first load in a process needs, so that it leaves no trace in the run. */
 export function outsideHost<T>(work: () => T): T {
@@ -36,7 +39,7 @@ export function resolveImport(specifier: string, importer: string): string {
   return remember(imported, specifier, importer, () => {
     const source = findUserSource(specifier, importer);
     if (source !== undefined) return pathToFileURL(source).href;
-    const url = askNode(specifier, importer);
+    const url = share('import', specifier, importer, () => askNode(specifier, importer));
     if (!url.startsWith('file:') || !isUserFile(importer) || isFile(fileURLToPath(url))) return url;
     // Node.js has found the package, but the path in it is incomplete: `lodash/debounce`.
     const file = findSource(fileURLToPath(url));
@@ -52,8 +55,9 @@ export function resolveRequire(
 ): string {
   const key = options?.paths === undefined ? specifier : [specifier, ...options.paths].join('\0');
   return remember(required, key, importer, () => {
-    const source = key === specifier ? findUserSource(specifier, importer) : undefined;
-    return source ?? module.createRequire(importer).resolve(specifier, options);
+    const find = (): string => module.createRequire(importer).resolve(specifier, options);
+    if (key !== specifier) return find();
+    return findUserSource(specifier, importer) ?? share('require', specifier, importer, find);
   });
 }
 
@@ -74,6 +78,14 @@ function remember(cache: typeof imported, specifier: string, importer: string, f
   // The program may yet write the file.
   if (/^[./]/.test(specifier)) known.delete(specifier);
   throw codedError(found.code, found.message);
+}
+
+/** Asking Node.js is slow, and most files of a package import what others have imported before. */
+function share(kind: 'import' | 'require', specifier: string, importer: string, find: () => string): string {
+  if (isUserFile(importer)) return find();
+  const [path = ''] = /^(\.\.?\/)+/.exec(specifier) ?? [];
+  const key = [kind, path === '', resolve(importer, '..', path), specifier.slice(path.length)].join('\0');
+  return getOrInsert(shared, key, find);
 }
 
 function findUserSource(specifier: string, importer: string): string | undefined {

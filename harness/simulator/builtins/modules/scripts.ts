@@ -2,27 +2,25 @@
  * Compiles each file once in a process, into a function that every host calls anew. Node.js never frees a module, and
  * has `vm.SourceTextModule` only under a flag. Nothing here refers to a host.
  */
-import { hash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import Module from 'node:module';
-import { sep } from 'node:path';
+import { dirname, extname, sep } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { compileFunction } from 'node:vm';
 import { attempt } from '../../../base/attempt.ts';
 import { getOrInsert } from '../../../base/collections.ts';
 import { messageOf } from '../../../base/errors.ts';
-import { readCached, writeCached } from '../../../base/loading/cache.ts';
 import { compileAsModule } from '../../../base/loading/compile.ts';
 import { isSplitbrainFile } from '../../../base/loading/entry-points.ts';
 import { recordLoadedFile } from '../../../base/loading/loaded-files.ts';
 import { compileUserModule, isUserFile, setCompiledSource } from '../../../base/loading/loader.ts';
 import { withParam } from '../../../base/loading/parameters.ts';
 import { isDeclaredEsm } from '../../../base/loading/resolve.ts';
-import { moduleBeside } from '../../../base/module-url.ts';
 import { isOfPackage } from '../../../base/stack.ts';
+import { readOutline } from './outlines.ts';
 import { type Property, findAssigned } from './patches.ts';
 import { codedError, isFile, outsideHost } from './resolve.ts';
-import { IMPORT, type Imported, LINK, type Outline, applyEdits, outlineModule } from './rewrite.ts';
+import { IMPORT, type Imported, LINK, type Outline, applyEdits } from './rewrite.ts';
 
 export type Script =
   | EsScript
@@ -58,16 +56,15 @@ const SIMULATED = '?simulated';
 
 /** Skips the lines of comments, where types are imported. */
 const MAY_IMPORT = /^(?![ \t]*(?:\/\/|\/?\*(?!.*\*\/.*import))).*\bimport\s*\(/m;
-/** A shorter text is parsed faster than its outline is written to disk. */
-const CACHED_LENGTH_MIN = 4000;
 
 const scripts = new Map<string | undefined, Map<string, Script>>();
 /** The scripts of users' ES modules, by the URL of the harness's copy. */
 const twins = new Map<string, EsScript>();
 const generated = new Map<string, CommonJsScript>();
+/** Whether the files of a package's directory that have one extension are ES modules. */
+const declarations = new Map<string, boolean>();
 /** Node.js keeps a source map for as long as its module lives. */
 const mapHolders: Module[] = [];
-let rewriterDigest: string | undefined;
 
 /** @param param the values that the file gets from `parameters()` */
 export function loadScript(file: string, param: string | undefined): Script {
@@ -104,7 +101,7 @@ function readScript(file: string, param: string | undefined): Script {
     isUserFile(file)
       ? createUserScript(compileAsModule(file, text), url, param)
       : new EsScript(text, url, false);
-  if (mayBeModule && isDeclaredEsm(file)) return asModule();
+  if (mayBeModule && isKnownAsEsm(file)) return asModule();
   // `parameters()` reads the values from the name of its caller. Libraries that look at their caller expect a path.
   const name = param !== undefined && /\bparameters\b/.test(text) ? withParam(url, param) : file;
   if (compiled !== undefined) registerSource(name === file ? url : name, text);
@@ -115,6 +112,11 @@ function readScript(file: string, param: string | undefined): Script {
     if (script === undefined) throw error;
     return script;
   }
+}
+
+function isKnownAsEsm(file: string): boolean {
+  if (!isOfPackage({ file })) return isDeclaredEsm(file);
+  return getOrInsert(declarations, `${dirname(file)}\0${extname(file)}`, () => isDeclaredEsm(file));
 }
 
 function createUserScript(compiled: string, url: string, param: string | undefined): EsScript {
@@ -211,28 +213,6 @@ export class EsScript {
       `return ${hasAwait ? 'async function' : 'function*'}(){'use strict';` +
       `{const ${LINK}pause=${begin};if(${LINK}pause)${hasAwait ? 'await' : 'yield'} ${LINK}pause}`
     );
-  }
-}
-
-function readOutline(text: string, file: string, format: 'module' | 'commonjs'): Outline {
-  try {
-    if (text.length < CACHED_LENGTH_MIN) return outlineModule(text, format);
-    rewriterDigest ??= hash('sha1', readFileSync(new URL(moduleBeside(import.meta.url, './rewrite'))));
-    const name = `outline-${hash('sha1', file)}`;
-    const digest = hash('sha1', rewriterDigest + format + text);
-    const cached = readCached(
-      name,
-      (bytes) => JSON.parse(String(bytes)) as Partial<Record<string, Outline>>,
-    )?.[digest];
-    const outline = cached ?? outlineModule(text, format);
-    if (cached === undefined) writeCached(name, JSON.stringify({ [digest]: outline }));
-    return outline;
-  } catch (error) {
-    const { loc, message } = error as Error & { loc?: { line: number } };
-    if (loc === undefined) throw error;
-    throw Object.assign(new SyntaxError(message), {
-      stack: `SyntaxError: ${message}\n    at ${file}:${loc.line}`,
-    });
   }
 }
 
