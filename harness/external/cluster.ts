@@ -151,7 +151,12 @@ export class OutsideCluster implements Cluster {
     this.#application = this.#createApplication();
     this.#workers = this.#application && new Workers(spec.roles, this.#application);
     if (plan.startTrouble !== undefined && this.#application !== undefined)
-      this.#disturbed = new DisturbedStart(plan.startTrouble, this.#application, this.#supervisor, this.#stopping.signal);
+      this.#disturbed = new DisturbedStart(
+        plan.startTrouble,
+        this.#application,
+        this.#supervisor,
+        this.#stopping.signal,
+      );
     this.runtime = deployment.runtime;
     for (const part of Object.keys(PARTS) as (keyof Parts)[])
       Object.assign(this, { [part]: deployment[part] });
@@ -206,7 +211,8 @@ export class OutsideCluster implements Cluster {
     this.#wasReady = true;
     if (this.#plan.trial?.alone !== undefined) return;
     await this.#workers?.awaitConnections(() => this.#requireUp());
-    if (this.#disturbed !== undefined) await this.#disturbed.end().then(() => this.#requireReady(this.#serving));
+    if (this.#disturbed !== undefined)
+      await this.#disturbed.end().then(() => this.#requireReady(this.#serving));
     await this.#probes.tryOut();
     for (const { spec, nodes } of this.#startup.unprepared) await this.#setUp(spec.setup, nodes[0]);
     await this.#setUp(this.#spec.protocol.setup, this.system.entries[0]);

@@ -74,6 +74,7 @@ export class BackgroundWork {
         new InvariantWatch(name, invariant, {
           ...options,
           databases: system.databases?.() ?? [],
+          wasStartDisturbed: plan.startTrouble !== undefined,
           limitMs: Math.max(LAST_CHECK_MS, plan.recoveryLimitMs ?? 0),
           record: (value) => {
             const entry = options.record({ f: INVARIANTS, value });

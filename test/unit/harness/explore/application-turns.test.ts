@@ -33,7 +33,10 @@ describe('the search of an application', () => {
   });
 
   it('should give every run a fault, though none fits its turn', () => {
-    assert.deepEqual(new Set(listRuns('statements')), new Set(['30 statements', '10 statements', '18 statements']));
+    assert.deepEqual(
+      new Set(listRuns('statements')),
+      new Set(['30 statements', '10 statements', '18 statements']),
+    );
     assert.deepEqual(new Set(listRuns('outage')), new Set(['30 outage']));
   });
 
@@ -56,7 +59,10 @@ describe('the search of an application', () => {
       drawRuns(names, { isSimulated: true, count: 45 }).map(({ startTrouble }) =>
         startTrouble === undefined ? 'none' : (startTrouble.breaks ?? 'delay'),
       );
-    assert.deepEqual(new Set(listStarts(USUAL)), new Set(['none', 'delay', 'reply', 'transaction', 'commit']));
+    assert.deepEqual(
+      new Set(listStarts(USUAL)),
+      new Set(['none', 'delay', 'reply', 'transaction', 'commit']),
+    );
     assert.deepEqual(new Set(listStarts(['kill', 'outage'])), new Set(['none']));
   });
 
