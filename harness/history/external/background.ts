@@ -19,7 +19,10 @@ export const UNCAUGHT = 'uncaught';
 export const UNCAUGHT_KIND = 'uncaught error';
 /** A program has exited on its own, and no supervisor restarts it. */
 export const EXITED = 'exited';
-/** Not an entry, but an event in a node's log: its supervisor has restarted it. `message` says why it had exited. */
+/**
+ * The supervisor has restarted a node. An entry after a crash that fails the run, and otherwise an event in the node's
+ * log, whose `message` says why it had exited.
+ */
 export const RESTARTED = 'restarted';
 /** The wait for background work is over. The value is a `Drained`. */
 export const DRAINED = 'drained';
@@ -46,6 +49,8 @@ export type Holding = {
   readonly atMs: number;
   /** When the instance last woke up from a pause, on the same clock. 0 if it was never paused. */
   readonly resumedMs: number;
+  /** Present if this entry ends the hold instead: the library has told the holder that the lock is lost. */
+  readonly isLost?: true;
   /**
    * The latest fault that may have kept the instance from its databases: `active`, or its end in nanoseconds. The run
    * adds this. Absent if there was none.
@@ -90,6 +95,21 @@ export type InvariantOutcome = {
   readonly emptyTables?: readonly string[];
 };
 
+/** By service: the tables, or the keys of Redis, that an invariant has read. Without `tables`, it may have read any. */
+export type InvariantReads = Readonly<
+  Record<string, { readonly wire: string; readonly tables?: readonly string[] | undefined }>
+>;
+
+/** It is kept beside the history, because stored runs replay byte for byte. */
+export interface ViolatedInvariant {
+  readonly name: string;
+  readonly reads: InvariantReads;
+}
+
+/** How the explanation of a violation ends, unless the run's statements tell better. */
+export const SUSPECTS_ARE_GUESSED =
+  'The operations shown are a guess: they ran after it last held, and resemble the violation most.';
+
 type Entry<Value> = Operation & { readonly value: Value };
 
 export function backgroundEntries<Value extends Json = Json>(history: History, name: string): Entry<Value>[] {
@@ -103,7 +123,7 @@ export function isApplicationRun(history: History): boolean {
 /** Entries that share the process `nemesis`, though they say what the system did and not what was done to it. */
 // prettier-ignore
 const OBSERVATIONS = [
-  RAN, HOLDING, UNCAUGHT, EXITED, DRAINED, INVARIANTS, SERVICES, CREDENTIALS, ANSWER, ASSERTIONS, RACES,
+  RAN, HOLDING, UNCAUGHT, EXITED, DRAINED, INVARIANTS, SERVICES, CREDENTIALS, ANSWER, ASSERTIONS, RACES, RESTARTED,
 ];
 
 /** Whether the entry belongs to a fault, or to the recovery from it. */

@@ -3,11 +3,18 @@ import { relative, sep } from 'node:path';
 import { EXIT } from '../../base/errors.ts';
 import { defined } from '../../base/json.ts';
 import type { Outcome } from '../../explore/evaluate/evaluate.ts';
+import { listPlannedKinds } from '../../explore/findings/scenarios.ts';
 import { fatalName } from '../../history/failure-name.ts';
 import { keepRelevant } from '../../run/checks/requirements.ts';
 import { withMoreTime } from '../../history/time-up.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
-import { confirmedFamilies, claimedProperties, symptomsOf, formatProblem } from '../../store/results.ts';
+import {
+  confirmedFamilies,
+  confirmedKinds,
+  claimedProperties,
+  symptomsOf,
+  formatProblem,
+} from '../../store/results.ts';
 import type { JournalEntry, RunLine } from '../../suite/journal.ts';
 import type { Launched } from './launch.ts';
 
@@ -21,7 +28,12 @@ export function inStore(store: string, directory: string): string {
 
 export function simulatedFacts(entry: JournalEntry, scenario: Scenario, outcome: Outcome): RunFacts {
   const planned = [...new Set(scenario.faults.map(({ plan }) => plan.family))];
-  return { ...toFacts(entry, scenario.workload, outcome), ...(outcome.valid === 'unknown' && { planned }) };
+  // A run that ended its process has confirmed no fault.
+  const { faultKinds = listPlannedKinds(scenario) } = outcome;
+  return {
+    ...toFacts(entry, scenario.workload, { ...outcome, faultKinds }),
+    ...(outcome.valid === 'unknown' && { planned }),
+  };
 }
 
 export function launchedFacts(entry: JournalEntry, { run, code, error }: Launched, store: string): RunFacts {
@@ -33,6 +45,7 @@ export function launchedFacts(entry: JournalEntry, { run, code, error }: Launche
     symptoms: valid === false ? symptomsOf(results) : undefined,
     tested: valid === true ? claimedProperties(results, true) : undefined,
     confirmed: confirmedFamilies(results.faults),
+    faultKinds: confirmedKinds(results.faults),
     unknown: valid === true ? undefined : results.summary,
     ...(problem && { unknown: formatProblem(problem), harnessFailed: true }),
   });
@@ -56,6 +69,7 @@ function toFacts(
     valid,
     workload,
     families: [...confirmed],
+    faultKinds: valid === false ? outcome.faultKinds?.slice() : undefined,
     succeeded: Object.fromEntries(Object.entries(counts).map(([f, { ok }]) => [f, ok])),
     tested: outcome.tested?.map((claim) => claims.indexOf(claim)),
     asserted,
