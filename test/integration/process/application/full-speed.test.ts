@@ -1,9 +1,9 @@
 /** The turn of a search on processes in which many clients work without a pause. */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
-import { ROOT, temporaryDirectory } from '../../support/e2e/cli.ts';
-import { runCommand, shareCommandProcess } from '../../support/e2e/command-lines.ts';
-import { requirePrograms } from '../../support/programs.ts';
+import { ROOT, temporaryDirectory } from '../../../support/e2e/cli.ts';
+import { runCommand, shareCommandProcess } from '../../../support/e2e/command-lines.ts';
+import { requirePrograms } from '../../../support/programs.ts';
 
 /** The race is a matter of chance, though few runs miss it. */
 const TRIES = 5;
