@@ -8,6 +8,7 @@ import { ASSERTIONS } from '../assertions.ts';
 import { ANSWER } from '../errors.ts';
 import type { History, Operation } from '../operation.ts';
 import { RACES } from './races.ts';
+import { CUT } from '../time-up.ts';
 
 /** A job has done its work. The value is that of its `enqueue`. */
 export const RAN = 'ran';
@@ -124,6 +125,7 @@ export function isApplicationRun(history: History): boolean {
 // prettier-ignore
 const OBSERVATIONS = [
   RAN, HOLDING, UNCAUGHT, EXITED, DRAINED, INVARIANTS, SERVICES, CREDENTIALS, ANSWER, ASSERTIONS, RACES, RESTARTED,
+  CUT,
 ];
 
 /** Whether the entry belongs to a fault, or to the recovery from it. */

@@ -31,6 +31,8 @@ export interface InvariantOptions {
   readonly time: Time;
   /** How long the last check may wait for the database, and for an `eventually` to become true. */
   readonly limitMs: number;
+  /** Whether a violation of the initial data is the system's bug, because its start was disturbed. */
+  readonly wasStartDisturbed?: boolean;
   readonly record: (outcome: InvariantOutcome) => void;
   readonly note?: (facts: RunFacts) => void;
   readonly mistake: (error: UsageError) => void;
@@ -71,7 +73,7 @@ export class InvariantWatch {
     });
     if (look.outcome === 'unreachable') throw new HarnessError(this.#blame(look.why).message);
     if ('why' in look) throw this.#blame(look.why);
-    if (look.outcome === 'violated' && !this.isEventual)
+    if (look.outcome === 'violated' && !this.isEventual && this.#options.wasStartDisturbed !== true)
       throw this.#blame(
         `it is violated before any operation, by ${JSON.stringify(toRow(look.violations[0]))}`,
       );

@@ -11,7 +11,7 @@ import type { Watch } from '../common/cluster-steps.ts';
 import { followUp } from '../failure/follow-up.ts';
 import { storeFailure, storeSimulated } from '../failure/store.ts';
 import { summarizeFailure } from '../failure/summary.ts';
-import { followUpFindings } from './findings.ts';
+import { followUpFindings } from '../failure/findings.ts';
 import { type PreparedExploration, REAL_SEARCH, seedDestination } from './plan.ts';
 import type { RealRuns } from './real.ts';
 

@@ -14,6 +14,7 @@ import { findFaultTypo } from '../../suite/fault-typos.ts';
 import { type Shard, parseShard } from '../../suite/shards.ts';
 import { LCOV, prepareLcovFile } from '../common/coverage-files.ts';
 import type { Destination } from '../failure/store.ts';
+import type { ShrinkTimes } from '../failure/findings.ts';
 
 export interface ExploreOptions extends RunOptions {
   readonly seeds?: string;
@@ -45,12 +46,6 @@ export interface PreparedExploration extends PlannedSearch {
   /** The names of the `sometimes` that a pass needs. */
   readonly required?: string[];
   readonly coverage?: { readonly program: ScannedProgram; readonly file: string };
-}
-
-/** Limits for shrinking, in real time: for each failure, and for all together. */
-export interface ShrinkTimes {
-  readonly eachMs: number;
-  readonly allMs: number;
 }
 
 export const BUDGET = '60s';

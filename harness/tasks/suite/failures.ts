@@ -15,7 +15,7 @@ import type { Watch } from '../common/cluster-steps.ts';
 import { followUp } from '../failure/follow-up.ts';
 import { storeFailure } from '../failure/store.ts';
 import { type FailureSummary, summarizeFailure } from '../failure/summary.ts';
-import { followUpFindings } from '../search/findings.ts';
+import { followUpFindings } from '../failure/findings.ts';
 import type { PlannedEntry } from './entry.ts';
 import { inStore } from './lines.ts';
 import { linkLatest } from '../../store/directory.ts';

@@ -104,6 +104,7 @@ export async function explore(project: Project, request: Request, runtime?: stri
   const { param, budgetMs, isEnough } = request;
   const flags = [
     '--keep-going',
+    '--verbose',
     `--budget=${budgetMs}ms`,
     // Shrinking only follows the search, and would take as long again.
     '--no-shrink',

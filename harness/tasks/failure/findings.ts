@@ -16,17 +16,16 @@ import type { Scenario } from '../../run/repro/scenario.ts';
 import { createRun } from '../../run/run.ts';
 import { loadRun } from '../../store/load.ts';
 import { findDecidingCheck, namedFailures, symptomsOf } from '../../store/results.ts';
-import { followUp } from '../failure/follow-up.ts';
-import type { ShrunkFailure } from '../failure/shrink.ts';
-import {
-  type FailureContext,
-  type StoredFailure,
-  keepRepro,
-  storeFailure,
-  updateReports,
-} from '../failure/store.ts';
-import { summarizeFailure } from '../failure/summary.ts';
-import type { ShrinkTimes } from './plan.ts';
+import { followUp } from './follow-up.ts';
+import type { ShrunkFailure } from './shrink.ts';
+import { type FailureContext, type StoredFailure, keepRepro, storeFailure, updateReports } from './store.ts';
+import { summarizeFailure } from './summary.ts';
+
+/** Limits for shrinking, in real time: for each failure, and for all together. */
+export interface ShrinkTimes {
+  readonly eachMs: number;
+  readonly allMs: number;
+}
 
 export interface FindingsContext extends FailureContext {
   /** The results directory. */
