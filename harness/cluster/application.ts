@@ -65,7 +65,7 @@ export interface Cue {
 
 /** Where a statement lies in the stream of its connection. */
 export interface Position {
-  /** The connection's two ports (external/origins/requests.ts). */
+  /** The connection's two ports (links/connection-name.ts). */
   readonly ports: string;
   /** The bytes that the connection had carried before the chunk in which the statement ends, and with that chunk. */
   readonly bytes: readonly [number, number];

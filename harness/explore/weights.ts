@@ -98,7 +98,7 @@ export const WEIGHTS = {
         SIMULATED_REPEATED,
         { ...AFTER_START, start: 'delayed' },
       ],
-      /** In the order of their turns. A cut reply can meet any statement, and so any of the code that handles errors. */
+      /** In the order of their turns. A cut reply can meet any statement, and so any code that handles errors. */
       breaks: ['reply', 'transaction', 'commit'],
       startDelayMs: { low: 30, high: 400 },
       shortRun: 0.6,

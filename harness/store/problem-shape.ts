@@ -70,6 +70,7 @@ const problem = z
     figures: z.array(figure),
     clues: texts,
     statements: figure,
+    remark: z.string(),
     linearization: z.object({
       order: z.array(index),
       states: texts,

@@ -112,7 +112,8 @@ function ofVariant(evidence: EntryEvidence): Ruling {
 function failedWords(groups: readonly FailedRuns[], runs: readonly RunLine[]): string {
   const own = groups.flatMap((group) => group.runs);
   const failed = new Set(own.map((run) => run.whole ?? run)).size;
-  return `${failed} of ${plural(runs.length, 'run')} failed: ${groups.map(({ failure, finding }) => finding?.name ?? failure).join('; ')}.`;
+  const names = groups.map(({ failure, finding }) => finding?.name ?? failure);
+  return `${failed} of ${plural(runs.length, 'run')} failed: ${names.join('; ')}.`;
 }
 
 function troubleIn({ entry, runs }: EntryEvidence): Ruling | undefined {

@@ -124,7 +124,7 @@ export class Triage {
     });
   }
 
-  /** Notes the failures of a run or a rerun, and returns them by name. A rerun often shows what a failure had hidden. */
+  /** Notes the failures of a run, and returns them by name. A rerun often shows what a failure had hidden. */
   #note(scenario: Scenario, outcome: Outcome, from: Pick<Witness, 'seed' | 'after'>): Map<string, Witness> {
     const { failure, symptoms, operations, wasCutShort = false } = outcome;
     if (failure === undefined) return new Map();

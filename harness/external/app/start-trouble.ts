@@ -17,7 +17,7 @@ const LASTS_MS = 4000;
 const POLL_MS = 100;
 /** The time that an instance gets to exit after the last broken connection. */
 const AFTERMATH_MS = 500;
-/** Each statement gets its own delay. Instances run the same code, so they stay close, and overtake each other often. */
+/** Each statement gets its own delay. Instances run the same code, so they stay close and overtake each other often. */
 const SHARE = { delayed: 1, broken: 0.15 };
 
 export class DisturbedStart {

@@ -13,7 +13,8 @@ import type { Statement } from '../../history/external/statement.ts';
 import { findPosition } from '../statements/connection.ts';
 import { findCommonFrames } from './frames.ts';
 import { END, type Cause, type Notes, type Settled, type Write } from './recorder.ts';
-import { followSentRequests, nameAccepted, nameDialled, whenConnected } from './requests.ts';
+import { nameAccepted, nameDialled } from '../../cluster/links/connection-name.ts';
+import { followSentRequests, whenConnected } from './requests.ts';
 
 /** Of requests, of connections, and of the notes on a connection that leads to no proxy. Older ones are forgotten. */
 const KEPT_MAX = 50_000;

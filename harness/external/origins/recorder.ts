@@ -14,7 +14,8 @@ import { promiseHooks } from 'node:v8';
 import type { StackFrame } from '../../base/stack.ts';
 import { captureStack, findFrames, isForConnection } from './frames.ts';
 import { type Progress, StackSampler } from './sampler.ts';
-import { followReceivedRequests, followSentRequests, nameDialled, whenConnected } from './requests.ts';
+import { nameDialled } from '../../cluster/links/connection-name.ts';
+import { followReceivedRequests, followSentRequests, whenConnected } from './requests.ts';
 
 /** The position of what happens when a connection ends. */
 export const END = Number.MAX_SAFE_INTEGER;
@@ -283,8 +284,8 @@ function wrapMethod(
     const original = (own?.value ?? Reflect.get(inherited, name)) as (...given: unknown[]) => unknown;
     return around(this, () => original.apply(this, args), args[0]);
   });
-  return () =>
-    void (own
-      ? Reflect.defineProperty(Socket.prototype, name, own)
-      : Reflect.deleteProperty(Socket.prototype, name));
+  return () => {
+    if (own) Reflect.defineProperty(Socket.prototype, name, own);
+    else Reflect.deleteProperty(Socket.prototype, name);
+  };
 }

@@ -5,14 +5,12 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import type { ClientRequest } from 'node:http';
 import type { Socket } from 'node:net';
+import { nameAccepted, nameDialled } from '../../cluster/links/connection-name.ts';
 
 interface Message {
   readonly request: ClientRequest;
   readonly socket: Socket;
 }
-
-export const nameDialled = ({ localPort, remotePort }: Socket): string => `${localPort}>${remotePort}`;
-export const nameAccepted = ({ localPort, remotePort }: Socket): string => `${remotePort}>${localPort}`;
 
 /** Calls `sent` with the name of each request, and with what `findCause` has returned when the request was made. */
 export function followSentRequests<Cause>(

@@ -7,10 +7,10 @@
 import type { Socket } from 'node:net';
 import type { Random } from '../../base/random.ts';
 import type { Position, StatementTrouble, Wire } from '../../cluster/application.ts';
+import { nameAccepted } from '../../cluster/links/connection-name.ts';
 import { Relay, type Route } from '../../cluster/links/relay.ts';
 import { type Statement, describeDelay } from '../../history/external/statement.ts';
 import type { NodeId } from '../../node/program.ts';
-import { nameAccepted } from '../origins/requests.ts';
 import { ByteFraming, type Framing, type GetEffects } from './framing.ts';
 import { HttpFraming } from './http.ts';
 import { MysqlFraming } from './mysql.ts';

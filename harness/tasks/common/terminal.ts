@@ -1,7 +1,7 @@
 /**
  * Shows the progress of a running command. Brief progress is one line that a terminal overwrites, and a log gets the
- * first step, and a line now and then while a step lasts. Verbose progress keeps a line for each step. Warnings always stay. Progress goes to standard error,
- * so standard output holds only results.
+ * first step, and a line now and then while a step lasts. Verbose progress keeps a line for each step. Warnings always
+ * stay. Progress goes to standard error, so standard output holds only results.
  */
 import { fromHere, knownWidth } from '../../base/shell.ts';
 import type { TerminalOptions } from '../../../reports/terminal/layout.ts';

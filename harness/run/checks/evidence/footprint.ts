@@ -8,6 +8,8 @@ import { SCRIPTS, guessEffect } from '../../../external/statements/redis-command
 import type { InvariantReads } from '../../../history/external/background.ts';
 import { type Statement, isHttpWrite } from '../../../history/external/statement.ts';
 
+type Sent = Omit<Statement, 'operation'>;
+
 /** Values by the name of their column. Those of an unknown column are under the empty name. */
 export type Columns = ReadonlyMap<string, readonly string[]>;
 
@@ -31,7 +33,7 @@ const REDIS_KINDS = [
 ] as const;
 
 /** Only those of the tables that the invariant has read. */
-export function listFootprints(statement: Statement, { wire, tables }: InvariantReads[string]): Footprint[] {
+export function listFootprints(statement: Sent, { wire, tables }: InvariantReads[string]): Footprint[] {
   const isRead = (table: string): boolean => tables === undefined || tables.includes(table);
   if (wire === 'postgres' || wire === 'mysql') return readSql(statement).filter(({ table }) => isRead(table));
   if (wire === 'redis') return readCommand(statement).filter(({ table }) => isRead(table));
@@ -41,7 +43,7 @@ export function listFootprints(statement: Statement, { wire, tables }: Invariant
     : [];
 }
 
-function readCommand({ text }: Statement): Footprint[] {
+function readCommand({ text }: Sent): Footprint[] {
   const [name, ...words] = text.split(' ');
   const effect = guessEffect(name);
   if (effect === undefined) return [];
@@ -54,7 +56,7 @@ function readCommand({ text }: Statement): Footprint[] {
   return words.slice(0, hasManyKeys ? undefined : 1).map((table) => ({ table, kind, picks, sets }));
 }
 
-function readSql({ text, outcome }: Statement): Footprint[] {
+function readSql({ text, outcome }: Sent): Footprint[] {
   if (text.startsWith('(prepare)')) return [];
   const [sql, list = ''] = text.split(/ -- (.*)/s);
   const parameters = list.split(', ');

@@ -1,7 +1,7 @@
 /**
- * Finds a write that reached a database twice, because its first reply was lost. Some drivers resend unanswered commands
- * when they have reconnected, and a correct library above them then fails. Only a trace can tell that from a retry by the
- * application (external/origins).
+ * Finds a write that reached a database twice, because its first reply was lost. Some drivers resend unanswered
+ * commands when they have reconnected, and a correct library above them then fails. Only a trace can tell that from a
+ * retry by the application (external/origins).
  */
 import { guessEffect } from '../../../external/statements/redis-commands.ts';
 import type { Problem } from '../../../history/checker.ts';
@@ -75,7 +75,9 @@ function describeResend({ first: { text, from, to }, sender }: Resend): string {
     driver:
       `The driver on ${from} ${twice} The application made only one call, so the cause may be the driver's ` +
       'setting for resending, such as autoResendUnfulfilledCommands in ioredis.',
-    application: `The application on ${from} ${twice} It called the driver again, so the retry is in its code or in a library.`,
+    application:
+      `The application on ${from} ${twice} It called the driver again, ` +
+      'so the retry is in its code or in a library.',
     unknown: `${from} ${twice} There is no trace that tells whether the driver or the application repeated it.`,
   }[sender];
 }

@@ -11,7 +11,8 @@ const TRIES = 5;
 describe('a search of an application at full speed', () => {
   const store = temporaryDirectory();
   async function search(param) {
-    const line = `explore ./signups.ts --runtime process --seeds 2..2 --time-limit 2s --no-shrink --json --param ${param}`;
+    const flags = '--runtime process --seeds 2..2 --time-limit 2s --no-shrink --json';
+    const line = `explore ./signups.ts ${flags} --param ${param}`;
     const cwd = join(ROOT, 'test/fixtures/external/app');
     const { stdout, stderr } = await runCommand([...line.split(' '), '--out', store.path], { cwd });
     assert.notEqual(stdout, '', stderr);

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { build } from 'esbuild';
 import { hostAndPort } from '../../../../harness/cluster/access.ts';
 import { withOrigins } from '../../../../harness/external/origins/tracer.ts';
-import { nameAccepted } from '../../../../harness/external/origins/requests.ts';
+import { nameAccepted } from '../../../../harness/cluster/links/connection-name.ts';
 import { serviceAsProcesses } from '../../../../harness/external/processes/runtime.ts';
 import { placeRoles } from '../../../../harness/external/roles.ts';
 import { app, postgres, redis } from '../../../../harness/index.ts';

@@ -2,6 +2,8 @@ import assert from 'node:assert/strict';
 import { findFaultTypo } from '../../../../harness/suite/fault-typos.ts';
 import { faults } from '../../../../nemesis/index.ts';
 
+const RESULTS = { undefined: 'be accepted', true: 'be refused', false: 'get a warning' };
+
 describe('the faults in the name of a known failure', () => {
   for (const [name, isCertain] of [
     ['linearizable: stale read', undefined],
@@ -15,6 +17,6 @@ describe('the faults in the name of a known failure', () => {
     ['uncaught: error [boom] under kill, pause', true],
     ['uncaught: error [boom] without fault', true],
   ] as const)
-    it(`should ${isCertain === undefined ? 'be accepted' : isCertain ? 'be refused' : 'get a warning'} in "${name}"`, () =>
+    it(`should ${RESULTS[`${isCertain}`]} in "${name}"`, () =>
       assert.equal(findFaultTypo(name, faults)?.isCertain, isCertain));
 });

@@ -10,10 +10,8 @@ const withFindings = (length: number) =>
 describe('the findings in the summary of a search', () => {
   it('should each have their name, count, faults, size and report', () => {
     const text = summarize(withFindings(5));
-    assert.match(
-      text,
-      /^Finding 1 +invariants: .*\[rule 1\]\n +1 run; needs kill; repro: 2 operations, 1 fault\n +store.*-1\/report\.html$/m,
-    );
+    assert.match(text, /^Finding 1 +invariants: .*\[rule 1\]\n +1 run; needs kill; /m);
+    assert.match(text, /1 run; needs kill; repro: 2 operations, 1 fault\n +store.*-1\/report\.html$/m);
     assert.match(text, /2 runs; may need kill and statements:reply \(not proved\);/);
     assert.match(text, /3 runs; needs no fault;/);
     assert.equal(text.match(/report\.html$/gm)?.length, 5);
