@@ -10,6 +10,9 @@
  * libraries wait until the database tells them. So unless the check is strict, being cut off is like a pause. It ends
  * when the instance gets any lock again, because a driver may stay away for longer than the fault.
  *
+ * An excused holder must learn of its loss also if the lock is free again by then. A library that takes it back silently
+ * lets two instances work in one critical section, one around the other.
+ *
  * A lock must also last: lost-locks.ts finds those that were lost without a fault.
  */
 import { addTo, getOrInsert } from '../../harness/base/collections.ts';
@@ -17,6 +20,7 @@ import { plural, spanWords } from '../../harness/base/words.ts';
 import { NANOS_PER_MS } from '../../harness/base/time.ts';
 import { HOLDING, type Holding, backgroundEntries } from '../../harness/history/external/background.ts';
 import type { Checker, Problem, Verdict } from '../../harness/history/checker.ts';
+import type { Lane } from '../../harness/history/figure.ts';
 import type { History } from '../../harness/history/operation.ts';
 import type { Named } from '../../harness/history/tag.ts';
 import { finding, verdictOn } from '../common/findings.ts';
@@ -40,6 +44,8 @@ interface Hold {
   readonly node: string;
   readonly from: number;
   readonly to: number;
+  /** When the instance got the lock. That is before `from` if a pause or a fault has interrupted the hold. */
+  readonly grantedMs: number;
   /** Whether the hold went on after a pause. */
   readonly isResumed: boolean;
 }
@@ -68,30 +74,55 @@ function groupReports(history: History, { noticeMs, strict }: HolderRules): Repo
 }
 
 function listHolds(history: History, rules: HolderRules): Hold[] {
+  const grants = new Map<string, number>();
   return groupReports(history, rules)
     .map((own): Hold => {
       const [{ node = '', value }] = own;
-      const { key, atMs, resumedMs } = value;
+      const { key, hold, atMs, resumedMs } = value;
+      const grantedMs = getOrInsert(grants, `${node} ${hold}`, () => atMs);
       const from = Math.max(atMs, resumedMs + rules.noticeMs);
-      return { key, node, from, to: own[own.length - 1].value.atMs, isResumed: from > atMs };
+      return { key, node, grantedMs, from, to: own[own.length - 1].value.atMs, isResumed: from > atMs };
     })
     .filter(({ from, to }) => from <= to)
     .sort((a, b) => a.from - b.from);
 }
 
-function explain({ first, second }: { first: Hold; second: Hold }): Problem {
+interface Conflict {
+  readonly value: string;
+  readonly first: Hold;
+  readonly second: Hold;
+}
+
+function toLane({ key, node, from, to }: Hold): Lane {
+  return {
+    name: node,
+    node,
+    marks: [{ from: { logged: from }, to: { logged: to }, label: `holds ${key}`, look: 'state' }],
+  };
+}
+
+function explainOvertaking({ value: key, first, second }: Conflict): Problem {
+  const lanes = [{ ...second, from: second.grantedMs }, first].map(toLane);
+  return {
+    title: `${second.node} was not told that it had lost ${key}`,
+    kind: 'holder not told of its loss',
+    key,
+    sentence: `${first.node} got ${key} in the middle of ${second.node}'s work, and ${second.node} went on afterwards.`,
+    explanation:
+      `${second.node} had been paused or cut off, and its signal had not aborted noticeMs later. ` +
+      'Its library may renew a lock that has expired, without checking that it still is the holder.',
+    nodes: [second.node, first.node],
+    figures: [{ shape: 'lanes', title: `The holders of ${key}`, lanes }],
+  };
+}
+
+function explain({ first, second }: Conflict): Problem {
   const { key, from } = second;
   const to = Math.min(first.to, second.to);
   const span = spanWords((to - from) * NANOS_PER_MS);
   // The pause is to blame only if the other instance already had the lock when the time to notice it ran out.
   const resumed = second.isResumed ? second : undefined;
-  const lanes = [first, second].map((hold) => ({
-    name: hold.node,
-    node: hold.node,
-    marks: [
-      { from: { logged: hold.from }, to: { logged: hold.to }, label: `holds ${key}`, look: 'state' } as const,
-    ],
-  }));
+  const lanes = [first, second].map(toLane);
   return {
     title: `Two holders of ${key}`,
     kind: resumed === undefined ? 'two holders' : 'two holders after a pause',
@@ -116,7 +147,8 @@ function explain({ first, second }: { first: Hold; second: Hold }): Problem {
 
 function check(history: History, rules: HolderRules): Verdict {
   const holds = listHolds(history, rules);
-  const overlaps: { value: string; first: Hold; second: Hold }[] = [];
+  const overlaps: Conflict[] = [];
+  const overtaken: Conflict[] = [];
   /** For each lock, the hold so far that ends last. */
   const latest = new Map<string, Hold>();
   let handovers = 0;
@@ -124,8 +156,9 @@ function check(history: History, rules: HolderRules): Verdict {
     const before = latest.get(hold.key);
     if (before !== undefined && before.node !== hold.node) {
       handovers++;
-      if (Math.min(before.to, hold.to) > hold.from)
-        overlaps.push({ value: hold.key, first: before, second: hold });
+      const conflict = { value: hold.key, first: before, second: hold };
+      if (Math.min(before.to, hold.to) > hold.from) overlaps.push(conflict);
+      else if (hold.grantedMs < before.grantedMs && before.to < hold.from) overtaken.push(conflict);
     }
     if (before === undefined || hold.to > before.to) latest.set(hold.key, hold);
   }
@@ -137,7 +170,11 @@ function check(history: History, rules: HolderRules): Verdict {
   };
   return verdictOn(
     plural(handovers, 'handover'),
-    [finding('overlapping', overlaps, explain), ...findLostLocks(history)],
+    [
+      finding('overlapping', overlaps, explain),
+      finding('overtaken', overtaken, explainOvertaking),
+      ...findLostLocks(history),
+    ],
     { holds: holds.length },
     examined,
   );

@@ -3,6 +3,7 @@
  * one. Some runs have only deaths of nodes: what follows a death, such as the end of a lease, comes seconds later, and
  * other faults would hide it. Some repeat one fault of connections and restart nothing, so that a slow leak drains its
  * pool. Some begin with a long calm, in which nothing excuses a failure or slows the clients. Some disturb the start.
+ * Some pause one node after another, so that leases end while their holders sleep and the others go on.
  *
  * A real run costs its length, and a simulated one its requests. So the simulator begins with runs of a few seconds,
  * whose failures are also quick to shrink, and most of its long runs have few requests.
@@ -173,6 +174,8 @@ function selectFaults(parts: readonly NemesisPart[], { faults }: ApplicationTurn
           !isLong(part) &&
           requiredAbilities(part.family, kind).some((one) => one === 'kill' || one === 'terminate')
         );
+      case 'pauses':
+        return ['pause:one', 'steps:pause'].includes(`${part.family.name}:${splitKind(kind).kind}`);
       case 'short':
         return !isLong(part);
       case 'first':

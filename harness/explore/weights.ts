@@ -11,9 +11,10 @@ type FamilyWeights = Pick<FaultFamily, 'searchShare' | 'intervalMsMin'>;
 export interface ApplicationTurn {
   /**
    * Only delays; all faults of connections; only deaths; all short faults; those and a long one of its family's first
-   * and most common kind; all short faults and any long one; one kind that breaks connections, again and again.
+   * and most common kind; all short faults and any long one; one kind that breaks connections, again and again;
+   * only pauses of one node.
    */
-  readonly faults: 'delays' | 'connections' | 'deaths' | 'short' | 'first' | 'any' | 'repeated';
+  readonly faults: 'delays' | 'connections' | 'deaths' | 'short' | 'first' | 'any' | 'repeated' | 'pauses';
   /** The share of the run that passes before its first fault. */
   readonly calm?: number;
   /** Whether statements are delayed while the instances start, or connections are broken too. */
@@ -97,6 +98,7 @@ export const WEIGHTS = {
         { faults: 'connections', ms: 20_000, calm: 0.9, start: 'delayed', ...BRIEF, ...LIGHT },
         SIMULATED_REPEATED,
         { ...AFTER_START, start: 'delayed' },
+        { faults: 'pauses', ms: 30_000, intervalMs: { low: 2500, high: 4000 }, ...LIGHT },
       ],
       /** In the order of their turns. A cut reply can meet any statement, and so any code that handles errors. */
       breaks: ['reply', 'transaction', 'commit'],

@@ -433,8 +433,9 @@ export class OutsideCluster implements Cluster {
     const { signal } = this.#stopping;
     if (isBorrowed || signal.aborted) return new HarnessError(message);
     if (this.#usesFaketime) return notUnderFaketime(message);
+    const exit = isLate && this.#supervisor.hasOutlivedExit(node) ? undefined : this.#log(node).lastExit;
     return new NotStarted(message, {
-      failure: isUnderTest ? { node, message, ...defined({ exit: this.#log(node).lastExit }) } : undefined,
+      failure: isUnderTest ? { node, message, ...defined({ exit }) } : undefined,
       alone: isUnderTest && !this.#wasReady && this.#startup.mayStartAlone(node) ? node : undefined,
       isLate,
       awaitLonger: async (ms) => (await this.#readiness.awaitAll([node], signal, ms)) === undefined,

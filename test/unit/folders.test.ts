@@ -6,7 +6,12 @@ import { ROOT } from '../support/e2e/cli.ts';
 
 const SOURCES = ['harness', 'targets', 'checkers', 'nemesis', 'reports'];
 const FILES_MAX = 21;
-const LISTS_OF_LIKE_THINGS = ['checkers/models', 'targets/workloads', 'test/fixtures/as-saved/ordinary'];
+const LISTS_OF_LIKE_THINGS = [
+  'checkers/models',
+  'targets/workloads',
+  'test/fixtures/as-saved/ordinary',
+  'test/tools/track-record/targets',
+];
 
 function filesIn(...tops) {
   return tops

@@ -15,6 +15,8 @@ import type { Readiness } from '../readiness.ts';
 const POLL_MS = 250;
 /** The longest wait before another try of a start. */
 const BACK_OFF_MS_MAX = 4000;
+/** A program that keeps exiting at its start does so within this time. */
+const OUTLIVED_MS = 15_000;
 
 export class Supervisor {
   readonly #supervised: readonly NodeId[];
@@ -59,6 +61,11 @@ export class Supervisor {
   release(node: NodeId): void {
     this.#starting.delete(node);
     this.#retries.delete(node);
+  }
+
+  /** Whether the node was restarted during its start, and has run for a while since. Its exit then explains nothing. */
+  hasOutlivedExit(node: NodeId): boolean {
+    return performance.now() > (this.#retries.get(node)?.dueMs ?? Infinity) + OUTLIVED_MS;
   }
 
   /** Restarts a node that has exited during its start, unless it has to back off for longer. */

@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { loadRun } from '../../../harness/store/load.ts';
-import { compareCulprits } from '../../support/culprits.ts';
+import { compareCulprits } from '../../fixtures/external/culprits/compare.ts';
 import { ROOT, splitbrain, temporaryDirectory } from '../../support/e2e/cli.ts';
 import { requirePrograms } from '../../support/programs.ts';
 
-const SMALL = 'test/fixtures/external/app';
+const SMALL = 'test/fixtures/external/culprits';
 const AUTH = 'test/libraries/better-auth';
 /** The folder, the target, and the number of failures in the simulator and on processes. */
 const APPLICATIONS = [

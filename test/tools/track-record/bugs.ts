@@ -50,6 +50,11 @@ const versions = (name: string, buggy: string, good: string): Pick<Bug, 'buggy' 
   good: { packages: { [name]: good } },
 });
 
+const isCutReply = ({ family, kind }: FailedRun['faults'][number]): boolean =>
+  family === 'statements' && ['reply', 'commit'].includes(kind);
+/** The good version fails under the same name, but only after a cut reply. */
+const hadNoCutReply = ({ faults }: FailedRun): boolean => !faults.some(isCutReply);
+
 const IN_LIBRARIES: readonly Bug[] = [
   {
     name: 'rate-limit-redis',
@@ -70,7 +75,7 @@ const IN_LIBRARIES: readonly Bug[] = [
     ...versions('redis', '4.7.0', '6.4.0'),
     symptom: /^linearizable/,
     // A cut reply sets off the bug above.
-    fits: ({ faults }) => !faults.some(({ family, kind }) => family === 'statements' && kind === 'reply'),
+    fits: ({ faults }) => faults.length > 0 && !faults.some(isCutReply),
   },
   {
     name: 'postgres-js',
@@ -112,7 +117,7 @@ const IN_LIBRARIES: readonly Bug[] = [
     peers: { ioredis: '5.3.2' },
     ...versions('redis-semaphore', '5.3.0', '5.3.1'),
     goodStillHas: 'an uncaught error when a renewal of the lease fails',
-    symptom: /^one-holder/,
+    symptom: /^one-holder: holder not told/,
   },
   {
     name: 'sequelize',
@@ -150,7 +155,7 @@ const IN_LIBRARIES: readonly Bug[] = [
     target: 'bentocache',
     peers: { ioredis: '5.11.1' },
     ...versions('bentocache', '1.3.0', '1.4.0'),
-    symptom: /stale/i,
+    symptom: /^staleness/,
   },
   {
     name: 'connect-redis',
@@ -159,13 +164,15 @@ const IN_LIBRARIES: readonly Bug[] = [
     ...versions('connect-redis', '4.0.2', '4.0.3'),
     goodStillHas: 'ioredis sends a SET again after a cut reply',
     symptom: /^linearizable/,
+    fits: hadNoCutReply,
   },
   {
     name: 'dbos',
     target: 'dbos',
     ...versions('@dbos-inc/dbos-sdk', '4.17.6', '4.18.10'),
     goodStillHas: 'a lost reply to a dequeue leaves a workflow pending',
-    symptom: /^jobs/,
+    symptom: /^jobs-run: lost job/,
+    fits: hadNoCutReply,
   },
   {
     name: 'mikro-orm',
@@ -174,7 +181,7 @@ const IN_LIBRARIES: readonly Bug[] = [
     buggy: { packages: { '@mikro-orm/postgresql': '4.5.3', '@mikro-orm/knex': '4.5.3' } },
     good: { packages: { '@mikro-orm/postgresql': '4.5.4', '@mikro-orm/knex': '4.5.4' } },
     goodStillHas: 'a batched UPDATE has no version condition',
-    symptom: /^bank/,
+    symptom: /^bank: wrong total/,
   },
   {
     name: 'drizzle',
@@ -196,7 +203,7 @@ const IN_LIBRARIES: readonly Bug[] = [
     peers: { ioredis: '5.11.1' },
     buggy: { packages: { redlock: '5.0.0-beta.2' } },
     good: { packages: { redlock: 'npm:@sesamecare-oss/redlock@1.4.0' } },
-    symptom: /^one-holder/,
+    symptom: /^one-holder: lock lost without a fault/,
   },
 ];
 

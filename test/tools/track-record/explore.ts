@@ -50,29 +50,29 @@ function readEarlierFaults(directory: string): FailedRun['faults'] {
   return faults.filter(({ confirmed, start }) => confirmed && start <= time);
 }
 
-/** What the name of a finding tells. Of several triggers, any one shows the failure, so the first stands for all. */
-function readName(name: string, afterMs = 0): Finding {
+/** What the name of a finding tells: one item for each set of faults that triggers it. */
+function readName(name: string, afterMs = 0): Finding[] {
   const { failure, triggers } = parseFindingName(name);
-  const faults = (triggers.at(0) ?? []).map((need) => {
-    const [family, kind = ''] = need.split(':');
-    return { family, kind };
+  return triggers.map((needs) => {
+    const faults = needs.map((need) => need.split(':')).map(([family, kind = '']) => ({ family, kind }));
+    return { name, symptoms: [failure], names: [failure], nodes: 0, faults, afterMs };
   });
-  return { name, symptoms: [failure], names: [failure], nodes: 0, faults, afterMs };
 }
 
-function readFinding(finding: SearchFinding, cwd: string): Finding {
+function readFinding(finding: SearchFinding, cwd: string): Finding[] {
   const { name, failure, also = [], afterMs, isProved, example } = finding;
-  const named = { ...readName(name, afterMs), symptoms: [failure, ...also] };
+  const named = readName(name, afterMs).map((one) => ({ ...one, symptoms: [failure, ...also] }));
   if (example?.report === undefined) return named;
   const directory = resolve(cwd, example.directory);
-  return {
-    ...named,
+  const stored = {
     symptoms: [`${failure}: ${example.sentence ?? example.summary}`, ...also],
-    names: example.names ?? named.names,
+    names: example.names ?? [failure],
     nodes: readPlan(directory).nodes.length,
-    faults: isProved ? named.faults : readEarlierFaults(directory),
     directory,
   };
+  return isProved
+    ? named.map((one) => ({ ...one, ...stored }))
+    : [{ ...named[0], ...stored, faults: readEarlierFaults(directory) }];
 }
 
 /** Runs `explore` with these words, until a line of its progress is enough. A refused command has no report. */
@@ -114,7 +114,7 @@ export async function explore(project: Project, request: Request, runtime?: stri
   const listed: Finding[] = [];
   const { report, output, ...times } = await timeSearch(['./target.ts', ...flags], project, (line) => {
     const name = /^· finding: (.+)$/.exec(line)?.[1];
-    return name !== undefined && listed.push(readName(name)) > 0 && isEnough(listed);
+    return name !== undefined && listed.push(...readName(name)) > 0 && isEnough(listed);
   });
   if (report === undefined) return { ...times, passed: false, words: output, findings: [] };
   const { valid, runs, operations, missing, unknownReasons, findings = [] } = report;
@@ -125,6 +125,6 @@ export async function explore(project: Project, request: Request, runtime?: stri
     words: `${runs} runs, ${operations} operations${why}`,
     findings: findings
       .filter(({ example }) => !example?.unrepeatable)
-      .map((one) => readFinding(one, project.cwd)),
+      .flatMap((one) => readFinding(one, project.cwd)),
   };
 }

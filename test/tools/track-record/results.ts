@@ -11,7 +11,7 @@ export function describeRound({ subject, tookMs, cpuMs, words, findings }: Round
     ({ bug, name, afterMs, directory = 'not stored' }) =>
       `  ${bug ? `found ${bug.name}` : 'other'} after ${toSeconds(afterMs)} s: ${name} (${directory})`,
   );
-  return [`${withRuntime(subject.name, subject.runtime)}, ${time}: ${words}`, ...lines].join('\n');
+  return [`${withRuntime(subject.name, subject.runtime)}, ${time}: ${words}`, ...new Set(lines)].join('\n');
 }
 
 const hasOtherFinding = ({ findings }: Round): boolean => findings.some(({ bug }) => bug === undefined);

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { loadRun } from '../../../../harness/store/load.ts';
 import { runApp } from '../../../fixtures/external/app/run.ts';
-import { compareCulprits } from '../../../support/culprits.ts';
+import { compareCulprits } from '../../../fixtures/external/culprits/compare.ts';
 import { splitbrain, temporaryDirectory } from '../../../support/e2e/cli.ts';
 import { Attached, startDebugging } from '../../../support/e2e/debugger.ts';
 import { requirePrograms } from '../../../support/programs.ts';
@@ -24,7 +24,7 @@ describe('the culprits of a simulated violation', () => {
     ['duplicate', /INSERT INTO follows/],
   ])
     it(`should be shown with their lines, and no other request: ${sort}`, async () => {
-      const { problem } = await runApp(`culprits ${FLAGS} --param sort=${sort}`, store.path, 1);
+      const { problem } = await runApp(`../culprits/culprits ${FLAGS} --param sort=${sort}`, store.path, 1);
       const { history } = await loadRun(latest);
       assert.deepEqual(compareCulprits(problem, history), { missing: [], unrelated: [] });
       assert.equal(problem.statements.columns.length, 1 + problem.operations.length);

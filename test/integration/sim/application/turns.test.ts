@@ -12,10 +12,11 @@ import { requirePrograms } from '../../../support/programs.ts';
 
 const CHECK_MS = 60_000;
 const SEEDS = {
-  delayedStarts: ['10', '15', '25', '30', '40', '45'],
+  delayedStarts: ['10', '15', '26', '31', '42', '47'],
   repeatedReply: '11',
   calm: '13',
-  commitsLostAtStart: '42',
+  commitsLostAtStart: '44',
+  pauses: '16',
 };
 
 async function run(name, seed, options, change = {}) {
@@ -60,6 +61,12 @@ describe('the turns of a simulated search', () => {
     const compete = (countsWait) =>
       run('locks', SEEDS.calm, { param: `countsWait=${countsWait}`, timeLimit: '8s' });
     assert.equal((await compete(true)).verdict, 'one-holder: lock lost without a fault');
+    assert.equal((await compete(false)).verdict, true);
+  });
+
+  it('should find a holder that takes back a lock which has expired during its pause', async () => {
+    const compete = (retakes) => run('locks', SEEDS.pauses, { param: `retakes=${retakes}` });
+    assert.equal((await compete(true)).verdict, 'one-holder: holder not told of its loss');
     assert.equal((await compete(false)).verdict, true);
   });
 

@@ -42,6 +42,15 @@ describe('the checker one-holder', () => {
     assert.equal(judge(FIRST, second, resumed(5200)), 'two holders after a pause');
   });
 
+  it('should fail a paused holder that goes on after another one has come and gone', () => {
+    const resumed = (lastMs, more) => holds('app-1', [5000, lastMs], { resumedMs: 5000, ...more });
+    const second = holds('app-2', [3000, 4000]);
+    assert.equal(judge(FIRST, second, resumed(5200)), 'holder not told of its loss');
+    assert.equal(judge(FIRST, second, resumed(5099)), true);
+    assert.equal(judge(FIRST, second, resumed(5200, { hold: 'next' })), true);
+    assert.equal(judge(holds('app-2', [0, 900]), FIRST, resumed(5200)), true);
+  });
+
   describe('with a holder that a fault has cut off', () => {
     const SECOND = holds('app-2', [3000, 9000]);
     const DURING = holds('app-1', [3000, 4000], { cutOff: 'active' });

@@ -75,7 +75,7 @@ describe('the scenarios of 200 seeds', () => {
     ['a node program in the simulator', 'raft', { runtime: 'sim' }, 'b77b06a35c87'],
     ['a node program on processes', 'raft', { runtime: 'process' }, '611d717dab21'],
     ['a server', TALLY, { runtime: 'process' }, '4fd7269da84c'],
-    ['an application', ...COMPOSED, 'a7f7f8bcb3f7'],
+    ['an application', ...COMPOSED, '5861fa70ffff'],
   ];
 
   for (const [what, target, choice, recorded] of RECORDED)
