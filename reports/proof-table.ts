@@ -32,9 +32,9 @@ function formatRetry(figure: Figure, room: number): string[] {
     const text = isBroken ? cell.wrong : cell;
     const isTimed = typeof first === 'object' && 'at' in first && typeof first.at === 'number';
     if (!isTimed || typeof text !== 'string' || !isHttpWrite({ text })) return [];
-    // The figure has only the words: the request, an arrow and its outcome.
+    // The figure has only the words: the request, an arrow, its outcome, and a place that there is no room for.
     const [request] = text.split(' → ');
-    const outcome = printable(text.slice(request.length));
+    const outcome = printable(text.slice(request.length).replace(/ at \S+:\d+$/, ''));
     const line = cut(`${seconds(first.at)}  ${printable(request)}`, room - outcome.length) + outcome;
     return [{ request, isBroken, line }];
   });

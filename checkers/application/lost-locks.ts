@@ -56,7 +56,7 @@ function explain({ value: key, report: { node = '', time, value }, grantedMs }: 
   const marks = [{ ...held, label: `holds ${key}, and loses it`, look: 'wrong' } as const];
   return {
     title: `${key} was lost without a fault`,
-    kind: 'lock lost without a fault',
+    kind: 'lock lost early',
     key,
     sentence: `${node} lost ${key} ${when}, although no fault had occurred.`,
     explanation:

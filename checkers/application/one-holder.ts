@@ -10,8 +10,8 @@
  * libraries wait until the database tells them. So unless the check is strict, being cut off is like a pause. It ends
  * when the instance gets any lock again, because a driver may stay away for longer than the fault.
  *
- * An excused holder must learn of its loss also if the lock is free again by then. A library that takes it back silently
- * lets two instances work in one critical section, one around the other.
+ * An excused holder must learn of its loss also if the lock is free again by then. A library that takes it back
+ * silently lets two instances work in one critical section, one around the other.
  *
  * A lock must also last: lost-locks.ts finds those that were lost without a fault.
  */

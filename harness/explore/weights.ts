@@ -98,7 +98,7 @@ export const WEIGHTS = {
         { faults: 'connections', ms: 20_000, calm: 0.9, start: 'delayed', ...BRIEF, ...LIGHT },
         SIMULATED_REPEATED,
         { ...AFTER_START, start: 'delayed' },
-        { faults: 'pauses', ms: 30_000, intervalMs: { low: 2500, high: 4000 }, ...LIGHT },
+        { faults: 'pauses', ms: 30_000, intervalMs: { low: 2500, high: 4000 }, rate: { low: 6, high: 12 } },
       ],
       /** In the order of their turns. A cut reply can meet any statement, and so any code that handles errors. */
       breaks: ['reply', 'transaction', 'commit'],

@@ -41,6 +41,8 @@ export interface Bug {
   readonly goodStillHas?: string;
   /** Matches the failures that show this bug. Any other failure is reported, but is no find. */
   readonly symptom: RegExp;
+  /** If only a stored run shows the symptom: the name of the finding at which a search may end. */
+  readonly endsAt?: RegExp;
   /** Whether the run had what this bug needs, and nothing that sets off another one with the same symptom. */
   readonly fits?: (run: FailedRun) => boolean;
 }
@@ -62,6 +64,7 @@ const IN_LIBRARIES: readonly Bug[] = [
     peers: { ioredis: '5.11.1', 'fast-check': '4.10.2' },
     ...versions('rate-limit-redis', '3.0.2', '3.1.0'),
     symptom: /NOSCRIPT/,
+    endsAt: /^recovery: instance did not recover/,
   },
   {
     name: 'node-redis-replies',
@@ -203,7 +206,7 @@ const IN_LIBRARIES: readonly Bug[] = [
     peers: { ioredis: '5.11.1' },
     buggy: { packages: { redlock: '5.0.0-beta.2' } },
     good: { packages: { redlock: 'npm:@sesamecare-oss/redlock@1.4.0' } },
-    symptom: /^one-holder: lock lost without a fault/,
+    symptom: /^one-holder: lock lost early/,
   },
 ];
 

@@ -23,7 +23,8 @@ export async function searchRound(
   // A server's bugs are told apart by their stored runs, and a good version needs its whole search.
   const mayStop = stopsWhenFound === true && program === undefined && good.length === 0;
   const isEnough = (findings: readonly Finding[]): boolean =>
-    mayStop && buggy.every((bug) => findings.some((finding) => shows(bug, finding)));
+    mayStop &&
+    buggy.every((bug) => findings.some((one) => shows({ ...bug, symptom: bug.endsAt ?? bug.symptom }, one)));
   const exploration = await explore({ param, budgetMs, isEnough });
   const findings = exploration.findings.map((one) => ({ ...one, bug: has.find((bug) => shows(bug, one)) }));
   return { ...exploration, subject, findings };

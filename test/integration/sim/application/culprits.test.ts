@@ -37,7 +37,7 @@ describe('the culprits of a simulated violation', () => {
     const { results, history } = await loadRun(latest);
     const findProblem = ({ checks }) => checks.find(({ valid }) => valid === false).problems[0];
     const { operations } = findProblem(results);
-    const cwd = join(import.meta.dirname, '../../../fixtures/external/app');
+    const cwd = join(import.meta.dirname, '../../../fixtures/external/culprits');
     const checked = await splitbrain(['check', latest, '--json'], { cwd });
     assert.deepEqual(findProblem(JSON.parse(checked.stdout)), findProblem(results));
 

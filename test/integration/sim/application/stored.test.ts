@@ -89,7 +89,13 @@ describe('the stored files of an application', () => {
     it('should repeat the operations and statements of the run', async () => {
       const { directory } = await run(broken.path, 1, 'replay', RUN);
       assert.deepEqual(readClientEntries(directory), readClientEntries(join(STORED, RUN)));
-      assert.deepEqual(readLines(directory, 'statements.jsonl'), readLines(STORED, RUN, 'statements.jsonl'));
+      // That release did not save who sent a statement.
+      const withoutOrigin = (text) =>
+        JSON.stringify({ ...JSON.parse(text), operation: undefined, line: undefined });
+      assert.deepEqual(
+        readLines(directory, 'statements.jsonl').map(withoutOrigin),
+        readLines(STORED, RUN, 'statements.jsonl'),
+      );
     });
 
     for (const file of [REPRO, REGRESSION])

@@ -60,7 +60,7 @@ describe('the turns of a simulated search', () => {
   it('should find a lock that is lost without a fault', async () => {
     const compete = (countsWait) =>
       run('locks', SEEDS.calm, { param: `countsWait=${countsWait}`, timeLimit: '8s' });
-    assert.equal((await compete(true)).verdict, 'one-holder: lock lost without a fault');
+    assert.equal((await compete(true)).verdict, 'one-holder: lock lost early');
     assert.equal((await compete(false)).verdict, true);
   });
 

@@ -181,10 +181,12 @@ const turnBack: Damage = (run, shorter) => {
   const asked = Map.groupBy(answered, questionOf);
   const oldAnswer = (read: Ended): Json => {
     const now = read.completion.value;
-    const old = asked
-      .get(questionOf(read))
-      ?.find(({ completion }) => !equal(completion.value, now))?.completion;
-    if (old === undefined || old.time > read.invoke.time) return now;
+    const olds = (asked.get(questionOf(read)) ?? [])
+      .map(({ completion }) => completion)
+      .filter(({ value, time }) => !equal(value, now) && time <= read.invoke.time);
+    // A cache may miss, so null is the last choice.
+    const old = olds.find(({ value }) => value !== null) ?? olds.at(0);
+    if (old === undefined) return now;
     return areAlike(now, old.value) ? torn(now, old.value) : old.value;
   };
   const [, final] = phasesOf(run);

@@ -92,7 +92,7 @@ describe('the checker one-holder', () => {
         .check(entries, {})
         .problems.map(({ kind }) => kind);
     }
-    const LOST = ['lock lost without a fault', 'lock lost without a fault'];
+    const LOST = ['lock lost early', 'lock lost early'];
     const EARLY = lost('early', 1000);
 
     it('should fail if that happens again before any fault', () => {

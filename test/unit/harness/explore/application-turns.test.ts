@@ -44,7 +44,7 @@ describe('the search of an application', () => {
     const alone = drawRuns(USUAL, { isSimulated: true, count: 45 })
       .filter(({ timeLimitMs }) => timeLimitMs === 30_000)
       .map(listKinds)
-      .filter((kinds) => kinds.length === 1);
+      .filter((kinds) => kinds.length === 1 && !kinds[0].includes('pause'));
     assert.deepEqual(alone.flat().slice(0, 5).toSorted(), [
       'statements:commit',
       'statements:idle',
