@@ -81,7 +81,7 @@ export class BackgroundWork {
           record: (value) => {
             const entry = options.record({ f: INVARIANTS, value });
             if (value.broken !== undefined)
-              this.#stopAt(entry, INVARIANTS, `the invariant "${name}" is broken`);
+              this.#stopAt(entry, INVARIANTS, `the invariant "${name}" is broken`, `${INVARIANTS}: ${name}`);
           },
         }),
     );
@@ -172,8 +172,8 @@ export class BackgroundWork {
     if (isCrash(entry)) this.#stopAt(entry, findCrashChecker(f), `${who} ${what}`);
   }
 
-  #stopAt({ index }: Operation, checker: string, why: string): void {
+  #stopAt({ index }: Operation, checker: string, why: string, name?: string): void {
     const { target, plan, stopEarly } = this.#options;
-    if (stopsAtFailure(checker, target, plan)) stopEarly({ checker, operation: index, why });
+    if (stopsAtFailure(checker, target, plan, name)) stopEarly({ checker, operation: index, why });
   }
 }

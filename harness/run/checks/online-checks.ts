@@ -39,13 +39,18 @@ export function selectDecidingCheckers(
  * Whether a failure that the harness itself sees, such as a broken invariant, ends this run. It does if it fails the
  * run. A broken variant that names another checker goes on, because it exists to show that this checker finds its bug.
  * So does a run whose failure may be excused, and one that keeps going.
+ *
+ * @param name the failure's name, if that is certain yet. With `failFast`, only a known failure of this name excuses it.
  */
 export function stopsAtFailure(
   checker: string,
   { claims, variants }: Pick<Target, 'claims' | 'variants'>,
-  plan: Pick<TestPlan, 'nemesis' | 'claims' | 'variant' | 'known' | 'keepsGoing'>,
+  plan: Pick<TestPlan, 'nemesis' | 'claims' | 'variant' | 'known' | 'keepsGoing' | 'failFast'>,
+  name?: string,
 ): boolean {
-  if (plan.known !== undefined || plan.keepsGoing === true) return false;
+  const { known, keepsGoing, failFast } = plan;
+  const isNew = failFast === true && name !== undefined && !known?.some((one) => one.startsWith(name));
+  if (!isNew && (known !== undefined || keepsGoing === true)) return false;
   const families = familiesIn(plan.nemesis);
   const made = claims.map((claim) => ({
     checker: claim.checker,

@@ -10,6 +10,7 @@ import { messageOf } from '../../base/errors.ts';
 import { joinFindings, listTriggers } from '../../explore/findings/join.ts';
 import { calmDown, listPlannedKinds, listSuspects } from '../../explore/findings/scenarios.ts';
 import type { Finding } from '../../explore/findings/triage.ts';
+import { INVARIANTS } from '../../history/external/background.ts';
 import { checkerInName, failureName, hasFaults, matchesFailure } from '../../history/failure-name.ts';
 import { nameSimulator } from '../../run/repro/repro.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
@@ -125,7 +126,9 @@ function setAside(scenario: Scenario, others: readonly string[], name: string): 
   const known = [...new Set([...(scenario.known ?? []), ...others])].filter(
     (one) => !matchesFailure(one, name),
   );
-  return known.length === 0 ? scenario : { ...scenario, known };
+  // The rest of a run would only cost time. Other failures get their names when the run is over.
+  const stops = checkerInName(name) === INVARIANTS && scenario.keepsGoing === true;
+  return { ...scenario, ...(known.length > 0 && { known }), ...(stops && { failFast: true }) };
 }
 
 /** A real run cannot be made again. So a further finding in it gets a copy, whose results begin with that failure. */

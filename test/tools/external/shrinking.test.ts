@@ -11,7 +11,7 @@ const GOAL = { searches: 10, small: 9, requests: 4 };
 async function search(runtime: string, number: number, out: string): Promise<boolean> {
   const known = OTHER_BUGS.flatMap((name) => ['--known-failure', `invariants: ${name}`]);
   // The simulator's minute for shrinking does not grow with the search, and 5 minutes are the default on processes.
-  const flags = ['--runtime', runtime, '--seeds', `${1000 * number + 1}..`, '--budget', '5m', ...known];
+  const flags = ['--runtime', runtime, '--seeds', `${number}001..${number}999`, '--budget', '5m', ...known];
   const { stdout, stderr } = await splitbrain(['explore', TARGET, ...flags, '--out', out, '--json']);
   const { found } = JSON.parse(stdout || assert.fail(stderr));
   const { summary = 'nothing found', seed, shrunk, certain } = found.at(0) ?? {};

@@ -6,6 +6,7 @@ import {
   type Found,
   describeViolation,
   OnlineChecks,
+  stopsAtFailure,
 } from '../../../../../harness/run/checks/online-checks.ts';
 import target, { following, WRONG_FROM } from '../../../../fixtures/targets/followed-target.ts';
 
@@ -84,5 +85,22 @@ describe('online checks', () => {
       describeViolation({ checker: 'strict', index: 3 }),
       'the history fails the check "strict" up to index 3',
     );
+  });
+});
+
+describe('a broken invariant', () => {
+  const stops = (plan) =>
+    stopsAtFailure('invariants', { claims: [] }, { nemesis: 'none', ...plan }, 'invariants: paid once');
+
+  it('should end a run, unless that keeps going or has known failures', () => {
+    assert.equal(stops({}), true);
+    assert.equal(stops({ keepsGoing: true }), false);
+    assert.equal(stops({ known: ['invariants: stock'] }), false);
+  });
+
+  it('should end even such a run with failFast, unless it may be the known failure', () => {
+    assert.equal(stops({ failFast: true, keepsGoing: true, known: ['invariants: stock'] }), true);
+    for (const name of ['invariants: paid once', 'invariants: paid once under kill'])
+      assert.equal(stops({ failFast: true, known: [name] }), false);
   });
 });
