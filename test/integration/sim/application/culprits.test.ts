@@ -54,3 +54,30 @@ describe('the culprits of a simulated violation', () => {
     );
   });
 });
+
+describe('the report on a write that was sent twice', () => {
+  const store = temporaryDirectory();
+  const run = (sender, code) =>
+    runApp(
+      `../culprits/resends --runtime sim --nemesis statements:commit --rate 5 --no-shrink --param sender=${sender}`,
+      store.path,
+      code,
+    );
+  before(function () {
+    requirePrograms(this, 'redis-server', 'cc');
+  });
+  after(store.remove);
+
+  for (const [sender, who] of [
+    ['driver', 'The driver'],
+    ['code', 'The application'],
+  ])
+    it(`should name who has repeated it: ${sender}`, async () => {
+      const { problem, read } = await run(sender, 1);
+      const sentence = new RegExp(`${who} on app sent RPUSH notes op\\d+ twice`);
+      assert.match(problem.remark, sentence);
+      assert.match(read('report.html'), sentence);
+    });
+
+  it('should not come about if nobody repeats it', () => run('nobody', 0));
+});

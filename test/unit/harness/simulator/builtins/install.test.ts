@@ -153,6 +153,24 @@ describe('simulator: randomness and threads of an application', () => {
     assert.deepEqual(await onHost(work), await work());
   });
 
+  it('should give the right password hash again, also after the caller has wiped the first', async () => {
+    const work = (): string[] =>
+      [
+        ['a', 'b', 16],
+        ['a', 'b', 16],
+        ['a', 'c', 16],
+        ['c', 'b', 16],
+        ['a', 'b', 32],
+        ['a', 'b', 16],
+      ].map(([password, salt, N]) => {
+        const key = crypto.scryptSync(String(password), Buffer.from(String(salt)), 8, { N: Number(N) });
+        const text = key.toString('hex');
+        key.fill(0);
+        return text;
+      });
+    assert.deepEqual(await onHost(work), work());
+  });
+
   it('should show the same machine in every run', async () => {
     const look = (): unknown[] => [
       os.hostname(),
