@@ -228,6 +228,7 @@ function isCompanion(one: Counted, leader: Counted): boolean {
   const standsAlone = checker === INVARIANTS || hasPlace(one.failure);
   if (standsAlone || one.failure === leader.failure || checker !== checkerInName(leader.failure))
     return false;
-  const hasOtherNeeds = one.isProved && leader.isProved && one.needs.join() !== leader.needs.join();
+  const isCertain = one.isProved && (leader.isProved || one.needs.length === 0);
+  const hasOtherNeeds = isCertain && one.needs.join() !== leader.needs.join();
   return !hasOtherNeeds && 2 * [...one.seeds].filter((seed) => leader.seeds.has(seed)).length >= one.runs;
 }

@@ -122,6 +122,20 @@ describe('sorting failures into findings', () => {
     assert.equal((await search((has) => [cycles[0], has(IDLE) && cycles[1]])).names.length, 2);
   });
 
+  it('should not list a failure without faults under one that has always had some', () => {
+    const LOST = 'linearizable: lost write';
+    const triage = new Triage({ families: [statements] });
+    for (const [seed, names] of [[STALE, LOST], [STALE], [STALE], [LOST]].entries()) {
+      const faultKinds = names[0] === STALE ? [IDLE] : [];
+      const failure = { kind: 'linearizable', summary: '' };
+      triage.add(createScenario(String(seed), faultKinds), { failure, symptoms: { names }, faultKinds });
+    }
+    assert.deepEqual(triage.findings.map(({ name }) => name).sort(), [
+      `${LOST} without faults`,
+      `${STALE} under ${IDLE}`,
+    ]);
+  });
+
   it('should mostly avoid the fault of a finding, and so reach what it hides', async () => {
     const { names, evaluated } = await search((has) => [has(IDLE) ? CRASH : has(COMMIT) && STALE], {
       runs: 120,
