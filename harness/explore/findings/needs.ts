@@ -35,6 +35,7 @@ export type Retry = (scenario: Scenario) => Promise<Witness | 'gone' | 'unknown'
 /** A failure that seems to need more kinds than this is only sensitive to shifts. */
 const NEEDS_MAX = 3;
 const PARTS_MAX = 4;
+/** A race that needs no fault is the commonest bug, and its rerun often passes. Other seeds are tried before subsets. */
 const BARE_TRIES = 2;
 
 /**
@@ -58,7 +59,7 @@ export async function findCause(first: Witness, retry: Retry, attempts: number):
     return false;
   };
   const bare = keepFaults(first.scenario, []);
-  const others = Array.from({ length: BARE_TRIES * attempts }, (_, turn) => reseed(bare, turn + 1));
+  const others = Array.from({ length: BARE_TRIES * (attempts + 1) }, (_, turn) => reseed(bare, turn + 1));
   if (bare !== first.scenario && (await takeFirst([bare, ...others])) === 'unknown') return undefined;
   for (;;) {
     const { scenario } = witness;
