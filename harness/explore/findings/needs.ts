@@ -35,7 +35,7 @@ export type Retry = (scenario: Scenario) => Promise<Witness | 'gone' | 'unknown'
 /** A failure that seems to need more kinds than this is only sensitive to shifts. */
 const NEEDS_MAX = 3;
 const PARTS_MAX = 4;
-/** A race that needs no fault is the commonest bug, and its rerun often passes. Other seeds are tried before subsets. */
+/** Many races need no fault, and one rerun often misses them. So other seeds are tried before subsets of the faults. */
 const BARE_TRIES = 2;
 
 /**

@@ -40,7 +40,7 @@ export function selectDecidingCheckers(
  * run. A broken variant that names another checker goes on, because it exists to show that this checker finds its bug.
  * So does a run whose failure may be excused, and one that keeps going.
  *
- * @param name the failure's name, if that is certain yet. With `failFast`, only a known failure of this name excuses it.
+ * @param name the failure's name, if it is certain. With `failFast`, only a known failure of this name excuses it
  */
 export function stopsAtFailure(
   checker: string,
