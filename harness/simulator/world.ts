@@ -327,7 +327,9 @@ export class World {
   }
 
   #scheduleBatch(): void {
-    for (let callback = 0; callback < BATCH.callbacks; callback++) setRealImmediate(() => this.#runEvents());
+    // Programs send stack traces. An arrow function would be in them, under a name that changes when its callback ends.
+    const runEvents = this.#runEvents.bind(this);
+    for (let callback = 0; callback < BATCH.callbacks; callback++) setRealImmediate(runEvents);
     setRealImmediate(() => {
       beginEvent();
       if (this.#waits > 0) {
