@@ -33,6 +33,8 @@ interface Connection {
 
 interface Entry {
   readonly statement: Statement;
+  /** Its place among all statements, in the order of their responses. */
+  readonly order: number;
   readonly position: Position;
   /** Those of the chunk in which it ends. */
   writes: readonly Write[];
@@ -51,6 +53,7 @@ export class Origins {
   readonly #callers = new Map<string, string>();
   /** The statements on connections of which no instance has told yet. */
   #early: Entry[] = [];
+  #count = 0;
   readonly #busy = new Set<Connection>();
   /** By text: the statements whose callers went on waiting when their connections ended. A driver may resend them. */
   readonly #orphans = new Map<string, (Entry & { readonly process: object })[]>();
@@ -102,7 +105,7 @@ export class Origins {
     isLast: boolean,
     locate: (statement: One) => Position | undefined = findPosition,
   ): (readonly [One, Origin])[] {
-    const done: Pick<Entry, 'statement' | 'origin'>[] = [];
+    const done: Pick<Entry, 'statement' | 'order' | 'origin'>[] = [];
     const early = this.#early.splice(0);
     const enter = (entry: Entry, mayWait: boolean): void => {
       const connection = this.#connections.get(entry.position.ports);
@@ -112,8 +115,9 @@ export class Origins {
     for (const entry of early) enter(entry, false);
     for (const statement of statements) {
       const position = locate(statement);
-      if (position === undefined) done.push({ statement });
-      else enter({ statement, position, writes: [] }, !isLast);
+      const order = this.#count++;
+      if (position === undefined) done.push({ statement, order });
+      else enter({ statement, order, position, writes: [] }, !isLast);
     }
     // A copy comes on a later connection than its original.
     for (const connection of [...this.#busy].sort((a, b) => a.number - b.number)) {
@@ -123,6 +127,7 @@ export class Origins {
     }
     if (isLast) for (const orphan of [...this.#orphans.values()].flat()) done.push(orphan);
     if (isLast) this.#orphans.clear();
+    done.sort((a, b) => a.order - b.order);
     return done.map(({ statement, origin = {} }) => [statement as One, origin]);
   }
 

@@ -77,8 +77,11 @@ export function findCulprits(
     );
   const last = interrupted.length > 0 ? interrupted : recent;
   const chosen = isNamed ? addEarlierRows(last[last.length - 1], suspects) : last.toReversed();
-  const why = interrupted.length > 0 ? 'The work was interrupted, unfinished or repeated.' : undefined;
-  return explain(chosen, isNamed, why);
+  if (interrupted.length > 0)
+    return explain(chosen, isNamed, 'The work was interrupted, unfinished or repeated.');
+  // Nothing tells the last write from equal ones, such as another increment of the same counter.
+  const equal = recent.filter(({ statement }) => statement.text === chosen[0].statement.text);
+  return explain([...chosen, ...equal.toReversed()], isNamed, undefined);
 }
 
 function mentions({ picks, sets, statement }: Access, fields: Fields): boolean {

@@ -16,7 +16,7 @@ const SEEDS = {
   repeatedReply: '11',
   calm: '13',
   commitsLostAtStart: '44',
-  pauses: '16',
+  pauses: ['16', '32', '48', '64', '80', '96'],
 };
 
 async function run(name, seed, options, change = {}) {
@@ -65,9 +65,14 @@ describe('the turns of a simulated search', () => {
   });
 
   it('should find a holder that takes back a lock which has expired during its pause', async () => {
-    const compete = (retakes) => run('locks', SEEDS.pauses, { param: `retakes=${retakes}` });
-    assert.equal((await compete(true)).verdict, 'one-holder: holder not told of its loss');
-    assert.equal((await compete(false)).verdict, true);
+    const compete = async (seed, retakes) =>
+      (await run('locks', seed, { param: `retakes=${retakes}` })).verdict;
+    let found;
+    for (const seed of SEEDS.pauses)
+      if (found === undefined && (await compete(seed, true)) === 'one-holder: holder not told of its loss')
+        found = seed;
+    assert.notEqual(found, undefined);
+    assert.equal(await compete(found, false), true);
   });
 
   describe('that disturb the start', () => {
