@@ -2,8 +2,8 @@
  * Drives a running cluster through a test: `run` has the phases in order. Clients and nemesis work on the cluster, with
  * pauses in which it recovers (phases/); all faults are healed; if the plan asks for it, a minority is removed and the
  * rest must make progress; then the workload's final operations read everything that was used. A violation that is
- * found on the way ends the clients' work, and only healing follows. Failures of the harness itself become problems of
- * the run, and the history is kept in any case. A run whose real time is up is cut short (cut.ts).
+ * found on the way ends the clients' work (early-stop.ts), and only healing follows. Failures of the harness become
+ * problems of the run, and the history is kept in any case. A run whose real time is up is cut short (cut.ts).
  */
 import { messageOf, UsageError } from '../../base/errors.ts';
 import { isJsonObject, defined, type Json, type JsonObject } from '../../base/json.ts';
@@ -15,23 +15,22 @@ import { Workers } from '../../generator/context.ts';
 import type { Generator } from '../../generator/generator.ts';
 import { clients, clientsAndNemesis, timeLimit } from '../../generator/index.ts';
 import { withDeadline } from '../../generator/time.ts';
-import { ASSERTIONS, type Broken } from '../../history/assertions.ts';
+import { ASSERTIONS } from '../../history/assertions.ts';
 import type { Problem } from '../../history/checker.ts';
 import { ANSWER } from '../../history/errors.ts';
-import { EXITED, RESTARTED, SERVICES } from '../../history/external/background.ts';
-import { findCrashChecker, isCrash } from '../../history/external/crashes.ts';
+import { SERVICES } from '../../history/external/background.ts';
 import { type Operation, isClient } from '../../history/operation.ts';
 import { PROGRESS_START, PROGRESS_STOP } from '../../history/progress.ts';
 import type { Recorder } from '../../history/recorder.ts';
 import { RECOVERY, UNHEALTHY } from '../../history/recovery.ts';
 import { CUT, type Cut } from '../../history/time-up.ts';
-import type { EarlyStop } from '../../store/results.ts';
 import type { NodeId } from '../../node/program.ts';
 import { BackgroundWork } from '../application/background.ts';
 import { Instances } from '../application/instances.ts';
-import { describeViolation, stopsAtFailure } from '../checks/online-checks.ts';
+import { describeViolation } from '../checks/online-checks.ts';
 import { type Clients, createClients, createWork } from './clients.ts';
 import { CutWatch } from './cut.ts';
+import { EarlyStopper } from './early-stop.ts';
 import { findProblemAfterHealing, watchNodes, watchRuntime } from '../cluster-health.ts';
 import { type DriveOutcome, type DriveRequest, type LiveCounts, moveToHost } from './request.ts';
 import { Nemesis } from '../faults/nemesis.ts';
@@ -49,8 +48,6 @@ import { Recovery } from '../phases/recovery.ts';
 const SETTLE_LIMIT_MS = 10_000;
 /** Milliseconds between two probes of a node whose state triggers a fault. A simulated probe costs no real time. */
 const POLL_MS = { real: 20, simulated: 3 };
-/** Each restart costs real time. After so many the main phase ends, and then the whole run. */
-const RESTARTS_MAX = { mainPhase: 20, run: 30 };
 
 /**
  * Drives a healthy cluster through the test. Rejects with a HarnessError when the test cannot go on, as with a full
@@ -87,12 +84,11 @@ class Drive {
   readonly #clients: Clients;
   readonly #problems: Problem[] = [];
   readonly #stop = new AbortController();
-  readonly #violated = new AbortController();
+  readonly #stopper: EarlyStopper;
   /** Aborts when the test must end: the user interrupted it, or the runtime went away. */
   readonly #stopped: AbortSignal;
   /** Aborts when clients must stop: also at a violation, after which all faults are healed and no operation follows. */
   readonly #clientsStopped: AbortSignal;
-  #earlyStop: EarlyStop | undefined;
   /** What the run is doing, in words that follow "while". */
   #phase = 'the clients were working';
   /** Present once the run was cut short. What happens from then on is not part of it. */
@@ -105,9 +101,6 @@ class Drive {
   #isHealthy = true;
   #succeeded = 0;
   #failed = 0;
-  readonly #crashes: Operation[] = [];
-  #restarts = 0;
-  #lastIndex = 0;
 
   constructor(request: DriveRequest, cluster: Cluster, recorder: Recorder) {
     const { plan, target, nemesis, schedule, follower, runtime } = request;
@@ -115,7 +108,12 @@ class Drive {
     this.#isSimulated = runtime.simulates === true;
     this.#request = request;
     this.#stopped = AbortSignal.any([request.signal, this.#stop.signal]);
-    this.#clientsStopped = AbortSignal.any([this.#stopped, this.#violated.signal]);
+    this.#stopper = new EarlyStopper(request, {
+      now: () => this.#time.now(),
+      isCut: () => this.#cut !== undefined,
+      noteRestart: (time, endsMainPhase) => this.#recovery.noteRestart(time, endsMainPhase),
+    });
+    this.#clientsStopped = AbortSignal.any([this.#stopped, this.#stopper.signal]);
     this.#cluster = cluster;
     this.#recorder = recorder;
     this.#time = fromNow(cluster.time);
@@ -135,12 +133,11 @@ class Drive {
         const answer = instances?.findNewAnswer(entry, this.#nemesis.records);
         if (answer !== undefined) this.#recordMarker(ANSWER, answer, entry.time);
         const operation = this.#countOperation(recorder.record(entry));
-        this.#lastIndex = operation.index;
         request.recorded?.();
         instances?.add(operation);
         this.#recovery.add(operation);
         follower?.add(operation);
-        if (plan.keepsGoing === true && !isClient(operation)) this.#countRestart(operation);
+        this.#stopper.add(operation);
         return operation;
       },
     };
@@ -193,7 +190,7 @@ class Drive {
     const stopEarly = (): void => {
       if (follower?.found === undefined) return;
       const { index, ...found } = follower.found;
-      this.#stopEarly({ ...found, operation: index, why: describeViolation(follower.found, keyPrefix) });
+      this.#stopper.stop({ ...found, operation: index, why: describeViolation(follower.found, keyPrefix) });
     };
     follower?.signal.addEventListener('abort', stopEarly);
     const watcher = this.#createWatcher();
@@ -224,7 +221,7 @@ class Drive {
       await watcher.finish?.(this.#clientsStopped);
       if (this.#targetError !== undefined) throw this.#targetError;
       if (!signal.aborted && this.#cut === undefined)
-        clientWarnings.push(...this.#clients.results.conclude(this.#earlyStop !== undefined));
+        clientWarnings.push(...this.#clients.results.conclude(this.#stopper.violation !== undefined));
     } catch (error) {
       // Some faults recur until they are healed, so heal them before the cluster stops.
       for (const { f, id } of this.#nemesis.healing) await this.#nemesis.perform(f, id);
@@ -256,7 +253,7 @@ class Drive {
       problems: [...this.#problems],
       notes: [...clientWarnings, ...(this.#cluster.notes ?? [])],
       keyPrefix: this.#cluster.system?.keyPrefix ?? '',
-      ...defined({ watched: this.#watched, stopped: this.#earlyStop }),
+      ...defined({ watched: this.#watched, stopped: this.#stopper.violation }),
     };
   }
 
@@ -280,7 +277,8 @@ class Drive {
           note?.({ watched: names });
         },
         goesOn: plan.known !== undefined,
-        broken: (value) => this.#onAssertionFailed(value),
+        broken: (value) =>
+          this.#stopper.onAssertionFailed(value, this.#recordMarker(ASSERTIONS, value).index),
         mistake,
         signal: this.#stopped,
       });
@@ -294,40 +292,10 @@ class Drive {
       record: (event) =>
         this.#sink.record({ ...event, process: 'nemesis', type: 'info', time: this.#time.now() }),
       findCutOff: (node) => this.#instances?.findCutOff(node, this.#nemesis.records),
-      stopEarly: (violation) => this.#stopEarly(violation),
+      stopEarly: (violation) => this.#stopper.stop(violation),
       mistake,
       progress: (line) => observer.phase(line, 'routine'),
     });
-  }
-
-  /** A violation was found: no more operations begin, and those in flight still end. */
-  #stopEarly(violation: Omit<EarlyStop, 'time'>): void {
-    if (this.#earlyStop !== undefined || this.#cut !== undefined) return;
-    this.#earlyStop = { ...violation, time: this.#time.now() };
-    this.#request.observer.phase(`stopping: ${violation.why}`, 'routine');
-    this.#violated.abort();
-  }
-
-  /** Follows the crashes in a run that keeps going, and bounds their number. */
-  #countRestart(entry: Operation): void {
-    if (isCrash(entry)) this.#crashes.push(entry);
-    if (entry.f !== RESTARTED) return;
-    this.#recovery.noteRestart(entry.time, ++this.#restarts >= RESTARTS_MAX.mainPhase);
-    if (this.#restarts < RESTARTS_MAX.run) return;
-    const [{ f, index }] = this.#crashes;
-    const why = `instances were restarted ${this.#restarts} times after a crash`;
-    this.#stopEarly({ checker: findCrashChecker(f), operation: index, why });
-  }
-
-  #onAssertionFailed(value: Broken): void {
-    const { target, plan } = this.#request;
-    const { index } = this.#recordMarker(ASSERTIONS, value);
-    if (value.unconfirmed !== true && stopsAtFailure(ASSERTIONS, target, plan))
-      this.#stopEarly({
-        checker: ASSERTIONS,
-        operation: index,
-        why: `the invariant "${value.broken}" is broken`,
-      });
   }
 
   get #stopsAtExit(): boolean {
@@ -337,13 +305,10 @@ class Drive {
   }
 
   #onExit(node: NodeId): void {
-    const { target, plan } = this.#request;
     const mayBeExcused =
       this.#cluster.system?.supervised?.includes(node) === true ||
       this.#nemesis.records.some(({ nodes, errors }) => errors !== undefined && nodes.includes(node));
-    const checker = findCrashChecker(EXITED);
-    if (mayBeExcused || !stopsAtFailure(checker, target, plan)) return;
-    this.#stopEarly({ checker, operation: this.#lastIndex, why: `${node} has exited on its own` });
+    if (!mayBeExcused) this.#stopper.onExit(node);
   }
 
   #abortForTargetError(targetError: UsageError): void {
@@ -393,7 +358,7 @@ class Drive {
       isHealed: this.#nemesis.inForce.length === 0,
       limitMs: this.#request.plan.recoveryLimitMs ?? 0,
       signal: this.#stopped,
-      hasCrashed: (node) => this.#crashes.some((crash) => crash.node === node),
+      hasCrashed: (node) => this.#stopper.hasCrashed(node),
     });
     if (this.#cut !== undefined) return;
     this.#isHealthy = unhealthy === undefined && view?.pending !== true;
