@@ -148,8 +148,8 @@ export class SimCluster implements SimulatedCluster {
 
   readonly crashes: AllParts['crashes'] = {
     arm: this.#onNode((node, crash) => node.armCrash(crash)),
-    ambush: this.#onNode((node, ambush, died) => node.ambush(ambush, died)),
-    callOff: this.#onNode((node, ambush) => node.callOff(ambush)),
+    ambush: this.#onNode((node, ambush, died) => node.ambushes.lay(ambush, died)),
+    callOff: this.#onNode((node, ambush) => node.ambushes.callOff(ambush)),
   };
 
   /** Throws a UsageError if the plan's simulator settings are invalid. */

@@ -6,8 +6,8 @@ import { unreachable } from '../cluster/node-group.ts';
 import type { NodeId, NodeStatus } from '../node/program.ts';
 import { NodeAssertions } from '../node/assertions.ts';
 import { lineOf } from '../node/log.ts';
-import { Moments } from '../node/moments.ts';
-import { DIED_AT_MOMENT, type Ambush, type ArmedCrash } from '../node/fault-state.ts';
+import { Ambushes } from '../node/ambushes.ts';
+import { DIED_AT_MOMENT, type ArmedCrash } from '../node/fault-state.ts';
 import { NANOS_PER_MS } from '../base/time.ts';
 import type { Random } from '../base/random.ts';
 import type { ClockSkew, CrashPoint, DiskTrouble, NodeState, Reply } from '../cluster/cluster.ts';
@@ -64,11 +64,11 @@ export class SimNode implements Receiver, Culprit {
   #crashes = 0;
   /** The point at which the node is to die, in this incarnation or a later one. */
   #armed: ArmedCrash | undefined;
-  /** The moments of the present incarnation. */
-  #moments: Moments | undefined;
-  #laid: { readonly ambush: Ambush; readonly died: (moment: string) => void } | undefined;
-  /** Tells the harness of a death in an ambush, unless it has been told. */
-  #report: (() => void) | undefined;
+  readonly ambushes = new Ambushes({
+    now: () => this.now / NANOS_PER_MS,
+    die: (moment, torn) => this.#dieAfter(moment, torn),
+    defer: (report) => this.#plan.world.after(0, EVENT.boot, report, this.subject),
+  });
   #busyMs = 0;
   #processorShare = 1;
   /** The status last reported to the observer. */
@@ -213,18 +213,6 @@ export class SimNode implements Receiver, Culprit {
     this.#incarnation?.arm(this.#armed);
   }
 
-  ambush(ambush: Ambush, died: (moment: string) => void): void {
-    this.#laid = { ambush, died };
-    this.#moments?.lay(ambush);
-  }
-
-  callOff(ambush: Ambush): void {
-    this.#report?.();
-    if (this.#laid?.ambush !== ambush) return;
-    this.#laid = undefined;
-    this.#moments?.lay(undefined);
-  }
-
   /** Uses up the node's memory; resolves when it is down. */
   exhaustMemory(): Promise<void> {
     const { world } = this.#plan;
@@ -250,8 +238,7 @@ export class SimNode implements Receiver, Culprit {
     this.#noteChange('down', reason);
     this.#incarnation.end();
     this.#incarnation = undefined;
-    this.#moments?.lay(undefined);
-    this.#moments = undefined;
+    this.ambushes.end();
     this.#loop.forget();
     this.disk.crash(byPowerFailure);
     network.breakOff(this.id);
@@ -365,7 +352,8 @@ export class SimNode implements Receiver, Culprit {
     this.perform('io', () => {
       this.#visits.begin(visit, body);
       void incarnation.answer(path, body).then((reply) => {
-        if (this.#visits.answer(visit, reply) && reply.kind === 'answer') this.#moments?.answered(path);
+        if (this.#visits.answer(visit, reply) && reply.kind === 'answer')
+          this.ambushes.moments?.answered(path);
       });
     });
   }
@@ -390,16 +378,11 @@ export class SimNode implements Receiver, Culprit {
   }
 
   #begin(): Incarnation {
-    const { id, world } = this.#plan;
+    const { id } = this.#plan;
     this.#incarnations++;
     this.#stateSeen = undefined;
     this.#noteChange('boot');
-    const moments = new Moments({
-      now: () => world.now / NANOS_PER_MS,
-      die: (moment, { torn }) => this.#dieAfter(moment, torn),
-    });
-    if (this.#laid?.ambush.on.includes('start') === true) moments.lay(this.#laid.ambush);
-    this.#moments = moments;
+    const moments = this.ambushes.begin();
     const incarnation = new Incarnation(
       {
         ...this.#plan,
@@ -434,17 +417,9 @@ export class SimNode implements Receiver, Culprit {
 
   /** Unlike any other death, this one lets the answers arrive that have left. */
   #dieAfter(moment: string, torn: boolean): void {
-    const laid = this.#laid;
-    this.#laid = undefined;
     this.#visits.spareAnswered();
     this.#incarnation?.log.info(DIED_AT_MOMENT, { moment });
     this.#die(`it died just after it ${moment}`, torn);
-    this.#report = () => {
-      this.#report = undefined;
-      laid?.died(moment);
-    };
-    // The harness must not continue in the middle of a node's event.
-    this.#plan.world.after(0, EVENT.boot, () => this.#report?.(), this.subject);
   }
 
   #requireUp(): void {

@@ -37,8 +37,9 @@ export function createDiskParts(
     },
     crashes: {
       arm: (node, crash) => asPromise(() => find(node).instance.crashPoints.arm(crash)),
-      ambush: (node, ambush, died) => asPromise(() => find(node).instance.crashPoints.ambush(ambush, died)),
-      callOff: (node, ambush) => asPromise(() => find(node).instance.crashPoints.callOff(ambush)),
+      ambush: (node, ambush, died) =>
+        asPromise(() => find(node).instance.crashPoints.ambushes.lay(ambush, died)),
+      callOff: (node, ambush) => asPromise(() => find(node).instance.crashPoints.ambushes.callOff(ambush)),
     },
   };
 }

@@ -95,7 +95,8 @@ export class SimInstance implements Culprit {
     const { program, crashPoints } = this;
     const { world, tcp, settings } = simulation;
     const sent = (to: string, bytes: Buffer): void => {
-      if (!crashPoints.isWaiting || host.hasEnded) return;
+      // Naming a message costs time.
+      if (!crashPoints.ambushes.isWaiting || host.hasEnded) return;
       if (to === HARNESS) crashPoints.pass('answer', 'sent a response');
       else crashPoints.pass('send', `sent ${nameMessage(bytes)}`);
     };
