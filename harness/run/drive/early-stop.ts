@@ -11,7 +11,7 @@ import type { EarlyStop } from '../../store/results.ts';
 import { stopsAtFailure } from '../checks/online-checks.ts';
 import type { DriveRequest } from './request.ts';
 
-/** Each restart costs real time. After so many the main phase ends, and then the whole run. */
+/** Each restart costs real time, so these numbers of restarts end the main phase and the whole run. */
 const RESTARTS_MAX = { mainPhase: 20, run: 30 };
 
 export interface EarlyStopOptions {
