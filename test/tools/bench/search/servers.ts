@@ -134,8 +134,7 @@ async function* searchControl(search: Search): AsyncIterable<Measurement> {
   const flags = ['--variant=sync-directory', POWER];
   for await (const { name, searched, shrunk } of findAndShrink(search, LOST_WRITE, flags)) {
     const measured = describeSearch(name, searched);
-    if (shrunk === undefined)
-      yield { ...measured, wrong: searched.report.valid === 'unknown' ? searched.output : undefined };
+    if (shrunk === undefined) yield expectPass(name, searched);
     else if (await failsWith(shrunk, '"power"', '"kill"'))
       yield { ...measured, outcome: `${measured.outcome}; kills are enough` };
     else yield { ...measured, wrong: 'lost a write only under power' };
