@@ -25,6 +25,8 @@ const BEFORE_MS = 1000;
 const IDLE_MS = { bold: 1000, careful: 3000 };
 /** The operations that a lead keeps on each side of one that the checker names: on its keys, and on any key. */
 const NEIGHBOURS = { ofKeys: 4, any: 40 };
+/** An operation ends within the gap to the next one, and a lagging node hears of it only after that one has begun. */
+const LAG = { gapMs: 150, delayMs: 400 };
 
 export interface FailedRun {
   /** With the operations of the history, in its order. */
@@ -101,6 +103,24 @@ export function realLeadsOf(run: FailedRun, planned: Scenario): Scenario[] {
     ...listLeads(run.scenario, clues),
   ];
   return distinct(isRecipe ? [...lists.filter(isShortList), ...listRecipes(planned, clues)] : lists);
+}
+
+/**
+ * Under load, a replica can be behind for a moment without any fault, which a few operations on an idle cluster almost
+ * never hit. This lead widens that moment: it slows the links of the node that served the last named operation.
+ */
+export function listLagLeads(run: FailedRun): Scenario[] {
+  const clues = readClues(run, LISTED_MAX);
+  if (clues === undefined || clues.faults.length > 0) return [];
+  const { named, lead } = clues;
+  const nodes = named.flatMap(({ call }) => call.completion?.node ?? []);
+  if (new Set(nodes).size < 2) return [];
+  const node = nodes[nodes.length - 1];
+  const timeOf = (place: number): number => named[0].operation.at + place * LAG.gapMs;
+  const inTurn = named.map((step, at) => ({ ...step, operation: { ...step.operation, at: timeOf(at + 1) } }));
+  const plan = { family: 'slow-link', kind: node, parameters: { delayMs: LAG.delayMs, nodes: [node] } };
+  const fault = { id: 0, start: timeOf(0), end: timeOf(named.length + 1), plan };
+  return lead(inTurn, [fault], LAG.gapMs).filter(isShortList);
 }
 
 function listLeads(scenario: Scenario, { to, named, ofKeys, recent, faults, lead }: Clues): Scenario[] {

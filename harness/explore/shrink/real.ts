@@ -24,7 +24,7 @@ import { lighterLoad, shorterLoad } from './simplify/load.ts';
 import { fewerFunctions, fewerKeys, fewerOperations, oneKey, preparing } from './simplify/operations.ts';
 import type { Cursor, Pass, Rules, Simplification } from './simplify/pass.ts';
 import { earlierEnd, laterStart, lengthOf, lessIdle } from './simplify/times.ts';
-import { isSimpler, stepsOf } from './size.ts';
+import { stepsOf } from './size.ts';
 import { ASSERTIONS } from '../../history/assertions.ts';
 import { isKnownFailure } from '../../history/failure-name.ts';
 
@@ -205,6 +205,9 @@ class Shrinker {
   get #result(): Shrunk {
     const { scenario, fails } = this.#best;
     const finished = !this.#isCutShort;
+    // A lead may add a delay to widen a race. The first run has failed without it.
+    const { families } = this.#path[0].outcome;
+    const hasAdded = scenario.faults.some(({ plan }) => families?.includes(plan.family) === false);
     const isNeeded = (place: number): boolean =>
       Number.isFinite(this.#misses.get(digestOf(withFaults(scenario, scenario.faults.toSpliced(place, 1)))));
     return {
@@ -213,6 +216,7 @@ class Shrinker {
       // A race can miss a few runs without a fault by chance.
       needsEachFault:
         finished &&
+        !hasAdded &&
         (!this.#isRecipe || fails.times === fails.of) &&
         fails.times > 0 &&
         [...scenario.faults.keys()].every(isNeeded),
@@ -379,8 +383,7 @@ function isLessLoad(candidate: Scenario, best: Scenario): boolean {
 function isWorthTrying(candidate: Scenario, best: Scenario): boolean {
   if (preparing(candidate.operations).length < preparing(best.operations).length) return false;
   if (best.operations === undefined) return isLessLoad(candidate, best);
-  if (stepsOf(candidate) < stepsOf(best)) return isSimpler(candidate, best);
-  if (stepsOf(candidate) > stepsOf(best)) return false;
+  if (stepsOf(candidate) !== stepsOf(best)) return stepsOf(candidate) < stepsOf(best);
   const [ms, bestMs] = [lengthOf(candidate), lengthOf(best)];
   return ms < SMALLER * bestMs || (ms === bestMs && candidate.progressLimitMs < best.progressLimitMs);
 }

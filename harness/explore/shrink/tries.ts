@@ -17,7 +17,7 @@ import { outcomeOfRun } from '../evaluate/real-evaluator.ts';
 import { writeRun, type WrittenRun } from '../../run/write-run.ts';
 import { UNMADE } from '../explore.ts';
 import type { Testbed } from '../../run/testbed.ts';
-import { pickProblem, realLeadsOf } from './clues.ts';
+import { type FailedRun, listLagLeads, pickProblem, realLeadsOf } from './clues.ts';
 import type { Trier, Try } from './real.ts';
 import { listRequestLeads } from './requests.ts';
 
@@ -34,10 +34,16 @@ export function tryOf(given: Scenario, { directory, record }: WrittenRun, kind?:
   const problem = pickProblem(check?.problems ?? []);
   const scenario = asItRan(given, history);
   const run = problem && { scenario, history, problem, struck: struckIn(directory) };
-  const bold = run && kind === 'application' ? listRequestLeads(run, []) : [];
-  const leads = run ? [...bold, ...realLeadsOf(run, given)] : [];
+  const leads = run ? listLeads(run, given, kind) : [];
   const hasJudged = (check?.examined?.judged ?? 0) > 0;
   return { outcome, leads, hasJudged, isFresh: true };
+}
+
+function listLeads(run: FailedRun, given: Scenario, kind?: Kind['name']): Scenario[] {
+  const leads = realLeadsOf(run, given);
+  if (kind === 'application') return [...listRequestLeads(run, []), ...leads];
+  // The evidence first gets its chance without an added fault.
+  return leads.toSpliced(1, 0, ...listLagLeads(run));
 }
 
 function struckIn(directory: string): FaultPlan[] {

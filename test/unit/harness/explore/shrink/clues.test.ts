@@ -1,5 +1,10 @@
 import assert from 'node:assert/strict';
-import { leadsOf, pickProblem, realLeadsOf } from '../../../../../harness/explore/shrink/clues.ts';
+import {
+  leadsOf,
+  listLagLeads,
+  pickProblem,
+  realLeadsOf,
+} from '../../../../../harness/explore/shrink/clues.ts';
 import { asRecorded } from '../../../../../harness/run/repro/scenario.ts';
 import { madeUp } from '../scenarios.ts';
 
@@ -84,6 +89,41 @@ describe('the leads of a failed run', () => {
 
   it('should be missing if the problem has no time', () => {
     assert.deepEqual(leadsOf({ ...failedRun(), problem: { title: 'Wrong', explanation: '' } }), []);
+  });
+});
+
+describe('the lead for a replica that lags', () => {
+  /** A read misses the write on n2 that has ended 1 ms earlier. */
+  function findLeads(reader, faults = []): object[] {
+    const history = [
+      ...call(100, 0, 'write', 'a', 'n1'),
+      ...faults.flatMap(({ id, start, end }) => fault(id, start, end)),
+      ...call(2000, 1, 'write', 'b', 'n2'),
+      ...call(2006, reader === 'n2' ? 1 : 2, 'read', 'b', reader),
+    ].map(({ ms, ...entry }, index) => ({ ...entry, index, time: ms * 1e6 }));
+    const nodes = ['n1', 'n2', 'n3'];
+    const planned = { ...madeUp('1'), operations: undefined, nodes, concurrency: 3, faults };
+    const [write, culprit] = [history.length - 4, history.length - 2];
+    const problem = { title: 'Stale', explanation: '', operations: [write], culprit };
+    return listLagLeads({ scenario: asRecorded(planned, history), history, problem, struck: [] });
+  }
+
+  it('should run the evidence in turn, while the links of the reading node are slow', () => {
+    const [{ operations, faults }] = findLeads('n3');
+    assert.deepEqual(
+      operations.map(({ at, thread, f }) => [at, thread, f]),
+      [
+        [500, 1, 'write'],
+        [650, 2, 'read'],
+      ],
+    );
+    const plan = { family: 'slow-link', kind: 'n3', parameters: { delayMs: 400, nodes: ['n3'] } };
+    assert.deepEqual(faults, [{ id: 0, start: 250, end: 900, plan }]);
+  });
+
+  it('should be missing if one node served all of the evidence, or if a fault may be the cause', () => {
+    assert.deepEqual(findLeads('n2'), []);
+    assert.deepEqual(findLeads('n3', [{ id: 0, start: 1000, end: 1500, plan: kill('n1') }]), []);
   });
 });
 

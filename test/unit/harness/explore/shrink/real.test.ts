@@ -39,7 +39,8 @@ async function shrunkBy(
       return Promise.resolve({ outcome, leads: [], isFresh, hasJudged: judges?.(scenario) });
     },
   };
-  const first = { scenario: given, outcome: outcomeOf(given, KIND), leads, hasJudged: judges?.(given) };
+  const failed = { ...outcomeOf(given, KIND), families: given.faults.map(({ plan }) => plan.family) };
+  const first = { scenario: given, outcome: failed, leads, hasJudged: judges?.(given) };
   const options = { budgetMs, signal: signal ?? new AbortController().signal, now: () => now };
   return { ...(await shrinkReal(first, trier, options)), tried, now };
 }
@@ -87,6 +88,19 @@ describe('shrinking on real clusters', () => {
     assert.equal(led.tried[0], lead);
     assert.deepEqual(sizeOf(led.scenario), [1, 1]);
     assert.ok(led.now < blind.now / 2, `${led.now} ms and ${blind.now} ms`);
+  });
+
+  it('should not call a fault needed that a lead has added', async () => {
+    const plan = { family: 'slow-link', kind: 'n1', parameters: { delayMs: 400, nodes: ['n1'] } };
+    const fault = { id: 0, start: 0, end: 500, plan };
+    const lead = { ...FIRST, operations: FIRST.operations.slice(0, 1), faults: [fault] };
+    const isSlowOrBusy = failing(({ operations, faults }) => faults.length > 0 || operations.length > 100);
+    const shrink = async (faults) => {
+      const shrunk = await shrunkBy(isSlowOrBusy, { scenario: { ...FIRST, faults }, leads: [lead] });
+      return [sizeOf(shrunk.scenario)[1], shrunk.finished, shrunk.needsEachFault];
+    };
+    assert.deepEqual(await shrink([]), [1, true, false]);
+    assert.deepEqual(await shrink([fault]), [1, true, true]);
   });
 
   it('should not believe a failure that only old data causes', async () => {
