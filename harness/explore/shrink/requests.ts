@@ -7,7 +7,6 @@
  */
 import { getOrInsert } from '../../base/collections.ts';
 import { listScalars } from '../../base/json.ts';
-import { waitsIn } from '../../history/recovery.ts';
 import type { ScheduledFault } from '../../run/faults/schedule.ts';
 import { isShortList } from '../../run/repro/recipe.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
@@ -23,12 +22,11 @@ const CULPRITS_MAX = 8;
 const DELAY_MS = 100;
 
 /**
- * None if the problem has no time, or if the application did not recover, which only further load shows.
+ * None if the problem has no time, or if the scenario has no list of operations.
  *
  * @param seeds for more tries of the leads with faults, which affect other statements under each seed
  */
 export function listRequestLeads(run: FailedRun, seeds: readonly string[]): Scenario[] {
-  if (waitsIn(run.history).some(({ value }) => value.stuck !== undefined)) return [];
   const clues = readClues(run, Infinity);
   const culprits = clues === undefined ? [] : findCulprits(clues, run).slice(-CULPRITS_MAX);
   if (clues === undefined || culprits.length === 0) return [];

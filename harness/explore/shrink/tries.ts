@@ -8,8 +8,9 @@ import { readJson } from '../../base/files/json-file.ts';
 import { type Json, canonical, defined } from '../../base/json.ts';
 import type { Runtime } from '../../cluster/cluster.ts';
 import type { FaultPlan } from '../../cluster/fault.ts';
+import { RECOVERY } from '../../history/recovery.ts';
 import { type Kind, findKind } from '../../run/kind.ts';
-import { asItRan, type Scenario } from '../../run/repro/scenario.ts';
+import { asItRan, asRecorded, type Scenario } from '../../run/repro/scenario.ts';
 import { RUN_FILES } from '../../store/directory.ts';
 import type { RunRecord } from '../../store/reporter.ts';
 import { KeptCluster, leftClean, mayKeep, mayRestore, usedOnlyKeys } from '../evaluate/kept-cluster.ts';
@@ -32,7 +33,8 @@ export function tryOf(given: Scenario, { directory, record }: WrittenRun, kind?:
   const outcome = outcomeOfRun(record);
   const check = results.checks.find(({ checker }) => checker === outcome.failure?.kind);
   const problem = pickProblem(check?.problems ?? []);
-  const scenario = asItRan(given, history);
+  // Only further load shows that a system does not recover. Any other failure of such a run has its few operations.
+  const scenario = (check?.checker === RECOVERY ? asItRan : asRecorded)(given, history);
   const run = problem && { scenario, history, problem, struck: struckIn(directory) };
   const leads = run ? listLeads(run, given, kind) : [];
   const hasJudged = (check?.examined?.judged ?? 0) > 0;

@@ -17,6 +17,7 @@ import { failsAlike, reproOf, type ShrinkProgress } from '../../explore/shrink/s
 import { isSmaller } from '../../explore/shrink/size.ts';
 import { Tries, tryOf } from '../../explore/shrink/tries.ts';
 import { isClient } from '../../history/operation.ts';
+import { RECOVERY } from '../../history/recovery.ts';
 import { findKind } from '../../run/kind.ts';
 import { countRepeats, summarizeRecipe } from '../../run/repro/recipe.ts';
 import { type Repro, nameSimulator } from '../../run/repro/repro.ts';
@@ -119,7 +120,8 @@ async function findLeads(
   const table = {
     program: simulatedLeads,
     server: simulatedServerLeads,
-    application: simulatedApplicationLeads,
+    // Only further load shows that an application does not recover.
+    application: failure.kind === RECOVERY ? simulatedLeads : simulatedApplicationLeads,
   };
   const listLeads = await pickForSimulation(testbed, scenario.variant, table);
   return { scenarios: listLeads(scenario, record.history, problem), symptoms };
