@@ -1,0 +1,35 @@
+import assert from 'node:assert/strict';
+import { tryOf } from '../../../../../harness/explore/shrink/tries.ts';
+import { madeUp } from '../scenarios.ts';
+
+describe('the leads of an application that never recovered', () => {
+  const wait = { healed: 1e9, limit: 1e9, stuck: ['invite'] };
+  const history = [
+    { ms: 100, process: 0, type: 'invoke', f: 'invite', value: 'ann' },
+    { ms: 105, process: 1, type: 'invoke', f: 'invite', value: 'ann' },
+    { ms: 120, process: 0, type: 'ok', f: 'invite', value: 1, node: 'app-1' },
+    { ms: 125, process: 1, type: 'ok', f: 'invite', value: 2, node: 'app-2' },
+    { ms: 9000, process: 'nemesis', type: 'info', f: 'recovery', value: wait },
+  ].map(({ ms, ...entry }, index) => ({ ...entry, index, time: ms * 1e6 }));
+  const planned = { ...madeUp('1'), operations: undefined, nodes: ['db', 'app-1', 'app-2'], faults: [] };
+
+  function findLeads(checker: string): object[] {
+    const problems = [{ title: 'Wrong', explanation: '', operations: [0, 1] }];
+    const checks = [{ checker, valid: false, summary: 'Wrong.', problems }];
+    const results = { valid: false, checks, claims: [], faults: [], harnessProblems: [], durationNs: 9e9 };
+    const run = { directory: import.meta.dirname, record: { results, history, logs: {} } };
+    return tryOf(planned, run, 'application').leads;
+  }
+
+  it('should list the requests that broke an invariant', () => {
+    const [{ operations }] = findLeads('invariants');
+    assert.deepEqual(
+      operations.map(({ at, f, value }) => `${f} ${value} at ${at}`),
+      ['invite ann at 0', 'invite ann at 0'],
+    );
+  });
+
+  it('should be missing if recovery is the failure, which only further load shows', () => {
+    assert.deepEqual(findLeads('recovery'), []);
+  });
+});
