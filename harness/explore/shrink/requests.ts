@@ -56,7 +56,10 @@ export function listRequestLeads(run: FailedRun, seeds: readonly string[]): Scen
   const asRan = (kept: readonly Step[], during = touching): Scenario => trim(withFaults(list(kept), during));
   const together = (kept: readonly Step[]): Scenario => trim(list(startTogether(kept)));
   const isRace = groupOverlapping(culprits).length < culprits.length;
-  const delayed = (kept: readonly Step[]): Scenario[] => (isRace ? [withDelays(together(kept))] : []);
+  // An instance that has served nothing yet falls behind by more than the delays, so all requests also go to one.
+  const instances = isRace ? [undefined, culprits[0].call.completion?.node] : [];
+  const delayed = (kept: readonly Step[]): Scenario[] =>
+    instances.map((node) => withDelays(trim(listAlone(run.scenario, startTogether(kept), steps, node))));
   const byChance = (kept: readonly Step[]): Scenario[] => [
     ...delayed(kept),
     ...(touching.length > 0 ? [asRan(kept)] : []),
@@ -123,13 +126,17 @@ function startTogether(steps: readonly Step[]): Step[] {
   );
 }
 
-/** Only these requests, without faults. A client stays with its instance, so each gets the first free one there. */
-function listAlone(scenario: Scenario, kept: readonly Step[], all: readonly Step[]): Scenario {
+/**
+ * Only these requests, without faults. A client stays with its instance, so each gets the first free one there.
+ *
+ * @param node the instance for all requests, in place of their own
+ */
+function listAlone(scenario: Scenario, kept: readonly Step[], all: readonly Step[], node?: string): Scenario {
   const nodes = new Map(all.map(({ operation, call }) => [operation.thread, call.completion?.node]));
   const free = [...nodes.keys()].sort((a, b) => a - b);
   const takeThread = (thread: number): number =>
     free.splice(
-      free.findIndex((other) => nodes.get(other) === nodes.get(thread)),
+      free.findIndex((other) => nodes.get(other) === (node ?? nodes.get(thread))),
       1,
     )[0];
   const threads = new Map<number, number>();

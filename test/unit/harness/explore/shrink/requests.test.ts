@@ -48,6 +48,14 @@ describe('the leads of an application', () => {
     assert.equal(format(second), 'accept ann at 250 by 0, accept ann at 250 by 2, delay');
   });
 
+  it('should also put culprits of two instances on one, where they start equally cold', () => {
+    const leads = listRequestLeads(failedRun(requests, { at: [5000, 5010] }), []);
+    assert.deepEqual(leads.slice(1, 3).map(format), [
+      'accept ann at 250 by 0, accept bob at 250 by 1, delay',
+      'accept ann at 250 by 0, accept bob at 250 by 2, delay',
+    ]);
+  });
+
   it('should add the successful request with their value, and then those that share none', () => {
     const sets = listRequestLeads(failedRun(requests, race), []).map(({ operations }) =>
       operations.map(({ f, value }) => `${f} ${value}`).join(', '),
