@@ -77,6 +77,8 @@ const RELIABLE: Bar = { failures: 3, misses: 1 };
 const ONCE: Bar = { failures: 1, misses: 1 };
 /** The most of the budget for the lists that one recipe suggests: the first recipe, and each later one. */
 const LISTING_SHARE = { first: 0.25, later: 0.1 };
+/** A start can take ten seconds, so with a small budget the first lists get this much, or half of it. */
+const FIRST_LISTING_MS = 60_000;
 /** Tries of a lead before anything is measured, and the most tries of any candidate. */
 const TRIES = { first: 2, most: 6 };
 /** The accepted chance to miss a candidate that fails as often as the measured scenario. */
@@ -140,7 +142,8 @@ class Shrinker {
   }
 
   async #shrinkRecipe(): Promise<void> {
-    if (await this.#findsList(LISTING_SHARE.first)) return;
+    const least = Math.min(0.5, FIRST_LISTING_MS / this.#options.budgetMs);
+    if (await this.#findsList(Math.max(least, LISTING_SHARE.first))) return;
     const recipes: Pass = () => offer(this.#best.leads);
     const lighter: Pass = (best) =>
       offer(lighterLoad(best, (1000 * this.#best.outcome.operations) / best.timeLimitMs));

@@ -216,6 +216,17 @@ describe('shrinking a recipe', () => {
     assert.deepEqual(sizeOf(scenario), [1, 1]);
   });
 
+  it('should give slow lists half of a small budget before it tries less load', async () => {
+    // Each try takes 12 s.
+    const operations = [{ ...FIRST.operations[0], at: 11_000 }];
+    const leads = [...'12345678'].map((seed) => ({ ...FIRST, seed, faults: [], operations }));
+    const { tried } = await shrunkBy(failing(isLoad), { scenario: recipe, leads, budgetMs: 100_000 });
+    assert.equal(
+      tried.findIndex((one) => one.operations === undefined),
+      5,
+    );
+  });
+
   it('should keep the least load that fails if no list does, and measure it', async () => {
     const { scenario, fails, finished } = await shrunkBy(failing(isLoad), options);
     assert.deepEqual(scenario, { ...recipe, faults: [], concurrency: 25, timeLimitMs: 5000 });
