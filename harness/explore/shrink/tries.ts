@@ -28,7 +28,12 @@ const UNCONFIRMED_MAX = 2;
 const plansShape = z.array(z.object({ family: z.string(), kind: z.string(), parameters: z.json() }));
 
 /** A finished run of this scenario as a try on a fresh cluster. */
-export function tryOf(given: Scenario, { directory, record }: WrittenRun, kind?: Kind['name']): Try {
+export function tryOf(
+  given: Scenario,
+  { directory, record }: WrittenRun,
+  kind: Kind['name'],
+  runtime: Runtime,
+): Try {
   const { history, results } = record;
   const outcome = outcomeOfRun(record);
   const check = results.checks.find(({ checker }) => checker === outcome.failure?.kind);
@@ -36,14 +41,16 @@ export function tryOf(given: Scenario, { directory, record }: WrittenRun, kind?:
   // Only further load shows that a system does not recover. Any other failure of such a run has its few operations.
   const scenario = (check?.checker === RECOVERY ? asItRan : asRecorded)(given, history);
   const run = problem && { scenario, history, problem, struck: struckIn(directory) };
-  const leads = run ? listLeads(run, given, kind) : [];
+  const leads = run ? listLeads(run, given, kind, runtime) : [];
   const hasJudged = (check?.examined?.judged ?? 0) > 0;
   return { outcome, leads, hasJudged, isFresh: true };
 }
 
-function listLeads(run: FailedRun, given: Scenario, kind?: Kind['name']): Scenario[] {
+function listLeads(run: FailedRun, given: Scenario, kind: Kind['name'], runtime: Runtime): Scenario[] {
   const leads = realLeadsOf(run, given);
   if (kind === 'application') return [...listRequestLeads(run, []), ...leads];
+  // A system that was running before gets only the faults that its owner has asked for.
+  if (runtime.name === 'running' || !runtime.abilities.has('delay')) return leads;
   // The evidence first gets its chance without an added fault.
   return leads.toSpliced(1, 0, ...listLagLeads(run));
 }
@@ -150,7 +157,7 @@ export class Tries implements Trier {
         reporters: [],
         signal: this.#signal,
       });
-      return { tried: tryOf(scenario, run, this.#kind), record: run.record };
+      return { tried: tryOf(scenario, run, this.#kind, this.#runtime), record: run.record };
     } finally {
       rmSync(store, { recursive: true, force: true });
     }

@@ -140,7 +140,9 @@ async function shrinkOnClusters(
   const tries = new Tries(testbed, runtime, signal);
   try {
     const isStored = directory !== undefined && record?.plan.runtime === runtime.name;
-    let first = isStored ? tryOf(given, { directory, record }, name) : await tries.attempt(given, true);
+    let first = isStored
+      ? tryOf(given, { directory, record }, name, runtime)
+      : await tries.attempt(given, true);
     const misses: Outcome[] = [];
     while (!failsAlike(first.outcome, { failure })) {
       misses.push(first.outcome);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { tryOf } from '../../../../../harness/explore/shrink/tries.ts';
 import { madeUp } from '../scenarios.ts';
 
-describe('the leads of an application that never recovered', () => {
+describe('the leads of a real run that never recovered', () => {
   const wait = { healed: 1e9, limit: 1e9, stuck: ['invite'] };
   const history = [
     { ms: 100, process: 0, type: 'invoke', f: 'invite', value: 'ann' },
@@ -13,12 +13,12 @@ describe('the leads of an application that never recovered', () => {
   ].map(({ ms, ...entry }, index) => ({ ...entry, index, time: ms * 1e6 }));
   const planned = { ...madeUp('1'), operations: undefined, nodes: ['db', 'app-1', 'app-2'], faults: [] };
 
-  function findLeads(checker: string): object[] {
+  function findLeads(checker: string, kind = 'application', runtime = {}): object[] {
     const problems = [{ title: 'Wrong', explanation: '', operations: [0, 1] }];
     const checks = [{ checker, valid: false, summary: 'Wrong.', problems }];
     const results = { valid: false, checks, claims: [], faults: [], harnessProblems: [], durationNs: 9e9 };
     const run = { directory: import.meta.dirname, record: { results, history, logs: {} } };
-    return tryOf(planned, run, 'application').leads;
+    return tryOf(planned, run, kind, runtime).leads;
   }
 
   it('should list the requests that broke an invariant', () => {
@@ -31,5 +31,13 @@ describe('the leads of an application that never recovered', () => {
 
   it('should be missing if recovery is the failure, which only further load shows', () => {
     assert.deepEqual(findLeads('recovery'), []);
+  });
+
+  it('should slow a link only on a cluster of our own whose runtime can do that', () => {
+    const abilities = new Map([['delay', {}]]);
+    const addsFault = (runtime): boolean =>
+      findLeads('linearizable', 'server', runtime).some(({ faults }) => faults.length > 0);
+    const runtimes = [{ abilities }, { abilities: new Map() }, { abilities, name: 'running' }];
+    assert.deepEqual(runtimes.map(addsFault), [true, false, false]);
   });
 });
