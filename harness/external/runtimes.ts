@@ -6,6 +6,7 @@ import { dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Runtime } from '../cluster/cluster.ts';
 import { UsageError } from '../base/errors.ts';
+import { type Machine, inspectMachine } from '../platform/docker/machine.ts';
 import { loadsTarget, withInstancePrograms } from './app/instance-program.ts';
 import { nameMigration, withMigration } from './app/migration.ts';
 import { withClientProxies } from './client-proxies.ts';
@@ -43,7 +44,11 @@ function seemsSimulable(role: Role): boolean {
 }
 
 /** @param asked the runtime that the user has named, if any */
-function listServiceMakers(system: Service | Roles, asked?: string): Partial<Record<string, Maker>> {
+function listServiceMakers(
+  system: Service | Roles,
+  asked?: string,
+  machine?: Machine,
+): Partial<Record<string, Maker>> {
   const roles = placeRoles(system).map(({ spec }) => spec);
   const inPods = migrating(system, 'docker', async (own, base, target) =>
     (await import('./pods/service.ts')).serviceInPods(withInstancePrograms(own, target, 'docker'), base),
@@ -51,12 +56,17 @@ function listServiceMakers(system: Service | Roles, asked?: string): Partial<Rec
   // The `command` of instances that have an image may be meant for that image, so Docker then takes all nodes.
   const mayMix =
     asked !== undefined || roles.some(({ image, start }) => image === undefined || start !== undefined);
-  const makeProcesses: ServiceMaker = async (own, base, target) =>
-    (await import('./processes/runtime.ts')).serviceAsProcesses(
-      withInstancePrograms(own, target, 'process'),
-      base,
-      mayMix,
-    );
+  const makeProcesses: ServiceMaker = async (own, base, target) => {
+    const { serviceAsProcesses } = await import('./processes/runtime.ts');
+    const programs = withInstancePrograms(own, target, 'process');
+    try {
+      return serviceAsProcesses(programs, base);
+    } catch (error) {
+      if (!mayMix) throw error;
+      // Only now does Docker matter. A connection to its socket can start its daemon.
+      return serviceAsProcesses(programs, base, machine ?? (await inspectMachine()));
+    }
+  };
   const asProcesses = migrating(system, 'process', makeProcesses);
   const docker = roles.every(({ image, start }) => (image ?? start) !== undefined) && { docker: inPods };
   const process = canRunAsProcesses(roles) && { process: asProcesses };
@@ -71,11 +81,15 @@ function listServiceMakers(system: Service | Roles, asked?: string): Partial<Rec
 }
 
 /** By name, the default first. Each is imported only when it is used. */
-function makersOf(system: System, asked?: string): Readonly<Partial<Record<string, Maker>>> {
+function makersOf(
+  system: System,
+  asked?: string,
+  machine?: Machine,
+): Readonly<Partial<Record<string, Maker>>> {
   switch (system.kind) {
     case 'service':
     case 'roles':
-      return listServiceMakers(system, asked);
+      return listServiceMakers(system, asked, machine);
     case 'compose':
       return { docker: async (base) => (await import('./compose/runtime.ts')).composeRuntime(system, base) };
     case 'running':
@@ -114,8 +128,9 @@ export function runtimeOfSystem(
   targetModule: string,
   name: string | undefined,
   variant = '',
+  machine?: Machine,
 ): Promise<Runtime> {
-  const makers = new Map(Object.entries(makersOf(system, name)));
+  const makers = new Map(Object.entries(makersOf(system, name, machine)));
   const names = [...makers.keys()];
   const chosen = name ?? names[0];
   const make = makers.get(chosen);

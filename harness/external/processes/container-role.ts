@@ -6,7 +6,8 @@ import { UsageError } from '../../base/errors.ts';
 import { type Ability, type Runtime, type Way, native } from '../../cluster/cluster.ts';
 import { DISK_ABILITIES } from '../../platform/disk-faults.ts';
 import { findEngine } from '../../platform/docker/engine.ts';
-import { publishesOnLoopback } from '../../platform/docker/reach.ts';
+import type { Machine } from '../../platform/docker/machine.ts';
+import { publishesElsewhere } from '../../platform/docker/reach.ts';
 import { dockerRuntime } from '../../programs/docker/runtime.ts';
 import { launchOf, portNames } from '../launch.ts';
 import { type PlacedRole, findRole, listPeers } from '../roles.ts';
@@ -27,10 +28,11 @@ const PEER = 'peer.invalid';
 export function requireContainable(
   role: PlacedRole<Role>,
   roles: readonly PlacedRole<Role>[],
+  machine: Machine,
   reason: string,
   useDocker: string,
 ): void {
-  const obstacle = findObstacle(role, roles);
+  const obstacle = findObstacle(role, roles, machine);
   if (obstacle === undefined) return;
   throw new UsageError(
     `${role.name}: ${reason}. It cannot run in a container beside local processes either, because ${obstacle}; ` +
@@ -38,10 +40,17 @@ export function requireContainable(
   );
 }
 
-function findObstacle(role: PlacedRole<Role>, roles: readonly PlacedRole<Role>[]): string | undefined {
+function findObstacle(
+  role: PlacedRole<Role>,
+  roles: readonly PlacedRole<Role>[],
+  machine: Machine,
+): string | undefined {
   if ((role.spec.members ?? role.spec.upgrade) !== undefined) return 'it has `members` or an `upgrade`';
   if (namesPeers(role, roles)) return 'it connects to other nodes';
-  return publishesOnLoopback(findEngine()) ? undefined : 'Docker publishes its ports on another machine';
+  // If Docker is missing, the runtime's probe says so.
+  return publishesElsewhere(findEngine(), machine)
+    ? 'Docker publishes its ports on another machine'
+    : undefined;
 }
 
 /** Whether a node is told of another one. It could not reach that: the proxies listen on this machine's loopback. */

@@ -12,6 +12,7 @@ import {
   type Runtime,
   type Way,
 } from '../../cluster/cluster.ts';
+import type { Machine } from '../../platform/docker/machine.ts';
 import { findOnPath } from '../../platform/executable.ts';
 import { HAS_PROC } from '../../platform/process-table.ts';
 import { resolveCommand } from '../../platform/process/command.ts';
@@ -43,8 +44,12 @@ const ABILITIES = new Map<Ability, Way>([
 
 const OF_CONTAINERS: readonly Ability[] = ['loss', 'duplicate', 'reorder', 'cpu', 'memory', 'disk-full'];
 
-/** Throws a UsageError if the service cannot run as local processes. */
-export function serviceAsProcesses(given: Service | Roles, base: string, mayUseContainers = true): Runtime {
+/**
+ * Throws a UsageError if the service cannot run as local processes.
+ *
+ * @param machine without it, no role becomes a container
+ */
+export function serviceAsProcesses(given: Service | Roles, base: string, machine?: Machine): Runtime {
   const roles = placeRoles(given);
   const lacksImage = roles.some(({ spec }) => (spec.image ?? spec.start) === undefined);
   const useDocker = `${lacksImage ? 'give the service an `image` and ' : ''}use --runtime docker`;
@@ -59,10 +64,11 @@ export function serviceAsProcesses(given: Service | Roles, base: string, mayUseC
         program: findProgram(spec, base, name === '' ? 'system' : `${name}: system`, useDocker),
       };
     } catch (error) {
-      if (!(error instanceof UsageError && mayUseContainers && mayBeContainer(role.spec, specs))) throw error;
+      if (!(error instanceof UsageError && machine !== undefined && mayBeContainer(role.spec, specs)))
+        throw error;
       const reason =
         role.spec.command === undefined ? 'it has no command' : error.message.replace(`${name}: `, '');
-      requireContainable(role, roles, reason, useDocker);
+      requireContainable(role, roles, machine, reason, useDocker);
       return { spec: role.spec, program: { reason, base } };
     }
   });
@@ -102,7 +108,7 @@ export function serviceAsProcesses(given: Service | Roles, base: string, mayUseC
 
 /** @param field names the role in messages */
 function findProgram(role: Role, base: string, field: string, useDocker: string): Program {
-  const { command, user, stopSignal } = role;
+  const { command, user, stopSignal, prepareData } = role;
   if (command === undefined)
     throw new UsageError(
       `${field}.command: required to run the nodes as local processes; set it to the program to start`,
@@ -113,6 +119,7 @@ function findProgram(role: Role, base: string, field: string, useDocker: string)
     cwd: base,
     user: findLocalUser(user),
     stopSignal,
+    prepareData,
   };
 }
 

@@ -4,14 +4,13 @@
  * test container answers on a published port, and the harness tries to reach it. That takes under a second per run.
  */
 import { randomUUID } from 'node:crypto';
-import { existsSync } from 'node:fs';
-import { tryReadFile } from '../../base/attempt.ts';
 import { HarnessError, messageOf } from '../../base/errors.ts';
 import { sleep } from '../../base/time.ts';
 import { choosePort, drawPort, PORT_RANGE } from '../../cluster/ports.ts';
 import { Container } from './container.ts';
 import { EngineError, type DockerEngine } from './engine.ts';
 import { CLIENT_PORT } from './layout.ts';
+import { type Machine, inspectMachine } from './machine.ts';
 import { isOwnAddress, type RunNetwork } from './network.ts';
 
 /** Where the engine publishes the client ports of nodes, and how this machine reaches them. */
@@ -103,7 +102,7 @@ export async function findPublishedPorts(
   if (before !== undefined) return before;
   progress(`checking whether ports that ${engine.address} publishes can be reached from here`);
   const tried: string[] = [];
-  for (const ports of candidates(engine)) {
+  for (const ports of candidates(engine, await inspectMachine(engine.address))) {
     const obstacle = await obstacleTo(ports, network, options);
     if (obstacle === undefined) {
       known.set(engine.address, ports);
@@ -125,37 +124,27 @@ export async function findPublishedPorts(
   );
 }
 
-/** Whether ports that the engine publishes on 127.0.0.1 are on this machine, as far as that shows without a trial. */
-export function publishesOnLoopback(engine: DockerEngine): boolean {
-  const [{ reachedAt }, fallback] = candidates(engine) as [PublishedPorts, PublishedPorts?];
+/** Whether the engine publishes its ports on another machine, as far as that shows without a trial. */
+export function publishesElsewhere(engine: DockerEngine, machine: Machine): boolean {
+  if (machine.lacksDocker) return false;
+  const [{ reachedAt }, fallback] = candidates(engine, machine) as [PublishedPorts, PublishedPorts?];
   // A container may have an engine of its own, whose bridge is then one of its devices.
-  return reachedAt === LOCAL.reachedAt || (fallback === LOCAL && existsSync('/sys/class/net/docker0'));
+  return reachedAt !== LOCAL.reachedAt && !(fallback === LOCAL && machine.hasBridge);
 }
 
 /** Addresses at which published ports may be reached, the likeliest first. */
-function candidates({ host }: DockerEngine): PublishedPorts[] {
-  const named = process.env.TESTCONTAINERS_HOST_OVERRIDE;
-  if (named !== undefined && named !== '') return [portsAt('0.0.0.0', named)];
+function candidates(
+  { host }: DockerEngine,
+  { hostOverride, gateway, isContainer }: Machine,
+): PublishedPorts[] {
+  if (hostOverride !== undefined) return [portsAt('0.0.0.0', hostOverride)];
   if (host !== undefined && !/^(?:localhost|127\..*|\[?::1\]?)$/.test(host))
     return [portsAt('0.0.0.0', host)];
   // Docker Desktop forwards ports of its virtual machine to 127.0.0.1. A CI job in a container that was given the
   // engine's socket reaches the engine's machine at its default gateway.
-  const gateway = defaultGateway();
   if (gateway === undefined) return [LOCAL];
   const there = portsAt(gateway, gateway);
-  return existsSync('/.dockerenv') ? [there, LOCAL] : [LOCAL, there];
-}
-
-/** This machine's default gateway, as Linux reports it. */
-function defaultGateway(): string | undefined {
-  const routes = tryReadFile('/proc/net/route')
-    .split('\n')
-    .map((line) => line.split('\t'));
-  const bytes = routes.find(([, destination]) => destination === '00000000')?.[2]?.match(/../g);
-  return bytes
-    ?.reverse()
-    .map((byte) => parseInt(byte, 16))
-    .join('.');
+  return isContainer ? [there, LOCAL] : [LOCAL, there];
 }
 
 /** Publishes a test port as `ports` says. Returns why it cannot be reached, or undefined if it can. */

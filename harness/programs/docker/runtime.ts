@@ -65,7 +65,8 @@ export const dockerRuntime: Runtime = {
       return { available: true, detail: `Docker ${version} at ${engine.address}` };
     } catch (error) {
       const reason = error instanceof EngineError ? error.reason : messageOf(error);
-      return { available: false, detail: `Docker does not respond (${reason})`, remedy: remedyFor(reason) };
+      const state = reason.includes('connect ENOENT') ? 'is missing or not running' : 'does not respond';
+      return { available: false, detail: `Docker ${state} (${reason})`, remedy: remedyFor(reason) };
     }
   },
   create: (plan) => new DockerCluster(plan),

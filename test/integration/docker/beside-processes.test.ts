@@ -5,6 +5,7 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { listenOnLoopback } from '../../../harness/cluster/ports.ts';
 import { staysConnected } from '../../../harness/external/processes/container-ports.ts';
+import { inspectMachine } from '../../../harness/platform/docker/machine.ts';
 import { serviceAsProcesses } from '../../../harness/external/processes/runtime.ts';
 import { findEngine } from '../../../harness/platform/docker/engine.ts';
 import { LABEL } from '../../../harness/platform/docker/labels.ts';
@@ -16,6 +17,7 @@ import { requirePrograms } from '../../support/programs.ts';
 import { requireDocker } from './engine.ts';
 import { remainsOf } from './fixture.ts';
 
+const MACHINE = await inspectMachine();
 const WEB = {
   command: process.execPath,
   ports: ['client'],
@@ -27,7 +29,7 @@ const WEB = {
 
 function besideWeb(db) {
   const roles = { db: { ...db, protocol: 'bytes' }, web: WEB };
-  return new Chatters(serviceAsProcesses({ roles }, '.'), ['db', 'web']);
+  return new Chatters(serviceAsProcesses({ roles }, '.', MACHINE), ['db', 'web']);
 }
 
 describe('a container beside processes', () => {

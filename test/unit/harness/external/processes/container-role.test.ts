@@ -6,7 +6,11 @@ import { SYSTEM } from '../../../../../harness/external/shape.ts';
 
 const start = () => ({});
 const store = (more = {}) => service({ image: 'store', ports: ['http'], ...more });
-const runtimeOf = (options, name = undefined) => runtimeOfSystem(app(options), import.meta.url, name);
+const LAPTOP = { gateway: '192.0.2.1', isContainer: false, hasBridge: true, lacksDocker: false };
+/** A job of a pipeline that was given the socket of its host's Docker. */
+const JOB = { ...LAPTOP, isContainer: true, hasBridge: false };
+const runtimeOf = (options, name = undefined, machine = LAPTOP) =>
+  runtimeOfSystem(app(options), import.meta.url, name, '', machine);
 
 /** The runtime's name, and the roles that are containers beside processes. */
 async function findPlace(options, name = undefined) {
@@ -73,6 +77,24 @@ describe('a service of an application', () => {
       message:
         /^db: it has no command.*ports on another machine; give the service an `image` and use --runtime docker/,
     });
+  });
+
+  for (const [where, machine, runtime] of [
+    ['with Docker Desktop', { ...LAPTOP, hasBridge: false }, 'process'],
+    ['in a container with its own Docker', { ...JOB, hasBridge: true }, 'process'],
+    ["in a container with its host's Docker", JOB, 'docker'],
+    ['if the user names the machine of Docker', { ...LAPTOP, hostOverride: 'docker.invalid' }, 'docker'],
+  ])
+    it(`should run on ${runtime} ${where}`, async () =>
+      assert.equal((await runtimeOf({ uses: { db: store() }, start }, undefined, machine)).name, runtime));
+
+  it('should say that Docker is missing in a container without it', async () => {
+    const options = { uses: { db: store() }, command: 'sh' };
+    await assert.rejects(runtimeOf(options, undefined, JOB), /on another machine/);
+    const runtime = await runtimeOf(options, undefined, { ...JOB, lacksDocker: true });
+    const { detail, remedy } = await runtime.probe();
+    assert.match(detail, /^Docker is missing or not running/);
+    assert.match(remedy, /db needs a container: it has no command$/);
   });
 
   it('should be named in the refusal of each fault that cannot reach a container', async () => {
