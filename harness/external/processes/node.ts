@@ -16,6 +16,7 @@ import { eventually } from '../../base/polling.ts';
 import type { NodeId } from '../../node/program.ts';
 import type { Site } from '../deployment.ts';
 import { type Launch, inheritVariables } from '../launch.ts';
+import type { Service } from '../system.ts';
 import { socketsOf } from './socket-table.ts';
 
 /** Time that a node waits for a port that another program holds. */
@@ -30,6 +31,7 @@ export interface Program {
   readonly cwd: string;
   readonly user: LocalUser | undefined;
   readonly stopSignal: NodeJS.Signals | undefined;
+  readonly prepareData: Service['prepareData'];
 }
 
 export class ServiceNode extends LocalNode {
@@ -86,15 +88,17 @@ export class ServiceNode extends LocalNode {
         this.#marks.openPathTo(directory);
         handOver(directory, user);
       }
+    const env = {
+      ...inheritVariables(),
+      ...(user !== undefined && { HOME: this.config, USER: undefined }),
+      ...this.#launch?.env,
+    };
+    if (this.process === undefined) this.#program.prepareData?.(env, user);
     const incarnation = new NodeProcess({
       ...this.#program,
       node: this.id,
       args: this.#launch?.args ?? [],
-      env: {
-        ...inheritVariables(),
-        ...(user !== undefined && { HOME: this.config, USER: undefined }),
-        ...this.#launch?.env,
-      },
+      env,
       stdio: ['ignore', 'pipe', 'pipe'],
       marks: this.#marks,
     });

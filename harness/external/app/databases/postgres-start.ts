@@ -41,18 +41,24 @@ export function listInitdbAttempts(locale: string | undefined): string[][] {
 
 /** A script for `sh -e`. Its arguments are the directory of the programs, if known, and then those of the server. */
 export function writeStartScript(locale: string | undefined, followsImage: boolean): string {
-  const attempts = listInitdbAttempts(locale).map((flags) => `attempt ${flags.join(' ')}`);
   return `
     PATH=$1:$PATH:$(echo /usr/lib/postgresql/*/bin); shift; cd "\${PGDATA%/*}"
     rm -f "$PGDATA/postmaster.pid"
     ${followsImage ? writeHandover(locale) : ''}
+    ${writeInitScript(locale)}
+    exec postgres -c unix_socket_directories= "$@"`;
+}
+
+/** The part of that script that creates the first data, unless it is there. `initdb` must be on PATH. */
+export function writeInitScript(locale: string | undefined): string {
+  const attempts = listInitdbAttempts(locale).map((flags) => `attempt ${flags.join(' ')}`);
+  return `
     export LC_ALL=C
     attempt() { rm -rf "$PGDATA"; problems="$problems $(initdb "$@" 2>&1 > /dev/null)"; }
     if [ ! -f "$PGDATA/ready" ]; then
       ${attempts.join(' || ')} || { echo "$problems" >&2; exit 1; }
       echo 'host all all all trust' >> "$PGDATA/pg_hba.conf"; touch "$PGDATA/ready"
-    fi
-    exec postgres -c unix_socket_directories= "$@"`;
+    fi`;
 }
 
 /** Other images have a docker-entrypoint.sh too, such as that of Node.js. Only PostgreSQL's have the directory. */

@@ -6,6 +6,7 @@ import { hostAndPort } from '../../../cluster/access.ts';
 import { findLocalUser } from '../../../platform/process/user.ts';
 import type { Placement, System } from '../../system.ts';
 import { withPostgres } from '../queries.ts';
+import { createFirstData } from './initdb-cache.ts';
 import {
   type DatabaseOptions,
   OPTIONS,
@@ -70,10 +71,14 @@ export function postgres(options: PostgresOptions = {}): System<'db'> {
     stopSignal: 'SIGINT',
     count: 1,
     protocol: 'postgres',
-    locate: () => ({
-      args: createArgs(dirname(find()), false),
-      user: findLocalUser('postgres') === undefined ? 'nobody' : 'postgres',
-    }),
+    locate() {
+      const executable = find();
+      return {
+        args: createArgs(dirname(executable), false),
+        user: findLocalUser('postgres') === undefined ? 'nobody' : 'postgres',
+        prepareData: (env, user) => createFirstData(executable, locale, env, user),
+      };
+    },
     findServer: () => ({
       kind: 'postgres',
       executable: find(),

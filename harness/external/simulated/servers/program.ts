@@ -1,13 +1,13 @@
 /** What differs between PostgreSQL and Redis in the simulator: their settings, their user, and their first data. */
 import { spawnSync } from 'node:child_process';
-import { closeSync, openSync, realpathSync, statSync } from 'node:fs';
+import { closeSync, openSync, realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { deserialize, serialize } from 'node:v8';
 import { UsageError } from '../../../base/errors.ts';
 import { findLocalUser } from '../../../platform/process/user.ts';
+import { initializeOnce } from '../../app/databases/initdb-cache.ts';
 import type { ServerProgram } from '../../system.ts';
 import { DataDirectory, type Snapshot } from './data-directory.ts';
-import { DATA_PATH, ENVIRONMENT, buildOnce, writeLibrary } from './library.ts';
+import { DATA_PATH, ENVIRONMENT, writeLibrary } from './library.ts';
 
 /** These only make a start cheaper, so the user's settings replace them. */
 const POSTGRES_DEFAULTS = {
@@ -54,16 +54,13 @@ export function install(
     return { args, data, template: data.read(initialData) };
   }
   const data = new DataDirectory(join(home, 'data'), findLocalUser('postgres') ?? findLocalUser('nobody'));
-  const { size, mtimeMs } = statSync(executable);
-  const initialize = (): Buffer => {
+  const initialize = (): Snapshot => {
     runInitdb(join(dirname(realpathSync(executable)), 'initdb'), initdb, data, home);
-    return serialize(data.read());
+    return data.read();
   };
   const template =
     initialData === undefined
-      ? (deserialize(
-          buildOnce([executable, size, mtimeMs, initdb, describeLocales()], initialize),
-        ) as Snapshot)
+      ? initializeOnce(executable, initdb, initialize)
       : // The statistics depend on the timing of the migration, and would decide when autovacuum runs.
         new Map(data.read(join(initialData, 'pg'))).set('pg_stat', new Map());
   const version = Number((template.get('PG_VERSION') as Buffer).toString());
@@ -75,11 +72,6 @@ export function install(
   };
   const args = Object.entries(all).flatMap(([name, value]) => ['-c', `${name}=${value}`]);
   return { args: ['-D', DATA_PATH, ...args], data, template };
-}
-
-/** A cached cluster does not start once its locale is gone, and would sort unlike a process once it is installed. */
-function describeLocales(): string {
-  return String(spawnSync('locale', ['-a']).stdout);
 }
 
 /** With a fixed clock, process id and randomness, so the cluster has the same identifier on every machine. */
