@@ -43,6 +43,9 @@ const loaded = new Map<string, string>();
 /** CommonJS modules with parameters, by URL. */
 const instances = new Map<string, Exports>();
 let isRegistered = false;
+/** Node.js runs an ES module once for each URL, so this number becomes a part of the URLs of users' modules. */
+let generation = 0;
+let isReloadable = true;
 
 /**
  * Imports a user's module. Rejects like `import`, and also if the module calls `process.exit()` or never finishes
@@ -77,6 +80,18 @@ export function unwrapCommonJs(exports: Exports): Exports {
   return inner?.['__esModule'] === true ? inner : exports;
 }
 
+/** Whether `forgetUserModules` reaches all that users' files have loaded: only ES modules, and only by `import`. */
+export function canReloadUserModules(): boolean {
+  return isReloadable;
+}
+
+/** Makes the next import of each of a user's modules run it again. Packages stay as they are. */
+export function forgetUserModules(): void {
+  generation++;
+  modules.clear();
+  loaded.clear();
+}
+
 /** The code that V8 runs for a module, if that differs from its file. */
 export function getCompiledSource(url: string): string | undefined {
   return loaded.get(url);
@@ -109,8 +124,8 @@ export function registerLoader(): void {
       recordLoadedFile(fileURLToPath(found.url));
       const { parentURL = '' } = context;
       if (parentURL !== import.meta.url && !modules.has(parentURL)) return found;
-      compileUserModule(found.url);
-      return redirectToFacade(specifier, context, found) ?? found;
+      const current = compileInGeneration(found, context);
+      return redirectToFacade(specifier, context, current) ?? current;
     },
     load(url, context, next) {
       const code = modules.get(url);
@@ -157,6 +172,17 @@ export function compileUserModule(url: string): Compiled | undefined {
   if (isSplitbrainFile(file) || !isUserFile(file)) return undefined;
   if (!modules.has(url)) modules.set(url, compileModule(file));
   return modules.get(url);
+}
+
+function compileInGeneration(found: ResolveFnOutput, context: ResolveHookContext): ResolveFnOutput {
+  const code = compileUserModule(found.url);
+  if (!modules.has(found.url)) return found;
+  const followsUrl = code?.format === 'module' && isImport(context);
+  isReloadable &&= followsUrl;
+  if (generation === 0 || !followsUrl) return found;
+  const url = `${found.url}#${generation}`;
+  modules.set(url, code);
+  return { ...found, url };
 }
 
 function redirectToFacade(

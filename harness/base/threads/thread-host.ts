@@ -17,6 +17,7 @@ function start({ module, ...options }: HostStart): Thread<unknown> {
 
 process.on('message', (message) => {
   if (thread === undefined) thread = start(message as HostStart);
+  else if (message === 'idle') thread.idle();
   else thread.post(message);
 });
 // Ctrl-C reaches all processes of a terminal. The parent decides when this one ends.

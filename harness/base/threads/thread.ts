@@ -6,7 +6,7 @@
  * The heap limit of V8 is not enough: one large allocation at that limit aborts the whole process, and typed arrays do
  * not count. So a thread is watched, and ended before it gets there.
  */
-import type { Duplex } from 'node:stream';
+import type { Socket } from 'node:net';
 import { fileURLToPath } from 'node:url';
 import type { Worker } from 'node:worker_threads';
 import { messageOf } from '../errors.ts';
@@ -40,6 +40,8 @@ export interface Thread<Request> {
   end(): Promise<void>;
   /** Lets the process exit while the thread still runs. */
   unref(): void;
+  /** Says that the thread has no work until the next `post`. Watching its memory would only cost CPU time. */
+  idle(): void;
 }
 
 export type Channel<Request> = Pick<Thread<Request>, 'post' | 'end'>;
@@ -77,12 +79,19 @@ export function startThread<Request, Response>(
     hasEnded = true;
   };
   if (worker.stdin !== null) process.stdin.pipe(worker.stdin);
-  if (!isUnwatched) {
-    watchMemory(worker, parentBytes, () => {
+  const watch = (): NodeJS.Timeout | undefined => {
+    if (isUnwatched || hasEnded) return undefined;
+    return watchMemory(worker, parentBytes, () => {
       void worker.terminate();
       ended(OUT_OF_MEMORY);
     });
-  }
+  };
+  let watching = watch();
+  const idle = (): void => {
+    clearInterval(watching);
+    watching = undefined;
+  };
+  worker.on('exit', idle);
   worker.on('message', (message: Response) => {
     if (typeof message === 'object' && message !== null && EXITED in message) ended(String(message[EXITED]));
     else if (!hasEnded) onMessage(message);
@@ -92,12 +101,16 @@ export function startThread<Request, Response>(
   );
   worker.on('exit', (code) => ended(`the worker thread exited with code ${code}`));
   return {
-    post: (message, moved) => worker.postMessage(message, moved),
+    post(message, moved) {
+      watching ??= watch();
+      worker.postMessage(message, moved);
+    },
     async end() {
       hasEnded = true;
       await worker.terminate();
     },
     unref: () => worker.unref(),
+    idle,
   };
 }
 
@@ -107,10 +120,10 @@ const HEAP_SHARE = 0.75;
 /** Memory that stays free for what a thread takes between two looks: a share of all, up to a size. */
 const RESERVE = { share: 0.15, bytes: 512 * MIB };
 
-function watchMemory(worker: Worker, parentBytes: number | undefined, onShort: () => void): void {
+function watchMemory(worker: Worker, parentBytes: number | undefined, onShort: () => void): NodeJS.Timeout {
   const reserve = Math.min(RESERVE.share * memoryLimit(), RESERVE.bytes);
   const before = process.memoryUsage.rss();
-  const timer = setInterval(() => {
+  return setInterval(() => {
     // A thread that has taken little is not to blame for a full machine.
     if (memoryLeft(parentBytes) < Math.min(reserve, process.memoryUsage.rss() - before)) onShort();
     worker.getHeapStatistics().then(
@@ -120,19 +133,25 @@ function watchMemory(worker: Worker, parentBytes: number | undefined, onShort: (
       () => undefined,
     );
   }, WATCH_MS).unref();
-  worker.on('exit', () => clearInterval(timer));
 }
 
-/** The first message to thread-host.ts. All later ones are for its thread. */
+/** The first message to thread-host.ts. Later objects are for its thread, and `'idle'` is that call. */
 export type HostStart = Omit<ThreadOptions<never>, 'onMessage' | 'onEnded'> & { readonly module: string };
 export type HostMessage<Response> = { readonly response: Response } | { readonly why: string };
 
 interface ApartOptions<Response> extends ThreadOptions<Response> {
-  /** Bytes that the thread takes with `readInput`. As `data`, they would be copied five times on their way. */
-  readonly input?: readonly Uint8Array[];
+  /** Opens the pipe for `write`. */
+  readonly hasInput?: boolean;
 }
 
-/** The descriptor of `input`. Standard input would stop blocking as soon as a preloaded module touches it. */
+export interface ThreadApart<Request> extends Channel<Request> {
+  /** Sends bytes that the thread takes with `readInput`. In a message, they would be copied five times. */
+  write(bytes: Uint8Array): void;
+  /** Like `Thread.idle`. Until then, the thread does not keep this process alive either. */
+  idle(): void;
+}
+
+/** The descriptor of that pipe. Standard input would stop blocking as soon as a preloaded module touches it. */
 const INPUT = 3;
 
 /** How V8 and C++ begin their last words. */
@@ -146,9 +165,9 @@ const CRASH = /<--- Last few GCs|FATAL ERROR|# Fatal|terminate called/;
  */
 export function startThreadApart<Request extends object, Response>(
   module: string,
-  { onMessage, onEnded, input, ...options }: ApartOptions<Response>,
+  { onMessage, onEnded, hasInput = false, ...options }: ApartOptions<Response>,
   descriptor = 0,
-): Channel<Request> {
+): ThreadApart<Request> {
   const { fork } = process.getBuiltinModule('node:child_process');
   process.getBuiltinModule('node:module').flushCompileCache();
   const files = Array.from({ length: descriptor + 1 }, (_, at) => (at === descriptor ? at : 'ignore'));
@@ -157,7 +176,7 @@ export function startThreadApart<Request extends object, Response>(
       0,
       1,
       'pipe',
-      input === undefined ? (files.at(INPUT) ?? 'ignore') : 'pipe',
+      hasInput ? 'pipe' : (files.at(INPUT) ?? 'ignore'),
       ...files.slice(INPUT + 1),
       'ipc',
     ],
@@ -185,24 +204,34 @@ export function startThreadApart<Request extends object, Response>(
     if (!hasEnded) onEnded(why ?? `the worker process exited with ${signal ?? `code ${String(code)}`}`);
   });
   // The event `close` reports a process that takes no messages.
-  const post = (message: Request | HostStart): void => void host.send(message, () => undefined);
+  const send = (message: Request | HostStart | 'idle'): void => void host.send(message, () => undefined);
   // A process that could not be started has no `stdio`.
-  const pipe = host.pid === undefined ? null : (host.stdio[INPUT] as Duplex | null);
+  const pipe = host.pid === undefined ? null : (host.stdio[INPUT] as Socket | null);
   pipe?.on('error', () => undefined);
-  for (const bytes of input ?? []) pipe?.write(bytes);
-  pipe?.end();
-  post({ module, ...options, parentBytes: process.memoryUsage.rss() });
+  const setHandles = (how: 'ref' | 'unref'): void => {
+    for (const handle of [host, host.channel, host.stderr as Socket | null, pipe]) handle?.[how]();
+  };
+  send({ module, ...options, parentBytes: process.memoryUsage.rss() });
   return {
-    post,
+    post(message) {
+      setHandles('ref');
+      send(message);
+    },
+    write: (bytes) => void pipe?.write(bytes),
+    idle() {
+      send('idle');
+      setHandles('unref');
+    },
     async end() {
       hasEnded = true;
+      setHandles('ref');
       host.kill('SIGKILL');
       await closed;
     },
   };
 }
 
-/** Waits for the next bytes of the `input` of `startThreadApart`. */
+/** Waits for the next bytes of `ThreadApart.write`. */
 export function readInput(length: number): Uint8Array {
   const bytes = new Uint8Array(length);
   for (let filled = 0; filled < length;) {
@@ -219,6 +248,8 @@ export interface InsideThread<Data, Request, Response> {
   readonly post: (message: Response, moved?: readonly ArrayBuffer[]) => void;
   /** Calls this for each message from now on, and keeps the thread alive until it is ended. */
   readonly listen: (take: (message: Request) => void) => void;
+  /** Waits for the next message, and keeps the thread alive only until then. */
+  readonly receive: () => Promise<Request>;
 }
 
 /** Gives the module that runs in a thread its data, and its channel to the parent. */
@@ -235,5 +266,6 @@ export function insideThread<Data, Request = never, Response = never>(): InsideT
     data: threads.workerData as Data,
     post: (message, moved) => port.postMessage(message, moved),
     listen: (take) => void port.on('message', take),
+    receive: () => new Promise((resolve) => port.once('message', resolve)),
   };
 }

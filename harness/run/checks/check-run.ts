@@ -19,11 +19,10 @@ import { canonical, isJsonObject } from '../../base/json.ts';
 import { OUT_OF_MEMORY, isOutOfMemory, releaseMemory } from '../../base/threads/memory.ts';
 import { timerMs } from '../../base/time.ts';
 import { describeThrown } from '../../base/mistake.ts';
-import { moduleBeside } from '../../base/module-url.ts';
-import { startThreadApart, type Thread } from '../../base/threads/thread.ts';
 import { examinedShape, sanitizeProblem } from '../../store/problem-shape.ts';
 import type { CheckResult, FaultRecord, Gap } from '../../store/results.ts';
 import { findCut, withTimeUp, TIMED_OUT } from '../../history/time-up.ts';
+import { type CheckThread, startCheck } from './check-thread.ts';
 import { isPrefixClosed } from './online-checks.ts';
 import { tellsOfFullDisk } from '../../history/recorder.ts';
 import { hideInTexts } from '../../base/passwords.ts';
@@ -57,31 +56,10 @@ export interface PackedRequest extends Omit<CheckRequest, 'history'> {
   readonly entryCount: number;
 }
 
-export interface CheckWork {
-  /** The serialized PackedRequest. The process around the thread passes it on without decoding it. */
-  readonly request: Uint8Array;
-  /** The index of the first checker to run. */
-  readonly first: number;
-  readonly timeoutMs: number;
-}
-
-type CheckThread = Pick<Thread<never>, 'end'>;
-
-/** Messages from a thread. Each result is sent as it comes, so that it is not lost at the deadline. */
-export type CheckMessage =
-  | { readonly kind: 'plan'; readonly checkers: readonly string[] }
-  | { readonly kind: 'begun'; readonly checker: string }
-  | { readonly kind: 'crashed'; readonly why: string }
-  /** Without a result if the checker does not apply. */
-  | { readonly kind: 'result'; readonly checker: string; readonly result: CheckResult | undefined };
-
 /** Default time limit for all checks of a run together. */
 export const CHECK_LIMIT_MS = 120_000;
 /** The name of the placeholder result that stands for all checks if none has begun. */
 export const ALL_CHECKERS = 'checkers';
-/** Beyond this heap the checks are `unknown`. */
-const HEAP_MIB = 4096;
-const YOUNG_MIB = 24;
 /** Checkers stop by themselves after this share of the time. The rest is for sending their findings. */
 const OWN_SHARE = 0.9;
 /** After a checker has used this share of the remaining time, another thread takes the checkers after it. */
@@ -107,6 +85,7 @@ export async function checkRun(request: CheckRequest, signal?: AbortSignal): Pro
 
 /** The threads that check one run, and their results so far. */
 class Checks {
+  readonly #targetModule: string;
   readonly #request: Uint8Array;
   readonly #blocks: readonly Uint8Array[];
   readonly #timeoutMs: number;
@@ -126,15 +105,16 @@ class Checks {
     this.#blocks = blocks.map(({ bytes }) => bytes);
     const blockSizes = this.#blocks.map(({ length }) => length);
     this.#request = serialize({ ...request, blockSizes, entryCount: history.length } satisfies PackedRequest);
+    this.#targetModule = request.targetModule;
     this.#timeoutMs = request.timeoutMs;
     this.#end = end;
     this.#addThread();
   }
 
-  /** Ends all threads. Checks without a result are `unknown` for this reason. */
+  /** Releases all threads. Checks without a result are `unknown` for this reason. */
   close(why: string): CheckResult[] {
     clearTimeout(this.#waiting);
-    for (const thread of this.#threads) void thread.end();
+    for (const thread of this.#threads) thread.release();
     return this.#planned.flatMap((name) =>
       this.#results.has(name) ? (this.#results.get(name) ?? []) : unfinishedResult(name, why, this.#tookMs),
     );
@@ -153,16 +133,14 @@ class Checks {
     clearTimeout(this.#waiting);
     if (this.#next >= this.#planned.length) return;
     let last: string | undefined;
-    const lost = (why: string): void => this.#lost(thread, last, `the check ended early: ${why}`);
-    const thread = startThreadApart<never, CheckMessage>(moduleBeside(import.meta.url, './check-worker'), {
-      data: { request: this.#request, first: this.#next, timeoutMs: this.#leftMs * OWN_SHARE },
-      input: this.#blocks,
-      heapMib: HEAP_MIB,
-      youngMib: YOUNG_MIB,
+    const work = { request: this.#request, first: this.#next, timeoutMs: this.#leftMs * OWN_SHARE };
+    const thread = startCheck({
+      targetModule: this.#targetModule,
+      work,
+      blocks: this.#blocks,
       onMessage: (message) => {
         if (message.kind === 'plan') this.#planned = message.checkers;
         else if (message.kind === 'result') this.#take(message.checker, message.result);
-        else if (message.kind === 'crashed') lost(message.why);
         else if (thread !== this.#newest) this.#lost(thread, undefined, 'the check could not begin');
         else {
           this.#next++;
@@ -174,7 +152,7 @@ class Checks {
           );
         }
       },
-      onEnded: lost,
+      onEnded: (why) => this.#lost(thread, last, `the check ended early: ${why}`),
     });
     this.#threads.add(thread);
     this.#newest = thread;
@@ -187,7 +165,7 @@ class Checks {
 
   /** Drops a thread that died or was overtaken. One that began no check is not replaced: the next would fail too. */
   #lost(thread: CheckThread, last: string | undefined, why: string): void {
-    void thread.end();
+    thread.release();
     this.#threads.delete(thread);
     if (last !== undefined) {
       this.#take(last, unfinishedResult(last, why, this.#tookMs));

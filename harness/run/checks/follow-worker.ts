@@ -2,16 +2,18 @@
  * The thread in which checks follow a run (see follow.ts). It loads the checks by name and shows them every entry.
  */
 import type { Operation } from '../../history/operation.ts';
-import { type Block, unpack } from '../../history/formats/packed.ts';
+import type { Block } from '../../history/formats/packed.ts';
 import { insideThread } from '../../base/threads/thread.ts';
 import { shortenOwnImports } from '../../base/loading/own-imports.ts';
-import { collectCheckers } from './checkers.ts';
 import type { FollowMessage, FollowTask } from './follow.ts';
-import { OnlineChecks } from './online-checks.ts';
-import { PrefixChecks } from './prefix-checks.ts';
 
 const { data: task, post, listen } = insideThread<FollowTask, readonly Block[], FollowMessage>();
 shortenOwnImports();
+// Static imports would be resolved before the shortcut is there.
+const { unpack } = await import('../../history/formats/packed.ts');
+const { collectCheckers } = await import('./checkers.ts');
+const { OnlineChecks } = await import('./online-checks.ts');
+const { PrefixChecks } = await import('./prefix-checks.ts');
 const { findWorkload, loadTarget } = await import('../load-target.ts');
 const target = await loadTarget(task.targetModule);
 const checkers = collectCheckers(target, findWorkload(target, task.workload));
