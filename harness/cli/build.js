@@ -1,21 +1,22 @@
 /**
- * The second step of `npm run build`: bundles `splitbrain check` and its threads, each into one file beside its module
- * in dist/. Node.js needs half a millisecond for each module, so loading them one by one takes longer than most checks.
- * This file is plain JavaScript, because an installation from git may run it with an old Node.
+ * The second step of `npm run build`: writes the chunks (build/chunks.ts), and bundles `splitbrain check` and its
+ * threads, each into one file beside its module in dist/. Most checks are so short that even the chunks would take
+ * longer. A user's code cannot share the classes of those bundles, so the launcher takes them only if no model of a
+ * user's will be loaded.
  *
- * Everything else stays in modules. Node programs are bundled from them, coverage counts by file, and a user's code
- * must share their classes. So the launcher takes the bundle only if no model of a user's will be loaded.
+ * This file is plain JavaScript, because an installation from git may run it with an old Node.
  */
 import { hash } from 'node:crypto';
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { fileURLToPath, pathToFileURL } from 'node:url';
 import { build } from 'esbuild';
 
 const DIST = fileURLToPath(new URL('../../dist/', import.meta.url));
 const LICENCE = new URL('LICENSE', import.meta.resolve('commander'));
 const inDist = (path) => join(DIST, `${path}.js`);
 const MAIN = inDist('harness/cli/main');
+const COMMANDS = inDist('harness/cli/commands');
 const CHECK = inDist('harness/cli/check/command');
 const THREADS = ['harness/tasks/check/worker', 'checkers/linearizable/worker'].map(inDist);
 /** Code that loads targets stays outside. So do the classes of errors, which it shares with the bundle. */
@@ -34,7 +35,7 @@ function ownModules(entry) {
     setup(bundler) {
       bundler.onResolve({ filter: /^\./ }, ({ path, importer, kind }) => {
         const file = join(dirname(importer), path);
-        const isOtherCommand = importer === MAIN && kind === 'dynamic-import' && file !== CHECK;
+        const isOtherCommand = importer === COMMANDS && kind === 'dynamic-import' && file !== CHECK;
         if (isOtherCommand || OUTSIDE.includes(file)) return { path: fromBundle(file), external: true };
         return undefined;
       });
@@ -86,6 +87,9 @@ cpSync(join(DIST, '..', TURNS), join(DIST, TURNS), { recursive: true });
 
 // Earlier manuals tell users to copy the examples from this folder of the package, and npm packs no links.
 cpSync(join(DIST, '../targets/external'), join(DIST, '../targets/outside'), { recursive: true });
+
+const { writeChunks } = await import(pathToFileURL(inDist('harness/cli/build/chunks')).href);
+await writeChunks();
 
 for (const entry of THREADS) await bundle(entry, { format: 'esm' });
 // The command is a function, which bundled.ts calls. Code from its cache cannot use import().

@@ -38,7 +38,6 @@ Exit codes: 0 every tested claim held, 1 a claim was violated, 2 a claim is unkn
 
 export function capCommand(): Command {
   return addRunOptions(new Command('cap'))
-    .description('measure the consistency and availability of targets under each fault type')
     .argument(
       '[target...]',
       'built-in targets (see splitbrain list) or paths of target files (default: all built-in targets)',

@@ -12,7 +12,6 @@ Exit codes: 0 everything that it found was removed, 2 something is in use and wa
 
 export function cleanCommand(): Command {
   return new Command('clean')
-    .description('remove the Docker images that splitbrain built, and what killed runs left behind')
     .option('--dry-run', 'list what would be removed, without removing anything')
     .addHelpText('after', HELP)
     .action(async ({ dryRun = false }: { readonly dryRun?: boolean }) => {

@@ -53,7 +53,6 @@ Exit codes: 0 the correct Raft passed and the broken one was caught, 1 otherwise
 
 export function demoCommand(): Command {
   return new Command('demo')
-    .description('see how it works: a correct Raft passes, a broken one is caught')
     .option('--runtime <name>', 'docker or process (default: docker if Docker is running)')
     .option('--out <directory>', 'results directory, in which each run gets its own folder', 'store')
     .addOption(verboseOption())

@@ -62,7 +62,6 @@ async function runDoctor(options: DoctorOptions): Promise<void> {
 
 export function doctorCommand(): Command {
   return new Command('doctor')
-    .description('check that this machine can run tests (Node.js, Docker, disk, memory), and suggest fixes')
     .option('--fix', 'install and start Docker, build the base image, and remove leftover containers')
     .addOption(
       new Option(

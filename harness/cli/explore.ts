@@ -60,7 +60,6 @@ Exit codes: 0 no failure, 1 a failure, 2 unknown: more than half of the runs wer
 
 export function exploreCommand(): Command {
   return addRunOptions(new Command('explore'))
-    .description('run a target many times, with different random faults, until a run fails')
     .argument(
       '<target>',
       'the system to test: a built-in target (see splitbrain list) or the path of a target file',

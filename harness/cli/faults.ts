@@ -39,7 +39,6 @@ async function show(target: string | undefined, { param, json, markdown }: Fault
 export function faultsCommand(): Command {
   const { type, help } = RUN_OPTIONS.param;
   return new Command('faults')
-    .description('show which faults each runtime can inject, and how')
     .argument('[target]', 'show only the faults that can be injected into this target')
     .option('--param <name=value>', help, type.collect)
     .option('--json', 'print JSON')

@@ -25,9 +25,6 @@ function init(options: InitOptions): void {
 
 export function initCommand(): Command {
   return new Command('init')
-    .description(
-      'set up a project: create an example target, a suite configuration and, with --ci, a pipeline',
-    )
     .addOption(
       new Option('--ci <system>', 'also create a pipeline that runs the suite in this CI system').choices(
         Object.keys(PIPELINES),

@@ -45,7 +45,6 @@ function renderNamed(name: string, all: readonly Section[]): string {
 
 export function listCommand(): Command {
   return new Command('list')
-    .description('list targets, variants, workloads, faults, runtimes, models and reports')
     .argument('[name]', 'show only the item with this name, including its operations')
     .option('--json', 'print JSON')
     .addHelpText('after', EXAMPLES)

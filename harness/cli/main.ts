@@ -5,6 +5,7 @@ import { hidePasswords } from '../base/passwords.ts';
 import { exitNow, guardCommand, setFinalExitCode } from '../base/threads/exit-guard.ts';
 import { printableLines } from '../base/words.ts';
 import { version } from '../base/version.ts';
+import { COMMANDS } from './commands.ts';
 import { groupOptions, listCommandsFirst } from './common/help.ts';
 
 const EXAMPLES = `
@@ -29,50 +30,6 @@ Exit codes: 0 pass, 1 fail, 2 unknown, 254 bad usage or configuration, 255 split
 /** How long a finished command waits for abandoned work. */
 const ABANDONED_MS = 1000;
 
-/** The commands by group, in the order of the help. Loading all of them takes longer than many a command does. */
-const GROUPS: Readonly<Record<string, Record<string, () => Promise<Command>>>> = {
-  'Get started:': {
-    demo: async () => (await import('./demo.ts')).demoCommand(),
-    init: async () => (await import('./init.ts')).initCommand(),
-    races: async () => (await import('./races.ts')).racesCommand(),
-    list: async () => (await import('./list.ts')).listCommand(),
-    faults: async () => (await import('./faults.ts')).faultsCommand(),
-  },
-  'Run tests:': {
-    test: async () => (await import('./test.ts')).testCommand(),
-    explore: async () => (await import('./explore.ts')).exploreCommand(),
-    check: async () => (await import('./check/command.ts')).checkCommand(),
-    cap: async () => (await import('./cap.ts')).capCommand(),
-    maelstrom: async () =>
-      (await import('./maelstrom/command.ts')).maelstromCommand((await import('./serve.ts')).serveCommand()),
-  },
-  'Investigate a failure:': {
-    replay: async () => (await import('./replay/command.ts')).replayCommand(),
-    shrink: async () => (await import('./shrink.ts')).shrinkCommand(),
-    report: async () => (await import('./report.ts')).reportCommand(),
-    serve: async () => (await import('./serve.ts')).serveCommand(),
-  },
-  'Gate merges in CI:': {
-    suite: async () => (await import('./suite/command.ts')).suiteCommand(),
-    merge: async () => (await import('./suite/command.ts')).mergeCommand(),
-    keep: async () => (await import('./suite/command.ts')).keepCommand(),
-    pod: async () => (await import('./suite/command.ts')).podCommand(),
-  },
-  'Use a cluster by hand:': {
-    up: async () => (await import('./up.ts')).upCommand(),
-    dfs: async () => (await import('../../targets/dfs/command/command.ts')).dfsCommand(),
-    job: async () => (await import('../../targets/batch/command/command.ts')).jobCommand(),
-  },
-  'Maintain this machine:': {
-    doctor: async () => (await import('./doctor.ts')).doctorCommand(),
-    clean: async () => (await import('./clean.ts')).cleanCommand(),
-  },
-};
-
-const COMMANDS = Object.entries(GROUPS).flatMap(([group, commands]) =>
-  Object.entries(commands).map(([name, load]) => ({ name, group, load })),
-);
-
 function selectCommands(first: string): typeof COMMANDS {
   if (first === '--version' || first === '-V') return [];
   const named = COMMANDS.filter(({ name }) => name === first);
@@ -85,8 +42,11 @@ export async function program(first = ''): Promise<Command> {
     .description('Tests distributed systems for correctness: real clusters, real faults, checked histories.')
     .version(version())
     .addHelpText('after', EXAMPLES);
-  for (const { name, group, load } of selectCommands(first))
-    root.addCommand((await load()).helpGroup(group), { hidden: name === 'pod' });
+  const isListing = first === '--help' || first === '-h';
+  for (const { name, group, usage, description, load } of selectCommands(first)) {
+    const command = isListing ? new Command(`${name} ${usage}`.trim()) : await load();
+    root.addCommand(command.description(description).helpGroup(group), { hidden: name === 'pod' });
+  }
   root.commandsGroup('Get started:').helpCommand(true);
   listCommandsFirst(root);
   configure(root, root.name());

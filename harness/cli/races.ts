@@ -35,7 +35,6 @@ Exit codes: 0 pass, 1 fail, 2 unknown, 254 bad usage or configuration, 255 the h
 
 export function racesCommand(): Command {
   return addRunOptions(new Command('races'))
-    .description("find an application's race conditions, without writing invariants")
     .argument('<target>', 'the path of a target file whose system is an app(…)')
     .option(
       '--record [command]',

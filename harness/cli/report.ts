@@ -17,7 +17,6 @@ A run that was killed is checked first. Its verdict is FAIL if it shows a violat
 
 export function reportCommand(): Command {
   return new Command('report')
-    .description('regenerate the reports of a run, or the overview page of a results directory')
     .argument('<run>', 'a run directory such as store/latest, or a whole results directory')
     .option('--format <names>', 'report formats to write, comma-separated (default: all)')
     .option(

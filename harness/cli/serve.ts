@@ -28,7 +28,6 @@ interface ServeOptions {
 
 export function serveCommand(): Command {
   return new Command('serve')
-    .description('browse, watch, compare, download and delete runs in the browser')
     .argument('[store]', 'results directory to serve', 'store')
     .option('-p, --port <number>', 'port to listen on; 0 picks a free port', '8080')
     .option('-b, --host <address>', 'the address to listen on', '127.0.0.1')

@@ -29,7 +29,6 @@ Exit codes: 0 the run does not fail, so there is nothing to shrink, 1 it fails, 
 
 export function shrinkCommand(): Command {
   return new Command('shrink')
-    .description('reduce a failing run to a minimal one, and save it as repro.json')
     .argument('<run>', "a run's directory, such as store/latest, or a repro.json")
     .option(
       '--budget <duration>',

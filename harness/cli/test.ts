@@ -51,7 +51,6 @@ Exit codes: 0 pass, 1 fail, 2 unknown, 254 bad usage or configuration, 255 the h
 
 export function testCommand(): Command {
   return addRunOptions(new Command('test'))
-    .description('run a target under faults, check its history, write a report')
     .argument(
       '<target>',
       'the system to test: a built-in target (see splitbrain list) or the path of a target file',

@@ -20,7 +20,6 @@ Standard output has a line for each node: its name and its address. Ctrl-C remov
 
 export function upCommand(): Command {
   return addClusterOptions(new Command('up'), 'as in test')
-    .description("start a target's cluster and print its addresses; it runs until Ctrl-C")
     .argument('<target>', 'name of a built-in target (see splitbrain list), or the path of your target file')
     .option('--nodes <number>', 'number of nodes (default: set by the target)')
     .option('--spares <number>', 'number of extra nodes that start outside the cluster and can join later')

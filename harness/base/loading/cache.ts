@@ -4,7 +4,7 @@
  */
 
 // An `import` would load all that these modules offer, which takes several milliseconds.
-const { readFileSync, renameSync, writeFileSync } = process.getBuiltinModule('node:fs');
+const { readFileSync, renameSync, statSync, writeFileSync } = process.getBuiltinModule('node:fs');
 const { getCompileCacheDir } = process.getBuiltinModule('node:module');
 
 /** Undefined if there is no such file, or `parse` throws. */
@@ -18,6 +18,33 @@ export function writeCached(name: string, content: string | Buffer): void {
     writeFileSync(`${file}.${process.pid}`, content, { flag: 'wx', flush: true, mode: 0o600 });
     renameSync(`${file}.${process.pid}`, file);
   });
+}
+
+interface Derived<T> {
+  readonly value: T;
+  /** The files that it was made from, each with the time of its last change. */
+  readonly sources: readonly (readonly [file: string, changedMs: number | undefined])[];
+}
+
+/** A JSON value that is valid until one of the files changes from which it was made. */
+export function createDerivedCache<T>(key: string): {
+  read(): T | undefined;
+  write(value: T, files: readonly string[]): T;
+} {
+  const name = `derived-${process.getBuiltinModule('node:crypto').hash('sha1', key)}`;
+  const readChangedMs = (file: string): number | undefined =>
+    statSync(file, { throwIfNoEntry: false })?.ctimeMs;
+  return {
+    read: () =>
+      readCached(name, (bytes) => {
+        const { value, sources } = JSON.parse(String(bytes)) as Derived<T>;
+        return sources.every(([file, changedMs]) => readChangedMs(file) === changedMs) ? value : undefined;
+      }),
+    write(value, files) {
+      writeCached(name, JSON.stringify({ value, sources: files.map((file) => [file, readChangedMs(file)]) }));
+      return value;
+    },
+  };
 }
 
 function ifPossible<T>(name: string, use: (file: string) => T): T | undefined {

@@ -92,7 +92,6 @@ function describeProperties(names: readonly (Consistency | CheckerName)[]): stri
 export function checkCommand(): Command {
   const names = FORMAT_NAMES.join(', ');
   return new Command('check')
-    .description('check recorded operation histories for linearizability or another consistency model')
     .argument('<history...>', 'history files, directories, patterns, or - for standard input')
     .option(
       '--model <name>',

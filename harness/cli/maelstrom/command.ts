@@ -43,7 +43,6 @@ export function maelstromCommand(serve: Command): Command {
     .addHelpText('after', EXAMPLES + EXIT_CODES)
     .action((args: string[]): Promise<void> => runTests(test, args));
   const command = new Command('maelstrom')
-    .description("test a Maelstrom program, such as a Gossip Glomers solution, using Maelstrom's flags")
     .addHelpText('after', EXAMPLES)
     .addCommand(addFlags(test, TOPOLOGIES).addOption(verboseOption()))
     .addCommand(serve);

@@ -33,7 +33,6 @@ const TIMES_REAL = 5;
 
 export function replayCommand(): Command {
   return new Command('replay')
-    .description('repeat an earlier run: byte for byte in the simulator, or in containers')
     .argument('<run>', "a run's directory, such as store/latest, or a repro.json")
     .option(
       '--runtime <name>',

@@ -52,7 +52,6 @@ const FOR_KUBERNETES = ['kubernetes', 'image', 'shards', 'podTemplate', 'startTi
 
 export function suiteCommand(): Command {
   return new Command('suite')
-    .description('run all tests in a configuration file, and report one verdict for CI')
     .argument('[config]', 'suite configuration file (default: splitbrain.config.ts)')
     .option(
       '--profile <name>',
@@ -130,7 +129,6 @@ function printVerdict({ gate, page }: WrittenVerdict, json = false, annotates = 
 /** Only the pods of `suite --kubernetes` call this command. */
 export function podCommand(): Command {
   return new Command('pod')
-    .description('run one shard of a job, and send its results into the log')
     .argument('<shards>')
     .argument('[arguments of suite...]')
     .action(async (shards: string, suite: string[]) => {
@@ -140,7 +138,6 @@ export function podCommand(): Command {
 
 export function mergeCommand(): Command {
   return new Command('merge')
-    .description('combine the results of sharded suite or explore runs into one report and one verdict')
     .argument('<directory...>', 'results directories of the shards, or directories that contain them')
     .option(
       '--commit <ref>',
@@ -156,7 +153,6 @@ export function mergeCommand(): Command {
 
 export function keepCommand(): Command {
   return new Command('keep')
-    .description('shrink a failed run and save it as a regression test that every suite runs first')
     .argument('<run>', "the failed run's directory, or its repro.json")
     .option('--name <name>', 'name of the regression file (default: derived from the target and the failure)')
     .option('--finding <name>', 'after races: keep only this finding (default: each in a file of its own)')

@@ -5,11 +5,13 @@
  * In built-in targets, a function that only a client called also counts as reached.
  */
 import { createHash } from 'node:crypto';
-import { dirname, join, sep } from 'node:path';
+import { dirname, join, resolve, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { AnyNode, CallExpression } from 'acorn';
 import type { Plugin } from 'esbuild';
+import { getOrInsert } from '../../base/collections.ts';
 import { UsageError, didYouMean, messageOf } from '../../base/errors.ts';
+import { createDerivedCache } from '../../base/loading/cache.ts';
 import { keepLocations } from '../../base/loading/compile.ts';
 import { fromHere } from '../../base/shell.ts';
 import { type Target, findProgram, findSystem } from '../../run/target.ts';
@@ -36,6 +38,8 @@ export interface ScannedProgram {
   /** The points of `files` in the same order, with their probes. */
   readonly probed: readonly ProbedPoint[];
   readonly counted: Counted;
+  /** The files of a node program that the scan has read. */
+  readonly inputs: readonly string[];
 }
 
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url));
@@ -47,9 +51,11 @@ const NOTHING: ScannedProgram = {
   files: [],
   probed: [],
   counted: { nodeModule: '', digest: '' },
+  inputs: [],
 };
 
 const scans = new Map<string, Promise<ScannedProgram>>();
+const written = new Map<string, Promise<Assertion[]>>();
 
 /** Rejects with a UsageError if the program cannot be read. */
 export function scanProgram(nodeModule: string | undefined, withPoints = false): Promise<ScannedProgram> {
@@ -88,9 +94,25 @@ export async function scanApplication(
   return { ...NOTHING, ...arrangePoints(await findPoints(entries), { nodeModule, entries }) };
 }
 
-/** For lists that only inform. If the program cannot be loaded, its runs say why. */
+/**
+ * For lists that only inform. If the program cannot be loaded, its runs say why. The result is cached on disk, because
+ * the scan takes a sixth of a short test.
+ */
 export async function writtenAssertions(target: Target, variant: string | undefined): Promise<Assertion[]> {
-  return (await scanProgram(findProgram(target, variant)).catch(() => NOTHING)).assertions;
+  const nodeModule = findProgram(target, variant);
+  if (nodeModule === undefined) return [];
+  // Places are relative to the working directory.
+  const cache = createDerivedCache<Assertion[]>(JSON.stringify([import.meta.url, nodeModule, process.cwd()]));
+  return getOrInsert(
+    written,
+    nodeModule,
+    async () =>
+      cache.read() ??
+      scan(nodeModule, false).then(
+        ({ assertions, inputs }) => cache.write(assertions, [fileURLToPath(import.meta.url), ...inputs]),
+        () => [],
+      ),
+  );
 }
 
 /** The names of the `sometimes` that are required: the given ones, or all. Throws a UsageError. */
@@ -119,8 +141,8 @@ export function requiredOf(
 
 async function scan(nodeModule: string, withPoints: boolean): Promise<ScannedProgram> {
   const file = fileURLToPath(nodeModule);
-  const text = await bundled(file);
-  if (!withPoints && !/\b(sometimes|always)(\d*\(| as )/.test(text)) return NOTHING;
+  const { text, inputs } = await bundled(file);
+  if (!withPoints && !/\b(sometimes|always)(\d*\(| as )/.test(text)) return { ...NOTHING, inputs };
   const { Bundle, allIn } = await import('./syntax.ts');
   const bundle = new Bundle(text, nodeModule);
   const code = bundle.reachable();
@@ -129,7 +151,7 @@ async function scan(nodeModule: string, withPoints: boolean): Promise<ScannedPro
     : [];
   if (withPoints && found.length === 0) throw new Error('all its code is in packages, so it has no coverage');
   const nodes = code.flatMap((node) => allIn(node));
-  return { ...assertionsIn(bundle, nodes), ...arrangePoints(found, { nodeModule }) };
+  return { ...assertionsIn(bundle, nodes), ...arrangePoints(found, { nodeModule }), inputs };
 }
 
 function arrangePoints(
@@ -155,18 +177,21 @@ function arrangePoints(
   };
 }
 
-async function bundled(file: string): Promise<string> {
+async function bundled(file: string): Promise<{ text: string; inputs: string[] }> {
   const { build } = await import('esbuild');
-  const { outputFiles } = await build({
+  const { outputFiles, metafile } = await build({
     ...AS_NODE_LOADS,
     stdin: {
       contents: `import { node } from ${JSON.stringify(file)}; start(node);`,
       resolveDir: dirname(file),
     },
+    metafile: true,
+    absWorkingDir: dirname(file),
     outfile: `${file}.js`,
     plugins: [foreignOutside(file), keepLocations],
   });
-  return outputFiles[0].text;
+  const inputs = Object.keys(metafile.inputs).filter((path) => path !== '<stdin>');
+  return { text: outputFiles[0].text, inputs: inputs.map((path) => resolve(dirname(file), path)) };
 }
 
 /** An installed splitbrain has its targets in node_modules. They count only for a program that is one of them. */

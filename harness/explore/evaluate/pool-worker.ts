@@ -3,7 +3,6 @@
  * simulation needs the event loop for itself, and lives as long as the channel to its parent.
  */
 import { getOrInsert } from '../../base/collections.ts';
-import { onRunAway } from '../../simulator/guard/run-away.ts';
 import { HarnessError, messageOf, UsageError } from '../../base/errors.ts';
 import { shortenOwnImports } from '../../base/loading/own-imports.ts';
 import { exitNow, onUserExit } from '../../base/threads/exit-guard.ts';
@@ -19,6 +18,7 @@ process.on('disconnect', () => exitNow(0));
 onUserExit((why) => send({ kind: 'exited', why }));
 shortenOwnImports();
 // Static imports would be resolved before the shortcut is there. Messages wait until they have a listener.
+const { onRunAway } = await import('../../simulator/guard/run-away.ts');
 const { evaluatorHere } = await import('./evaluate.ts');
 const { adoptMigrated, nameMigration } = await import('../../external/app/migration.ts');
 const { findKind } = await import('../../run/kind.ts');

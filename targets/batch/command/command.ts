@@ -27,11 +27,7 @@ The master is n1: the first address that splitbrain up or splitbrain test prints
 the master has been gone for 30 s.`;
 
 export function jobCommand(): Command {
-  return new Command('job')
-    .description('run a batch job on mapreduce or dataflow, or follow or cancel the jobs of a cluster')
-    .addCommand(runCommand())
-    .addCommand(watchCommand())
-    .addCommand(cancelCommand());
+  return new Command('job').addCommand(runCommand()).addCommand(watchCommand()).addCommand(cancelCommand());
 }
 
 function runCommand(): Command {

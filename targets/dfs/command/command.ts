@@ -17,7 +17,6 @@ Examples:
 export function dfsCommand(): Command {
   const at = new Option('--at <address>', 'address of any node').env('SPLITBRAIN_AT').makeOptionMandatory();
   const dfs = new Command('dfs')
-    .description('put, get and list the files of a running cluster (see splitbrain up)')
     .addOption(at)
     .configureHelp({ showGlobalOptions: true })
     .addHelpText('after', EXAMPLES);

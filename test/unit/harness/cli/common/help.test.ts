@@ -55,3 +55,14 @@ describe('--help', () => {
     assert.deepEqual(listHeadings(find('keep')), ['Options:']);
   });
 });
+
+describe('splitbrain --help', () => {
+  it('should list the commands without loading them, as it does with them', async () => {
+    const listing = await program('--help');
+    assert.equal(listing.helpInformation(), root.helpInformation());
+    assert.deepEqual(
+      listing.commands.flatMap(({ options }) => options),
+      [],
+    );
+  });
+});
