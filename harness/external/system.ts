@@ -7,7 +7,6 @@ import type { Link } from '../cluster/cluster.ts';
 import type { NodeId } from '../node/program.ts';
 import type { Access, Addresses, NodeAccess } from '../cluster/access.ts';
 import type { Wire } from '../cluster/application.ts';
-import type { LocalUser } from '../platform/process/user.ts';
 
 type Texts = Readonly<Record<string, string>>;
 
@@ -158,7 +157,7 @@ export interface Service<Port extends string = string> extends Protocol<Port> {
   /** Internal: finds the program on this machine. Throws a UsageError that says how to install it. */
   locate?(this: void): Partial<Service<Port>>;
   /** Internal: fills the data directory of a local process before its first start. */
-  prepareData?(this: void, env: NodeJS.ProcessEnv, user: LocalUser | undefined): void;
+  prepareData?(this: void, env: NodeJS.ProcessEnv, user?: { uid: number; gid: number }): void;
   /** Internal: finds the database server that the simulator runs. Throws like `locate`. */
   findServer?(this: void): ServerProgram;
   /** Internal: splitbrain runs this function in place of the command, in a process that has loaded the target. */

@@ -7,6 +7,8 @@
 const { readFileSync, renameSync, statSync, writeFileSync } = process.getBuiltinModule('node:fs');
 const { getCompileCacheDir } = process.getBuiltinModule('node:module');
 
+const built = new Map<string, Buffer>();
+
 /** Undefined if there is no such file, or `parse` throws. */
 export function readCached<T>(name: string, parse: (bytes: Buffer) => T): T | undefined {
   return ifPossible(name, (file) => parse(readFileSync(file)));
@@ -20,6 +22,15 @@ export function writeCached(name: string, content: string | Buffer): void {
   });
 }
 
+/** Builds something once for each value of `inputs`. Other processes get it from the cache. */
+export function buildOnce(inputs: unknown, build: () => Buffer): Buffer {
+  const name = `built-${digest(inputs)}`;
+  let bytes = built.get(name) ?? readCached(name, (cached) => cached);
+  if (bytes === undefined) writeCached(name, (bytes = build()));
+  built.set(name, bytes);
+  return bytes;
+}
+
 interface Derived<T> {
   readonly value: T;
   /** The files that it was made from, each with the time of its last change. */
@@ -27,11 +38,11 @@ interface Derived<T> {
 }
 
 /** A JSON value that is valid until one of the files changes from which it was made. */
-export function createDerivedCache<T>(key: string): {
+export function createDerivedCache<T>(key: unknown): {
   read(): T | undefined;
   write(value: T, files: readonly string[]): T;
 } {
-  const name = `derived-${process.getBuiltinModule('node:crypto').hash('sha1', key)}`;
+  const name = `derived-${digest(key)}`;
   const readChangedMs = (file: string): number | undefined =>
     statSync(file, { throwIfNoEntry: false })?.ctimeMs;
   return {
@@ -45,6 +56,10 @@ export function createDerivedCache<T>(key: string): {
       return value;
     },
   };
+}
+
+function digest(value: unknown): string {
+  return process.getBuiltinModule('node:crypto').hash('sha1', JSON.stringify(value));
 }
 
 function ifPossible<T>(name: string, use: (file: string) => T): T | undefined {

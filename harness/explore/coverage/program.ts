@@ -102,7 +102,7 @@ export async function writtenAssertions(target: Target, variant: string | undefi
   const nodeModule = findProgram(target, variant);
   if (nodeModule === undefined) return [];
   // Places are relative to the working directory.
-  const cache = createDerivedCache<Assertion[]>(JSON.stringify([import.meta.url, nodeModule, process.cwd()]));
+  const cache = createDerivedCache<Assertion[]>([import.meta.url, nodeModule, process.cwd()]);
   return getOrInsert(
     written,
     nodeModule,

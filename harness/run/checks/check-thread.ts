@@ -90,7 +90,8 @@ export function startCheck({ targetModule, work, blocks, onMessage, onEnded }: C
     if (message.kind === 'crashed' && current === reused && last === undefined) {
       void current.thread.end();
       current = new CheckProcess(key);
-      return begin();
+      begin();
+      return;
     }
     last = message;
     if (message.kind === 'crashed') onEnded(message.why);

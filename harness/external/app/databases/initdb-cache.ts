@@ -7,9 +7,9 @@ import { existsSync, rmSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { deserialize, serialize } from 'node:v8';
 import { tryReadFile } from '../../../base/attempt.ts';
+import { buildOnce } from '../../../base/loading/cache.ts';
 import type { LocalUser } from '../../../platform/process/user.ts';
-import { DataDirectory, type Snapshot } from '../../simulated/servers/data-directory.ts';
-import { buildOnce } from '../../simulated/servers/library.ts';
+import { DataDirectory, type Snapshot } from '../../../platform/process/data-directory.ts';
 import { writeInitScript } from './postgres-start.ts';
 
 /** Calls `initialize` once for each version of the server and of `inputs`. */

@@ -3,13 +3,12 @@
  * needs no compiler, and the library fits this machine's glibc.
  */
 import { spawnSync } from 'node:child_process';
-import { hash } from 'node:crypto';
 import { chmodSync, readFileSync, readSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { tryReadFile } from '../../../base/attempt.ts';
 import { UsageError } from '../../../base/errors.ts';
-import { readCached, writeCached } from '../../../base/loading/cache.ts';
+import { buildOnce } from '../../../base/loading/cache.ts';
 import { findOnPath } from '../../../platform/executable.ts';
 import { withFile } from '../../../platform/process/with-file.ts';
 
@@ -23,8 +22,6 @@ const INSTALL = 'on Debian: apt-get install gcc libc6-dev';
  */
 export const ENVIRONMENT = { LD_PRELOAD: '/proc/self/fd/3', LC_ALL: 'C', TZ: 'UTC' };
 export const DATA_PATH = '/proc/self/fd/4';
-
-const built = new Map<string, Buffer>();
 
 /** Why this machine cannot simulate PostgreSQL and Redis, with the remedy. */
 export function findTurnsObstacle(): string | undefined {
@@ -41,14 +38,9 @@ function findCompiler(): string | undefined {
   return findOnPath('cc') ?? findOnPath('gcc') ?? findOnPath('clang');
 }
 
-/** Builds something once for each version of the library and of `inputs`. Other processes get it from the cache. */
-export function buildOnce(inputs: unknown, build: () => Buffer): Buffer {
-  const sources = readdirSync(SOURCES).map((name) => readFileSync(join(SOURCES, name), 'utf8'));
-  const name = `turns-${hash('sha1', JSON.stringify([inputs, FLAGS, sources]))}`;
-  let bytes = built.get(name) ?? readCached(name, (cached) => cached);
-  if (bytes === undefined) writeCached(name, (bytes = build()));
-  built.set(name, bytes);
-  return bytes;
+/** For the key of anything cached that depends on the library. */
+export function describeLibrary(): unknown {
+  return [FLAGS, readdirSync(SOURCES).map((name) => readFileSync(join(SOURCES, name), 'utf8'))];
 }
 
 /** Writes the library, or that of some of its source files. */
@@ -56,7 +48,7 @@ export function writeLibrary(
   file: string,
   sources = readdirSync(SOURCES).filter((name) => name.endsWith('.c')),
 ): void {
-  const bytes = buildOnce(sources, () => {
+  const bytes = buildOnce([sources, describeLibrary()], () => {
     const args = [...FLAGS, '-o', file, ...sources, '-ldl'];
     const { status, stderr, error } = spawnSync(findCompiler() ?? 'cc', args, { cwd: SOURCES });
     if (status === 0) return readFileSync(file);

@@ -6,8 +6,8 @@ import { UsageError } from '../../../base/errors.ts';
 import { findLocalUser } from '../../../platform/process/user.ts';
 import { initializeOnce } from '../../app/databases/initdb-cache.ts';
 import type { ServerProgram } from '../../system.ts';
-import { DataDirectory, type Snapshot } from './data-directory.ts';
-import { DATA_PATH, ENVIRONMENT, writeLibrary } from './library.ts';
+import { DataDirectory, type Snapshot } from '../../../platform/process/data-directory.ts';
+import { DATA_PATH, ENVIRONMENT, describeLibrary, writeLibrary } from './library.ts';
 
 /** These only make a start cheaper, so the user's settings replace them. */
 const POSTGRES_DEFAULTS = {
@@ -60,7 +60,7 @@ export function install(
   };
   const template =
     initialData === undefined
-      ? initializeOnce(executable, initdb, initialize)
+      ? initializeOnce(executable, [initdb, describeLibrary()], initialize)
       : // The statistics depend on the timing of the migration, and would decide when autovacuum runs.
         new Map(data.read(join(initialData, 'pg'))).set('pg_stat', new Map());
   const version = Number((template.get('PG_VERSION') as Buffer).toString());

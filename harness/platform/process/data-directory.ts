@@ -13,8 +13,8 @@ import {
   utimesSync,
   writeFileSync,
 } from 'node:fs';
-import { getOrInsert } from '../../../base/collections.ts';
-import type { LocalUser } from '../../../platform/process/user.ts';
+import { getOrInsert } from '../../base/collections.ts';
+import type { LocalUser } from './user.ts';
 
 /** The files and directories in a directory, by name. */
 export type Snapshot = ReadonlyMap<string, Buffer | Snapshot>;
