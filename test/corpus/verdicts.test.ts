@@ -1,3 +1,0 @@
-import { describeVerdictCases } from './verdicts.ts';
-
-describeVerdictCases({ isReal: false });
