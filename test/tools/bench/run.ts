@@ -25,6 +25,7 @@ import { links } from './links.ts';
 import { logWrites } from './log-writes.ts';
 import { moves } from './moves.ts';
 import { overhead } from './overhead/overhead.ts';
+import { startCpu } from './overhead/start-cpu.ts';
 import { pods } from './pods.ts';
 import { recorder } from './recorder.ts';
 import { reportPage } from './report-page.ts';
@@ -48,6 +49,7 @@ const benchmarks = [
   weakIsolation,
   reading,
   start,
+  startCpu,
   quickShrinking,
   links,
   simulator,

@@ -8,15 +8,13 @@
  * For a quick look: SPLITBRAIN_TARGETS=raft,dfs narrows the targets, SPLITBRAIN_SEEDS=4 sets the measured runs of each,
  * and SPLITBRAIN_BASE=../other names a checkout to compare with in place of the release.
  */
-import { execFileSync } from 'node:child_process';
-import { symlinkSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import type { Outcome } from '../../../harness/explore/evaluate/evaluate.ts';
 import type { Scenario } from '../../../harness/run/repro/scenario.ts';
 import { targets } from '../../../targets/index.ts';
 import { ROOT, temporaryDirectory } from '../../support/e2e/cli.ts';
 import type { Benchmark, Measurement } from './benchmark.ts';
-import { Contender, functionIn } from './simulator/version.ts';
+import { Contender, functionIn, unpackRelease } from './simulator/version.ts';
 
 const RELEASE = 'f7fbe93';
 const SEEDS = 12;
@@ -45,14 +43,6 @@ interface Comparison {
   readonly here: Work;
   /** Number of runs that had the same checksum in both versions. */
   readonly same: number;
-}
-
-function unpackRelease(directory: string): string {
-  const archive = join(directory, 'release.tar');
-  execFileSync('git', ['archive', '--output', archive, RELEASE], { cwd: ROOT });
-  execFileSync('tar', ['-xf', archive], { cwd: directory });
-  symlinkSync(join(ROOT, 'node_modules'), join(directory, 'node_modules'));
-  return directory;
 }
 
 async function byTurns(both: readonly Contender[], scenarios: readonly Scenario[]): Promise<Outcome[][]> {
@@ -125,7 +115,7 @@ async function* measureIn(scratch: string): AsyncGenerator<Measurement> {
   const seeds = Number(SPLITBRAIN_SEEDS ?? SEEDS);
   if (!Number.isInteger(seeds) || seeds < 1)
     throw new Error('SPLITBRAIN_SEEDS: expected a number of runs, such as 4');
-  const root = SPLITBRAIN_BASE === undefined ? unpackRelease(scratch) : resolve(SPLITBRAIN_BASE);
+  const root = SPLITBRAIN_BASE === undefined ? unpackRelease(RELEASE, scratch) : resolve(SPLITBRAIN_BASE);
   const prepare = await functionIn(root, 'prepareExploration');
   const draw = await functionIn(root, 'drawScenario');
   await using base = await Contender.start(root, names[0]);

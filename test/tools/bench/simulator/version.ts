@@ -2,9 +2,9 @@
  * A version of splitbrain in a directory, as the simulator's benchmark drives it. The version's own pool starts its
  * process, so that the process has the flags and does the work that it has in a search of that version.
  */
-import type { ChildProcess } from 'node:child_process';
+import { type ChildProcess, execFileSync } from 'node:child_process';
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
-import { existsSync } from 'node:fs';
+import { existsSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { findTestbed } from '../../../../harness/stock/testbed.ts';
@@ -15,6 +15,7 @@ import type { poolEvaluator, WorkerRequest } from '../../../../harness/explore/e
 import type { drawScenario } from '../../../../harness/explore/swarm.ts';
 import type { TestbedModules } from '../../../../harness/run/testbed.ts';
 import type { Scenario } from '../../../../harness/run/repro/scenario.ts';
+import { ROOT } from '../../../support/e2e/cli.ts';
 
 interface Functions {
   readonly findTestbed: typeof findTestbed;
@@ -30,6 +31,15 @@ const FILES: Readonly<Record<keyof Functions, readonly string[]>> = {
   drawScenario: ['explore/swarm.ts'],
   poolEvaluator: ['explore/evaluate/pool.ts', 'explore/pool.ts'],
 };
+
+/** Writes the sources of a commit into the directory. They use the packages of this checkout. */
+export function unpackRelease(commit: string, directory: string): string {
+  const archive = join(directory, 'release.tar');
+  execFileSync('git', ['archive', '--output', archive, commit], { cwd: ROOT });
+  execFileSync('tar', ['-xf', archive], { cwd: directory });
+  symlinkSync(join(ROOT, 'node_modules'), join(directory, 'node_modules'));
+  return directory;
+}
 
 /** Imports a function from the version in this directory. */
 export async function functionIn<Name extends keyof Functions>(
