@@ -65,8 +65,10 @@ export const dockerRuntime: Runtime = {
       return { available: true, detail: `Docker ${version} at ${engine.address}` };
     } catch (error) {
       const reason = error instanceof EngineError ? error.reason : messageOf(error);
-      const state = reason.includes('connect ENOENT') ? 'is missing or not running' : 'does not respond';
-      return { available: false, detail: `Docker ${state} (${reason})`, remedy: remedyFor(reason) };
+      const state = reason.includes('connect ENOENT')
+        ? 'Docker is missing or not running'
+        : 'Docker does not respond';
+      return { available: false, detail: `${state} (${reason})`, remedy: remedyFor(reason) };
     }
   },
   create: (plan) => new DockerCluster(plan),
