@@ -1,4 +1,4 @@
-/** Mocha's options, and the groups of test files. The options have no `spec`, so `npx mocha <file>` runs one file. */
+/** Mocha's options, and the groups and tiers of tests. Without a `spec`, `npx mocha <file>` runs one file. */
 export default {
   require: ['./harness/register.ts', './test/support/hooks.ts'],
   // The timeout only ends hangs. Beside other files, a test takes several times as long as it does alone.
@@ -6,51 +6,86 @@ export default {
   slow: 2000,
 };
 
-/** The simulator, `check`, the gate, and the repros of earlier releases. */
-const MAIN_PATHS = [
-  'test/e2e/commands/simulation.test.ts',
-  'test/e2e/check/check.test.ts',
-  'test/e2e/gate/gate-shards.test.ts',
-  'test/integration/sim/stored-repros.test.ts',
-];
-/** Raft as processes and in containers. */
-const REAL_RUNS = ['test/e2e/alone/demo.test.ts', 'test/integration/serial/docker.test.ts'];
+const DEMO = 'test/e2e/alone/demo.test.ts';
 
-/**
- * Groups run one after another (test/tools/groups), with `jobs` files at a time. Files start in the order of `spec`, so
- * the slowest are named first: otherwise one of them would run alone at the end. The files of test/unit run in batches
- * (test/tools/groups/batches.ts).
- */
+/** Every file belongs to one group. Groups run one after another (test/tools/groups), with `jobs` files at a time. */
 export const GROUPS = {
-  unit: { jobs: 3, spec: [...MAIN_PATHS, 'test/unit/**/*.test.ts'] },
-  smoke: { jobs: 1, spec: REAL_RUNS },
-  integration: {
-    jobs: 4,
+  main: {
+    jobs: 3,
     spec: [
-      'test/e2e/project/package.test.ts',
-      'test/corpus/verdicts.test.ts',
-      'test/integration/sim/{regressions,other-timing,libraries/libraries,targets/raft}.test.ts',
-      'test/e2e/{gate/known-failures,reports/first-screen}.test.ts',
-      'test/integration/{explore/red-suite,sim/application/runtime}.test.ts',
-      'test/e2e/!(alone)/**/*.test.ts',
-      'test/corpus/**/*.test.ts',
+      'test/{unit,corpus,e2e/!(alone)}/**/*.test.ts',
       'test/integration/{explore,history,sim}/**/*.test.ts',
     ],
-    ignore: MAIN_PATHS,
   },
   // Real clusters miss their deadlines beside tests that keep the CPU busy.
   clusters: {
     jobs: 3,
-    spec: [
-      'test/integration/process/app.test.ts',
-      'test/integration/docker/nemesis.test.ts',
-      'test/e2e/alone/**/*.test.ts',
-      'test/integration/{docker,process}/**/*.test.ts',
-    ],
-    ignore: REAL_RUNS,
+    spec: ['test/{e2e/alone,integration/docker,integration/process}/**/*.test.ts'],
+    ignore: [DEMO],
   },
-  serial: { jobs: 1, spec: ['test/integration/serial/**/*.test.ts'], ignore: REAL_RUNS },
-  // These two take too long for CI, and have their own scripts.
-  external: { jobs: 1, spec: ['test/tools/external/*.test.ts'] },
-  schedulers: { jobs: 1, spec: ['test/tools/schedulers/*.test.ts'] },
+  serial: { jobs: 1, spec: ['test/integration/serial/*.test.ts', DEMO] },
+  // These two need servers and clusters that CI does not install, and have their own scripts.
+  external: { jobs: 1, spec: ['test/tools/external/*.test.ts'], isOnRequest: true },
+  schedulers: { jobs: 1, spec: ['test/tools/schedulers/*.test.ts'], isOnRequest: true },
+};
+
+const named = (...names) => names.map((name) => `test/${name}.test.ts`);
+
+/** These take seconds even at their quick size, need a server, or test the primitives and the project's own tools. */
+const SLOW_UNIT = named(
+  'unit/{docs,targets,tools/mutants}/**/*',
+  'unit/checkers/{common/turns,models/{declarations,mistakes}}',
+  'unit/checkers/isolation/{assumptions,brute-force,database,random-transactions}',
+  'unit/checkers/linearizable/{explain/*,frontier/optional,limits,worker-pool}',
+  'unit/harness/{api/*,base/{loading/decorator-metadata,mistake},programs/docker/doctor}',
+  'unit/harness/explore/{shrink/shrink,swarm,trial}',
+  'unit/harness/external/{plan,statements/proxy}',
+  'unit/harness/history/formats/{formats,fuzz,stream}',
+  'unit/harness/run/{checks/{check-run,check-thread,follow},fail-fast,faults/triggers,names,run}',
+  'unit/harness/simulator/{application/disk,builtins/network/{dgram,install,net}}',
+  'unit/harness/suite/{plan,races}',
+  'unit/harness/tasks/{check/{numbers,properties,rereading,source},suite/{base-checkout,kubernetes/job}}',
+  'unit/{nemesis/{membership/*,simulated},reports/html/report}',
+);
+
+/** The files that run at their quick size. `npm run test:all` needs no list. */
+export const TIERS = {
+  // `npm test`, which needs nothing but Node.js.
+  quick: {
+    spec: named('unit/**/*', 'integration/sim/stored-repros', 'e2e/commands/simulation'),
+    ignore: SLOW_UNIT,
+  },
+  // What CI runs after `npm test`.
+  ci: {
+    spec: [
+      ...SLOW_UNIT,
+      ...named(
+        // False passes.
+        'corpus/*',
+        'e2e/alone/{races-doubts,verdicts}',
+        'e2e/check/*',
+        'e2e/commands/{claims,target-mistakes,unruly-code}',
+        'e2e/gate/{false-passes,gate,gate-base,gate-shards,races,regressions,requirements,verdicts}',
+        'integration/explore/red-suite',
+        'integration/process/{application/invariants,servers/replica-reads}',
+        'integration/sim/{application/verdicts,assertions,claims,damage/damage,deaths,evidence,progress}',
+        // Runtimes.
+        'e2e/commands/running',
+        'integration/docker/pods/{compose,pods}',
+        'integration/explore/{determinism,shrink}',
+        'integration/process/{cluster,maelstrom,service}',
+        'integration/serial/docker',
+        'integration/sim/{application/stored,cluster,clusters/raft,context,instances,trouble}',
+        // Databases.
+        'e2e/alone/races-applications',
+        'integration/process/{application/mysql,changes/*,statements/*}',
+        'integration/sim/servers/{postgres,redis}',
+        // Fault families.
+        'integration/docker/{nemesis,pods/operator}',
+        'integration/process/{app,faults,power,servers/file-calls}',
+        // The browser, an installation, and the runner of these tests.
+        'e2e/{reports/report-page,project/{groups,package}}',
+      ),
+    ],
+  },
 };

@@ -1,4 +1,4 @@
-# The same as everywhere else: .ci/run installs what is missing and runs all checks and tests.
+# The same as everywhere else: .ci/run installs what is missing and runs the checks and the tests of CI.
 name: ci
 on:
   push:

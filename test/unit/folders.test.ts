@@ -14,11 +14,12 @@ const LISTS_OF_LIKE_THINGS = [
 ];
 
 function filesIn(...tops) {
-  return tops
-    .flatMap((top) => readdirSync(join(ROOT, top), { recursive: true, withFileTypes: true }))
-    .filter((entry) => entry.isFile() && entry.name !== 'README.md')
-    .map(({ parentPath, name }) => relative(ROOT, join(parentPath, name)))
-    .filter((file) => !file.includes('node_modules'));
+  // A recursive listing would also walk through the packages of test/libraries.
+  return tops.flatMap((top) =>
+    readdirSync(join(ROOT, top), { withFileTypes: true })
+      .filter(({ name }) => name !== 'README.md' && name !== 'node_modules')
+      .flatMap((entry) => (entry.isDirectory() ? filesIn(join(top, entry.name)) : join(top, entry.name))),
+  );
 }
 
 describe('the folders', () => {

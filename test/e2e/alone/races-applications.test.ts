@@ -60,13 +60,13 @@ describe('races in an application with ten of them', () => {
     assertPassed(await searchRaces(TEN_RACES, ['--param=fix=all', ...only(...pairs)]), pairs);
   });
 
-  it('should find a race behind a cache that outlives the reset', async () => {
+  it('should find a race behind a cache that outlives the reset @full', async () => {
     const search = await searchRaces(TEN_RACES, ['--param=fix=cache', ...only('redeem,redeem')]);
     assert.deepEqual(listPairs(search, 'failed'), ['redeem,redeem'], search.output);
     assert.match(search.notes.join(), /remember redeem/);
   });
 
-  it('should say that a single instance may hide a race behind its mutex', async () => {
+  it('should say that a single instance may hide a race behind its mutex @full', async () => {
     const search = await searchRaces(TEN_RACES, ['--param=instances=1', ...only('book,book')]);
     assertPassed(search, ['book,book']);
     assert.match(search.notes.join(), /one instance, so a mutex/);
@@ -119,7 +119,7 @@ describe('races in small cases', () => {
     });
   });
 
-  it('should wait for a worker that polls and for a timer, and find a race only where there is one', async () => {
+  it('should wait for a worker that polls and for a timer, and find a race only where there is one @full', async () => {
     const pairs = ['enqueue,enqueue', 'defer,defer', 'deferWelcome,deferWelcome'];
     const search = await searchRaces(CASES, [
       '--param=requests=enqueue+defer+deferWelcome',
@@ -133,7 +133,7 @@ describe('races in small cases', () => {
     assert.deepEqual(listPairs(search, 'passed'), pairs.slice(0, 2), search.output);
   });
 
-  it('should race the operations of start', async () => {
+  it('should race the operations of start @full', async () => {
     const search = await searchRaces(OPERATIONS);
     assert.deepEqual(
       listFindings(search, 'failure'),
@@ -144,7 +144,7 @@ describe('races in small cases', () => {
   });
 });
 
-describe('races in Better Auth', () => {
+describe('races in Better Auth @full', () => {
   const PAIR = 'acceptCat,acceptCat';
   before(function () {
     requireLibraries(this);

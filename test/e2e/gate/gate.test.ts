@@ -127,7 +127,7 @@ describe('splitbrain suite', () => {
     });
   }
 
-  it('should count passing simulated runs on the page without storing them, and store real runs', async () => {
+  it('should count passing simulated runs on the page without storing them, and store real runs @full', async () => {
     const real = { ...QUICK, runtime: 'process', runs: 1, shrink: undefined };
     project = new Project({ tests: [{ ...QUICK, runs: 7 }, real] });
     await project.assertGate('suite', { code: 0, junit: ['passed', 'passed'], says: /8 runs in/ });
@@ -140,7 +140,7 @@ describe('splitbrain suite', () => {
     assert.match(project.read('store/summary.md'), /^## PASS: 8 runs: 8 passed/);
   });
 
-  it('should repeat what failed, and keep a regression that blocks until it is mended', async () => {
+  it('should repeat what failed, and keep a regression that blocks until it is mended @full', async () => {
     project = new Project({
       tests: [
         { ...QUICK, runs: 3 },

@@ -114,7 +114,7 @@ export function describeExistingProjects(scratch: string, path: readonly string[
   }
 
   for (const { name, directory, journal, files, prepare, test } of PROJECTS)
-    describe(`in ${name}`, () => {
+    describe(`in ${name} @full`, () => {
       const top = mkdtempSync(join(scratch, 'existing-'));
       const project = join(top, directory);
 

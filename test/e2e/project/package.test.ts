@@ -24,6 +24,7 @@ import { programsOf } from '../../support/e2e/page-commands.ts';
 import { PAGES } from '../../support/targets/examples.ts';
 import { argumentsOf, follow, sectionsOf } from '../../support/e2e/page-steps.ts';
 import { skip } from '../../support/skip.ts';
+import { describeChunks } from './package-chunks.ts';
 import { describeExistingProjects } from './package-users.ts';
 
 /** Too old for splitbrain, but still in wide use. */
@@ -266,7 +267,7 @@ describe('the package', () => {
       await succeed(project, process.execPath, 'released.mts');
     });
 
-    it("should test etcd by the README's thirty lines", async function () {
+    it("should test etcd by the README's thirty lines @full", async function () {
       assert.ok(ETCD.split('\n').length <= 30);
       requirePrograms(this, 'etcd');
       const options = '--runtime process --nemesis none --time-limit 2s --rate 200'.split(' ');
@@ -276,7 +277,7 @@ describe('the package', () => {
       );
     });
 
-    it("should compile init's shop, and find its lost update", async function () {
+    it("should compile init's shop, and find its lost update @full", async function () {
       requirePrograms(this, 'pg_createcluster');
       const folder = join(project, 'shop');
       mkdirSync(folder);
@@ -309,7 +310,7 @@ describe('the package', () => {
       assert.match(stdout, /"never oversold" is violated/);
     });
 
-    it('should list and test a target with its command', async () => {
+    it('should list and test a target with its command @full', async () => {
       assert.match(await succeed(project, process.execPath, command, 'list'), /raft/);
       // Every read returns -7, which no client writes. So the run fails whatever the timing of the kill is.
       writeFileSync(join(project, 'forgetful.mjs'), FORGETFUL.replace('values.get(key) ?? null', '-7'));
@@ -321,7 +322,7 @@ describe('the package', () => {
       assert.equal(code, 1, stdout + stderr);
     });
 
-    it("should have a red gate if init's example does not sync", async () => {
+    it("should have a red gate if init's example does not sync @full", async () => {
       const [target, config] = ['target', 'config'].map((name) => join(project, `splitbrain.${name}.mts`));
       // Shrinking would take longer than all the runs, and other tests cover it.
       const quick = readFileSync(config, 'utf8').replace('runs: 40', 'runs: 8, shrink: false');
@@ -334,7 +335,7 @@ describe('the package', () => {
       assert.match(readFileSync(join(project, 'store/junit.xml'), 'utf8'), /<failure[^>]*linearizable/);
     });
 
-    it("should have a green gate for init's example and the tutorial's mended target", async () => {
+    it("should have a green gate for init's example and the tutorial's mended target @full", async () => {
       const folder = join(project, 'tutorial');
       mkdirSync(folder);
       const steps = [...TARGET, ...MENDING.filter(({ kind }) => kind === 'edit'), ...GATING];
@@ -352,7 +353,7 @@ describe('the package', () => {
       ],
       ['node:test', ['--test-reporter', 'tap', 'under-node.mts'], /# pass 1\n# fail 1/],
     ] as const) {
-      it(`should pass a target under ${runner}, and fail its broken variant with a report`, async () => {
+      it(`should pass a target under ${runner}, and fail its broken variant with a report @full`, async () => {
         const { code, stdout, stderr } = await run(project, [process.execPath, ...args]);
         assert.equal(code, 1, stdout + stderr);
         assert.match(stdout, counts);
@@ -361,9 +362,10 @@ describe('the package', () => {
       });
     }
 
+    describeChunks(project, run);
     describeExistingProjects(scratch.path, PATH, run);
 
-    describe('on an old Node', () => {
+    describe('on an old Node @full', () => {
       const cache = join(scratch.path, 'empty-cache');
       const nothing = { PATH: join(scratch.path, 'nothing'), XDG_CACHE_HOME: cache };
       const start = (more: Readonly<Record<string, string>>): Promise<CliResult> =>
@@ -423,7 +425,7 @@ describe('the package', () => {
     });
   });
 
-  describe('from git', () => {
+  describe('from git @full', () => {
     const project = join(scratch.path, 'from-git');
     let projectNode = '';
 

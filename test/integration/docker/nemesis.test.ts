@@ -19,6 +19,7 @@ import { DEADLINE_MS } from '../../support/until.ts';
 import { requireDocker } from './engine.ts';
 import { fixtureOf, type Fixture } from './fixture.ts';
 import { tryOut, type Trial } from './trial.ts';
+import { sized } from '../../support/size.ts';
 
 const NODES = ['n1', 'n2', 'n3'];
 /** In a ring of three nodes every node sees all others. */
@@ -79,7 +80,8 @@ class Trials {
 
   kinds(family: FaultFamily): string[] {
     const isAim = (kind: string): boolean => Object.hasOwn(AIMS, kind) && kind !== 'one';
-    return supportedKinds(family, dockerRuntime.abilities).filter((kind) => !isAim(kind));
+    const kinds = supportedKinds(family, dockerRuntime.abilities).filter((kind) => !isAim(kind));
+    return sized({ quick: kinds.slice(0, 1), full: kinds });
   }
 
   /** Runs all trials after `others` have settled. Callers get single results from `outcome`. */

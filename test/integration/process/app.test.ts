@@ -31,7 +31,7 @@ describe('an application', () => {
       assert.match(findings, /^jobs-run: Job \d+ was accepted and never ran, though later jobs did\.$/);
     });
 
-    it('should fail if one worker stays dead, though the other does its work and kills would revive it', async () => {
+    it('should fail if one worker stays dead, though the other does its work and kills would revive it @full', async () => {
       const limits = '--recovery-limit 3s --operation-timeout 1s';
       const { findings } = await run(
         `jobs --nemesis statements:reply@app-2,kill:app-2 --param bug=quits ${limits}`,
@@ -40,7 +40,7 @@ describe('an application', () => {
       assert.match(findings, /^recovery: app-2 ran no job for 3 s/m);
     });
 
-    it('should report an uncaught error once, with its code and without its password', async () => {
+    it('should report an uncaught error once, with its code and without its password @full', async () => {
       const { findings, problem, read, readAll } = await run(
         'jobs --nemesis statements:reply@app-2 --param bug=throws',
         1,
@@ -52,7 +52,7 @@ describe('an application', () => {
       assert.doesNotMatch(readAll(), /hunter2/);
     });
 
-    it('should pass with the same error if a supervisor restarts it', async () => {
+    it('should pass with the same error if a supervisor restarts it @full', async () => {
       const { read } = await run(
         'jobs --nemesis statements:reply@app-2 --param bug=throws,supervised=true',
         0,
@@ -61,7 +61,7 @@ describe('an application', () => {
     });
   });
 
-  describe('with locks', () => {
+  describe('with locks @full', () => {
     it('should pass if holders renew their leases, though they are killed and paused', async () => {
       await run('locks --nemesis kill:one-of-app,pause:one-of-app --time-limit 9s --interval 3s', 0);
     });
@@ -85,9 +85,9 @@ describe('an application', () => {
       assert.match(read('nodes/app-2/node.log'), /got SIGTERM/);
     });
 
-    it('should survive a kill of its database', () => survive('kill:db', ['db']));
+    it('should survive a kill of its database @full', () => survive('kill:db', ['db']));
 
-    it('should fail if it retries blindly, and show the lost reply', async () => {
+    it('should fail if it retries blindly, and show the lost reply @full', async () => {
       const { findings, problem } = await run(
         'server --nemesis statements:commit --param command=HINCRBY',
         1,
@@ -102,7 +102,7 @@ describe('an application', () => {
     });
   });
 
-  describe('that is only a driver in a plain target', () => {
+  describe('that is only a driver in a plain target @full', () => {
     const mixing = (connections, code) =>
       run(`driver --nemesis clients:cut --time-limit 3s --param bug=mixes,connections=${connections}`, code);
 

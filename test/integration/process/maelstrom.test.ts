@@ -48,7 +48,7 @@ describe("splitbrain test on Maelstrom's programs", () => {
 
   const onStore = (service: string): string[] => [process.execPath, './store.js', service];
 
-  it('should pass gossip in Python, and catch a copy that never repeats a message', async function () {
+  it('should pass gossip in Python, and catch a copy that never repeats a message @full', async function () {
     requirePrograms(this, 'python3');
     const gossip = ['python3', 'gossip.py'];
     const partition = fault('partition', 'n0/n1-n2', 1500);
@@ -60,7 +60,7 @@ describe("splitbrain test on Maelstrom's programs", () => {
     assert.deepEqual(verdicts, ['pass', 'pass', 'eventual-set']);
   });
 
-  it('should pass 64-bit ids in C, and catch a copy that repeats them after a kill', async function () {
+  it('should pass 64-bit ids in C, and catch a copy that repeats them after a kill @full', async function () {
     requirePrograms(this, 'gcc');
     const ids = join(directory.path, 'ids');
     execFileSync('gcc', ['-o', ids, join(FIXTURES, 'ids.c')]);
@@ -80,7 +80,7 @@ describe("splitbrain test on Maelstrom's programs", () => {
     assert.deepEqual(await Promise.all(verdicts), ['pass', 'linearizable']);
   });
 
-  it('should pass logs on lin-kv, and catch them on lww-kv or without their ends', async () => {
+  it('should pass logs on lin-kv, and catch them on lww-kv or without their ends @full', async () => {
     const [correct, lossy, dropping] = await Promise.all([
       ...['lin-kv', 'lww-kv'].map((store) => verdict(onStore(store), 'kafka', fault('kill', 'n1', 300))),
       verdict([...onStore('lin-kv'), '3'], 'kafka'),
@@ -88,7 +88,7 @@ describe("splitbrain test on Maelstrom's programs", () => {
     assert.deepEqual([correct, lossy.split(',')[0], dropping], ['pass', 'kafka', 'kafka-kept']);
   });
 
-  it("should run Maelstrom's command line without a target file, and check the stored run again", async () => {
+  it("should run Maelstrom's command line without a target file, and check the stored run again @full", async () => {
     const cwd = mkdtempSync(join(directory.path, 'run-'));
     const flags = '-w unique-ids --node-count 2 --time-limit 1 --rate 50 --availability total --log-stderr';
     const program = ['--bin', process.execPath, join(FIXTURES, 'glomers.js'), 'ids'];
@@ -104,7 +104,7 @@ describe("splitbrain test on Maelstrom's programs", () => {
     ['g-counter', 'pn-counter'],
     ['txn-list-append', 'txn-rw-register'],
   ]) {
-    it(`should pass ${workloads.join(' and ')} on the services`, async () => {
+    it(`should pass ${workloads.join(' and ')} on the services @full`, async () => {
       const verdicts = workloads.map((workload) => verdict(onStore('lin-kv'), workload));
       assert.deepEqual(await Promise.all(verdicts), ['pass', 'pass']);
     });

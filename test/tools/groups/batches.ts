@@ -5,7 +5,12 @@
  * Loading and optimising the tested code takes much of a unit test's time. So the files of one folder of test/unit,
  * such as `checkers`, run in batches. Every other file runs alone.
  */
-const BATCH_FILES = 40;
+import { type Shard, sharesOf } from '../../../harness/suite/shards.ts';
+import type { CpuTimes } from './cpu-times.ts';
+
+const BATCH_FILES = 80;
+/** The guess for a file without a recorded time. */
+const NEW_FILE_MS = 1000;
 
 const findArea = (file: string): string => /^test\/unit\/[^/]+\//.exec(file)?.[0] ?? file;
 
@@ -13,4 +18,17 @@ export function splitIntoBatches(files: readonly string[], size = BATCH_FILES): 
   return [...Map.groupBy(files, findArea).values()].flatMap((area) => [
     ...Map.groupBy(area, (_, index) => Math.floor(index / size)).values(),
   ]);
+}
+
+/** The batches of a shard. The costliest come first: otherwise one of them would run alone at the end. */
+export function scheduleBatches(batches: readonly string[][], times: CpuTimes, shard: Shard): string[][] {
+  const work = batches
+    .map((files) => ({
+      files,
+      runs: 1,
+      costMs: files.reduce((sum, file) => sum + (times[file] ?? NEW_FILE_MS), 0),
+    }))
+    .sort((a, b) => b.costMs - a.costMs);
+  const shares = sharesOf(work, shard);
+  return work.filter((_, at) => shares[at].count > 0).map(({ files }) => files);
 }

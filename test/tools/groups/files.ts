@@ -1,19 +1,22 @@
-/** Expands the globs of a group in `.mocharc.js`. */
+/** Expands the globs of a group or a tier in `.mocharc.js`. */
 import { globSync } from 'node:fs';
 
-export interface Group {
-  readonly jobs: number;
+export interface Selection {
   readonly spec: readonly string[];
-  /** Files that belong to another group. */
   readonly ignore?: readonly string[];
 }
 
-/** Throws for a pattern that matches nothing, because a renamed file would leave its group unnoticed. */
-export function listFiles({ spec, ignore = [] }: Group): string[] {
-  const files = spec.flatMap((pattern) => {
-    const matches = globSync(pattern).filter((file) => !ignore.includes(file));
-    if (matches.length === 0) throw new Error(`.mocharc.js: no test file matches ${pattern}`);
-    return matches.sort();
-  });
-  return [...new Set(files)];
+/** Throws for a name that matches nothing, because a renamed file would leave its tier unnoticed. */
+export function listFiles({ spec, ignore = [] }: Selection): string[] {
+  const ignored = new Set(ignore.flatMap(expand));
+  return [...new Set(spec.flatMap(expand))].filter((file) => !ignored.has(file));
+}
+
+function expand(pattern: string): string[] {
+  // Each name in braces must match by itself.
+  const [braces, names] = /\{([^{}]*)\}/.exec(pattern) ?? [];
+  if (braces !== undefined) return names.split(',').flatMap((name) => expand(pattern.replace(braces, name)));
+  const matches = globSync(pattern);
+  if (matches.length === 0) throw new Error(`.mocharc.js: no test file matches ${pattern}`);
+  return matches.sort();
 }

@@ -1,18 +1,21 @@
 /**
- * Runs the named groups of `.mocharc.js` and prints one total. Mocha's own command cannot do that for groups that need
- * different numbers of jobs. A failing group does not stop the later ones.
+ * Runs groups of `.mocharc.js` and prints one total. Mocha's own command cannot do that for groups that need different
+ * numbers of jobs. A failing group does not stop the later ones. plan.ts reads the arguments.
  */
 import { relative, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import Mocha from 'mocha';
+import { FULL_TAG, SIZE_VARIABLE } from '../../support/size.ts';
 import { parseSkipReason } from '../../support/skip.ts';
 import { V8_FLAGS } from './v8-flags.ts';
-import { listFiles } from './files.ts';
+import { recordCpuTimes } from './cpu-times.ts';
+import { type Plan, type PlannedGroup, planRun } from './plan.ts';
 import { Progress } from './progress.ts';
 import { GroupTiming } from './timing.ts';
 import { assignWorkers } from './workers.ts';
 
-const { default: options, GROUPS } = await import(pathToFileURL('.mocharc.js').href);
+const { default: options, ...config } = await import(pathToFileURL('.mocharc.js').href);
+const plan = readPlan();
 const { Base } = Mocha.reporters;
 const FIRST_LINES = 15;
 
@@ -23,6 +26,7 @@ let progress: Progress;
 const print = (line: string): void => void process.stdout.write(`${line}\n`);
 const findFile = (test: Mocha.Test, error?: { file?: string }): string =>
   relative('.', test.file ?? error?.file ?? '.');
+const hasBailed = (): boolean => plan.bails && total.failed > 0;
 const formatElapsed = (): string => `${Math.round(process.uptime())} s`;
 const formatTotal = (): string => `${total.passed} passed, ${total.failed} failed, ${skipped.length} skipped`;
 
@@ -47,21 +51,34 @@ class QuietReporter extends Base {
   }
 }
 
-async function runFiles(name: string, files: readonly string[], jobs: number): Promise<void> {
+function readPlan(): Plan {
+  try {
+    return planRun(process.argv.slice(2), config);
+  } catch (error) {
+    process.stderr.write(`${error.message}\n`);
+    process.exit(1);
+  }
+}
+
+async function runGroup({ name, batches, jobs }: PlannedGroup): Promise<void> {
+  const files = batches.flat();
+  print(`[${formatElapsed()}] ${name}: ${files.length} files`);
+  const filter = plan.size === 'quick' && { fgrep: FULL_TAG, invert: true };
   // Even a single job gets a worker process, so that no test can end this one.
-  const mocha = new Mocha({ ...options, jobs, reporter: QuietReporter }).parallelMode(true);
+  const mocha = new Mocha({ ...options, ...filter, jobs, reporter: QuietReporter }).parallelMode(true);
   for (const file of files) mocha.addFile(resolve(file));
   const timing = new GroupTiming();
   progress = new Progress(
     process.stdout,
     () => `[${formatElapsed()}] ${name}: ${timing.endedFiles} of ${files.length} files; ${formatTotal()}`,
   );
-  assignWorkers(files, jobs, timing);
+  assignWorkers(batches, jobs, timing, hasBailed);
   await new Promise((done) => {
     const note = (test: Mocha.Runnable): void => timing.noteTest(test.fullTitle(), test.duration);
     mocha.run(done).on('test end', note).on('hook end', note);
   });
   for (const line of timing.describe()) print(line);
+  if (plan.recordTo !== undefined && !hasBailed()) recordCpuTimes(plan.recordTo, timing.cpuTimes);
 }
 
 function printSummary(): void {
@@ -73,23 +90,13 @@ function printSummary(): void {
   print(`\n${formatTotal()} (${formatElapsed()})`);
 }
 
-const names = process.argv.slice(2);
-if (names.length === 0 || !names.every((name) => Object.hasOwn(GROUPS, name))) {
-  process.stderr.write(
-    `Expected groups: ${Object.keys(GROUPS).join(', ')}. For one file: npx mocha <file>\n`,
-  );
-  process.exit(1);
-}
-
 // The workers, and the commands that they start, then compile each source only once.
 process.env.NODE_COMPILE_CACHE = resolve('node_modules/.cache/node');
 // Workers inherit these flags. The coverage tool, which has unit tests, uses an experimental API.
 process.execArgv.push('--disable-warning=ExperimentalWarning', ...V8_FLAGS);
 
-const groups = names.map((name) => ({ name, jobs: GROUPS[name].jobs, files: listFiles(GROUPS[name]) }));
-for (const { name, jobs, files } of groups) {
-  print(`[${formatElapsed()}] ${name}: ${files.length} files`);
-  await runFiles(name, files, jobs);
-}
+process.env[SIZE_VARIABLE] = plan.size;
+
+for (const group of plan.groups) if (!hasBailed()) await runGroup(group);
 process.exitCode = total.failed === 0 && total.passed > 0 ? 0 : 1;
 printSummary();

@@ -60,13 +60,13 @@ describe('a compose file in containers', () => {
     return { code, output: stdout + stderr };
   }
 
-  it('should pass with a job that has no restart, and a restart before the test', async () => {
+  it('should pass with a job that has no restart, and a restart before the test @full', async () => {
     const { code, output } = await runRestarting('never');
     assert.equal(code, 0, output);
     assert.match(output, /starting db on docker/);
   });
 
-  it('should fail a crash that the restart policy mends, with its exit code and output', async () => {
+  it('should fail a crash that the restart policy mends, with its exit code and output @full', async () => {
     const { code, output } = await runRestarting('3');
     assert.equal(code, 1, output);
     assert.match(output, /db logged an error: "ended" \(exit code 7: fatal: out of cheese\)/);

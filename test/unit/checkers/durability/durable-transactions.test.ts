@@ -5,6 +5,7 @@ import { createRandom } from '../../../../harness/base/random.ts';
 import { alone, type Entry } from '../histories.ts';
 import { randomTransactions } from '../isolation/random-transactions.ts';
 import { judged } from '../workloads/any-history.ts';
+import { sized } from '../../../support/size.ts';
 
 const txn = (...steps): Entry[] => alone(0, 'txn', steps);
 const append = (value, key = 'x') => txn(['append', key, value]);
@@ -92,7 +93,7 @@ describe('durability of transactions', () => {
 
   it('should never fail a strictly serializable history', async () => {
     const seen = new Set<string>();
-    for (let seed = 0; seed < 1000; seed++) {
+    for (let seed = 0; seed < sized({ quick: 100, full: 1000 }); seed++) {
       const history = randomTransactions(createRandom(seed));
       const isStrict = (await checkIsolation(history)).valid === true;
       const verdict = await durability().check(history, { logs: {}, timeoutMs: 60_000 });

@@ -10,11 +10,12 @@ import { compare, oneLevel } from './agreement.ts';
 import { ANOMALIES } from './anomalies.ts';
 import { bruteForce } from './brute-force.ts';
 import { randomTransactions } from './random-transactions.ts';
+import { sized } from '../../../support/size.ts';
 
-const RUNS = 4000;
-const ALONE_RUNS = 1500;
-const EQUAL_RUNS = 2000;
-const REASON_RUNS = 1500;
+const RUNS = sized({ quick: 300, full: 4000 });
+const ALONE_RUNS = sized({ quick: 150, full: 1500 });
+const EQUAL_RUNS = sized({ quick: 150, full: 2000 });
+const REASON_RUNS = sized({ quick: 150, full: 1500 });
 
 /** The history in which a value stands for another one too. */
 function replace(history, value, by) {

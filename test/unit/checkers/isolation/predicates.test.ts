@@ -5,9 +5,10 @@ import { UsageError } from '../../../../harness/base/errors.ts';
 import { createRandom } from '../../../../harness/base/random.ts';
 import { alone, history, type Entry } from '../histories.ts';
 import { hasLegalOrder, historyOf, randomSearches } from './version-orders/random-searches.ts';
+import { sized } from '../../../support/size.ts';
 
 const ALL = 'true';
-const RUNS = 3000;
+const RUNS = sized({ quick: 300, full: 3000 });
 
 /** The invocation of a transaction with these steps. */
 const asked = (steps) =>

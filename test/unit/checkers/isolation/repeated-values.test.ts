@@ -7,8 +7,9 @@ import { alone, history } from '../histories.ts';
 import { bruteForce } from './brute-force.ts';
 import { recordHistory } from './clients.ts';
 import { randomTransactions } from './random-transactions.ts';
+import { sized } from '../../../support/size.ts';
 
-const RUNS = 500;
+const RUNS = sized({ quick: 60, full: 500 });
 const ORIGINALS_MAX = 200;
 
 /** The history in which each value is replaced, so that different ones become equal. */

@@ -3,8 +3,9 @@ import assert from 'node:assert/strict';
 import { checkIsolation } from '../../../../checkers/isolation/index.ts';
 import { createRandom } from '../../../../harness/base/random.ts';
 import { history } from '../histories.ts';
+import { sized } from '../../../support/size.ts';
 
-const RUNS = 150;
+const RUNS = sized({ quick: 30, full: 150 });
 const TRANSACTIONS = 60;
 const KEYS = 24;
 

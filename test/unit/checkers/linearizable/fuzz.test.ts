@@ -7,10 +7,11 @@ import assert from 'node:assert/strict';
 import { algorithms } from '../../../../checkers/linearizable/search.ts';
 import { compare } from '../../../tools/fuzz/compare.ts';
 import { SUBJECTS } from './subjects.ts';
+import { sized } from '../../../support/size.ts';
 
-const HISTORIES = 6000;
+const HISTORIES = sized({ quick: 1500, full: 6000 });
 /** Smallest share of each verdict among the histories of a subject. */
-const OFTEN = 0.1;
+const OFTEN = sized({ quick: 0.03, full: 0.1 });
 /** The same in every run, so that a failure can be repeated. The long fuzz test draws another seed each time. */
 const SEED = 'test';
 

@@ -12,8 +12,9 @@ import { randomHistory } from '../../../tools/fuzz/random-history.ts';
 import { alone, history, type Entry } from '../histories.ts';
 import { isLinearizable } from './oracle.ts';
 import { SUBJECTS } from './subjects.ts';
+import { sized } from '../../../support/size.ts';
 
-const HISTORIES_EACH = 600;
+const HISTORIES_EACH = sized({ quick: 100, full: 600 });
 
 /** Feeds the history to the check. Returns the violation and the number of entries up to it. */
 function follow(

@@ -16,6 +16,7 @@ import { pairCalls, type Call, type History } from '../../../../harness/history/
 import { alone, history, type Entry } from '../histories.ts';
 import { INIT, longHistory, registerHistories, withFewValues } from './register-histories.ts';
 import { FakeClock } from '../../../support/clock.ts';
+import { sized } from '../../../support/size.ts';
 
 const check = (entries: readonly Entry[], model: Model = register) =>
   checkSequential(history(...entries), { model });
@@ -149,7 +150,7 @@ describe('checkSequential', () => {
     assert.throws(() => check(alone(0, 'enqueue', 1)), UsageError);
   });
 
-  it('should decide long histories of many clients, valid and with one that goes back', () => {
+  it('should decide long histories of many clients, valid and with one that goes back @full', () => {
     const entries = (last: number): Entry[] => [
       ...Array.from({ length: 5000 }, (_, at) => [
         ...write(at % 20, at),
@@ -193,7 +194,7 @@ function isSequential(recorded: History, model: Model, init: Json, only?: readon
 }
 
 describe('checkSequential against brute force', () => {
-  const RUNS = 2_000;
+  const RUNS = sized({ quick: 200, full: 2_000 });
   const SUBJECTS: Readonly<Record<string, { model: Model; cas: boolean; keys: number; few: boolean }>> = {
     'a register': { model: register, cas: false, keys: 1, few: false },
     'registers with keys': { model: register, cas: false, keys: 2, few: false },
@@ -215,7 +216,7 @@ describe('checkSequential against brute force', () => {
           assert.equal(isSequential(recorded, model, INIT, order), expected, 'the order is a witness');
           seen[`${expected}`]++;
         }),
-        { numRuns: RUNS },
+        { seed: 1, numRuns: RUNS },
       );
       assert.ok(seen.true > RUNS / 40 && seen.false > RUNS / 40, JSON.stringify(seen));
     });

@@ -9,6 +9,7 @@ import type { Json } from '../../../../harness/base/json.ts';
 import { pairCalls, type History } from '../../../../harness/history/operation.ts';
 import { alone, history, type Entry } from '../histories.ts';
 import { INIT, registerHistories } from './register-histories.ts';
+import { sized } from '../../../support/size.ts';
 
 const check = (...entries: readonly Entry[]) => checkSessions(history(...entries));
 const read = (process: number, ...values: readonly Json[]): Entry[] =>
@@ -213,7 +214,7 @@ const ALL: readonly Guarantee[] = [
 ];
 
 describe('checkSessions against the definitions', () => {
-  const RUNS = 6_000;
+  const RUNS = sized({ quick: 600, full: 6_000 });
   it(`should agree on ${RUNS} histories, on every set of guarantees`, () => {
     const seen: Record<string, number> = {};
     const shape = { operationsMax: 12, reads: 9, clients: 3, keys: 1, lags: [0, 1, 2, 3], cas: true };
@@ -236,7 +237,7 @@ describe('checkSessions against the definitions', () => {
         }
         assert.equal(result.valid, result.conflicts.length === 0);
       }),
-      { numRuns: RUNS },
+      { seed: 1, numRuns: RUNS },
     );
     for (const asked of [['read your writes'], ['monotonic reads'], ALL]) {
       for (const verdict of [true, false]) {

@@ -11,6 +11,7 @@ import type { History, Operation } from '../../../../harness/history/operation.t
 import { alone, history, TICK, type Entry } from '../histories.ts';
 import { isLinearizable } from '../linearizable/oracle.ts';
 import { INIT, longHistory, registerHistories } from './register-histories.ts';
+import { sized } from '../../../support/size.ts';
 
 const measure = (...entries: readonly Entry[]) => measureStaleness(history(...entries));
 
@@ -114,7 +115,7 @@ function apart(recorded: History): History {
 }
 
 describe('measureStaleness against its definition', () => {
-  const RUNS = 10_000;
+  const RUNS = sized({ quick: 1000, full: 10_000 });
   it(`should agree on ${RUNS} histories`, () => {
     const seen = { linearizable: 0, stale: 0, hopeless: 0 };
     const shape = { operationsMax: 7, reads: 6, clients: 4, keys: 1, lags: [0, 0, 0, 0, 1, 1, 2, 3] };
@@ -133,7 +134,7 @@ describe('measureStaleness against its definition', () => {
         if (deltaNs > 0) assert.equal(isAtomic(deltaNs - 1), false);
         seen[deltaNs === 0 ? 'linearizable' : 'stale']++;
       }),
-      { numRuns: RUNS },
+      { seed: 1, numRuns: RUNS },
     );
     assert.ok(seen.linearizable > RUNS / 20 && seen.stale > RUNS / 20, JSON.stringify(seen));
   });

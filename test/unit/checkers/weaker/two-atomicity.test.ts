@@ -10,6 +10,7 @@ import type { Json } from '../../../../harness/base/json.ts';
 import { alone, history, type Entry } from '../histories.ts';
 import { isLinearizable } from '../linearizable/oracle.ts';
 import { INIT, longHistory, registerHistories } from './register-histories.ts';
+import { sized } from '../../../support/size.ts';
 
 const check = (...entries: readonly Entry[]) => checkTwoAtomicity(history(...entries));
 
@@ -68,7 +69,7 @@ describe('checkTwoAtomicity', () => {
     assert.equal(check(...alone(0, 'cas', [2, 1])).valid, 'unknown');
   });
 
-  it('should decide 40,000 operations of 20 clients in a moment, valid and with one read late by two', () => {
+  it('should decide 40,000 operations of 20 clients in a moment, valid and with one read late by two @full', () => {
     const clients = Array.from({ length: 20 }, (_, client) => client);
     const rounds = (lag: number): Entry[] =>
       Array.from({ length: 1000 }, (_, round) => {
@@ -101,7 +102,7 @@ const twoVersions = defineModel<readonly Json[]>({
 });
 
 describe('checkTwoAtomicity against brute force', () => {
-  const RUNS = 20_000;
+  const RUNS = sized({ quick: 1000, full: 20_000 });
   it(`should agree on ${RUNS} histories`, () => {
     const seen = { true: 0, false: 0 };
     const shape = { operationsMax: 11, reads: 6, clients: 3, keys: 1, lags: [0, 1, 1, 2, 2, 3] };
@@ -111,7 +112,7 @@ describe('checkTwoAtomicity against brute force', () => {
         assert.equal(checkTwoAtomicity(recorded, { init: INIT }).valid, expected);
         seen[`${expected}`]++;
       }),
-      { numRuns: RUNS },
+      { seed: 1, numRuns: RUNS },
     );
     assert.ok(seen.true > RUNS / 10 && seen.false > RUNS / 10, JSON.stringify(seen));
   });

@@ -7,6 +7,7 @@ import type { Checker, Verdict } from '../../../../harness/history/checker.ts';
 import { pairCalls, type Call, type Operation } from '../../../../harness/history/operation.ts';
 import type { Json } from '../../../../harness/base/json.ts';
 import { history, type Entry } from '../histories.ts';
+import { sized } from '../../../support/size.ts';
 
 /** An operation with its outcome. */
 export interface Drawn {
@@ -80,7 +81,7 @@ export function compare(
     seen.add(valid);
     return valid === oracle(pairCalls(operations));
   });
-  fc.assert(property, { numRuns: 3000, seed: 7 });
+  fc.assert(property, { numRuns: sized({ quick: 500, full: 3000 }), seed: 7 });
   if (!seen.has(true) || !seen.has(false)) throw new Error(`only ${[...seen].join()} occurred`);
 }
 

@@ -226,7 +226,7 @@ describe('report.html', () => {
       assert(ids.includes(id), id);
   });
 
-  it('should keep 100,000 operations under 5 MB', async () => {
+  it('should keep 100,000 operations under 5 MB @full', async () => {
     const record = sampleRecord({ valid: true, operations: 100_000 });
     assert(record.history.length > 180_000);
     assert((await html.render(record)).length < 5e6);

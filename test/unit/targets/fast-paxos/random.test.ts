@@ -11,8 +11,9 @@ import { node as program } from '../../../../targets/fast-paxos/node.ts';
 import { disturb } from '../../../support/targets/disturb.ts';
 import { Fabric } from '../../../support/targets/fabric.ts';
 import { problemsOf, startClients } from '../../../support/targets/list-workload.ts';
+import { sized } from '../../../support/size.ts';
 
-const SEEDS = 8;
+const SEEDS = sized({ quick: 2, full: 8 });
 const FAULTS_MS = 6000;
 /** Small enough that nodes compact their logs and send snapshots. */
 const COMPACTION = { snapshotThreshold: 40, snapshotTrailing: 10, snapshotChunk: 500 };

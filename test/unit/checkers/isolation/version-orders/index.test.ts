@@ -12,8 +12,9 @@ import {
   verify,
 } from './version-order-problems.ts';
 import { perform } from './version-order-store.ts';
+import { sized } from '../../../../support/size.ts';
 
-const PROBLEMS = 1000;
+const PROBLEMS = sized({ quick: 150, full: 1000 });
 const findVersionOrders = (problem, remainingMs) => startOrderSearch(problem, remainingMs)(remainingMs);
 const FOREVER = () => 1e9;
 
@@ -91,7 +92,7 @@ describe('version orders', () => {
       }
     });
 
-    it(`should decide 10,000 transactions, right or with one stale read (${forbids})`, () => {
+    it(`should decide 10,000 transactions, right or with one stale read (${forbids}) @full`, () => {
       const options = { count: 10_000, sessions: 50, keys: 200 };
       const transactions = perform(createRandom('large'), forbids, options);
       const right = findVersionOrders(problemOf(transactions, forbids), FOREVER);

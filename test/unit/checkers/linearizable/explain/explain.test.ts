@@ -22,9 +22,10 @@ import { whileBusy } from '../../../../support/clock.ts';
 import { play, withAnswer } from '../plays.ts';
 import { operationOf, replay, statesAfter, wrongWitness } from '../orders.ts';
 import { SUBJECTS, type Subject } from '../subjects.ts';
+import { sized } from '../../../../support/size.ts';
 
 /** Number of histories of each subject. */
-const HISTORIES = 120;
+const HISTORIES = sized({ quick: 30, full: 120 });
 /** Number of these that every algorithm orders. */
 const WITNESSED = 60;
 const ALGORITHMS: readonly Algorithm[] = ['auto', 'frontier', 'stream', 'wgl'];

@@ -57,7 +57,7 @@ describe('Refining', () => {
     assert.equal(seen.size, 2);
   });
 
-  it('should decide whether 40 crashed compare-and-sets can explain the last reads', () => {
+  it('should decide whether 40 crashed compare-and-sets can explain the last reads @full', () => {
     const decide = (reads: number): unknown => {
       const found = new Decider({ model: casRegister, init: 0 }).decide(recordCalls(flickering(reads)), {
         algorithm: 'stream',

@@ -9,6 +9,7 @@ import { createRandom, type Random } from '../../../../../harness/base/random.ts
 import { recordCalls } from '../../../../../checkers/linearizable/record.ts';
 import { alone, history, type Entry } from '../../histories.ts';
 import { fuzz, held, requireFrequent, requireWitness, type Drawn, type Monitored } from './held.ts';
+import { sized } from '../../../../support/size.ts';
 
 /** The names of the operations, and the element that a remove must return. */
 export interface Kind extends Monitored {
@@ -18,7 +19,7 @@ export interface Kind extends Monitored {
   readonly next: (contents: readonly number[]) => number | undefined;
 }
 
-const HISTORIES = 20_000;
+const HISTORIES = sized({ quick: 1000, full: 20_000 });
 
 /** Rates of what goes wrong. */
 interface Wildness {

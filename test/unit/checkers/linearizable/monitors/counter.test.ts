@@ -10,6 +10,7 @@ import { history, type Entry } from '../../histories.ts';
 import { playClients, type Subject } from './clients.ts';
 import { fuzz, requireConflict, requireFrequent, requireInapplicable, requireOrder } from './held.ts';
 import { subjects } from './client-subjects.ts';
+import { sized } from '../../../../support/size.ts';
 
 const { monitor } = subjects['counter of ones'];
 
@@ -34,7 +35,7 @@ function check(initial: unknown, ...entries: readonly (readonly Entry[])[]): Mon
   return monitor.check(recordCalls(history(...entries.flat())), initial);
 }
 
-const HISTORIES_EACH = 10_000;
+const HISTORIES_EACH = sized({ quick: 500, full: 10_000 });
 
 describe('the monitor of a counter', () => {
   for (const name of ['counter of ones', 'counter of minus twos'] as const) {

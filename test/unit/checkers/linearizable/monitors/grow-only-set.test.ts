@@ -9,6 +9,7 @@ import { set } from '../../../../../checkers/models/set.ts';
 import { alone, type Entry } from '../../histories.ts';
 import { Asserted, fuzz, requireFrequent } from './held.ts';
 import { useSpecimen, type Specimen } from './specimens.ts';
+import { sized } from '../../../../support/size.ts';
 
 const monitor = growOnlySetMonitor;
 const asserted = new Asserted(monitor, []);
@@ -51,7 +52,7 @@ describe('the monitor of a set that only grows', () => {
       { model: set, monitor },
       (random) => useSpecimen(specimen(random), random),
       'grow-only-set',
-      20_000,
+      sized({ quick: 1000, full: 20_000 }),
     );
     requireFrequent(tally);
     assert.ok(tally.largest <= 4);

@@ -9,6 +9,7 @@ import { listAppend } from '../../../../../checkers/models/list-append.ts';
 import { alone, type Entry } from '../../histories.ts';
 import { Asserted, fuzz, requireFrequent } from './held.ts';
 import { useSpecimen, type Specimen } from './specimens.ts';
+import { sized } from '../../../../support/size.ts';
 
 const monitor = listMonitor;
 const asserted = new Asserted(monitor, []);
@@ -51,7 +52,7 @@ describe('the monitor of a list', () => {
       { model: listAppend, monitor },
       (random) => useSpecimen(specimen(random), random),
       'list',
-      20_000,
+      sized({ quick: 1000, full: 20_000 }),
     );
     requireFrequent(tally);
     assert.ok(tally.largest <= 4);

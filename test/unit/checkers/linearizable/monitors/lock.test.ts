@@ -10,6 +10,7 @@ import { history, type Entry } from '../../histories.ts';
 import { playClients, type Subject } from './clients.ts';
 import { fuzz, requireConflict, requireFrequent, requireOrder } from './held.ts';
 import { subjects } from './client-subjects.ts';
+import { sized } from '../../../../support/size.ts';
 
 const begin = (process: number, f: string): Entry => [process, 'invoke', f];
 const end = (process: number, f: string, result: Json = null): Entry => [process, 'ok', f, result];
@@ -24,7 +25,7 @@ const checkOf =
   (...entries: readonly (readonly Entry[])[]): MonitorVerdict =>
     monitor.check(recordCalls(history(...entries.flat())), model.init(init));
 
-const HISTORIES_EACH = 6_000;
+const HISTORIES_EACH = sized({ quick: 500, full: 6_000 });
 
 function fuzzed(subject: Subject, seed: string): void {
   it(`should agree with the oracle on ${HISTORIES_EACH} histories`, () => {

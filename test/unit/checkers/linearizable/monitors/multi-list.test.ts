@@ -8,6 +8,7 @@ import type { Random } from '../../../../../harness/base/random.ts';
 import { alone, type Entry } from '../../histories.ts';
 import { Asserted, fuzz, requireFrequent } from './held.ts';
 import { useSpecimen, type Specimen } from './specimens.ts';
+import { sized } from '../../../../support/size.ts';
 
 const model = models['multi-list'];
 const [monitor = assert.fail()] = model.monitors ?? [];
@@ -60,7 +61,7 @@ describe('the monitor of lists under transactions', () => {
       { model, monitor },
       (random) => useSpecimen(specimen(random), random),
       'multi-list',
-      1500,
+      sized({ quick: 200, full: 1500 }),
     );
     requireFrequent(tally);
   });

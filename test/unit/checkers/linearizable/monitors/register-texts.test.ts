@@ -10,6 +10,7 @@ import type { Model } from '../../../../../checkers/models/model.ts';
 import { alone, type Entry } from '../../histories.ts';
 import { Asserted, fuzz, requireFrequent } from './held.ts';
 import { useSpecimen, type Specimen } from './specimens.ts';
+import { sized } from '../../../../support/size.ts';
 
 const monitor = textMonitor;
 const asserted = new Asserted(monitor, '');
@@ -57,7 +58,7 @@ describe('the monitor of a text', () => {
       { model, monitor },
       (random) => useSpecimen(specimen(random), random),
       'texts',
-      20_000,
+      sized({ quick: 1000, full: 20_000 }),
     );
     requireFrequent(tally);
     assert.ok(tally.conflicting / tally.verdicts.false < 6);

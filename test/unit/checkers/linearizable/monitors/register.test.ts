@@ -14,6 +14,7 @@ import { alone, type Entry } from '../../histories.ts';
 import { isLinearizable } from '../oracle.ts';
 import { Asserted, fuzz, requireFrequent, type Tally } from './held.ts';
 import { useSpecimen, type Specimen } from './specimens.ts';
+import { sized } from '../../../../support/size.ts';
 
 const monitor = registerMonitor({ read: ['read'], write: ['write'], cas: ['cas'] });
 
@@ -76,13 +77,13 @@ describe('the attempt on a register', () => {
 
 describe('the monitor of a register', () => {
   it('should agree with the oracle on reads and writes', () => {
-    const tally = fuzzed(0, 'register', 10_000);
+    const tally = fuzzed(0, 'register', sized({ quick: 1000, full: 10_000 }));
     requireFrequent(tally);
     assert.ok(tally.largest <= 6);
   });
 
   it('should agree with the oracle on compare-and-sets', () => {
-    const tally = fuzzed(0.4, 'cas-register', 12_000);
+    const tally = fuzzed(0.4, 'cas-register', sized({ quick: 1000, full: 12_000 }));
     requireFrequent(tally);
     assert.ok(tally.conflicting / tally.verdicts.false < 5);
   });

@@ -12,6 +12,7 @@ import { history, type Entry } from '../../histories.ts';
 import { playClients, type Subject } from './clients.ts';
 import { fuzz, requireConflict, requireFrequent, requireOrder } from './held.ts';
 import { subjects } from './client-subjects.ts';
+import { sized } from '../../../../support/size.ts';
 
 const { monitor } = subjects['set, mostly looked at'];
 
@@ -29,7 +30,7 @@ function checkFrom(init: Json, entries: readonly (readonly Entry[])[]): MonitorV
 
 const check = (...entries: readonly (readonly Entry[])[]): MonitorVerdict => checkFrom([], entries);
 
-const HISTORIES_EACH = 10_000;
+const HISTORIES_EACH = sized({ quick: 1500, full: 10_000 });
 
 describe('the monitor of an element of a set', () => {
   for (const name of ['set, mostly looked at', 'set, mostly changed'] as const) {

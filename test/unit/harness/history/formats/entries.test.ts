@@ -112,7 +112,7 @@ describe('limits of readers', () => {
     assert.match(refusal(text(200_000)), /^h:2: .* nested more than 500 deep$/);
   });
 
-  it('should allow a line of many blocks, and refuse one that is too long', () => {
+  it('should allow a line of many blocks, and refuse one that is too long @full', () => {
     const value = Array.from({ length: 50_000 }, () => ({ a: 1 }));
     const text = jsonl(invocation, completion.replace('7', JSON.stringify(value)));
     assert.deepEqual(parseHistory(text, 'h').history[1].value, value);

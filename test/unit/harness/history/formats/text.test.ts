@@ -230,7 +230,7 @@ describe('text files', () => {
     }
   });
 
-  it('should be refused with the number of the line, however far down it is', async () => {
+  it('should be refused with the number of the line, however far down it is @full', async () => {
     const long = jsonl(invocation, completion) + '\n'.repeat(1_200_000);
     const bad = Buffer.concat([Buffer.from(long), Buffer.from([0xfc, 0x0a])]);
     await assert.rejects(readHistory(file(bad)), /some:1200003: expected UTF-8/);

@@ -3,6 +3,7 @@ import { createRandom } from '../../../../../harness/base/random.ts';
 import { judgeBreak, judgeSchedule } from '../../../../../harness/races/judge/judge.ts';
 import { Noise } from '../../../../../harness/races/judge/noise.ts';
 import { call, insert, remove, run, setKey, update } from './runs.ts';
+import { sized } from '../../../../support/size.ts';
 
 /** Each serial run is a function, so that it can be repeated with fresh ids. */
 function judge(trial, orders, first, second = first) {
@@ -232,7 +233,7 @@ describe('judgeSchedule', () => {
   });
 
   it('should pass each shuffled serial order with fresh noise, and fail it after any damage', () => {
-    for (let seed = 0; seed < 100; seed++) {
+    for (let seed = 0; seed < sized({ quick: 20, full: 100 }); seed++) {
       const random = createRandom(seed);
       const token = () => `7f${Array.from({ length: 30 }, () => random.int(16).toString(16)).join('')}`;
       const time = () => new Date(1e12 + random.int(1e6)).toISOString();

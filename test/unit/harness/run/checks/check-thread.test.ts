@@ -14,8 +14,8 @@ const writeTarget = (counter) => `
     const summary = JSON.stringify({ pid: process.pid, calls: count(history), entries: history.length });
     return { valid: true, summary, problems: [] };
   }
-  const workload = { name: 'w', summary: 'w', operations: {}, generator() {}, checkers: [{ name: 'c', check }] };
-  export default { name: 't', summary: 't', nodeModule: import.meta.url, nodes: 1, workloads: [workload], claims: [] };`;
+  const w = { name: 'w', summary: 'w', operations: {}, generator() {}, checkers: [{ name: 'c', check }] };
+  export default { name: 't', summary: 't', nodeModule: import.meta.url, nodes: 1, workloads: [w], claims: [] };`;
 
 describe("the checkers' process", () => {
   let project;

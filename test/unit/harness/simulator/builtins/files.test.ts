@@ -15,7 +15,7 @@ import { EPOCH_MS } from '../../../../../harness/simulator/world.ts';
 import { skip } from '../../../../support/skip.ts';
 import { onHost, runProcess } from './on-host.ts';
 
-const NEEDS_NODE_26 = 'they need Node 26, on which test:rest runs them';
+const NEEDS_NODE_26 = 'they need Node 26, on which test:all runs them';
 
 describe('simulator: files of an application', () => {
   let cwd: string;

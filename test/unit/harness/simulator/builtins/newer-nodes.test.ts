@@ -16,7 +16,7 @@ const IMPORTS = ['perf_hooks', 'util', 'zlib'].map((name) => `import ${name} fro
 /** Defines a test for this version of Node.js and later ones. */
 const since = (major: number) => (title: string, test: () => unknown) =>
   it(title, function () {
-    return MAJOR >= major ? test() : skip(this, `they need Node ${major}, on which test:rest runs them`);
+    return MAJOR >= major ? test() : skip(this, `they need Node ${major}, on which test:all runs them`);
   });
 
 describe('simulator: newer versions of Node.js', () => {

@@ -3,8 +3,9 @@ import assert from 'node:assert/strict';
 import { createRandom } from '../../../../../harness/base/random.ts';
 import { checkText, verdict } from './check-text.ts';
 import { LAYOUTS, simulate, SUBJECTS, type TimedCall } from './coarse-histories.ts';
+import { sized } from '../../../../support/size.ts';
 
-const SEEDS = 2;
+const SEEDS = sized({ quick: 1, full: 2 });
 const REGISTER = { model: 'register' };
 const BY_TIME = { ...REGISTER, order: 'time' };
 const BY_FILE = { ...REGISTER, order: 'file' };

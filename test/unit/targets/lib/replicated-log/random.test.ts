@@ -8,12 +8,13 @@ import { disturb } from '../../../../support/targets/disturb.ts';
 import { Fabric } from '../../../../support/targets/fabric.ts';
 import { problemsOf, startClients } from '../../../../support/targets/list-workload.ts';
 import { leaderLogs } from './subjects.ts';
+import { sized } from '../../../../support/size.ts';
 
 const OPTIONS = { snapshotThreshold: 40, snapshotTrailing: 10, snapshotChunk: 500, maxBatch: 8 };
 
 for (const { name, observe, leases, random } of leaderLogs) {
   describe(`${name} under random faults`, () => {
-    for (let seed = 1; seed <= random.seeds; seed++) {
+    for (let seed = 1; seed <= sized({ quick: 4, full: random.seeds }); seed++) {
       const nodes = seed % 4 === 0 ? 3 : 5;
       const hasLeases = seed % 3 === 0;
       const reads = hasLeases ? 'leases' : 'no leases';

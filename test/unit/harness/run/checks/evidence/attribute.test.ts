@@ -44,7 +44,7 @@ describe('attributeStatements', () => {
     assert.deepEqual(summarize([RIVALS[0]], [...own, sent(90, 'GET job')]), ['0?', '0?', 'undefined?']);
   });
 
-  it('should handle a long run', () => {
+  it('should handle a long run @full', () => {
     const calls = Array.from({ length: 100_000 }, (_, at) => ({ from: at, to: at + 4, value: `v${at}` }));
     const found = attribute(
       calls,
