@@ -78,7 +78,7 @@ export const TIERS = {
         'integration/sim/{application/stored,cluster,clusters/raft,context,instances,trouble}',
         // Databases.
         'e2e/alone/races-applications',
-        'integration/process/{application/mysql,changes/*,statements/*}',
+        'integration/process/{application/{first-data,mysql},changes/*,statements/*}',
         'integration/sim/servers/{postgres,redis}',
         // Fault families.
         'integration/docker/{nemesis,pods/operator}',

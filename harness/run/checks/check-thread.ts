@@ -50,6 +50,8 @@ const HEAP_MIB = 4096;
 const YOUNG_MIB = 24;
 /** A waiting thread must not take memory that a run or its report needs. */
 const FREE_BYTES_MIN = 1024 * MIB;
+/** Only a new process learns how much memory this one has taken, which matters for a long history. */
+const LONG_HISTORY_BYTES = MIB;
 
 let spare: CheckProcess | undefined;
 
@@ -74,7 +76,8 @@ class CheckProcess {
 export function startCheck({ targetModule, work, blocks, onMessage, onEnded }: Check): CheckThread {
   // A new process would inherit the directory and the variables as they are now.
   const key = JSON.stringify([targetModule, process.cwd(), process.env]);
-  if (spare?.key !== key || !hasRoom()) endSpare();
+  const isLong = blocks.reduce((sum, { length }) => sum + length, 0) > LONG_HISTORY_BYTES;
+  if (spare?.key !== key || isLong || !hasRoom()) endSpare();
   const reused = takeSpare();
   let current = reused ?? new CheckProcess(key);
   let last: CheckMessage | undefined;
