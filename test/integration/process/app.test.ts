@@ -31,7 +31,7 @@ describe('an application', () => {
       assert.match(findings, /^jobs-run: Job \d+ was accepted and never ran, though later jobs did\.$/);
     });
 
-    it('should fail if one worker stays dead, though the other does its work and kills would revive it @full', async () => {
+    it('should fail if one worker stays dead, though the other works and kills would revive it @full', async () => {
       const limits = '--recovery-limit 3s --operation-timeout 1s';
       const { findings } = await run(
         `jobs --nemesis statements:reply@app-2,kill:app-2 --param bug=quits ${limits}`,

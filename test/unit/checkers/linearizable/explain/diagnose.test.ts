@@ -6,7 +6,6 @@ import { createRandom } from '../../../../../harness/base/random.ts';
 import { randomHistory } from '../../../../tools/fuzz/random-history.ts';
 import { alone, history, TICK } from '../../histories.ts';
 import { SUBJECTS } from '../subjects.ts';
-import { sized } from '../../../../support/size.ts';
 
 const problemsOf = async (model, entries, options = {}) =>
   (await linearizable(model, options).check(entries, { logs: {}, timeoutMs: 60_000 })).problems;
@@ -226,7 +225,7 @@ describe('diagnosis of a history without an order', () => {
   for (const [name, subject] of Object.entries(SUBJECTS)) {
     it(`should draw one impossible step among at most five in random histories of ${name}`, async () => {
       let [failures, walks] = [0, 0];
-      for (let seed = 0; seed < sized({ quick: 20, full: 100 }); seed++) {
+      for (let seed = 0; seed < 100; seed++) {
         const entries = randomHistory(subject, createRandom(`${name}/${seed}`));
         const [problem] = await problemsOf(subject.model, entries, { init: subject.init });
         if (problem === undefined) continue;

@@ -12,9 +12,8 @@ import { createRandom } from '../../../../../harness/base/random.ts';
 import { randomHistory } from '../../../../tools/fuzz/random-history.ts';
 import { isPossibleBeside } from '../beside.ts';
 import { SUBJECTS } from '../subjects.ts';
-import { sized } from '../../../../support/size.ts';
 
-const HISTORIES = sized({ quick: 40, full: 100 });
+const HISTORIES = 100;
 /** Share of the calls that must take effect. */
 const REQUIRED = 0.8;
 
