@@ -38,7 +38,8 @@ export const startCpu: Benchmark = {
       const test = [...TEST, '--out', join(scratch.path, 'store')];
       yield compare('--help', both('--help'), GOAL);
       yield compare('test raft, simulated for 1 s', both(...test), GOAL);
-      yield compare('the same with --runs 4', both(...test, '--runs', '4'));
+      // Some seeds have no fault in their first second, and so no verdict.
+      yield compare('four such runs without faults', both(...test, '--runs', '4', '--nemesis', 'none'));
     } finally {
       scratch.remove();
     }
