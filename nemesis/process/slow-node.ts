@@ -9,7 +9,7 @@ import { probeHealth } from '../../harness/cluster/probe.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import { NANOS_PER_MS } from '../../harness/base/time.ts';
 import { AIMED_KINDS, drawNodes, NODES } from '../common/aim.ts';
-import { confirmEach, confirmHealed, type Observation } from '../common/confirm.ts';
+import { RECOVERY_MS, confirmEach, confirmHealed, eventually, type Observation } from '../common/confirm.ts';
 import { type Range, defineNodeFamily, drawWhole, inState } from '../common/family.ts';
 
 /** From a node that barely keeps up to one that does not. */
@@ -56,6 +56,8 @@ export const slowNode = defineNodeFamily({
       // The node is slow enough, but its answers were nearly as slow before, so there is nothing to compare with.
       return undefined;
     };
+    const isAsFast = async (node: NodeId): Promise<boolean> =>
+      (await fastestMs(cluster, node)) - (before.get(node) ?? 0) < busyMs / 2;
     return {
       ...inState(nodes, `busy for ${busyMs} ms with everything`),
       async inject() {
@@ -66,10 +68,11 @@ export const slowNode = defineNodeFamily({
       confirm: () => confirmEach(nodes, `slower by ${busyMs} ms`, isSlower),
       async heal() {
         await ledger.lift(condition);
-        return confirmHealed(nodes, 'as fast as before', ledger, async (node) => {
-          const slowerMs = (await fastestMs(cluster, node)) - (before.get(node) ?? 0);
-          return slowerMs < busyMs / 2;
-        });
+        // A real node has a queue to work off, on a machine that may be busy. A wait would change stored simulations.
+        const waitMs = cluster.inspect === undefined ? RECOVERY_MS : 0;
+        return confirmHealed(nodes, 'as fast as before', ledger, (node) =>
+          eventually(cluster.time, waitMs, () => isAsFast(node)),
+        );
       },
     };
   },

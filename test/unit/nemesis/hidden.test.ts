@@ -130,6 +130,25 @@ describe('faults that others hide', () => {
     }
   });
 
+  it('should give a real node time to be as fast as before, and a simulated one none', async () => {
+    for (const { isReal, catchesUp, expected } of [
+      { isReal: true, catchesUp: true, expected: SEEN },
+      { isReal: true, catchesUp: false, expected: DOUBTED },
+      { isReal: false, catchesUp: true, expected: DOUBTED },
+    ]) {
+      const cluster = await startedNumb();
+      if (isReal) cluster.inspect = undefined;
+      cluster.numb = false;
+      const fault = await begin(createLedger(cluster), 'slow-node', 'one', 1, { nodes: ['n1'], busyMs: 8 });
+      cluster.numb = true;
+      const healing = fault.heal();
+      await cluster.time.sleep(1000);
+      cluster.numb = false;
+      if (catchesUp) await cluster.processors.slow('n1', 0);
+      assert.deepEqual(told(await healing), expected);
+    }
+  });
+
   it('should see a clock jump back and forth, even if each answer takes just one period', async () => {
     for (const strobes of [true, false]) {
       const cluster = await started();
