@@ -1,6 +1,7 @@
 /**
  * Shows whether the tiers of CI still catch what all tests catch: `npm run planted-bugs -- [name…]`. It plants each bug
- * in a clone of HEAD, on which all tests must pass, and runs tier after tier until a test fails.
+ * in a clone of HEAD, and runs tier after tier until a test fails. That file must then pass without the bug, because a
+ * test that fails anyway would seem to catch every bug.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -13,20 +14,23 @@ const TIERS = { test: ['--tier', 'quick'], 'test:ci': ['--tier', 'ci'], 'test:al
 
 const print = (line: string): void => void process.stdout.write(`${line}\n`);
 
-/** The first tier that fails. */
-function findFailingTier(clone: string): string | undefined {
+function runNode(clone: string, ...args: string[]): { status: number | null; stdout: string } {
+  return spawnSync(process.execPath, args, {
+    cwd: clone,
+    env: { ...process.env, SPLITBRAIN_CORPUS: corpusDirectory() },
+    encoding: 'utf8',
+    stdio: ['ignore', 'pipe', 'inherit'],
+    maxBuffer: Infinity,
+  });
+}
+
+function findFirstFailure(clone: string): { tier: string; testFile: string } | undefined {
   for (const [tier, args] of Object.entries(TIERS)) {
-    const { status, stdout } = spawnSync(process.execPath, ['test/tools/groups/run.ts', '--bail', ...args], {
-      cwd: clone,
-      env: { ...process.env, SPLITBRAIN_CORPUS: corpusDirectory() },
-      encoding: 'utf8',
-      stdio: ['ignore', 'pipe', 'inherit'],
-      maxBuffer: Infinity,
-    });
-    const failure = /^ {2}FAIL (.*)/m.exec(stdout)?.[1];
+    const { status, stdout } = runNode(clone, 'test/tools/groups/run.ts', '--bail', ...args);
+    const [, failure, testFile] = /^ {2}FAIL (([^:]+):.*)/m.exec(stdout) ?? [];
     if (status !== 0 && failure === undefined) throw new Error(`${tier} ended without a result:\n${stdout}`);
     print(`  ${tier} ${failure === undefined ? 'passes' : `fails in ${failure}`}`);
-    if (failure !== undefined) return tier;
+    if (failure !== undefined) return { tier, testFile };
   }
   return undefined;
 }
@@ -50,8 +54,11 @@ try {
     const file = join(clone.path, BUGS[name].file);
     const source = readFileSync(file, 'utf8');
     writeFileSync(file, plant(BUGS[name], source));
-    if (['test', 'test:ci'].includes(findFailingTier(clone.path))) caught++;
+    const failure = findFirstFailure(clone.path);
     writeFileSync(file, source);
+    if (failure === undefined || failure.tier === 'test:all') continue;
+    if (runNode(clone.path, 'node_modules/mocha/bin/mocha.js', failure.testFile).status === 0) caught++;
+    else print('  not counted: that file also fails without the bug');
   }
   print(`CI catches ${caught} of ${names.length}`);
   process.exitCode = caught === names.length ? 0 : 1;
