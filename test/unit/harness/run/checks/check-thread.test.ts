@@ -1,5 +1,6 @@
 /** A run may be checked in the process that checked the run before it, but must not notice that. */
 import assert from 'node:assert/strict';
+import { hash } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -46,7 +47,8 @@ describe("the checkers' process", () => {
       process: index,
       type: 'invoke',
       f: 'read',
-      value: null,
+      // A history is long by its packed size, so its values must not compress.
+      value: hash('sha512', String(index)),
     }));
     const [result] = await checkRun({
       targetModule,
@@ -80,6 +82,13 @@ describe("the checkers' process", () => {
     });
     assert.match(await check(1), /"entries":1/);
     assert.match(await check(2), /late \(at .*counter\.ts:3\)$/);
+  });
+
+  it('should be replaced for a long history', async () => {
+    write({ 'counter.ts': COUNTER });
+    const [short, long] = [JSON.parse(await check(1)), JSON.parse(await check(30_000))];
+    assert.equal(long.entries, 30_000);
+    assert.notEqual(long.pid, short.pid);
   });
 
   for (const [why, files, between] of [
