@@ -57,17 +57,14 @@ export async function requireExitCodes(
   assert.ok(wrong.length === 0, wrong.join('\n'));
 }
 
-/** Skips the suite if the corpus, or `folder` relative to it, does not exist. */
+/** Skips the suite if the corpus does not exist. */
 export function describeCorpus(
   title: string,
   tests: Readonly<Record<string, (directory: string) => void | Promise<void>>>,
-  folder = '.',
 ): void {
   describe(title, () => {
     before(function () {
-      const needed = join(PLACE, folder);
-      if (!existsSync(needed))
-        skip(this, `${needed} does not exist; see SPLITBRAIN_CORPUS in CONTRIBUTING.md`);
+      if (!existsSync(PLACE)) skip(this, `${PLACE} does not exist; see SPLITBRAIN_CORPUS in CONTRIBUTING.md`);
     });
     for (const [name, test] of Object.entries(tests)) it(name, () => test(PLACE));
   });
