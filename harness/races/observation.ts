@@ -1,5 +1,5 @@
 /** What one trial has left: the only thing that the judge (judge/) sees of it. */
-import type { Change } from '../external/changes/change.ts';
+import type { Change } from '../external/databases/change.ts';
 import type { RaceStatement, RequestOutcome } from '../history/external/races.ts';
 
 export interface Observation {

@@ -6,7 +6,7 @@
  * more: every word that names a table counts as a read. All of Redis counts as one table, and so does a mock.
  */
 import type { Cue } from '../cluster/application.ts';
-import type { Schema } from '../external/changes/change.ts';
+import type { Schema } from '../external/databases/change.ts';
 import type { Noise } from './judge/noise.ts';
 import type { Observation } from './observation.ts';
 import { type Sent, findEffect } from './traffic.ts';

@@ -1,7 +1,7 @@
 /** The requests that are raced: as a target writes them, and as the search gets them. */
 import type { Json } from '../base/json.ts';
 import type { Access } from '../cluster/access.ts';
-import type { Position } from '../external/changes/change-log.ts';
+import type { Position } from '../external/databases/change-log.ts';
 
 /**
  * One request. It succeeds by returning, is refused by a `Refusal` or a status from 400 to 499, and otherwise has

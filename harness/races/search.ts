@@ -41,6 +41,8 @@ export interface RaceSearch {
   /** Absent only if `settings.record` is present. */
   readonly requests: Requests | undefined;
   readonly invariants: readonly (readonly [string, DataInvariant])[];
+  /** The target's `ignore`. */
+  readonly ignore?: readonly string[] | undefined;
   readonly settings: RaceSettings;
   /** When the budget began, by `performance.now()`. */
   readonly begunMs: number;

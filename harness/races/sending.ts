@@ -5,7 +5,7 @@
 import { sum } from '../base/collections.ts';
 import type { SystemAccess } from '../cluster/access.ts';
 import type { Application } from '../cluster/application.ts';
-import type { ChangeLog } from '../external/changes/change-log.ts';
+import type { ChangeLog } from '../external/databases/change-log.ts';
 import type { RaceStatement } from '../history/external/races.ts';
 import type { Point, Traced } from './points.ts';
 import type { RaceRequest } from './requests.ts';

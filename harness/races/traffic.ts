@@ -4,7 +4,7 @@
  */
 import { sleep } from '../base/time.ts';
 import type { Application, TracedStatement, Wire } from '../cluster/application.ts';
-import { guessEffect } from '../external/statements/redis-commands.ts';
+import { guessEffect } from '../external/databases/redis/commands.ts';
 
 const POLL_MS = 2;
 /** Long waits need no precision. */

@@ -1,6 +1,6 @@
 /** Asks a database which of its commands or functions write. The statement proxy cannot see that in their replies. */
 import type { Catalog, DatabaseAddress } from '../../cluster/application.ts';
-import { SYSTEM_SCHEMAS, withMysql } from './mysql-client.ts';
+import { SYSTEM_SCHEMAS, withMysql } from '../databases/mysql/client.ts';
 import { withPostgres, withRedis } from './queries.ts';
 
 /** Only a volatile function can write. A keyword before a bracket, as in `IN (1, 2)`, looks like a call too. */

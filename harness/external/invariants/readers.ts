@@ -11,7 +11,7 @@ import { oneAtATime } from '../../base/settle.ts';
 import { tokenizeSql } from '../../base/sql.ts';
 import type { ReceivedRequest } from '../app/http-mock.ts';
 import { type PostgresSessions, withRedis } from '../app/queries.ts';
-import { showCommand } from '../statements/redis-commands.ts';
+import { showCommand } from '../databases/redis/commands.ts';
 
 const USER_TABLES = 'SELECT schemaname, relname FROM pg_stat_user_tables ORDER BY 1, 2';
 /** The tables that this transaction has read, and whether they still have the file and name of its snapshot. */

@@ -10,8 +10,8 @@ import type { DatabaseAddress, Wire } from '../../cluster/application.ts';
 import type { InvariantReads } from '../../history/external/background.ts';
 import type { ReceivedRequest } from '../app/http-mock.ts';
 import { type UsedService, describeService } from '../app/place.ts';
-import { MockReader } from './mock-reader.ts';
-import { MysqlReader } from './mysql-reader.ts';
+import { MockReader } from '../databases/http/reader.ts';
+import { MysqlReader } from '../databases/mysql/reader.ts';
 import { PostgresReader, type ReaderOptions, RedisReader, Unreachable } from './readers.ts';
 
 /** A database, as an invariant gets it. Its addresses lead past the faults between instances and databases. */

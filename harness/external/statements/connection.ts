@@ -11,11 +11,11 @@ import { nameAccepted } from '../../cluster/links/connection-name.ts';
 import { Relay, type Route } from '../../cluster/links/relay.ts';
 import { type Statement, describeDelay } from '../../history/external/statement.ts';
 import type { NodeId } from '../../node/program.ts';
-import { ByteFraming, type Framing, type GetEffects } from './framing.ts';
-import { HttpFraming } from './http.ts';
-import { MysqlFraming } from './mysql.ts';
-import { PostgresFraming } from './postgres.ts';
-import { RedisFraming } from './redis.ts';
+import { ByteFraming, type Framing, type GetEffects } from '../databases/framing.ts';
+import { HttpFraming } from '../databases/http/framing.ts';
+import { MysqlFraming } from '../databases/mysql/framing.ts';
+import { PostgresFraming } from '../databases/postgres/framing.ts';
+import { RedisFraming } from '../databases/redis/framing.ts';
 import type { Steerable, Steering } from './steering.ts';
 
 export const FRAMINGS: Readonly<Record<Wire, new (getEffects?: GetEffects) => Framing>> = {

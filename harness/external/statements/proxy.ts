@@ -25,7 +25,7 @@ import type { Statement } from '../../history/external/statement.ts';
 import type { Address } from '../../node/config.ts';
 import type { NodeId } from '../../node/program.ts';
 import { DatabaseConnection, findPosition } from './connection.ts';
-import type { Effects } from './framing.ts';
+import type { Effects } from '../databases/framing.ts';
 import { Steering } from './steering.ts';
 import { Turns } from './turns.ts';
 

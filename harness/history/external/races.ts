@@ -24,6 +24,8 @@ export interface RequestOutcome {
   readonly type: 'ok' | 'refused' | 'failed';
   /** Why it was refused, or has failed. */
   readonly message?: string;
+  /** For a request of a finding that has failed: the exception in its instance's log, in one line. */
+  readonly exception?: string;
 }
 
 export interface RaceStatement {
@@ -69,6 +71,12 @@ export interface Anomaly {
   /** The usual fix for this pattern, in a sentence or two. */
   readonly remedy: string;
   readonly rows: readonly RowDifference[];
+  /** The table, pattern of keys or call that it is about, if it is about one. */
+  readonly table?: string;
+  /** The entry of the target's `ignore` that leaves it out, such as `stats.clicks`. */
+  readonly ignore?: string;
+  /** What earlier releases have called it. Known failures and regressions with such a name mean it too. */
+  readonly formerNames?: readonly Pick<Anomaly, 'kind' | 'origin'>[];
 }
 
 /** An anomaly that has occurred again after a fresh start. Its name is `races: <kind> [<origin>]`. */
@@ -80,6 +88,8 @@ export interface RaceFinding extends Anomaly {
   readonly statements: readonly RaceStatement[];
   /** All pairs, or single requests, that have shown it. */
   readonly pairs: readonly (readonly string[])[];
+  /** Present if it only follows from that other finding. Reports show it there, but it needs an excuse of its own. */
+  readonly cause?: Pick<Anomaly, 'kind' | 'origin'>;
 }
 
 export interface PairResult {
@@ -109,6 +119,10 @@ export interface RaceReport {
   readonly doubts: readonly RaceDoubt[];
   /** The columns that differ between equal serial runs, as `table.column`. */
   readonly noise: readonly string[];
+  /** The target's `ignore`. */
+  readonly ignored?: readonly string[];
+  /** The tables, patterns of keys and calls that the requests have changed when they ran serially. */
+  readonly reached?: readonly string[];
   /** What limits a pass without changing it. */
   readonly notes: readonly string[];
 }

@@ -7,7 +7,7 @@
  */
 import { addTo, getOrInsert } from '../../base/collections.ts';
 import { canonical, isJsonObject, ownField, type Json } from '../../base/json.ts';
-import type { Change } from '../../external/changes/change.ts';
+import type { Change } from '../../external/databases/change.ts';
 import type { Observation } from '../observation.ts';
 import { describeMismatch, describeOutcome, toLine } from './show.ts';
 import { isSameState, listMismatches, type Row, type State } from './state.ts';

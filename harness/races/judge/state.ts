@@ -1,6 +1,6 @@
 /** The data that a run has left, with its noise masked, and how two such states differ. */
 import { addTo, sum } from '../../base/collections.ts';
-import type { Change } from '../../external/changes/change.ts';
+import type { Change } from '../../external/databases/change.ts';
 
 export interface Row extends Change {
   /** The same in each run that writes this row. Absent if its key is generated. */

@@ -3,7 +3,6 @@
  * in "transfer 1000000012 left 90" keeps the amount.
  */
 import type { Json } from '../../base/json.ts';
-import { SEQUENCES_FROM } from '../../external/changes/change.ts';
 
 const CLOCK = String.raw`\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d(?::?\d\d)?)?`;
 const TIME = String.raw`\d{4}-\d\d-\d\d(?:[T ]${CLOCK})?(?![\w-])|\w{3}, \d\d \w{3} \d{4} ${CLOCK}|${CLOCK}(?![\w:])`;
@@ -23,7 +22,7 @@ export function isNumber(word: string): boolean {
 
 /** Whether the word looks like a generated id or token, or has one in it. */
 export function looksRandom(word: string): boolean {
-  return isNumber(word) ? Math.abs(Number(word)) >= SEQUENCES_FROM : word.length >= 6 && IRREGULAR.test(word);
+  return isNumber(word) ? Math.abs(Number(word)) >= 1e9 : word.length >= 6 && IRREGULAR.test(word);
 }
 
 /** Milliseconds since 1970, if the word is a time. */

@@ -10,7 +10,7 @@ import { formatCount, formatList, plural } from '../../base/words.ts';
 import type { SystemAccess } from '../../cluster/access.ts';
 import { INSTANCE_PORT } from '../../external/app/instance-protocol.ts';
 import { describeService } from '../../external/app/place.ts';
-import type { ChangeLog } from '../../external/changes/change-log.ts';
+import type { ChangeLog } from '../../external/databases/change-log.ts';
 import type { Noise } from '../judge/noise.ts';
 import type { Scene } from '../requests.ts';
 import { BODY_MIB_MAX, type Exchange, RecordingProxy } from './proxy.ts';

@@ -6,9 +6,9 @@ import { attempt } from '../../base/attempt.ts';
 import { listScalars } from '../../base/json.ts';
 import { isSecret } from '../../base/passwords.ts';
 import type { HttpResponse } from '../../cluster/access.ts';
-import type { Position } from '../../external/changes/change-log.ts';
-import type { Change } from '../../external/changes/change.ts';
-import { toRoute } from '../../external/changes/route.ts';
+import type { Position } from '../../external/databases/change-log.ts';
+import type { Change } from '../../external/databases/change.ts';
+import { toRoute } from '../../external/databases/route.ts';
 import { listCredentials } from '../../external/http/users.ts';
 import type { Noise } from '../judge/noise.ts';
 import {

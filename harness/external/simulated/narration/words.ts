@@ -8,7 +8,7 @@ import { type Json, type JsonObject, isJsonObject } from '../../../base/json.ts'
 import type { Wire } from '../../../cluster/application.ts';
 import { nameMessage, readRequestLine, readStatus } from '../../../simulator/application/message-names.ts';
 import { FRAMINGS } from '../../statements/connection.ts';
-import type { Framing } from '../../statements/framing.ts';
+import type { Framing } from '../../databases/framing.ts';
 
 export interface Said {
   /** Types are counted and filtered by, so they have no values in them. */

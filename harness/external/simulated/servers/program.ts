@@ -4,7 +4,7 @@ import { closeSync, openSync, realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { UsageError } from '../../../base/errors.ts';
 import { findLocalUser } from '../../../platform/process/user.ts';
-import { initializeOnce } from '../../app/databases/initdb-cache.ts';
+import { initializeOnce } from '../../databases/postgres/initdb-cache.ts';
 import type { ServerProgram } from '../../system.ts';
 import { DataDirectory, type Snapshot } from '../../../platform/process/data-directory.ts';
 import { DATA_PATH, ENVIRONMENT, describeLibrary, writeLibrary } from './library.ts';

@@ -4,7 +4,7 @@
  */
 import { getOrInsert } from '../../../base/collections.ts';
 import { type SqlToken, tokenizeSql } from '../../../base/sql.ts';
-import { SCRIPTS, guessEffect } from '../../../external/statements/redis-commands.ts';
+import { SCRIPTS, guessEffect } from '../../../external/databases/redis/commands.ts';
 import type { InvariantReads } from '../../../history/external/background.ts';
 import { type Statement, isHttpWrite } from '../../../history/external/statement.ts';
 

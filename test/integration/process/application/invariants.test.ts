@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { UsageError } from '../../../../harness/base/errors.ts';
 import { LOOPBACK, choosePort } from '../../../../harness/cluster/ports.ts';
-import { postgres } from '../../../../harness/external/app/databases/postgres.ts';
-import { redis } from '../../../../harness/external/app/databases/redis.ts';
+import { postgres } from '../../../../harness/external/databases/postgres/service.ts';
+import { redis } from '../../../../harness/external/databases/redis/service.ts';
 import { withPostgres, withRedis } from '../../../../harness/external/app/queries.ts';
 import { InvariantReader } from '../../../../harness/external/invariants/invariant.ts';
 import { FakeClock } from '../../../support/clock.ts';

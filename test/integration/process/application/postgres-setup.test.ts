@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { chmodSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { choosePort } from '../../../../harness/cluster/ports.ts';
-import { postgres } from '../../../../harness/external/app/databases/postgres.ts';
+import { postgres } from '../../../../harness/external/databases/postgres/service.ts';
 import { withPostgres } from '../../../../harness/external/app/queries.ts';
 import { findLocalUser } from '../../../../harness/platform/process/user.ts';
 import { runApp } from '../../../fixtures/external/app/run.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import http from 'node:http';
 import { RECEIVED_PATH, httpMock } from '../../../../harness/external/app/http-mock.ts';
-import { openMockLog } from '../../../../harness/external/changes/mock.ts';
+import { openMockLog } from '../../../../harness/external/databases/http/log.ts';
 
 describe('the log of changes of a mock', () => {
   let server, address, log;

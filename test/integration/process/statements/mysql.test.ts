@@ -5,9 +5,9 @@ import { Duplex, Transform } from 'node:stream';
 import { createConnection } from 'mysql2/promise';
 import { LOOPBACK, choosePort } from '../../../../harness/cluster/ports.ts';
 import { readCatalog } from '../../../../harness/external/app/catalog.ts';
-import { mysql } from '../../../../harness/external/app/databases/mysql.ts';
+import { mysql } from '../../../../harness/external/databases/mysql/service.ts';
 import { InvariantReader } from '../../../../harness/external/invariants/invariant.ts';
-import { MysqlFraming } from '../../../../harness/external/statements/mysql.ts';
+import { MysqlFraming } from '../../../../harness/external/databases/mysql/framing.ts';
 import { requirePrograms } from '../../../support/programs.ts';
 import { judge, startServer } from './conversation.ts';
 

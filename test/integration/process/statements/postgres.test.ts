@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
-import { postgres } from '../../../../harness/external/app/databases/postgres.ts';
+import { postgres } from '../../../../harness/external/databases/postgres/service.ts';
 import { withPostgres } from '../../../../harness/external/app/queries.ts';
-import { PostgresFraming } from '../../../../harness/external/statements/postgres.ts';
+import { PostgresFraming } from '../../../../harness/external/databases/postgres/framing.ts';
 import { requirePrograms } from '../../../support/programs.ts';
 import { converse, judge, startServer } from './conversation.ts';
 

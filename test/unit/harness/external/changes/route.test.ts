@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { toKeyPattern, toRoute } from '../../../../../harness/external/changes/route.ts';
+import { toKeyPattern, toRoute } from '../../../../../harness/external/databases/route.ts';
 
 const IDS = [
   '17',

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
-import { ByteFraming } from '../../../../../harness/external/statements/framing.ts';
-import { HttpFraming } from '../../../../../harness/external/statements/http.ts';
-import { PostgresFraming } from '../../../../../harness/external/statements/postgres.ts';
-import { RedisFraming } from '../../../../../harness/external/statements/redis.ts';
+import { ByteFraming } from '../../../../../harness/external/databases/framing.ts';
+import { HttpFraming } from '../../../../../harness/external/databases/http/framing.ts';
+import { PostgresFraming } from '../../../../../harness/external/databases/postgres/framing.ts';
+import { RedisFraming } from '../../../../../harness/external/databases/redis/framing.ts';
 
 /** Feeds each turn's request and response in chunks of these sizes. Returns a line for each statement. */
 function converse(framing, turns, sizes = [Infinity]) {

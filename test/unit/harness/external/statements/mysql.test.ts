@@ -1,7 +1,7 @@
 /** What mysql2 and MariaDB never send. test/integration/process/statements/mysql.test.ts has what they do send. */
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
-import { MysqlFraming } from '../../../../../harness/external/statements/mysql.ts';
+import { MysqlFraming } from '../../../../../harness/external/databases/mysql/framing.ts';
 
 const FULL_BYTES = 0xff_ff_ff;
 const CAN = {

@@ -1,7 +1,6 @@
 /** Builds what the judge sees of a run. */
-import { SEQUENCES_FROM } from '../../../../../harness/external/changes/change.ts';
 
-let lastId = SEQUENCES_FROM;
+let lastId = 1e9;
 export const nextId = () => ++lastId;
 
 const change = (table, before, after) => ({ service: 'db', table, key: ['id'], before, after });

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { createFirstData } from '../../../../../../harness/external/app/databases/initdb-cache.ts';
+import { createFirstData } from '../../../../../../harness/external/databases/postgres/initdb-cache.ts';
 import { temporaryDirectory } from '../../../../../support/e2e/cli.ts';
 
 describe('the first data of a local PostgreSQL', () => {

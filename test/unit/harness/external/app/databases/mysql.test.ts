@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
-import { splitScript } from '../../../../../../harness/external/app/databases/mysql-script.ts';
-import { mysql } from '../../../../../../harness/external/app/databases/mysql.ts';
+import { splitScript } from '../../../../../../harness/external/databases/mysql/script.ts';
+import { mysql } from '../../../../../../harness/external/databases/mysql/service.ts';
 
 describe('mysql()', () => {
   it('should tell MariaDB from MySQL by the version', () => {

@@ -1,9 +1,6 @@
 import assert from 'node:assert/strict';
-import {
-  isHarmless,
-  planStatements,
-} from '../../../../../../harness/external/app/databases/postgres-dump.ts';
-import { splitScript } from '../../../../../../harness/external/app/databases/psql-script.ts';
+import { isHarmless, planStatements } from '../../../../../../harness/external/databases/postgres/dump.ts';
+import { splitScript } from '../../../../../../harness/external/databases/postgres/psql-script.ts';
 
 const plan = (...lines: string[]): string[] =>
   planStatements(splitScript(lines.join('\n')), (_, problem) => assert.fail(problem)).map(({ text }) => text);

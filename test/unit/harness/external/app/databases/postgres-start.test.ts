@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
-import { listInitdbAttempts } from '../../../../../../harness/external/app/databases/postgres-start.ts';
-import { postgres } from '../../../../../../harness/external/app/databases/postgres.ts';
+import { listInitdbAttempts } from '../../../../../../harness/external/databases/postgres/start.ts';
+import { postgres } from '../../../../../../harness/external/databases/postgres/service.ts';
 
 const listLocales = (locale?: string) =>
   listInitdbAttempts(locale).map(

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { splitScript } from '../../../../../../harness/external/app/databases/psql-script.ts';
+import { splitScript } from '../../../../../../harness/external/databases/postgres/psql-script.ts';
 
 const split = (script: string): string[] => splitScript(script).map(({ text }) => text);
 

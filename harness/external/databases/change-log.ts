@@ -1,0 +1,66 @@
+/** The log of changes of a whole application: one log for each of its services (change.ts), moved together. */
+import { UsageError } from '../../base/errors.ts';
+import type { DatabaseAddress } from '../../cluster/application.ts';
+import type { Change, IdRange, LogOptions, PostgresLog, ServiceLog } from './change.ts';
+import { openMockLog } from './http/log.ts';
+import { openPostgresLog } from './postgres/log.ts';
+import { openRedisLog } from './redis/log.ts';
+
+/** A moment, as a position in the log of each service. */
+export type Position = readonly number[];
+
+export class ChangeLog {
+  /** By the name of the service. */
+  readonly postgres = new Map<string, PostgresLog>();
+  /** The services whose data is neither read nor taken back. */
+  readonly unlogged: string[] = [];
+  readonly #logs: ServiceLog[] = [];
+
+  /** The log changes the databases, so splitbrain must have started them itself. */
+  static async open(services: readonly DatabaseAddress[], options: LogOptions = {}): Promise<ChangeLog> {
+    const log = new ChangeLog();
+    try {
+      for (const service of services) await log.#add(service, options);
+    } catch (error) {
+      await log.close();
+      throw error;
+    }
+    return log;
+  }
+
+  mark(): Promise<Position> {
+    return Promise.all(this.#logs.map((log) => log.mark()));
+  }
+
+  async read(since: Position): Promise<Change[]> {
+    return (await Promise.all(this.#logs.map((log, at) => log.read(since[at])))).flat();
+  }
+
+  async undo(to: Position): Promise<void> {
+    await Promise.all(this.#logs.map((log, at) => log.undo(to[at])));
+  }
+
+  listIds(since: Position): IdRange[] {
+    return this.#logs.flatMap((log, at) => log.listIds?.(since[at]) ?? []);
+  }
+
+  async skipIds(ranges: readonly IdRange[]): Promise<void> {
+    for (const log of this.#logs) await log.skipIds?.(ranges);
+  }
+
+  async close(): Promise<void> {
+    await Promise.allSettled(this.#logs.map((log) => log.close()));
+  }
+
+  async #add(service: DatabaseAddress, options: LogOptions): Promise<void> {
+    const { name, wire, isMock } = service;
+    if (wire === 'mysql') throw new UsageError(`${name}: changes to MySQL cannot be logged; use postgres()`);
+    if (wire === 'postgres') {
+      const log = await openPostgresLog(service, undefined, options);
+      this.postgres.set(name, log);
+      this.#logs.push(log);
+    } else if (wire === 'redis') this.#logs.push(await openRedisLog(service));
+    else if (isMock === true) this.#logs.push(await openMockLog(service));
+    else this.unlogged.push(name);
+  }
+}

@@ -1,0 +1,73 @@
+/**
+ * The contract of a log of changes: what has been written to one service since some moment, and the way back. All
+ * services look like tables, so that one comparison serves rows, keys of Redis and the calls that a mock has received.
+ */
+import type { JsonObject } from '../../base/json.ts';
+
+/** Opening a log moves each sequence of PostgreSQL to a range of its own from here on. An undo never resets it. */
+export const SEQUENCES_FROM = 1_000_000_000;
+
+export interface LogOptions {
+  /** Whether the sequences stay where they are instead, and every undo resets them to their values at the opening. */
+  readonly repeatsIds?: boolean;
+}
+
+/** The net effect on one row. A row that ends as it began has none. */
+export interface Change {
+  /** The name in the application's `uses`. */
+  readonly service: string;
+  /**
+   * PostgreSQL: `payment`, `billing.payment` outside `public`, and for a partition the name of its root. Redis: the key
+   * without its ids, such as `cart:*`. A mock: the method and the route, such as `POST /charges/:id/refund`.
+   */
+  readonly table: string;
+  /** The columns that identify a row. Without any, an update is a deletion and an insertion. */
+  readonly key: readonly string[];
+  /** Null for an insertion. */
+  readonly before: JsonObject | null;
+  /** Null for a deletion. */
+  readonly after: JsonObject | null;
+}
+
+/** The values that a sequence has handed out. */
+export interface IdRange {
+  readonly service: string;
+  readonly sequence: string;
+  readonly first: number;
+  readonly last: number;
+}
+
+export interface ServiceLog {
+  /** The present position. Call it only while nothing writes. */
+  mark(): Promise<number>;
+  /** What has been committed since the position. */
+  read(since: number): Promise<Change[]>;
+  /** Takes the data back to the position. That and earlier positions stay valid, and later ones do not. */
+  undo(to: number): Promise<void>;
+  /** What the sequences have handed out since the position, as of the last `read`. */
+  listIds?(since: number): IdRange[];
+  /** Makes the sequences go on after these values, as they would after a rollback. The next undo ends that. */
+  skipIds?(ranges: readonly IdRange[]): Promise<void>;
+  close(): Promise<void>;
+}
+
+/** What the text of a statement does not tell about the tables that it touches. Names have no schema and no quotes. */
+export interface Schema {
+  /** Each table and partition, with the tables that its foreign keys refer to, and the root of its partitions. */
+  readonly tables: Readonly<Record<string, readonly string[]>>;
+  /** These may read any table. */
+  readonly views: readonly string[];
+  /** The application's own functions and procedures. They may read and write any table. */
+  readonly functions: readonly string[];
+  /** The tables that have triggers or rules of the application. A write to them may read and write any table. */
+  readonly triggered: readonly string[];
+}
+
+/** A *backend* is the id of the server's process for one connection. */
+export interface PostgresLog extends ServiceLog {
+  readonly schema: Schema;
+  /** Whether one of these backends waits for a lock. */
+  isBlocked(backends: readonly number[]): Promise<boolean>;
+  /** Makes the backend wait after its next write, before it can commit, until the returned function is called. */
+  holdCommit(backend: number): Promise<() => Promise<void>>;
+}

@@ -1,0 +1,68 @@
+/**
+ * The log of an `httpMock`: each writing call is an inserted row. An undo makes the mock forget the calls, so that
+ * invariants do not see them. What the user's handler remembers is out of its reach.
+ */
+import { HarnessError, messageOf } from '../../../base/errors.ts';
+import { canonical, defined } from '../../../base/json.ts';
+import { asPromise, oneAtATime } from '../../../base/settle.ts';
+import type { DatabaseAddress } from '../../../cluster/application.ts';
+import { RECEIVED_PATH, type ReceivedRequest } from '../../app/http-mock.ts';
+import { HttpClient } from '../../http/client.ts';
+import type { Change, ServiceLog } from '../change.ts';
+import { toRoute } from '../route.ts';
+
+const TIMEOUT_MS = 60_000;
+const READING_METHODS = ['GET', 'HEAD', 'OPTIONS'];
+const IDEMPOTENCY_HEADERS = ['idempotency-key', 'x-idempotency-key', 'paypal-request-id'];
+
+export function openMockLog({ name, address }: DatabaseAddress): Promise<ServiceLog> {
+  const client = new HttpClient();
+  const inTurn = oneAtATime();
+  /** One for each call that the mock knows, so that both count alike. Some calls have no effect. */
+  const effects: { readonly change?: Change; readonly identity?: string }[] = [];
+  /** Those of the calls with an idempotency key. A provider carries out only the first of equal ones. */
+  const identities = new Set<string | undefined>();
+
+  async function send(method: string, position: number): Promise<ReceivedRequest[]> {
+    try {
+      const { request } = client.to(() => ({ address, dial: address }), performance.now() + TIMEOUT_MS);
+      return JSON.parse(
+        (await request('', `${RECEIVED_PATH}${position}`, { method })).text,
+      ) as ReceivedRequest[];
+    } catch (error) {
+      throw new HarnessError(`${name}: could not log the mock's calls: ${messageOf(error)}`, {
+        cause: error,
+      });
+    }
+  }
+
+  function add({ method, path, query, headers, body }: ReceivedRequest): void {
+    const idempotencyKey = IDEMPOTENCY_HEADERS.map((header) => headers[header]).find(Boolean);
+    const after = { path, query, body, ...defined({ idempotencyKey }) };
+    const identity = canonical([method, after]);
+    if (READING_METHODS.includes(method) || identities.has(identity)) {
+      effects.push({});
+      return;
+    }
+    if (idempotencyKey !== undefined) identities.add(identity);
+    const table = `${method} ${toRoute(path)}`;
+    effects.push({ identity, change: { service: name, table, key: [], before: null, after } });
+  }
+
+  const mark = (): Promise<number> =>
+    inTurn(async () => {
+      for (const request of await send('GET', effects.length)) add(request);
+      return effects.length;
+    });
+
+  return Promise.resolve({
+    mark,
+    read: (since) => mark().then((end) => effects.slice(since, end).flatMap(({ change }) => change ?? [])),
+    undo: (to) =>
+      inTurn(async () => {
+        await send('DELETE', to);
+        for (const { identity } of effects.splice(to)) identities.delete(identity);
+      }),
+    close: () => asPromise(() => client.close()),
+  });
+}

@@ -1,0 +1,51 @@
+/** How an invariant reads what an `httpMock` has received. The list only grows, so a look fetches only its new end. */
+import { messageOf } from '../../../base/errors.ts';
+import { RECEIVED_PATH, type ReceivedRequest } from '../../app/http-mock.ts';
+import { HttpClient } from '../../http/client.ts';
+import { type ReaderOptions, Unreachable } from '../../invariants/readers.ts';
+
+export class MockReader {
+  /** The number of requests, once they have been read. */
+  readonly digests: string[] = [];
+  readonly tables = undefined;
+  readonly #options: ReaderOptions;
+  #received: Promise<readonly ReceivedRequest[]> | undefined;
+
+  constructor(options: ReaderOptions) {
+    this.#options = options;
+  }
+
+  get moments(): number {
+    return this.#received === undefined ? 0 : 1;
+  }
+
+  /** A copy, because the invariant may sort or change it. */
+  async list(): Promise<ReceivedRequest[]> {
+    return structuredClone([...(await (this.#received ??= this.#fetch()))]);
+  }
+
+  async digestAll(): Promise<void> {
+    await this.list();
+  }
+
+  /** No fault affects a mock. */
+  ping(): Promise<void> {
+    return Promise.resolve();
+  }
+
+  async #fetch(): Promise<readonly ReceivedRequest[]> {
+    const { address, lessons, timeoutMs } = this.#options;
+    const { received: known = [] } = lessons;
+    const client = new HttpClient();
+    try {
+      const { get } = client.to(() => ({ address, dial: address }), performance.now() + timeoutMs);
+      lessons.received = known.concat(await get<ReceivedRequest[]>('', `${RECEIVED_PATH}${known.length}`));
+    } catch (error) {
+      throw new Unreachable(messageOf(error), { cause: error });
+    } finally {
+      client.close();
+    }
+    this.digests.push(`${lessons.received.length} requests`);
+    return lessons.received;
+  }
+}

@@ -1,0 +1,140 @@
+/** Cuts one direction of MySQL's protocol into packets, and reads their fields. */
+import { showValue } from '../framing.ts';
+
+/** The first byte of a server's greeting. */
+export const PROTOCOL_VERSION = 10;
+/** Bytes of a packet that are read. The rest is only counted. */
+export const KEPT_BYTES = 4096;
+/** A packet of this length goes on in the next one. */
+export const FULL_BYTES = 0xff_ff_ff;
+const HEADER_BYTES = 4;
+const NULL = 0xfb;
+/** The number of bytes that follow each prefix of a length-encoded integer. */
+const NUMBER_BYTES: Readonly<Partial<Record<number, number>>> = { 0xfc: 2, 0xfd: 3, 0xfe: 8 };
+
+/** The bit of a type that marks an integer as unsigned. */
+export const UNSIGNED = 0x80_00;
+const TYPE = { float: 4, double: 5, null: 6, time: 11 };
+/** TINY, SHORT, LONG, LONGLONG, INT24 and YEAR. */
+const INTEGER_BYTES: Readonly<Partial<Record<number, number>>> = { 1: 1, 2: 2, 3: 4, 8: 8, 9: 4, 13: 2 };
+/** TIMESTAMP, DATE and DATETIME. */
+const DATES = [7, 10, 12];
+
+export interface Packet {
+  /** 0 begins a command. */
+  readonly sequence: number;
+  /** At most `KEPT_BYTES`. */
+  readonly body: Buffer;
+  /** Of the whole body, with its continuations. */
+  readonly length: number;
+}
+
+export class Packets {
+  #buffer: Buffer = Buffer.alloc(0);
+  /** The packet whose bytes are being skipped, and how many are left until the next header. */
+  #open: { sequence: number; body: Buffer; length: number } | undefined;
+  #left = 0;
+  #goesOn = false;
+
+  *read(bytes: Buffer): Generator<Packet> {
+    this.#buffer = this.#buffer.length === 0 ? bytes : Buffer.concat([this.#buffer, bytes]);
+    for (;;) {
+      const skipped = Math.min(this.#left, this.#buffer.length);
+      this.#buffer = this.#buffer.subarray(skipped);
+      this.#left -= skipped;
+      if (this.#left > 0) return;
+      const packet = this.#open;
+      if (packet !== undefined && !this.#goesOn) {
+        this.#open = undefined;
+        yield packet;
+      }
+      if (!this.#readHeader()) return;
+    }
+  }
+
+  #readHeader(): boolean {
+    const buffer = this.#buffer;
+    if (buffer.length < HEADER_BYTES) return false;
+    const length = buffer.readUIntLE(0, 3);
+    const end = HEADER_BYTES + (this.#goesOn ? 0 : Math.min(length, KEPT_BYTES));
+    if (buffer.length < end) return false;
+    this.#open ??= { sequence: buffer[3], body: buffer.subarray(HEADER_BYTES, end), length: 0 };
+    this.#open.length += length;
+    this.#buffer = buffer.subarray(HEADER_BYTES);
+    this.#left = length;
+    this.#goesOn = length === FULL_BYTES;
+    return true;
+  }
+}
+
+/** Reads a body from left to right. Beyond the bytes that were kept, it reads zeros and empty strings. */
+export class Fields {
+  readonly #body: Buffer;
+  #at: number;
+
+  constructor(body: Buffer, start: number) {
+    this.#body = body;
+    this.#at = start;
+  }
+
+  get hasMore(): boolean {
+    return this.#at < this.#body.length;
+  }
+
+  bytes(count = this.#body.length): Buffer {
+    return this.#body.subarray(this.#at, (this.#at += count));
+  }
+
+  integer(count: number): number {
+    return this.bytes(count).reduceRight((sum, byte) => sum * 256 + byte, 0);
+  }
+
+  /** A number of variable length. */
+  number(): number {
+    const first = this.integer(1);
+    const more = NUMBER_BYTES[first];
+    return more === undefined ? first : this.integer(more);
+  }
+
+  string(): Buffer {
+    return this.bytes(this.number());
+  }
+
+  /** A value of the text protocol. */
+  text(): string {
+    if (this.#body[this.#at] !== NULL) return showValue(this.string());
+    this.#at++;
+    return 'null';
+  }
+
+  /** A value of the binary protocol. */
+  value(type: number): string {
+    const code = type & 0xff;
+    const count = INTEGER_BYTES[code];
+    if (count !== undefined) {
+      const bits = pad(this.bytes(count), 8).readBigUInt64LE();
+      return String(type & UNSIGNED ? bits : BigInt.asIntN(8 * count, bits));
+    }
+    if (code === TYPE.null) return 'null';
+    if (code === TYPE.float) return String(Number(pad(this.bytes(4), 4).readFloatLE().toPrecision(7)));
+    if (code === TYPE.double) return String(pad(this.bytes(8), 8).readDoubleLE());
+    if (code === TYPE.time) return showTime(pad(this.string(), 8));
+    return DATES.includes(code) ? showDate(pad(this.string(), 7)) : showValue(this.string());
+  }
+}
+
+export function hasBit(bitmap: Buffer, at: number): boolean {
+  return (bitmap[at >> 3] & (1 << (at & 7))) !== 0;
+}
+
+const pad = (bytes: Buffer, length: number): Buffer => Buffer.concat([bytes], length);
+const join = (parts: readonly number[], separator: string): string =>
+  parts.map((part) => String(part).padStart(2, '0')).join(separator);
+
+function showDate(date: Buffer): string {
+  return `${join([date.readUInt16LE(), date[2], date[3]], '-')} ${join([...date.subarray(4)], ':')}`;
+}
+
+function showTime(time: Buffer): string {
+  return (time[0] === 0 ? '' : '-') + join([24 * time.readUInt32LE(1) + time[5], time[6], time[7]], ':');
+}

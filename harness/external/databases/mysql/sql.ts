@@ -1,0 +1,74 @@
+/**
+ * Reads just enough of MySQL's SQL to tell code from literals and comments. It differs from PostgreSQL's (base/sql.ts)
+ * in its quotes, escapes, comments and parameters. It accepts any text, also one that was cut.
+ */
+import { HIDDEN, hidePasswords, isSecret, namesSecret } from '../../../base/passwords.ts';
+import { type SqlToken, listSqlValues } from '../../../base/sql.ts';
+
+/** The server runs what a comment with `!` contains, so only the beginning of such a comment is left out. */
+export const COMMENT = String.raw`(?:--(?!\S)|#).*|/\*M?!\d*|/\*[^]*?(?:\*/|$)`;
+export const QUOTED = [`'`, `"`]
+  .map((quote) => String.raw`${quote}[^${quote}\\]*(?:(?:\\[^]?|${quote}{2})[^${quote}\\]*)*(?:${quote}|$)`)
+  .join('|');
+const TOKEN = new RegExp(
+  String.raw`(?<comment>${COMMENT})|(?<quoted>${QUOTED})|\x60(?<name>[^\x60]*)\x60|(?<word>[\p{L}_][\p{L}\w$]*)|\d+|\S`,
+  'gu',
+);
+
+/** A statement as the proxy records it. */
+export interface ShownSql {
+  /** One line, without secrets. */
+  readonly text: string;
+  /** The secrets among its values. An error may quote them. */
+  readonly secrets: readonly string[];
+  /** The names of each `?`, if any may be a secret. */
+  readonly names?: readonly string[];
+}
+
+/** Leaves out comments. */
+export function tokenizeMysql(sql: string): SqlToken[] {
+  return [...sql.matchAll(TOKEN)].flatMap(({ 0: text, index, groups = {} }) => {
+    const { comment, quoted, name, word } = groups as Partial<Record<string, string>>;
+    const literal = quoted?.slice(1).replace(/['"]$/, '');
+    return comment === undefined ? { text, index, word: (name ?? word)?.toLowerCase(), literal } : [];
+  });
+}
+
+export function showMysql(sql: string): ShownSql {
+  if (!namesSecret(sql) && !/identified/i.test(sql)) return { text: toOneLine(sql), secrets: [] };
+  const tokens = tokenizeMysql(sql);
+  const values = tokens.filter(isValue);
+  const owners = listSqlValues(tokens.map(translate).join(' ')).map(({ names }) => names);
+  const secrets: string[] = [];
+  let shown = '';
+  let copied = 0;
+  for (const [at, { text, index, literal }] of values.entries()) {
+    if (literal === undefined || !isSecret(owners[at], literal)) continue;
+    secrets.push(literal);
+    shown += `${sql.slice(copied, index)}'${HIDDEN}'`;
+    copied = index + text.length;
+  }
+  const names = owners.filter((_, at) => values[at].literal === undefined);
+  return { text: toOneLine(shown + sql.slice(copied)), secrets, names };
+}
+
+function isValue({ text, literal }: SqlToken): boolean {
+  return literal !== undefined || text === '?';
+}
+
+/** The token in PostgreSQL's SQL, for which base/sql.ts can say to which column each value belongs. */
+function translate(token: SqlToken): string {
+  const { text, word } = token;
+  if (isValue(token)) return "''";
+  if (word === undefined) return text;
+  if (word === 'identified') return 'password';
+  return text.startsWith('`') ? `"${word.replaceAll('"', '')}"` : word;
+}
+
+/** A comment up to the end of its line would swallow the rest, so it becomes one in brackets. */
+function toOneLine(sql: string): string {
+  const closed = /--|#/.test(sql)
+    ? sql.replaceAll(TOKEN, (text) => text.replace(/^(?:--|#)(.*)/, '/*$1 */'))
+    : sql;
+  return hidePasswords(closed.replaceAll(/\s+/g, ' ').trim());
+}

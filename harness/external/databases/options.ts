@@ -1,0 +1,70 @@
+/**
+ * What the databases share: their options, and the search for their programs. All of them acknowledge a write only when
+ * it is on disk, so a lost write is the application's fault. None asks for a password: a process listens only on
+ * loopback, and a container only in the run's own network.
+ */
+import { spawnSync } from 'node:child_process';
+import { delimiter } from 'node:path';
+import { z } from 'zod';
+import { UsageError } from '../../base/errors.ts';
+import { findOnPath } from '../../platform/executable.ts';
+import { IMAGE, only } from '../shape.ts';
+import type { Image } from '../system.ts';
+
+/** Options of `redis`. */
+export interface DatabaseOptions {
+  /**
+   * The version to run, such as `16` or `'7.2'`. A local server must have it, and a container gets the official image
+   * with this tag. Default: the local server's, or else that of Debian's package.
+   */
+  readonly version?: string | number;
+  /** The image to run. The server then always runs in a container. */
+  readonly image?: Image;
+  /** Settings of the server by their own names, such as `{ max_connections: 20 }`. They replace the defaults. */
+  readonly settings?: Readonly<Record<string, string | number>>;
+}
+
+const NO_VERSION = "expected a version, such as 16 or '7.2'";
+export const OPTIONS = {
+  version: z.union([z.string().regex(/^\d+(\.\d+)*$/, NO_VERSION), z.number()], NO_VERSION),
+  image: IMAGE,
+  settings: z.record(z.string(), z.union([z.string(), z.number()], 'expected a string or a number')),
+};
+
+export function assertOptions(name: string, fields: z.ZodRawShape, options: unknown): void {
+  const issue = only(fields).partial().safeParse(options).error?.issues[0];
+  if (issue !== undefined)
+    throw new UsageError([name, issue.path.join('.'), issue.message].filter(Boolean).join(': '));
+}
+
+/** An image that splitbrain builds from Debian's packages has no entrypoint for the server. */
+export function mayHaveEntrypoint({ version, image }: DatabaseOptions): boolean {
+  return image === undefined ? version !== undefined : typeof image === 'string' || 'build' in image;
+}
+
+/** The first program on PATH, or in the further directories, that has the version. Throws a UsageError if none has. */
+export function findExecutable(
+  program: string,
+  debianPackage: string,
+  further: readonly string[],
+  options: DatabaseOptions,
+): string {
+  const { version, image } = options;
+  if (image !== undefined) throw new UsageError(`${program} has an image, so it runs only in a container`);
+  const directories = [...(process.env['PATH'] ?? '').split(delimiter), ...further];
+  const files = [...new Set(directories.flatMap((directory) => findOnPath(program, directory) ?? []))];
+  const readVersion = (file: string): string =>
+    /\d+\.[\d.]*\d/.exec(String(spawnSync(file, ['--version']).stdout))?.[0] ?? '?';
+  const found = files.find(
+    (file) => version === undefined || `${readVersion(file)}.`.startsWith(`${version}.`),
+  );
+  if (found !== undefined) return found;
+  if (files.length === 0)
+    throw new UsageError(
+      `this machine has no ${program}; install it (on Debian: apt-get install ${debianPackage})`,
+    );
+  const versions = [...new Set(files.map(readVersion))].join(', ');
+  throw new UsageError(
+    `this machine has ${program} ${versions}, but not ${version}; put that version on PATH`,
+  );
+}

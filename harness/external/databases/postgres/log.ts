@@ -1,0 +1,189 @@
+/**
+ * The log of a PostgreSQL server: one for each of its databases (postgres-database.ts), with common positions. A table
+ * or database that appears later is logged from the next position on, and no read or undo may reach back beyond that.
+ */
+import type pg from 'pg';
+import { HarnessError, UsageError, messageOf } from '../../../base/errors.ts';
+import { oneAtATime, settleAll } from '../../../base/settle.ts';
+import { hostAndPort } from '../../../cluster/access.ts';
+import type { DatabaseAddress } from '../../../cluster/application.ts';
+import { type Change, type LogOptions, type PostgresLog, SEQUENCES_FROM, type Schema } from '../change.ts';
+import { DatabaseLog } from './database-log.ts';
+import { HOLD_LOCK, INSTALL, MOVABLE_SEQUENCES, SEQUENCE_RESETS, SESSION } from './log-sql.ts';
+
+const MAIN_DATABASE = 'postgres';
+/** All ranges fit into an `integer`, because a sequence of `bigint` often fills such a column. */
+const RANGES = { size: 1_000_000, count: 1000 };
+const IS_BLOCKED = `
+  SELECT FROM unnest($1::int[]) pid WHERE pg_blocking_pids(pid) || pg_safe_snapshot_blocking_pids(pid) <> '{}'`;
+
+/** `lockTimeoutMs` is how long the log waits for a transaction of the application. */
+export async function openPostgresLog(
+  service: DatabaseAddress,
+  lockTimeoutMs = 10_000,
+  { repeatsIds = false }: LogOptions = {},
+): Promise<PostgresLog> {
+  const log = new ServerLog(service, lockTimeoutMs, repeatsIds);
+  try {
+    await log.mark();
+  } catch (error) {
+    await log.close();
+    throw error;
+  }
+  return log;
+}
+
+class ServerLog implements PostgresLog {
+  schema: Schema = describeSchema([]);
+  readonly #service: DatabaseAddress;
+  readonly #lockTimeoutMs: number;
+  readonly #clients: pg.Client[] = [];
+  readonly #databases = new Map<string, DatabaseLog>();
+  readonly #inTurn = oneAtATime();
+  /** The database that was found last, and the first position at which it was logged. */
+  #newest = { name: MAIN_DATABASE, position: 0 };
+  #movedSequences = 0;
+  /** With `repeatsIds`: the statements that reset the sequences of each database. */
+  readonly #resets: Map<DatabaseLog, string> | undefined;
+
+  constructor(service: DatabaseAddress, lockTimeoutMs: number, repeatsIds: boolean) {
+    this.#resets = repeatsIds ? new Map() : undefined;
+    this.#service = service;
+    this.#lockTimeoutMs = lockTimeoutMs;
+  }
+
+  get #position(): number {
+    return Math.max(this.#newest.position, ...[...this.#databases.values()].map(({ end }) => end));
+  }
+
+  mark(): Promise<number> {
+    return this.#update('log changes', Infinity, () => this.#position);
+  }
+
+  read(since: number): Promise<Change[]> {
+    return this.#update('read changes', since, () =>
+      [...this.#databases].flatMap(([name, database]) =>
+        database.read(since).map((change) => ({
+          service: this.#service.name,
+          ...change,
+          table: name === MAIN_DATABASE ? change.table : `${name}.${change.table}`,
+        })),
+      ),
+    );
+  }
+
+  undo(to: number): Promise<void> {
+    return this.#update('undo changes', to, async () => {
+      await settleAll([...this.#databases.values()].map((log) => log.undo(to)));
+      for (const [database, resets] of this.#resets ?? []) await database.query(resets);
+    });
+  }
+
+  async isBlocked(backends: readonly number[]): Promise<boolean> {
+    const [main] = this.#databases.values();
+    return (await main.query(IS_BLOCKED, [backends])).length > 0;
+  }
+
+  async holdCommit(backend: number): Promise<() => Promise<void>> {
+    // An advisory lock belongs to one database.
+    const databases = [...this.#databases.values()];
+    const call = async (name: string): Promise<void> => {
+      await Promise.all(
+        databases.map((database) => database.query(`SELECT ${name}(${HOLD_LOCK}, $1)`, [backend])),
+      );
+    };
+    await call('pg_advisory_lock');
+    let released: Promise<void> | undefined;
+    return () => (released ??= call('pg_advisory_unlock'));
+  }
+
+  close(): Promise<void> {
+    for (const client of this.#clients.splice(0)) {
+      // A paused server would never respond to an orderly end.
+      void client.end().catch(() => undefined);
+      client.connection.stream.destroy();
+    }
+    return Promise.resolve();
+  }
+
+  /** Catches up with the server, and then does the work, which reaches back to the position. */
+  #update<T>(purpose: string, position: number, work: () => T | Promise<T>): Promise<T> {
+    const { name } = this.#service;
+    return this.#inTurn(async () => {
+      await this.#catchUp();
+      if (position >= this.#newest.position) return work();
+      throw new UsageError(
+        `${name}: the application created the database ${this.#newest.name}, which cannot be undone; ` +
+          'create it in a migration, or leave out the request that does it',
+      );
+    }).catch((error: unknown) => {
+      if (error instanceof UsageError) throw error;
+      const reason =
+        (error as Partial<pg.DatabaseError>).code === '55P03'
+          ? `a transaction of the application still holds a lock after ${this.#lockTimeoutMs} ms; ` +
+            'look for a path on which it neither commits nor rolls back'
+          : messageOf(error);
+      throw new HarnessError(`${name}: could not ${purpose}: ${reason}`, { cause: error });
+    });
+  }
+
+  async #catchUp(): Promise<void> {
+    const position = this.#position;
+    const main = this.#databases.get(MAIN_DATABASE) ?? (await this.#connect(MAIN_DATABASE));
+    await Promise.all([...this.#databases.values()].map((database) => database.drain(position)));
+    for (const name of main.databaseNames) {
+      if (this.#databases.has(name)) continue;
+      await this.#connect(name);
+      this.#newest = { name, position: position + 1 };
+    }
+    const databases = [...this.#databases.values()];
+    for (const database of databases.filter(({ isStale }) => isStale)) {
+      await database.attach();
+      if (this.#resets === undefined) await this.#moveSequences(database);
+      this.schema = describeSchema(databases);
+    }
+  }
+
+  async #connect(name: string): Promise<DatabaseLog> {
+    const { Client } = (await import('pg')).default;
+    const login = { user: 'postgres', database: name, ssl: false, options: '-c application_name=splitbrain' };
+    const client = new Client({ ...hostAndPort(this.#service.address), ...login }).on(
+      'error',
+      () => undefined,
+    );
+    this.#clients.push(client);
+    await client.connect();
+    await client.query(`${SESSION} SET lock_timeout = ${this.#lockTimeoutMs}`);
+    await client.query(INSTALL);
+    const database = new DatabaseLog(this.#service.name, client);
+    this.#databases.set(name, database);
+    this.#resets?.set(database, (await database.query<{ sql: string }>(SEQUENCE_RESETS))[0].sql);
+    return database;
+  }
+
+  async #moveSequences(database: DatabaseLog): Promise<void> {
+    const limits = [SEQUENCES_FROM, SEQUENCES_FROM + RANGES.size * RANGES.count];
+    for (const { name } of await database.query<{ name: string }>(MOVABLE_SEQUENCES, limits)) {
+      const start = SEQUENCES_FROM + RANGES.size * (this.#movedSequences++ % RANGES.count);
+      // Unlike `setval`, this also discards the values that sessions have cached.
+      await database.query(`ALTER SEQUENCE ${name} RESTART WITH ${start}`);
+      // Until its first use, a sequence does not tell its value.
+      await database.query('SELECT nextval($1)', [name]);
+    }
+  }
+}
+
+function describeSchema(databases: readonly DatabaseLog[]): Schema {
+  const relations = databases.flatMap((database) => [...database.relations.values()]);
+  const tables = new Map<string, string[]>();
+  for (const { kind, bareName, related } of relations)
+    if (kind === 'r' || kind === 'p')
+      tables.set(bareName, [...new Set([...(tables.get(bareName) ?? []), ...related])]);
+  const triggered = relations.filter(({ hooks }) => hooks.length > 0);
+  return {
+    tables: Object.fromEntries(tables),
+    views: relations.filter(({ kind }) => kind !== 'r' && kind !== 'p').map(({ bareName }) => bareName),
+    functions: databases.flatMap(({ functions }) => functions),
+    triggered: [...new Set(triggered.flatMap(({ bareName, rootName }) => [bareName, rootName]))],
+  };
+}

@@ -1,0 +1,59 @@
+/** Cuts one direction of PostgreSQL's protocol into messages: a type, a length and a body. */
+import { showValue } from '../framing.ts';
+
+/** Bytes of a message that are read. The rest is only counted. */
+export const KEPT_BYTES = 4096;
+/** The server's own limit. A greater length is the beginning of TLS, or of another protocol. */
+const STARTUP_BYTES_MAX = 10_000;
+
+export class Messages {
+  /** The client's first messages have no type. */
+  hasTypes: boolean;
+  #buffer: Buffer = Buffer.alloc(0);
+  /** The beginning of a long message, and how many of its bytes are still to come. */
+  #long: { readonly type: string; readonly body: Buffer; left: number } | undefined;
+
+  constructor(hasTypes: boolean) {
+    this.hasTypes = hasTypes;
+  }
+
+  *read(bytes: Buffer): Generator<readonly [type: string, body: Buffer]> {
+    this.#buffer = this.#buffer.length === 0 ? bytes : Buffer.concat([this.#buffer, bytes]);
+    for (;;) {
+      const message = this.#long ?? this.#begin();
+      if (message === undefined) return;
+      const skipped = Math.min(message.left, this.#buffer.length);
+      this.#buffer = this.#buffer.subarray(skipped);
+      message.left -= skipped;
+      this.#long = message.left > 0 ? message : undefined;
+      if (message.left > 0) return;
+      yield [message.type, message.body];
+    }
+  }
+
+  #begin(): { type: string; body: Buffer; left: number } | undefined {
+    const buffer = this.#buffer;
+    const start = this.hasTypes ? 5 : 4;
+    if (buffer.length < start) return undefined;
+    const length = buffer.readInt32BE(start - 4) - 4;
+    if (length < 0 || (!this.hasTypes && length > STARTUP_BYTES_MAX))
+      throw new RangeError('not a message of PostgreSQL');
+    const end = start + Math.min(length, KEPT_BYTES);
+    if (buffer.length < end) return undefined;
+    this.#buffer = buffer.subarray(end);
+    const type = buffer.toString('latin1', 0, start - 4);
+    return { type, body: buffer.subarray(start, end), left: start + length - end };
+  }
+}
+
+/** Reads a count and that many values with their lengths, as far as the body was kept. */
+export function readValues(body: Buffer, start: number): string[] {
+  const values: string[] = [];
+  const count = start + 2 <= body.length ? body.readUInt16BE(start) : 0;
+  for (let at = start + 2; values.length < count && at + 4 <= body.length;) {
+    const length = body.readInt32BE(at);
+    values.push(length < 0 ? 'null' : showValue(body.subarray(at + 4, at + 4 + length)));
+    at += 4 + Math.max(0, length);
+  }
+  return values;
+}

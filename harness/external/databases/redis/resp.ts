@@ -1,0 +1,96 @@
+/** Cuts one direction of Redis's protocol, RESP 2 and 3, into top-level values, and keeps only their beginnings. */
+import { showValue } from '../framing.ts';
+
+/** How many strings of a value are kept, and how many bytes of each. */
+const KEPT = { strings: 12, bytes: 64 };
+const LINE_MAX = 65_536;
+/** The number of values that follow each item of an aggregate, by its type. */
+const AGGREGATES: Readonly<Partial<Record<string, number>>> = { '*': 1, '~': 1, '>': 1, '%': 2, '|': 2 };
+const BLOBS = '$=!';
+const SIMPLE = '+-:_,#(';
+const INLINE_WORD = /"((?:\\.|[^"\\])*)"|'([^']*)'|\S+/g;
+
+export interface Value {
+  readonly type: string;
+  /** The number of items of an aggregate, and -1 for nil. */
+  readonly size: number;
+  /** Its first strings and numbers, at any depth. */
+  readonly strings: string[];
+}
+
+export class Values {
+  readonly #isClient: boolean;
+  #buffer: Buffer = Buffer.alloc(0);
+  #value: Value | undefined;
+  /** The number of scalars and aggregates that the current value still lacks. */
+  #lacking = 0;
+  /** The same for an attribute, or for a push within a value. Neither counts as an item of what surrounds it. */
+  #aside = 0;
+  /** Bytes of a long string that are still to come. */
+  #skipping = 0;
+
+  constructor(side: 'client' | 'server') {
+    this.#isClient = side === 'client';
+  }
+
+  read(bytes: Buffer): Value[] {
+    this.#buffer = this.#buffer.length === 0 ? bytes : Buffer.concat([this.#buffer, bytes]);
+    const values: Value[] = [];
+    do {
+      const skipped = Math.min(this.#skipping, this.#buffer.length);
+      this.#buffer = this.#buffer.subarray(skipped);
+      this.#skipping -= skipped;
+      if (this.#value !== undefined && this.#lacking + this.#skipping === 0) {
+        values.push(this.#value);
+        this.#value = undefined;
+      }
+    } while (this.#skipping === 0 && (this.#isInline ? this.#readInline() : this.#readItem()));
+    return values;
+  }
+
+  get #isInline(): boolean {
+    return this.#isClient && this.#value === undefined && this.#buffer.toString('latin1', 0, 1) !== '*';
+  }
+
+  /** A command as people type it: words on a line. False if the line has not arrived yet. */
+  #readInline(): boolean {
+    const end = this.#buffer.indexOf('\n');
+    const line = this.#buffer.toString('utf8', 0, end < 0 ? undefined : end);
+    if (line.length > LINE_MAX || /[^\P{Cc}\s]/u.test(line)) throw new RangeError('not a value of RESP');
+    if (end < 0) return false;
+    this.#buffer = this.#buffer.subarray(end + 1);
+    const words = [...line.matchAll(INLINE_WORD)].map((word) => word.at(1) ?? word.at(2) ?? word[0]);
+    const strings = words.slice(0, KEPT.strings).map((word) => showValue(Buffer.from(word)));
+    this.#value = { type: '*', size: words.length, strings };
+    return true;
+  }
+
+  /** False if the item's header, or the part of its content that is kept, has not arrived yet. */
+  #readItem(): boolean {
+    const buffer = this.#buffer;
+    const lineEnd = buffer.indexOf('\r\n');
+    if (lineEnd < 0 && buffer.length <= LINE_MAX) return false;
+    const type = buffer.toString('latin1', 0, 1);
+    const line = buffer.subarray(1, lineEnd);
+    const size = type === '_' ? -1 : SIMPLE.includes(type) ? 0 : Number(line.toString());
+    const isBlob = BLOBS.includes(type);
+    if (lineEnd < 0 || !Number.isInteger(size) || !(isBlob || SIMPLE.includes(type) || type in AGGREGATES))
+      throw new RangeError('not a value of RESP');
+    const start = lineEnd + 2;
+    const kept = isBlob ? Math.min(size, KEPT.bytes) : 0;
+    if (buffer.length < start + kept) return false;
+    this.#buffer = buffer.subarray(start);
+    this.#skipping = isBlob && size >= 0 ? size + 2 : 0;
+    const items = Math.max(0, size) * (AGGREGATES[type] ?? 0);
+    if (this.#aside > 0) this.#aside += items - (type === '|' ? 0 : 1);
+    else if (type === '|' || (type === '>' && this.#value !== undefined)) this.#aside = items;
+    else {
+      if (this.#value === undefined) [this.#value, this.#lacking] = [{ type, size, strings: [] }, 1];
+      this.#lacking += items - 1;
+      const { strings } = this.#value;
+      if (strings.length < KEPT.strings && (size < 0 || !(type in AGGREGATES)))
+        strings.push(size < 0 ? 'nil' : showValue(isBlob ? buffer.subarray(start, start + kept) : line));
+    }
+    return true;
+  }
+}
