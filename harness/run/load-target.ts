@@ -196,6 +196,14 @@ const DATA_INVARIANT = z.union(
   'expected an SQL query, a function, or one of them inside { eventually }',
 );
 
+const NO_IGNORE =
+  'expected a list of tables, columns, Redis keys or calls, ' +
+  "such as ['access_log', 'users.last_seen', 'rate:*', 'POST /tax/quote']";
+const IGNORE = z.array(
+  z.string(NO_IGNORE).regex(/[^\s*.]/, 'expected a name; wildcards alone would hide every race'),
+  NO_IGNORE,
+);
+
 const VARIANT = only({
   ...DRIVER,
   system: SYSTEM,
@@ -209,6 +217,7 @@ const outsideShape = only({
   ...DRIVER,
   workloads: z.array(shape.shape.workloads.element),
   requests: FUNCTION.optional(),
+  ignore: IGNORE.optional(),
   mayMiss: FUNCTION.optional(),
   nodesMin: z.int().optional(),
   checkers: z.array(z.unknown()).optional(),

@@ -11,7 +11,7 @@ import type { Claim, DefinedTarget, Need, Target, Variant, Workload } from './ta
 const TARGET = listFields<DefinedTarget>()(
   'name', 'summary', 'nodeModule', 'system', 'nodes', 'nodesMin', 'mayMiss', 'needsTimelyMessages', 'hasNoElections',
   'nemesis', 'options', 'upOptions', 'searchOptions', 'invariants', 'unrecorded', 'client', 'workloads', 'claims',
-  'checkers', 'variants', 'membership', 'allowedErrors', 'requests',
+  'checkers', 'variants', 'membership', 'allowedErrors', 'requests', 'ignore',
 );
 // `with` and `ignoring` are methods of stock workloads and checkers.
 // prettier-ignore

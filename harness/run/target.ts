@@ -238,6 +238,11 @@ export interface DefinedTarget {
    * leaves is the starting state. A target with it needs no `client`, `workloads` or `invariants`.
    */
   readonly requests?: Requests;
+  /**
+   * For `splitbrain races`: data that is only bookkeeping, and is not compared. Each entry is a table (`access_log`), a
+   * column (`users.last_seen`), a Redis key (`rate:*`) or a call to a mock (`POST /tax/quote`). `*` matches any text.
+   */
+  readonly ignore?: readonly string[];
 }
 
 /** Stands for the workload in a search for races, which has no clients. No target lists it. */
@@ -258,7 +263,7 @@ export interface ProgramTarget extends DefinedTarget {
 /** A server or an application, as `defineTarget` makes it. */
 interface ExternalFields extends Pick<
   DefinedTarget,
-  OfBothKinds | 'summary' | 'nodes' | 'claims' | 'client' | 'requests'
+  OfBothKinds | 'summary' | 'nodes' | 'claims' | 'client' | 'requests' | 'ignore'
 > {
   readonly system: System;
   readonly invariants?: Readonly<Record<string, DataInvariant>>;
@@ -283,7 +288,7 @@ interface OutsideParts<Connection, Port extends string> extends Driver<Connectio
 
 /** A target whose system was not written for splitbrain: see docs/guides/external-systems.md. */
 export interface OutsideTarget<Connection = unknown, Port extends string = string>
-  extends OutsideParts<Connection, Port>, Pick<DefinedTarget, OfBothKinds | 'requests'> {
+  extends OutsideParts<Connection, Port>, Pick<DefinedTarget, OfBothKinds | 'requests' | 'ignore'> {
   /** A one-sentence description of the target. */
   readonly summary?: string;
   /** The number of nodes. Default: 3. Roles, a compose file and a running cluster name their nodes themselves. */

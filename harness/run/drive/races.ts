@@ -72,6 +72,7 @@ export async function driveRaces(run: RaceRun, cluster: Cluster, recorder: Recor
       withFreshCluster: (work) => withFreshCluster(run, ++clusters, work),
       requests: target.requests,
       invariants: listDataInvariants(target),
+      ignore: target.ignore,
       settings: withRecordingDirectory(run),
       begunMs: run.begunMs,
       timeoutMs: plan.operationTimeoutMs,

@@ -25,6 +25,14 @@ describe('the plan of a search for races', () => {
     assert.throws(() => requireTarget(shop({ requests: { pay() {} } }), import.meta.url), /: requests: /);
   });
 
+  it('should load a list of names to ignore, and refuse anything else', () => {
+    const load = (ignore) => () => requireTarget(shop({ ignore }), import.meta.url);
+    load(['access_log', '*.last_seen', 'rate:*', 'POST /tax/quote'])();
+    assert.throws(load('access_log'), /: ignore: expected a list of tables, .* such as \['access_log'/);
+    assert.throws(load(['access_log', /^rate/]), /: ignore\.1: expected a list of tables/);
+    assert.throws(load(['*.*']), /: ignore\.0: .* would hide every race/);
+  });
+
   it('should store its settings, and repeat them in its command', () => {
     const races = { ...SEARCH, record: 'npm test', only: [['POST /pay', 'view']], strict: true };
     const { createScenario, command } = planRaces(subject(shop()), {}, races);
