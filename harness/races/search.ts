@@ -201,7 +201,7 @@ class Search {
       habits: this.#habits,
       noise: this.#noise,
       findings: this.#findings,
-      points: new Points(stage.log.postgres, this.#noise),
+      points: new Points(stage.log.sql, this.#noise),
       isPart: settings.part !== undefined,
       afterStep: async (): Promise<void> => {
         if (performance.now() - shownMs > PROGRESS_MS) {

@@ -153,14 +153,14 @@ export class Sending {
     if (cued === undefined) return 'missed';
     if (isBreak(this.#plan)) return 'reached';
     if (!isInside) return this.#runSecond();
-    const postgres = log.postgres.get(service);
+    const sql = log.sql.get(service);
     const { backend } = cued;
-    if (postgres === undefined || backend === undefined) return 'missed';
-    const release = await postgres.holdCommit(backend);
+    if (sql === undefined || backend === undefined) return 'missed';
+    const release = await sql.holdCommit(backend);
     try {
       await application.steer();
       const isOver = (): boolean => traffic.cued?.isOpen !== true;
-      await traffic.until(async () => isOver() || postgres.isBlocked([backend]), timeoutMs);
+      await traffic.until(async () => isOver() || sql.isBlocked([backend]), timeoutMs);
       return isOver() ? 'missed' : await this.#runSecond();
     } finally {
       await release();
@@ -207,7 +207,7 @@ export class Sending {
     if (count(own) >= usual + SPINS) return true;
     for (const statement of own.filter(({ isOpen, atMs }) => isOpen && now() - atMs > BLOCKED_MS)) {
       const { service, backend } = statement;
-      if (backend === undefined || (await log.postgres.get(service)?.isBlocked([backend])) !== true) continue;
+      if (backend === undefined || (await log.sql.get(service)?.isBlocked([backend])) !== true) continue;
       this.#waited.add(identify(statement));
       return true;
     }

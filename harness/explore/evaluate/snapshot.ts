@@ -15,7 +15,7 @@ export interface Snapshot {
 /** Undefined if a service has no log of changes, as MySQL. */
 export async function takeSnapshot(system: SystemAccess): Promise<Snapshot | undefined> {
   const services = system.databases?.() ?? [];
-  const log = await ChangeLog.open(services, { repeatsIds: true }).catch(ignoreRefusal);
+  const log = await ChangeLog.open(services).catch(ignoreRefusal);
   const start = await log?.mark().catch(ignoreRefusal);
   const isWhole = log?.unlogged.length === 0 && services.length === system.application?.services.length;
   if (log === undefined || start === undefined || !isWhole) return log?.close().then(() => undefined);

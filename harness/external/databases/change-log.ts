@@ -1,7 +1,7 @@
 /** The log of changes of a whole application: one log for each of its services (change.ts), moved together. */
 import { UsageError } from '../../base/errors.ts';
 import type { DatabaseAddress } from '../../cluster/application.ts';
-import type { Change, IdRange, LogOptions, PostgresLog, ServiceLog } from './change.ts';
+import type { Change, IdRange, ServiceLog, SqlLog } from './change.ts';
 import { openMockLog } from './http/log.ts';
 import { openPostgresLog } from './postgres/log.ts';
 import { openRedisLog } from './redis/log.ts';
@@ -11,16 +11,16 @@ export type Position = readonly number[];
 
 export class ChangeLog {
   /** By the name of the service. */
-  readonly postgres = new Map<string, PostgresLog>();
+  readonly sql = new Map<string, SqlLog>();
   /** The services whose data is neither read nor taken back. */
   readonly unlogged: string[] = [];
   readonly #logs: ServiceLog[] = [];
 
   /** The log changes the databases, so splitbrain must have started them itself. */
-  static async open(services: readonly DatabaseAddress[], options: LogOptions = {}): Promise<ChangeLog> {
+  static async open(services: readonly DatabaseAddress[]): Promise<ChangeLog> {
     const log = new ChangeLog();
     try {
-      for (const service of services) await log.#add(service, options);
+      for (const service of services) await log.#add(service);
     } catch (error) {
       await log.close();
       throw error;
@@ -52,12 +52,12 @@ export class ChangeLog {
     await Promise.allSettled(this.#logs.map((log) => log.close()));
   }
 
-  async #add(service: DatabaseAddress, options: LogOptions): Promise<void> {
+  async #add(service: DatabaseAddress): Promise<void> {
     const { name, wire, isMock } = service;
     if (wire === 'mysql') throw new UsageError(`${name}: changes to MySQL cannot be logged; use postgres()`);
     if (wire === 'postgres') {
-      const log = await openPostgresLog(service, undefined, options);
-      this.postgres.set(name, log);
+      const log = await openPostgresLog(service);
+      this.sql.set(name, log);
       this.#logs.push(log);
     } else if (wire === 'redis') this.#logs.push(await openRedisLog(service));
     else if (isMock === true) this.#logs.push(await openMockLog(service));

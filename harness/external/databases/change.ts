@@ -4,14 +4,6 @@
  */
 import type { JsonObject } from '../../base/json.ts';
 
-/** Opening a log moves each sequence of PostgreSQL to a range of its own from here on. An undo never resets it. */
-export const SEQUENCES_FROM = 1_000_000_000;
-
-export interface LogOptions {
-  /** Whether the sequences stay where they are instead, and every undo resets them to their values at the opening. */
-  readonly repeatsIds?: boolean;
-}
-
 /** The net effect on one row. A row that ends as it began has none. */
 export interface Change {
   /** The name in the application's `uses`. */
@@ -29,7 +21,7 @@ export interface Change {
   readonly after: JsonObject | null;
 }
 
-/** The values that a sequence has handed out. */
+/** The values that a sequence has handed out. `first` is the lowest, also if the sequence counts down. */
 export interface IdRange {
   readonly service: string;
   readonly sequence: string;
@@ -42,9 +34,9 @@ export interface ServiceLog {
   mark(): Promise<number>;
   /** What has been committed since the position. */
   read(since: number): Promise<Change[]>;
-  /** Takes the data back to the position. That and earlier positions stay valid, and later ones do not. */
+  /** Takes data and sequences back to the position. That and earlier positions stay valid, and later ones do not. */
   undo(to: number): Promise<void>;
-  /** What the sequences have handed out since the position, as of the last `read`. */
+  /** What the sequences have handed out or skipped since the position, as of the last `read`. */
   listIds?(since: number): IdRange[];
   /** Makes the sequences go on after these values, as they would after a rollback. The next undo ends that. */
   skipIds?(ranges: readonly IdRange[]): Promise<void>;
@@ -63,8 +55,8 @@ export interface Schema {
   readonly triggered: readonly string[];
 }
 
-/** A *backend* is the id of the server's process for one connection. */
-export interface PostgresLog extends ServiceLog {
+/** The log of a database with tables and transactions. A *backend* is the server's id for one connection. */
+export interface SqlLog extends ServiceLog {
   readonly schema: Schema;
   /** Whether one of these backends waits for a lock. */
   isBlocked(backends: readonly number[]): Promise<boolean>;

@@ -10,6 +10,7 @@ import { UsageError } from '../../../base/errors.ts';
 import { oneAtATime } from '../../../base/settle.ts';
 import type { Change } from '../change.ts';
 import { type Effect, type Entry, type Row, identify, listChanges, sumEffects } from './log-rows.ts';
+import * as sequences from './log-sequences.ts';
 import * as sql from './log-sql.ts';
 
 const LOCK_TIMEOUT = '55P03';
@@ -32,15 +33,15 @@ export class DatabaseLog {
   readonly #places = new Map<string, Set<string>>();
   /** The names of prepared statements, by their text. */
   readonly #prepared = new Map<string, string>();
+  /** The sequences at each position. */
+  readonly #marks = new Map<number, readonly sequences.Sequence[]>();
+  #lastValues: sequences.LastValues = new Map();
+  /** Of the last `drain`. */
+  #position = 0;
 
   constructor(service: string, client: pg.Client) {
     this.#service = service;
     this.#client = client;
-  }
-
-  /** The position after the last entry. */
-  get end(): number {
-    return (this.#entries.at(-1)?.position ?? -1) + 1;
   }
 
   async query<Result extends pg.QueryResultRow>(text: string, values?: unknown[]): Promise<Result[]> {
@@ -61,7 +62,12 @@ export class DatabaseLog {
   async drain(position: number): Promise<boolean> {
     const { rows } = await this.#inTurn(() => this.#client.query<Entry>({ name: 'drain', text: sql.DRAIN }));
     this.databaseNames = rows.flatMap(({ kind, text }) => (kind === 'database' ? text : [])).sort();
-    const entries = rows.filter(({ kind }) => kind !== 'database');
+    const lasts = rows.filter(({ kind }) => kind === 'sequence');
+    this.#lastValues = new Map(
+      lasts.map(({ relation, text }) => [relation, text === '' ? null : BigInt(text)]),
+    );
+    this.#position = position;
+    const entries = rows.filter(({ kind }) => kind !== 'database' && kind !== 'sequence');
     for (const entry of entries) {
       this.#entries.push({ ...entry, position });
       if (entry.kind === 'added') this.#addPlace(entry, entry.place);
@@ -70,6 +76,21 @@ export class DatabaseLog {
     for (const entry of entries)
       if (entry.kind === 'removed') this.#removePlaces(identify(entry), new Set([entry.place]));
     return entries.length > 0;
+  }
+
+  async mark(position: number): Promise<void> {
+    const rows = await this.query<sequences.SequenceRow>(sequences.LIST_SEQUENCES);
+    this.#marks.set(position, rows.map(sequences.toSequence));
+  }
+
+  listIds(since: number): sequences.Range[] {
+    return sequences.listRanges(this.#findMark(since), this.#lastValues);
+  }
+
+  async skipIds(findRanges: (sequence: string) => sequences.Range[]): Promise<void> {
+    const latest = [...this.#marks.values()].at(-1) ?? [];
+    for (const statement of sequences.writeSkip(latest, this.#lastValues, findRanges))
+      await this.query(statement);
   }
 
   read(since: number): Omit<Change, 'service'>[] {
@@ -81,13 +102,13 @@ export class DatabaseLog {
     for (let attempt = 1; ; attempt++) {
       const entries = this.#listEntries(to);
       try {
-        await this.#revert(entries, scans);
+        await this.#revert(entries, this.#findMark(to), scans);
         this.#entries.length -= entries.length;
         return;
       } catch (error) {
         const { code } = error as Partial<pg.DatabaseError>;
         if (code === LOCK_TIMEOUT || attempt === UNDO_ATTEMPTS) throw error;
-        if (await this.drain(this.end)) continue;
+        if (await this.drain(this.#position)) continue;
         if (code !== sql.ROW_IS_MISSING || scans) throw error;
         // VACUUM FULL and CLUSTER move rows.
         scans = true;
@@ -106,14 +127,15 @@ export class DatabaseLog {
   }
 
   /** One round trip, and one transaction. */
-  async #revert(entries: readonly Entry[], scans: boolean): Promise<void> {
+  async #revert(
+    entries: readonly Entry[],
+    marked: readonly sequences.Sequence[],
+    scans: boolean,
+  ): Promise<void> {
     const effects = sumEffects(entries);
     const statements: string[] = [];
     for (const [oid, effect] of effects) statements.push(await this.#writeUndo(oid, effect, scans));
-    // After RESTART IDENTITY, a sequence would repeat the ids of the rows that come back.
-    for (const { kind, relation, text } of entries)
-      if (kind === 'sequence')
-        statements.push(`SELECT setval(${relation}, greatest(${text}, pg_sequence_last_value(${relation})))`);
+    statements.push(...sequences.writeRestore(marked, this.#lastValues));
     if (statements.length === 0) return;
     const sent = this.#inTurn(() =>
       this.#client.query<{ ctid?: string; freed?: string[] }>(statements.join(';')),
@@ -159,6 +181,12 @@ export class DatabaseLog {
     const places = this.#places.get(id) ?? new Set();
     for (const place of places.size < freed.size ? places : freed) if (freed.has(place)) places.delete(place);
     if (places.size === 0) this.#places.delete(id);
+  }
+
+  #findMark(position: number): readonly sequences.Sequence[] {
+    const marked = this.#marks.get(position);
+    assert.ok(marked !== undefined, 'the position comes from a mark');
+    return marked;
   }
 
   #findTable(oid: number): sql.Relation {

@@ -16,7 +16,7 @@ export interface Row {
 }
 
 export interface Entry extends Row {
-  /** The text of a `sequence` is its value before a TRUNCATE. That of `ddl` and `database` names what was found. */
+  /** The text of a `sequence` is its last value. That of `ddl` and `database` names what was found. */
   readonly kind: 'added' | 'removed' | 'sequence' | 'ddl' | 'database';
   /** The row's `ctid`. */
   readonly place: string;

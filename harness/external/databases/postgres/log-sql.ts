@@ -2,6 +2,7 @@
  * The SQL of PostgreSQL's log. Triggers add each row that appears or disappears to a queue, which the harness empties.
  * The application only inserts there, and the queue has no index, so transactions neither wait nor conflict over it.
  */
+import { INSTALL_SEQUENCES, LAST_VALUES } from './log-sequences.ts';
 
 /** The first half of the advisory lock that holds a backend. The second is the backend's id. */
 export const HOLD_LOCK = 0x73_70_6c_74;
@@ -39,10 +40,6 @@ export const INSTALL = `
     IF TG_OP = 'TRUNCATE' THEN
       EXECUTE format('INSERT INTO _splitbrain.queue
         SELECT ''removed'', tableoid, (r.*)::text, to_json(r.*), ctid FROM ONLY %s r', TG_RELID::regclass);
-      INSERT INTO _splitbrain.queue SELECT 'sequence', objid, pg_sequence_last_value(objid)
-        FROM pg_depend JOIN pg_sequence ON seqrelid = objid AND seqincrement > 0
-        WHERE classid = 'pg_class'::regclass AND refclassid = classid
-          AND refobjid IN (TG_RELID, pg_partition_root(TG_RELID));
     END IF;
     -- All of it will be undone, so no commit need wait for the disk.
     SET LOCAL synchronous_commit = off;
@@ -76,6 +73,8 @@ export const INSTALL = `
     RETURN QUERY DELETE FROM _splitbrain.queue RETURNING *;
   END $$;
 
+  ${INSTALL_SEQUENCES}
+
   CREATE FUNCTION _splitbrain.expect(is_found boolean, name text) RETURNS void LANGUAGE plpgsql AS $$ BEGIN
     IF NOT is_found THEN
       RAISE 'a row of % has changed without a trace in the log', name USING ERRCODE = '${ROW_IS_MISSING}';
@@ -88,9 +87,10 @@ export const WIDEN_SEARCH_PATH = `
     concat_ws(',', current_setting('search_path'), string_agg(quote_ident(nspname), ',')), false)
   FROM pg_namespace WHERE ${IS_USERS} AND nspname <> ALL (current_schemas(false))`;
 
-/** No trigger fires for a new database, so each round trip lists them all. */
+/** No trigger fires for a new database or a sequence, so each round trip lists them all. */
 export const DRAIN = `
   SELECT * FROM _splitbrain.drain()
+  UNION ALL ${LAST_VALUES}
   UNION ALL SELECT 'database', oid, datname, NULL, NULL FROM pg_database WHERE datallowconn AND NOT datistemplate`;
 
 /** A table, a partitioned table or a view. */
@@ -139,22 +139,6 @@ export const FUNCTIONS = `
   SELECT DISTINCT proname FROM pg_proc p JOIN pg_namespace n ON n.oid = pronamespace WHERE ${IS_USERS}
     AND NOT EXISTS (SELECT FROM pg_depend WHERE classid = p.tableoid AND objid = p.oid AND deptype = 'e')`;
 
-/**
- * The sequences below $1 that can reach $2. One that fills a narrow column, or a default that computes something from
- * it such as a padded invoice number, stays where it is.
- */
-export const MOVABLE_SEQUENCES = `
-  SELECT format('%I.%I', nspname, relname) AS name
-  FROM pg_sequence JOIN pg_class c ON c.oid = seqrelid JOIN pg_namespace n ON n.oid = relnamespace
-  WHERE ${IS_USERS} AND seqincrement > 0 AND seqmax >= $2
-    AND CASE WHEN relpersistence <> 't' THEN coalesce(pg_sequence_last_value(seqrelid), seqstart) < $1 END
-    AND NOT EXISTS (
-      SELECT FROM pg_depend JOIN pg_attrdef d ON classid = d.tableoid AND objid = d.oid
-        JOIN pg_attribute ON attrelid = adrelid AND attnum = adnum
-      WHERE refclassid = c.tableoid AND refobjid = seqrelid
-        AND (atttypmod <> -1 OR attlen = 2 OR pg_get_expr(adbin, adrelid) !~ '^nextval\\(.*::regclass\\)$'))
-  ORDER BY 1`;
-
 /** Triggers fire by name, and a TRUNCATE must be logged after the application's own triggers have written. */
 export function writeTriggers({ sqlName }: Relation): string {
   const action = `WHEN (current_setting('splitbrain.is_harness', true) IS NULL)
@@ -198,14 +182,3 @@ export function writeWithoutHooks({ sqlName, hooks }: Relation, statements: stri
     ...active.map(({ name, mode }) => `${alter} ENABLE ${mode === 'A' ? 'ALWAYS' : 'REPLICA'} ${name}`),
   ].join(';');
 }
-
-/** One statement that gives the application's sequences their present values again. */
-export const SEQUENCE_RESETS = `
-  SELECT 'SELECT ARRAY[' || coalesce(string_agg(
-    format('setval(%s, %s, %L)', seqrelid, coalesce(last, seqstart), last IS NOT NULL), ', '), '')
-    || ']::bigint[]' AS sql
-  FROM (
-    SELECT seqrelid, seqstart, pg_sequence_last_value(seqrelid) AS last
-    FROM pg_sequence JOIN pg_class c ON c.oid = seqrelid
-    WHERE relpersistence <> 't' AND relnamespace <> '_splitbrain'::regnamespace
-  ) sequences`;

@@ -1,5 +1,5 @@
 /**
- * The log of a PostgreSQL server: one for each of its databases (postgres-database.ts), with common positions. A table
+ * The log of a PostgreSQL server: one for each of its databases (database-log.ts), with common positions. A table
  * or database that appears later is logged from the next position on, and no read or undo may reach back beyond that.
  */
 import type pg from 'pg';
@@ -7,23 +7,17 @@ import { HarnessError, UsageError, messageOf } from '../../../base/errors.ts';
 import { oneAtATime, settleAll } from '../../../base/settle.ts';
 import { hostAndPort } from '../../../cluster/access.ts';
 import type { DatabaseAddress } from '../../../cluster/application.ts';
-import { type Change, type LogOptions, type PostgresLog, SEQUENCES_FROM, type Schema } from '../change.ts';
+import type { Change, IdRange, Schema, SqlLog } from '../change.ts';
 import { DatabaseLog } from './database-log.ts';
-import { HOLD_LOCK, INSTALL, MOVABLE_SEQUENCES, SEQUENCE_RESETS, SESSION } from './log-sql.ts';
+import { HOLD_LOCK, INSTALL, SESSION } from './log-sql.ts';
 
 const MAIN_DATABASE = 'postgres';
-/** All ranges fit into an `integer`, because a sequence of `bigint` often fills such a column. */
-const RANGES = { size: 1_000_000, count: 1000 };
 const IS_BLOCKED = `
   SELECT FROM unnest($1::int[]) pid WHERE pg_blocking_pids(pid) || pg_safe_snapshot_blocking_pids(pid) <> '{}'`;
 
 /** `lockTimeoutMs` is how long the log waits for a transaction of the application. */
-export async function openPostgresLog(
-  service: DatabaseAddress,
-  lockTimeoutMs = 10_000,
-  { repeatsIds = false }: LogOptions = {},
-): Promise<PostgresLog> {
-  const log = new ServerLog(service, lockTimeoutMs, repeatsIds);
+export async function openPostgresLog(service: DatabaseAddress, lockTimeoutMs = 10_000): Promise<SqlLog> {
+  const log = new ServerLog(service, lockTimeoutMs);
   try {
     await log.mark();
   } catch (error) {
@@ -33,7 +27,7 @@ export async function openPostgresLog(
   return log;
 }
 
-class ServerLog implements PostgresLog {
+class ServerLog implements SqlLog {
   schema: Schema = describeSchema([]);
   readonly #service: DatabaseAddress;
   readonly #lockTimeoutMs: number;
@@ -42,22 +36,19 @@ class ServerLog implements PostgresLog {
   readonly #inTurn = oneAtATime();
   /** The database that was found last, and the first position at which it was logged. */
   #newest = { name: MAIN_DATABASE, position: 0 };
-  #movedSequences = 0;
-  /** With `repeatsIds`: the statements that reset the sequences of each database. */
-  readonly #resets: Map<DatabaseLog, string> | undefined;
+  #position = 0;
 
-  constructor(service: DatabaseAddress, lockTimeoutMs: number, repeatsIds: boolean) {
-    this.#resets = repeatsIds ? new Map() : undefined;
+  constructor(service: DatabaseAddress, lockTimeoutMs: number) {
     this.#service = service;
     this.#lockTimeoutMs = lockTimeoutMs;
   }
 
-  get #position(): number {
-    return Math.max(this.#newest.position, ...[...this.#databases.values()].map(({ end }) => end));
-  }
-
   mark(): Promise<number> {
-    return this.#update('log changes', Infinity, () => this.#position);
+    return this.#update('log changes', Infinity, async () => {
+      const position = ++this.#position;
+      await settleAll([...this.#databases.values()].map((database) => database.mark(position)));
+      return position;
+    });
   }
 
   read(since: number): Promise<Change[]> {
@@ -66,7 +57,7 @@ class ServerLog implements PostgresLog {
         database.read(since).map((change) => ({
           service: this.#service.name,
           ...change,
-          table: name === MAIN_DATABASE ? change.table : `${name}.${change.table}`,
+          table: qualify(name, change.table),
         })),
       ),
     );
@@ -75,7 +66,24 @@ class ServerLog implements PostgresLog {
   undo(to: number): Promise<void> {
     return this.#update('undo changes', to, async () => {
       await settleAll([...this.#databases.values()].map((log) => log.undo(to)));
-      for (const [database, resets] of this.#resets ?? []) await database.query(resets);
+    });
+  }
+
+  listIds(since: number): IdRange[] {
+    return [...this.#databases].flatMap(([name, database]) =>
+      database
+        .listIds(since)
+        .map((range) => ({ service: this.#service.name, ...range, sequence: qualify(name, range.sequence) })),
+    );
+  }
+
+  skipIds(ranges: readonly IdRange[]): Promise<void> {
+    const own = ranges.filter(({ service }) => service === this.#service.name);
+    return this.#update('skip ids', Infinity, async () => {
+      for (const [name, database] of this.#databases)
+        await database.skipIds((sequence) =>
+          own.filter((range) => range.sequence === qualify(name, sequence)),
+        );
     });
   }
 
@@ -139,7 +147,6 @@ class ServerLog implements PostgresLog {
     const databases = [...this.#databases.values()];
     for (const database of databases.filter(({ isStale }) => isStale)) {
       await database.attach();
-      if (this.#resets === undefined) await this.#moveSequences(database);
       this.schema = describeSchema(databases);
     }
   }
@@ -157,21 +164,12 @@ class ServerLog implements PostgresLog {
     await client.query(INSTALL);
     const database = new DatabaseLog(this.#service.name, client);
     this.#databases.set(name, database);
-    this.#resets?.set(database, (await database.query<{ sql: string }>(SEQUENCE_RESETS))[0].sql);
     return database;
   }
-
-  async #moveSequences(database: DatabaseLog): Promise<void> {
-    const limits = [SEQUENCES_FROM, SEQUENCES_FROM + RANGES.size * RANGES.count];
-    for (const { name } of await database.query<{ name: string }>(MOVABLE_SEQUENCES, limits)) {
-      const start = SEQUENCES_FROM + RANGES.size * (this.#movedSequences++ % RANGES.count);
-      // Unlike `setval`, this also discards the values that sessions have cached.
-      await database.query(`ALTER SEQUENCE ${name} RESTART WITH ${start}`);
-      // Until its first use, a sequence does not tell its value.
-      await database.query('SELECT nextval($1)', [name]);
-    }
-  }
 }
+
+const qualify = (database: string, name: string): string =>
+  database === MAIN_DATABASE ? name : `${database}.${name}`;
 
 function describeSchema(databases: readonly DatabaseLog[]): Schema {
   const relations = databases.flatMap((database) => [...database.relations.values()]);

@@ -6,7 +6,6 @@ import { chmodSync } from 'node:fs';
 import pg from 'pg';
 import { choosePort } from '../../../../harness/cluster/ports.ts';
 import { postgres } from '../../../../harness/external/databases/postgres/service.ts';
-import { SEQUENCES_FROM } from '../../../../harness/external/databases/change.ts';
 import { openPostgresLog } from '../../../../harness/external/databases/postgres/log.ts';
 import { findLocalUser } from '../../../../harness/platform/process/user.ts';
 import { temporaryDirectory } from '../../../support/e2e/cli.ts';
@@ -185,23 +184,76 @@ describe('the log of changes of PostgreSQL', () => {
     await tryOut(log, 'UPDATE parent SET n = 5');
   });
 
-  it('should restore generated columns, and never repeat an id, also after RESTART IDENTITY', async () => {
+  it('should restore generated columns and their sequence, also after RESTART IDENTITY', async () => {
     const log = await open(`CREATE TABLE t (id int GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
       twice bigint GENERATED ALWAYS AS (id * 2::bigint) STORED); INSERT INTO t DEFAULT VALUES`);
     const insert = 'INSERT INTO t DEFAULT VALUES';
-    assert.equal((await tryOut(log, insert))[0][2].id, SEQUENCES_FROM + 1);
+    assert.equal((await tryOut(log, insert))[0][2].id, 2);
     await tryOut(log, `TRUNCATE t RESTART IDENTITY`);
-    assert.equal((await tryOut(log, insert))[0][2].id, SEQUENCES_FROM + 2);
+    assert.equal((await tryOut(log, insert))[0][2].id, 2);
   });
 
-  it('should move only the sequences that have room, each to its own range', async () => {
-    const log = await open(`CREATE SEQUENCE high START 3000000000; CREATE SEQUENCE down INCREMENT -1;
-      CREATE SEQUENCE narrow; CREATE SEQUENCE padded; CREATE SEQUENCE cached CACHE 10; SELECT nextval('cached');
-      CREATE TABLE t (a serial, b int DEFAULT nextval('cached'), c smallserial, d bigint DEFAULT nextval('high'),
-        e int DEFAULT nextval('down'), f smallint DEFAULT nextval('narrow'),
-        g text DEFAULT lpad(nextval('padded')::text, 3, '0'))`);
-    const [[, , row]] = await tryOut(log, 'INSERT INTO t DEFAULT VALUES');
-    assert.deepEqual(row, { a: 1_001_000_001, b: 1_000_000_010, c: 1, d: 3e9, e: -1, f: 1, g: '001' });
+  // Each case has the options of a sequence, what happens before the mark, two values, and two after a skip.
+  for (const [options, before, values, skipped] of [
+    ['', '', [1, 2], [3, 4]],
+    ['', "SELECT setval('s', 70, false)", [70, 71], [72, 73]],
+    ['INCREMENT -1', "SELECT nextval('s')", [-2, -3], [-4, -5]],
+    ['CACHE 10', "SELECT nextval('s')", [11, 12], [13, 14]],
+    ['MAXVALUE 3', "SELECT nextval('s')", [2, 3], [2, 3]],
+    ['MAXVALUE 9 CYCLE', "SELECT setval('s', 9)", [1, 2], [1, 2]],
+  ])
+    it(`should repeat, list and skip the values ${values} of a sequence ${options}`, async () => {
+      const log = await open(`CREATE SEQUENCE idle; CREATE SEQUENCE s ${options}; ${before}`);
+      const position = await log.mark();
+      const take = async () => {
+        const taken = await app("SELECT nextval('s')::int, nextval('s')::int");
+        await log.read(position);
+        const ranges = log.listIds(position);
+        await log.undo(position);
+        return { taken, ranges };
+      };
+      const ranges = [
+        { service: 'db', sequence: 's', first: Math.min(...values), last: Math.max(...values) },
+      ];
+      assert.deepEqual(await take(), { taken: values, ranges });
+      await log.skipIds(ranges);
+      assert.deepEqual((await take()).taken, skipped);
+      assert.deepEqual(await take(), { taken: values, ranges });
+    });
+
+  it('should put a sequence back to its value at each mark', async () => {
+    const log = await open('CREATE SEQUENCE s');
+    const first = await log.mark();
+    await app("SELECT nextval('s')");
+    for (const [position, next] of [
+      [await log.mark(), 2],
+      [first, 1],
+    ]) {
+      await app("SELECT nextval('s')");
+      await log.undo(position);
+      assert.deepEqual(await app("SELECT nextval('s')::int"), [next]);
+    }
+  });
+
+  it('should never repeat a block of values, and list all blocks that may be in use', async () => {
+    const log = await open(`CREATE TABLE t (id int GENERATED ALWAYS AS IDENTITY (START 100 INCREMENT 50));
+      INSERT INTO t DEFAULT VALUES`);
+    const position = await log.mark();
+    await tryOut(log, 'TRUNCATE t RESTART IDENTITY');
+    for (const id of [150, 200])
+      assert.equal((await tryOut(log, 'INSERT INTO t DEFAULT VALUES'))[0][2].id, id);
+    assert.deepEqual(log.listIds(position), [{ service: 'db', sequence: 't_id_seq', first: 51, last: 249 }]);
+  });
+
+  it('should leave a sequence to the next undo while an open transaction uses it', async () => {
+    const log = await open('CREATE TABLE t (id serial PRIMARY KEY)');
+    const position = await log.mark();
+    const insert = 'INSERT INTO t DEFAULT VALUES RETURNING id';
+    await app(`BEGIN; ${insert}`);
+    await log.undo(position);
+    assert.deepEqual(await app(`COMMIT; ${insert}`), [2]);
+    await log.undo(position);
+    assert.deepEqual(await app(insert), [1]);
   });
 
   it("should log what the application's triggers and rules write, and fire none in an undo", async () => {

@@ -1,0 +1,138 @@
+/**
+ * The sequences of one database. An undo puts them back, so that the application sees the ids that it would see without
+ * splitbrain. One that counts in larger steps is never put back, because an application may keep the values between two
+ * steps in memory, as Hibernate does, and would then hand them out twice.
+ */
+import type { IdRange } from '../change.ts';
+
+const LASTING = `pg_sequence JOIN pg_class c ON c.oid = seqrelid AND relpersistence <> 't'`;
+
+/** Part of each round trip. The value is empty until the first use. */
+export const LAST_VALUES = `SELECT 'sequence', seqrelid, concat(pg_sequence_last_value(seqrelid)), NULL, NULL
+  FROM ${LASTING}`;
+
+export const INSTALL_SEQUENCES = `
+  CREATE FUNCTION _splitbrain.list_sequences() RETURNS TABLE (id oid, name text, step bigint, least_value bigint,
+    greatest_value bigint, value bigint, is_used boolean) LANGUAGE plpgsql AS $$ DECLARE cache bigint; BEGIN
+    FOR id, name, step, least_value, greatest_value, cache IN
+      SELECT seqrelid, seqrelid::regclass, seqincrement, seqmin, seqmax, seqcache FROM ${LASTING} ORDER BY 1
+    LOOP
+      -- The values that a session has cached would come a second time after an undo.
+      IF cache > 1 THEN EXECUTE format('ALTER SEQUENCE %s CACHE 1', name); END IF;
+      value := pg_sequence_last_value(id);
+      is_used := value IS NOT NULL;
+      IF NOT is_used THEN EXECUTE 'SELECT last_value FROM ' || name INTO value; END IF;
+      RETURN NEXT;
+    END LOOP;
+  END $$;
+
+  -- A sequence that background work is using waits for the next undo: that work's row would meet its own id again.
+  CREATE FUNCTION _splitbrain.set_sequences(ids oid[], seen bigint[], goals bigint[], are_used boolean[])
+    RETURNS void LANGUAGE plpgsql AS $$ DECLARE busy oid[]; BEGIN
+    busy := ARRAY(SELECT relation FROM pg_locks WHERE relation = ANY (ids) AND pid <> pg_backend_pid()
+      AND database = (SELECT oid FROM pg_database WHERE datname = current_database()));
+    busy := busy || ARRAY(SELECT objid FROM _splitbrain.queue JOIN pg_depend ON classid = 'pg_class'::regclass
+      AND objid = ANY (ids) AND refobjid IN (relation, pg_partition_root(relation)) WHERE kind = 'added');
+    PERFORM setval(id, goal, is_used) FROM unnest(ids, seen, goals, are_used) s (id, last, goal, is_used)
+      WHERE id <> ALL (busy) AND pg_sequence_last_value(id) IS NOT DISTINCT FROM last;
+  END $$;`;
+
+export const LIST_SEQUENCES = 'SELECT * FROM _splitbrain.list_sequences()';
+
+/** A row of `LIST_SEQUENCES`. */
+export type SequenceRow = Record<'name' | 'step' | 'least_value' | 'greatest_value' | 'value', string> & {
+  readonly id: number;
+  readonly is_used: boolean;
+};
+
+/** A sequence as it was at a position. */
+export interface Sequence {
+  readonly oid: number;
+  readonly name: string;
+  readonly step: bigint;
+  readonly min: bigint;
+  readonly max: bigint;
+  /** The last value if it is used, and otherwise the next. */
+  readonly value: bigint;
+  readonly isUsed: boolean;
+}
+
+/** By oid. Null for a sequence that is not used. */
+export type LastValues = ReadonlyMap<number, bigint | null>;
+export type Range = Omit<IdRange, 'service'>;
+
+export function toSequence(row: SequenceRow): Sequence {
+  const [step, min, max, value] = [row.step, row.least_value, row.greatest_value, row.value].map(BigInt);
+  return { oid: row.id, name: row.name, step, min, max, value, isUsed: row.is_used };
+}
+
+/** The statement that puts back the sequences that have moved, if any has. */
+export function writeRestore(marked: readonly Sequence[], lasts: LastValues): string[] {
+  const moved = marked.filter((sequence) => {
+    const last = lasts.get(sequence.oid);
+    if (last === undefined || last === (sequence.isUsed ? sequence.value : null)) return false;
+    // After RESTART IDENTITY, even a sequence with blocks would repeat the ids of the rows that come back.
+    return !hasBlocks(sequence) || last === null || isAhead(sequence, sequence.value, last);
+  });
+  return writeSet(moved, lasts);
+}
+
+/** The statement that moves the sequences past the ranges. One without room for as many values again stays. */
+export function writeSkip(
+  marked: readonly Sequence[],
+  lasts: LastValues,
+  findRanges: (sequence: string) => Range[],
+): string[] {
+  const goals = marked.flatMap((sequence) => {
+    const own = findRanges(sequence.name);
+    const last = lasts.get(sequence.oid);
+    if (own.length === 0 || last === undefined || hasBlocks(sequence)) return [];
+    const lowest = BigInt(Math.min(...own.map((range) => range.first)));
+    const highest = BigInt(Math.max(...own.map((range) => range.last)));
+    const value = sequence.step > 0 ? highest : lowest;
+    const end = value + sequence.step * (highest - lowest + 1n);
+    const hasRoom = [value, end].every((one) => one >= sequence.min && one <= sequence.max);
+    const isNeeded = isAhead(sequence, value, last ?? sequence.value - sequence.step);
+    return hasRoom && isNeeded ? { ...sequence, value, isUsed: true } : [];
+  });
+  return writeSet(goals, lasts);
+}
+
+export function listRanges(marked: readonly Sequence[], lasts: LastValues): Range[] {
+  return marked.flatMap((sequence) =>
+    listSpans(sequence, lasts.get(sequence.oid) ?? null).map((span) => ({
+      sequence: sequence.name,
+      first: Math.min(...span.map(Number)),
+      last: Math.max(...span.map(Number)),
+    })),
+  );
+}
+
+function listSpans(sequence: Sequence, last: bigint | null): [from: bigint, to: bigint][] {
+  const { step, min, max, value, isUsed } = sequence;
+  if (last === null) return [];
+  if (hasBlocks(sequence)) {
+    // A value is the first of its block or the last, and the block that was in use at the position still is.
+    const rest = step - (step > 0 ? 1n : -1n);
+    return [[isUsed ? value - rest : value, last + rest]];
+  }
+  if (isUsed && last === value) return [];
+  const next = isUsed ? value + step : value;
+  if (!isAhead(sequence, next, last)) return [[next, last]];
+  // It has begun again, by CYCLE or RESTART.
+  return [[step > 0 ? min : max, last]];
+}
+
+function writeSet(goals: readonly Sequence[], lasts: LastValues): string[] {
+  if (goals.length === 0) return [];
+  const lists = [
+    goals.map(({ oid }) => oid),
+    goals.map(({ oid }) => lasts.get(oid) ?? 'NULL'),
+    goals.map(({ value }) => value),
+    goals.map(({ isUsed }) => isUsed),
+  ];
+  return [`SELECT _splitbrain.set_sequences(${lists.map((list) => `'{${list.join()}}'`).join()})`];
+}
+
+const hasBlocks = ({ step }: Sequence): boolean => step > 1 || step < -1;
+const isAhead = ({ step }: Sequence, one: bigint, other: bigint): boolean => (one - other) * step > 0;
