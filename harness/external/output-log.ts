@@ -21,10 +21,11 @@ const LINES_SHOWN = { first: 2, last: 7 };
 const SHOWN_LENGTH_MAX = 300;
 /** Longer lines become several entries. */
 const LINE_LENGTH_MAX = 10_000;
+const ENTRIES_KEPT = 1000;
 const EVENT = /@splitbrain (ran|holding|uncaught|startup) (.*)$/;
 
 export class OutputLog {
-  /** Kept only if there is no file. */
+  /** All of them if there is no file, and otherwise the latest. */
   readonly entries: LogEntry[] = [];
   /** The latest exit that the harness did not cause. */
   lastExit: Exit | undefined;
@@ -166,8 +167,9 @@ export class OutputLog {
         ? { ...entry, mayAbort: true }
         : entry,
     );
-    if (this.#file === '') for (const entry of entries) this.entries.push(entry);
+    for (const entry of entries) this.entries.push(entry);
     if (this.#file === '' || entries.length === 0) return;
+    if (this.entries.length > 2 * ENTRIES_KEPT) this.entries.splice(0, this.entries.length - ENTRIES_KEPT);
     try {
       appendFileSync(this.#file, entries.map((entry) => `${JSON.stringify(entry)}\n`).join(''));
     } catch (error) {
