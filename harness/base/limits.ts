@@ -30,6 +30,7 @@ export const LIMITS = {
   jobs: limit(1024, 'jobs at once'),
   keys: limit(1_000_000, 'keys'),
   steps: limit(10_000, 'steps in a transaction'),
+  changes: limit(500_000, 'changed rows in a trial'),
   /** In bytes. A longer text does not fit into a string. */
   text: limit(500, 'MiB of JSON', 2 ** 20),
   nesting: limit(500, 'levels of nesting'),

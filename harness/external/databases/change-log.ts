@@ -3,7 +3,7 @@ import { UsageError } from '../../base/errors.ts';
 import type { DatabaseAddress } from '../../cluster/application.ts';
 import type { Change, IdRange, ServiceLog, SqlLog } from './change.ts';
 import { openMockLog } from './http/log.ts';
-import { openPostgresLog } from './postgres/log.ts';
+import { openPostgresLog } from './postgres/log/server.ts';
 import { openRedisLog } from './redis/log.ts';
 
 /** A moment, as a position in the log of each service. */

@@ -3,7 +3,7 @@
  * invariants do not see them. What the user's handler remembers is out of its reach.
  */
 import { HarnessError, messageOf } from '../../../base/errors.ts';
-import { canonical, defined } from '../../../base/json.ts';
+import { defined } from '../../../base/json.ts';
 import { asPromise, oneAtATime } from '../../../base/settle.ts';
 import type { DatabaseAddress } from '../../../cluster/application.ts';
 import { RECEIVED_PATH, type ReceivedRequest } from '../../app/http-mock.ts';
@@ -19,8 +19,8 @@ export function openMockLog({ name, address }: DatabaseAddress): Promise<Service
   const client = new HttpClient();
   const inTurn = oneAtATime();
   /** One for each call that the mock knows, so that both count alike. Some calls have no effect. */
-  const effects: { readonly change?: Change; readonly identity?: string }[] = [];
-  /** Those of the calls with an idempotency key. A provider carries out only the first of equal ones. */
+  const effects: { readonly change?: Change; readonly identity?: string | undefined }[] = [];
+  /** Those of the calls with an idempotency key. A provider carries out only the first, whatever the bodies. */
   const identities = new Set<string | undefined>();
 
   async function send(method: string, position: number): Promise<ReceivedRequest[]> {
@@ -39,13 +39,13 @@ export function openMockLog({ name, address }: DatabaseAddress): Promise<Service
   function add({ method, path, query, headers, body }: ReceivedRequest): void {
     const idempotencyKey = IDEMPOTENCY_HEADERS.map((header) => headers[header]).find(Boolean);
     const after = { path, query, body, ...defined({ idempotencyKey }) };
-    const identity = canonical([method, after]);
+    const table = `${method} ${toRoute(path)}`;
+    const identity = idempotencyKey === undefined ? undefined : `${table} ${idempotencyKey}`;
     if (READING_METHODS.includes(method) || identities.has(identity)) {
       effects.push({});
       return;
     }
-    if (idempotencyKey !== undefined) identities.add(identity);
-    const table = `${method} ${toRoute(path)}`;
+    if (identity !== undefined) identities.add(identity);
     effects.push({ identity, change: { service: name, table, key: [], before: null, after } });
   }
 

@@ -39,12 +39,13 @@ describe('the log of changes of a mock', () => {
     ]);
   });
 
-  it('should count equal calls once only if they have an idempotency key', async () => {
+  it('should count calls once only if they have one idempotency key and one route, whatever their bodies', async () => {
     await charge('old');
     const position = await log.mark();
     for (const key of ['old', 'a', 'a', 'b', undefined, undefined]) await charge(key);
     await charge('a', 6);
-    assert.deepEqual(await listKeys(position), ['a', 'b', undefined, undefined, 'a']);
+    await send('/refunds', { method: 'POST', headers: { 'Idempotency-Key': 'b' } });
+    assert.deepEqual(await listKeys(position), ['a', 'b', undefined, undefined, 'b']);
   });
 
   it('should make the mock forget the calls that are undone, with their keys', async () => {

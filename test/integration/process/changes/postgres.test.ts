@@ -6,7 +6,7 @@ import { chmodSync } from 'node:fs';
 import pg from 'pg';
 import { choosePort } from '../../../../harness/cluster/ports.ts';
 import { postgres } from '../../../../harness/external/databases/postgres/service.ts';
-import { openPostgresLog } from '../../../../harness/external/databases/postgres/log.ts';
+import { openPostgresLog } from '../../../../harness/external/databases/postgres/log/server.ts';
 import { findLocalUser } from '../../../../harness/platform/process/user.ts';
 import { temporaryDirectory } from '../../../support/e2e/cli.ts';
 import { requirePrograms } from '../../../support/programs.ts';
@@ -118,7 +118,7 @@ describe('the log of changes of PostgreSQL', () => {
 
   it('should not scan a table without a key, also for a row that an undo has moved', async () => {
     const log = await open(`CREATE TABLE t (n int); CREATE INDEX ON t (n);
-      INSERT INTO t SELECT generate_series(1, 1000); SET enable_seqscan = off`);
+      INSERT INTO t SELECT generate_series(1, 100000); SET enable_seqscan = off`);
     const first = await log.mark();
     await app('UPDATE t SET n = 0 WHERE n < 3');
     const second = await log.mark();
@@ -202,7 +202,7 @@ describe('the log of changes of PostgreSQL', () => {
     ['MAXVALUE 3', "SELECT nextval('s')", [2, 3], [2, 3]],
     ['MAXVALUE 9 CYCLE', "SELECT setval('s', 9)", [1, 2], [1, 2]],
   ])
-    it(`should repeat, list and skip the values ${values} of a sequence ${options}`, async () => {
+    it(`should repeat, list and skip the values ${values} of ${options || 'a sequence'}`, async () => {
       const log = await open(`CREATE SEQUENCE idle; CREATE SEQUENCE s ${options}; ${before}`);
       const position = await log.mark();
       const take = async () => {
@@ -315,20 +315,104 @@ describe('the log of changes of PostgreSQL', () => {
     for (const [statement, named] of [
       ['CREATE TABLE late AS SELECT 1 AS n', 'CREATE TABLE AS public.late'],
       ['ALTER TABLE late ADD m int', 'ALTER TABLE public.late'],
-      ['DROP TABLE t', 'DROP TABLE public.t'],
+      ['ALTER TABLE late DROP m, ADD m int', 'ALTER TABLE public.late'],
+      ['ALTER TABLE late ALTER n TYPE int USING n + 2', 'ALTER TABLE public.late'],
+      [
+        'ALTER TABLE t DISABLE TRIGGER ALL; DELETE FROM t; ALTER TABLE t ENABLE TRIGGER ALL',
+        'ALTER TABLE public.t',
+      ],
+      ['ALTER TABLE late ADD IF NOT EXISTS m int; DROP TABLE t', 'DROP TABLE public.t'],
     ]) {
       const position = await log.mark();
       await app(statement);
       const refusal = { name: 'UsageError', message: new RegExp(`^db: the application ran ${named}, `) };
       await assert.rejects(log.read(position), refusal);
       await assert.rejects(log.undo(position), refusal);
-      await tryOut(log, 'UPDATE late SET n = 2');
+      await tryOut(log, 'UPDATE late SET n = n + 1');
     }
+  });
+
+  it('should reach back beyond DDL that leaves the tables as they were', async () => {
+    const ensure = `CREATE TABLE IF NOT EXISTS t (n int); CREATE TABLE IF NOT EXISTS audit (n int);
+      ALTER TABLE t ADD IF NOT EXISTS m int, ALTER n SET DEFAULT 1, ALTER n TYPE int;
+      ALTER TABLE t DROP CONSTRAINT IF EXISTS positive, ADD CONSTRAINT positive CHECK (n > 0);
+      DROP INDEX IF EXISTS i; CREATE INDEX i ON t (n); CREATE TABLE scratch (); DROP TABLE scratch;
+      CREATE OR REPLACE FUNCTION note() RETURNS trigger LANGUAGE plpgsql
+        AS 'BEGIN INSERT INTO public.audit VALUES (1); RETURN NULL; END';
+      DROP TRIGGER IF EXISTS note ON t; CREATE TRIGGER note AFTER INSERT OR DELETE ON t EXECUTE FUNCTION note();
+      ALTER TABLE t ENABLE ALWAYS TRIGGER note`;
+    const log = await open(ensure);
+    for (let start = 0; start < 2; start++)
+      assert.equal(
+        (await tryOut(log, `INSERT INTO t VALUES (1); ${ensure}; INSERT INTO t VALUES (2)`)).length,
+        4,
+      );
+  });
+
+  it('should undo insertions into published tables without a replica identity', async () => {
+    const log = await open(`CREATE TABLE t (n int); CREATE PUBLICATION everything FOR ALL TABLES;
+      CREATE TABLE p (n int) PARTITION BY LIST (n); CREATE TABLE p1 PARTITION OF p DEFAULT;
+      CREATE PUBLICATION root FOR TABLE p WITH (publish = 'insert, delete', publish_via_partition_root)`);
+    const publications = await app('TABLE pg_publication ORDER BY 1');
+    try {
+      for (let trial = 0; trial < 2; trial++)
+        await tryOut(log, 'INSERT INTO t VALUES (1); INSERT INTO p VALUES (1)');
+      assert.deepEqual(await app('TABLE pg_publication ORDER BY 1'), publications);
+    } finally {
+      await app('DROP PUBLICATION everything, root');
+    }
+  });
+
+  for (const [rows, width] of [
+    [50, 1],
+    [400, 600],
+  ])
+    it(`should restore the order of ${rows} rows, in the table and in an index with equal keys`, async () => {
+      const log =
+        await open(`CREATE TABLE t (id int PRIMARY KEY, zone int, pad text); CREATE INDEX ON t (zone);
+        CREATE TABLE child (id int REFERENCES t); INSERT INTO child VALUES (NULL);
+        INSERT INTO t SELECT n * 7 % ${rows}, 0, repeat('x', n * 131 % ${width}) FROM generate_series(1, ${rows}) n;
+        UPDATE t SET id = 1000 WHERE id = 7; SET enable_seqscan = off`);
+      const list = async () => [
+        await app('SELECT id FROM t WHERE pad IS NOT NULL'),
+        await app('SELECT id FROM t WHERE zone = 0'),
+      ];
+      const [order, position] = [await list(), await log.mark()];
+      for (let trial = 0; trial < 12; trial++) {
+        await app(`UPDATE t SET zone = ${trial % 2} WHERE id % 5 = ${trial % 5}; DELETE FROM t WHERE id = ${trial};
+          INSERT INTO t VALUES (-1, 0, '')`);
+        await log.undo(position);
+        assert.deepEqual(await list(), order);
+        if (trial % 5 === 4) await app('VACUUM t');
+      }
+    });
+
+  it('should not sort a table that an open transaction is writing', async () => {
+    const log = await open('CREATE TABLE t (n int); INSERT INTO t VALUES (1), (2), (3)');
+    const position = await log.mark();
+    await app('DELETE FROM t WHERE n = 1');
+    await app('BEGIN; SELECT FROM t WHERE n = 2 FOR UPDATE');
+    await log.undo(position);
+    assert.deepEqual(await app('COMMIT; TABLE t'), [2, 3, 1]);
+  });
+
+  it('should refuse to reach back beyond too many changes, and log what follows', async () => {
+    const log = await open('CREATE TABLE t (n int); CREATE TABLE line (n int)');
+    const position = await log.mark();
+    // The trigger would take seconds to log as many.
+    await app(`INSERT INTO t VALUES (1); INSERT INTO _splitbrain.queue
+      SELECT 'added', 'line'::regclass, '(1)', '{}', '(0,1)' FROM generate_series(1, 500000)`);
+    await assert.rejects(log.read(position), {
+      name: 'UsageError',
+      message:
+        /^db: the application changed 500,001 rows, most of them in line, but at most 500,000 .* leave it out$/,
+    });
+    await tryOut(log, 'INSERT INTO line VALUES (1)');
   });
 
   it('should keep its queue small', async () => {
     const log = await open('CREATE TABLE t (n int)');
-    assert.equal((await tryOut(log, 'INSERT INTO t SELECT generate_series(1, 5000)')).length, 5000);
+    assert.equal((await tryOut(log, 'INSERT INTO t SELECT generate_series(1, 12000)')).length, 12_000);
     assert.deepEqual(await app("SELECT pg_relation_size('_splitbrain.queue')::int"), [0]);
   });
 

@@ -1,15 +1,17 @@
 /**
- * The log of a PostgreSQL server: one for each of its databases (database-log.ts), with common positions. A table
+ * The log of a PostgreSQL server: one for each of its databases (database.ts), with common positions. A table
  * or database that appears later is logged from the next position on, and no read or undo may reach back beyond that.
  */
 import type pg from 'pg';
-import { HarnessError, UsageError, messageOf } from '../../../base/errors.ts';
-import { oneAtATime, settleAll } from '../../../base/settle.ts';
-import { hostAndPort } from '../../../cluster/access.ts';
-import type { DatabaseAddress } from '../../../cluster/application.ts';
-import type { Change, IdRange, Schema, SqlLog } from '../change.ts';
-import { DatabaseLog } from './database-log.ts';
-import { HOLD_LOCK, INSTALL, SESSION } from './log-sql.ts';
+import { HarnessError, UsageError, messageOf } from '../../../../base/errors.ts';
+import { oneAtATime, settleAll } from '../../../../base/settle.ts';
+import { hostAndPort } from '../../../../cluster/access.ts';
+import type { DatabaseAddress } from '../../../../cluster/application.ts';
+import type { Change, IdRange, Schema, SqlLog } from '../../change.ts';
+import { DatabaseLog } from './database.ts';
+import { INSTALL_ORDER } from './order.ts';
+import { INSTALL_SEQUENCES } from './sequences.ts';
+import { HOLD_LOCK, INSTALL, SESSION } from './sql.ts';
 
 const MAIN_DATABASE = 'postgres';
 const IS_BLOCKED = `
@@ -52,15 +54,12 @@ class ServerLog implements SqlLog {
   }
 
   read(since: number): Promise<Change[]> {
-    return this.#update('read changes', since, () =>
-      [...this.#databases].flatMap(([name, database]) =>
-        database.read(since).map((change) => ({
-          service: this.#service.name,
-          ...change,
-          table: qualify(name, change.table),
-        })),
-      ),
-    );
+    return this.#update('read changes', since, async () => {
+      const reads = [...this.#databases].map(([name, database]) =>
+        database.read(since, (table) => qualify(name, table)),
+      );
+      return (await Promise.all(reads)).flat();
+    });
   }
 
   undo(to: number): Promise<void> {
@@ -161,7 +160,7 @@ class ServerLog implements SqlLog {
     this.#clients.push(client);
     await client.connect();
     await client.query(`${SESSION} SET lock_timeout = ${this.#lockTimeoutMs}`);
-    await client.query(INSTALL);
+    await client.query([INSTALL, INSTALL_SEQUENCES, INSTALL_ORDER].join(';'));
     const database = new DatabaseLog(this.#service.name, client);
     this.#databases.set(name, database);
     return database;

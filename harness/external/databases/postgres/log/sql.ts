@@ -2,7 +2,8 @@
  * The SQL of PostgreSQL's log. Triggers add each row that appears or disappears to a queue, which the harness empties.
  * The application only inserts there, and the queue has no index, so transactions neither wait nor conflict over it.
  */
-import { INSTALL_SEQUENCES, LAST_VALUES } from './log-sequences.ts';
+import { LIMITS } from '../../../../base/limits.ts';
+import { LAST_VALUES } from './sequences.ts';
 
 /** The first half of the advisory lock that holds a backend. The second is the backend's id. */
 export const HOLD_LOCK = 0x73_70_6c_74;
@@ -15,14 +16,16 @@ const FORMATS = `
   SET extra_float_digits = 3; SET bytea_output = hex; SET lc_monetary = 'C';`;
 const AS_HARNESS = `LANGUAGE plpgsql SECURITY DEFINER ${FORMATS.replaceAll(';', '')}
   SET search_path = pg_catalog, pg_temp SET lock_timeout = 0`;
-const IS_USERS = `nspname !~ '^pg_' AND nspname NOT IN ('information_schema', '_splitbrain')`;
+export const IS_USERS = `nspname !~ '^pg_' AND nspname NOT IN ('information_schema', '_splitbrain')`;
+
+export const quote = (text: string): string => `'${text.replaceAll("'", "''")}'`;
 
 /** As a replica, a session fires no ordinary triggers and rules, and checks no foreign keys. */
 export const SESSION = `${FORMATS}
   SET session_replication_role = replica; SET splitbrain.is_harness = on; SET synchronous_commit = off;
   SET default_transaction_isolation = 'read committed'; SET default_transaction_read_only = off;
-  SET statement_timeout = 0; SET xmloption = content; SET array_nulls = on;
-  SET plan_cache_mode = force_generic_plan; SET enable_seqscan = off; SET jit = off;`;
+  SET statement_timeout = 0; SET xmloption = content; SET array_nulls = on; SET standard_conforming_strings = on;
+  SET plan_cache_mode = force_generic_plan; SET enable_seqscan = off; SET jit = off; SET work_mem = '64MB';`;
 
 export const INSTALL = `
   DROP SCHEMA IF EXISTS _splitbrain CASCADE;
@@ -51,29 +54,40 @@ export const INSTALL = `
 
   CREATE FUNCTION _splitbrain.log_ddl() RETURNS event_trigger ${AS_HARNESS} AS $$ BEGIN
     IF TG_EVENT = 'sql_drop' THEN
-      INSERT INTO _splitbrain.queue SELECT 'ddl', NULL, 'DROP TABLE ' || object_identity
-        FROM pg_event_trigger_dropped_objects() WHERE object_type = 'table' AND NOT is_temporary;
-    ELSE
-      INSERT INTO _splitbrain.queue SELECT 'ddl', NULL, command_tag || ' ' || object_identity
-        FROM pg_event_trigger_ddl_commands()
-        WHERE object_type IN ('table', 'table column') AND schema_name !~ '^pg_temp' AND command_tag <> 'COMMENT';
+      INSERT INTO _splitbrain.queue SELECT 'ddl', objid, TG_TAG || ' ' || object_identity
+        FROM pg_event_trigger_dropped_objects() WHERE original AND NOT is_temporary;
+    ELSIF TG_EVENT = 'table_rewrite' THEN
+      -- The reason 4 is a new type, whose USING may change the values.
+      INSERT INTO _splitbrain.queue SELECT 'rewrite', oid, TG_TAG || ' ' || oid::regclass FROM pg_class
+        WHERE oid = pg_event_trigger_table_rewrite_oid() AND pg_event_trigger_table_rewrite_reason() & 4 > 0
+          AND relpersistence <> 't';
+    ELSIF TG_TAG <> 'REFRESH MATERIALIZED VIEW' THEN
+      INSERT INTO _splitbrain.queue SELECT 'ddl', objid, concat(command_tag, ' ', object_identity)
+        FROM pg_event_trigger_ddl_commands() WHERE concat(schema_name) !~ '^pg_temp';
     END IF;
   END $$;
   CREATE EVENT TRIGGER splitbrain_ddl ON ddl_command_end EXECUTE FUNCTION _splitbrain.log_ddl();
   CREATE EVENT TRIGGER splitbrain_drop ON sql_drop EXECUTE FUNCTION _splitbrain.log_ddl();
+  CREATE EVENT TRIGGER splitbrain_rewrite ON table_rewrite EXECUTE FUNCTION _splitbrain.log_ddl();
 
-  CREATE FUNCTION _splitbrain.drain() RETURNS SETOF _splitbrain.queue LANGUAGE plpgsql AS $$ BEGIN
+  CREATE FUNCTION _splitbrain.drain() RETURNS SETOF _splitbrain.queue LANGUAGE plpgsql AS $$
+  DECLARE total numeric; largest oid; BEGIN
     -- Deleted rows would make each scan slower than the last.
     IF pg_relation_size('_splitbrain.queue') > 256 * 1024 THEN BEGIN
+      SELECT sum(count) OVER (), relation INTO total, largest FROM (
+        SELECT relation, greatest(count(*) FILTER (WHERE kind = 'added'), count(*) FILTER (WHERE kind = 'removed'))
+        FROM _splitbrain.queue GROUP BY 1) counts (relation, count) ORDER BY count DESC;
+      IF total > ${LIMITS.changes.most} THEN
+        RETURN NEXT ('excess'::text, largest, total::text, NULL::text, NULL::tid);
+      END IF;
       LOCK _splitbrain.queue NOWAIT;
-      RETURN QUERY TABLE _splitbrain.queue;
+      RETURN QUERY SELECT * FROM _splitbrain.queue WHERE total <= ${LIMITS.changes.most} OR place IS NULL;
       TRUNCATE _splitbrain.queue;
       RETURN;
     EXCEPTION WHEN lock_not_available THEN END; END IF;
+    IF total > ${LIMITS.changes.most} THEN DELETE FROM _splitbrain.queue WHERE place IS NOT NULL; END IF;
     RETURN QUERY DELETE FROM _splitbrain.queue RETURNING *;
   END $$;
-
-  ${INSTALL_SEQUENCES}
 
   CREATE FUNCTION _splitbrain.expect(is_found boolean, name text) RETURNS void LANGUAGE plpgsql AS $$ BEGIN
     IF NOT is_found THEN
@@ -151,25 +165,30 @@ export function writeTriggers({ sqlName }: Relation): string {
     ALTER TABLE ONLY ${sqlName} ENABLE ALWAYS TRIGGER "~splitbrain", ENABLE ALWAYS TRIGGER "~splitbrain truncate"`;
 }
 
-/** Deletes one row for each of the texts $1. It looks only at the places $2, unless it scans the table. */
-export function writeDelete({ sqlName, columns }: Relation, name: string, scans: boolean): string {
-  const number = (alias: string): string => {
-    const text = `ROW(${columns.map((column) => `${alias}.${column}`).join()})::text COLLATE "C"`;
-    return `${text} AS text, row_number() OVER (PARTITION BY ${text}) AS copy`;
-  };
+/**
+ * Deletes one row for each of the texts $1. It looks only at the places $2, unless it scans the table. A join would
+ * take quadratic time, because the plan is made for a few rows.
+ */
+export function writeDelete({ sqlName, name, columns }: Relation, scans: boolean): string {
+  const text = `ROW(${columns.map((column) => `r.${column}`).join()})::text COLLATE "C"`;
   return `
     WITH deleted AS (
       DELETE FROM ONLY ${sqlName} WHERE ctid = ANY (ARRAY(
-        SELECT place FROM (SELECT ${number('w')} FROM unnest($1::${sqlName}[]) w) wanted NATURAL JOIN (
-          SELECT ctid AS place, ${number('r')} FROM ONLY ${sqlName} r ${scans ? '' : 'WHERE ctid = ANY ($2)'}) found))
-      RETURNING ctid)
-    SELECT _splitbrain.expect(count(*) = cardinality($1), ${name}), array_agg(ctid::text) AS freed FROM deleted`;
+        SELECT place FROM (
+          SELECT place, count(place) OVER so_far AS copy, count(*) OVER so_far AS seen FROM (
+            SELECT ${text}, NULL::tid FROM unnest($1::${sqlName}[]) r
+            UNION ALL SELECT ${text}, ctid FROM ONLY ${sqlName} r ${scans ? '' : 'WHERE ctid = ANY ($2)'}
+          ) wanted_and_found (text, place)
+          WINDOW so_far AS (PARTITION BY text ORDER BY place DESC NULLS FIRST ROWS UNBOUNDED PRECEDING)) counted
+        WHERE copy BETWEEN 1 AND seen - copy))
+      RETURNING 1)
+    SELECT _splitbrain.expect(count(*) = cardinality($1), ${quote(name)}) FROM deleted`;
 }
 
 /** Inserts the texts $1. */
 export function writeInsert({ sqlName, columns }: Relation): string {
   const target = columns.length === 0 ? '' : `(${columns.join()}) OVERRIDING SYSTEM VALUE`;
-  return `INSERT INTO ${sqlName} ${target} SELECT ${columns.join()} FROM unnest($1::${sqlName}[]) RETURNING ctid`;
+  return `INSERT INTO ${sqlName} ${target} SELECT ${columns.join()} FROM unnest($1::${sqlName}[])`;
 }
 
 /** Switches off the application's triggers and rules that fire even on a replica. No other session sees that. */

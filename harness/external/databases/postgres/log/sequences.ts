@@ -3,7 +3,7 @@
  * splitbrain. One that counts in larger steps is never put back, because an application may keep the values between two
  * steps in memory, as Hibernate does, and would then hand them out twice.
  */
-import type { IdRange } from '../change.ts';
+import type { IdRange } from '../../change.ts';
 
 const LASTING = `pg_sequence JOIN pg_class c ON c.oid = seqrelid AND relpersistence <> 't'`;
 

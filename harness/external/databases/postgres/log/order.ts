@@ -1,0 +1,59 @@
+/**
+ * The physical order of rows, which a query without ORDER BY shows, also through an index with equal keys. An undo puts
+ * the rows that come back wherever there is room, so a small table is then written again in its earlier order. That
+ * order follows from the log, which has the old place of each row that has moved.
+ */
+import { type Relation, quote, writeInsert } from './sql.ts';
+
+/** Sorting a larger table would cost more than a trial. */
+export const ORDERED = { rows: 500, bytes: 2 * 2 ** 20 };
+/** The dead rows that may pile up before the table is compacted. */
+const SLACK_BYTES = 256 * 1024;
+/** A table that the application is writing stays as it is. */
+const LOCK_TIMEOUT_MS = 50;
+
+/** CLUSTER ignores free space, and drops dead rows. But it makes new files, which takes as long as several trials. */
+export const INSTALL_ORDER = `
+  CREATE FUNCTION _splitbrain.rank(anyelement) RETURNS int IMMUTABLE LANGUAGE plpgsql AS $$ BEGIN
+    RETURN strpos(current_setting('splitbrain.order'), md5($1::text));
+  END $$;
+
+  CREATE FUNCTION _splitbrain.compact(id regclass, texts text[]) RETURNS void LANGUAGE plpgsql AS $$
+  DECLARE earlier pg_class; BEGIN
+    EXECUTE format('LOCK ONLY %s NOWAIT', id);
+    SELECT * INTO earlier FROM pg_class WHERE oid = id;
+    PERFORM set_config('splitbrain.order', string_agg(md5(text), ' '), true) FROM unnest(texts) text;
+    EXECUTE format('CREATE INDEX "~splitbrain" ON %1$s (_splitbrain.rank(%2$I.*)); CLUSTER %1$s USING "~splitbrain";
+      DROP INDEX %3$s."~splitbrain"', id, earlier.relname, earlier.relnamespace::regnamespace);
+    -- With new statistics, the application's queries would get other plans.
+    UPDATE pg_class SET relpages = earlier.relpages, reltuples = earlier.reltuples WHERE oid = id;
+  EXCEPTION WHEN lock_not_available THEN END $$;`;
+
+/**
+ * What follows the name of a function for one table, whose plans are then cached. It gets the texts of the rows that
+ * have moved, and their old places. It returns whether it has moved any row.
+ */
+export function writeSort(table: Relation): string {
+  const { oid, sqlName } = table;
+  const number = 'row_number() OVER (PARTITION BY text COLLATE "C" ORDER BY place DESC) AS copy';
+  const present = `ARRAY(SELECT (r.*)::text FROM ONLY ${sqlName} r ORDER BY ctid)`;
+  const body = `#variable_conflict use_column
+    BEGIN
+      IF pg_table_size(${oid}) > ${ORDERED.bytes} THEN RETURN false; END IF;
+      IF (SELECT count(*) FROM (SELECT FROM ONLY ${sqlName} LIMIT ${ORDERED.rows + 1}) r)
+        NOT BETWEEN 2 AND ${ORDERED.rows} THEN RETURN false; END IF;
+      LOCK ONLY ${sqlName} IN EXCLUSIVE MODE;
+      $1 := ARRAY(SELECT text
+        FROM (SELECT *, ${number} FROM (SELECT (r.*)::text AS text, ctid AS place FROM ONLY ${sqlName} r) r) now
+        LEFT JOIN (SELECT *, ${number} FROM unnest($1, $2) m (text, place)) moved USING (text, copy)
+        ORDER BY coalesce(moved.place, now.place));
+      IF $1 = ${present} THEN RETURN false; END IF;
+      DELETE FROM ONLY ${sqlName};
+      ${writeInsert(table)};
+      IF $1 <> ${present} OR pg_table_size(${oid}) > ${SLACK_BYTES} + 4 * pg_column_size($1)
+        THEN PERFORM _splitbrain.compact(${oid}, $1); END IF;
+      RETURN true;
+    EXCEPTION WHEN lock_not_available THEN RETURN false; END`;
+  return `(text[], tid[]) RETURNS boolean LANGUAGE plpgsql
+    SET lock_timeout = ${LOCK_TIMEOUT_MS} SET enable_nestloop = off AS ${quote(body)}`;
+}
