@@ -11,11 +11,16 @@ import { type SearchSpace, type Strategy, listParts, listRequirements } from '..
 import { createServerSwarm, createSwarm, drawProgramLoad } from '../explore/swarm.ts';
 import { listCheckers } from '../run/testbed.ts';
 import { WEIGHTS } from '../explore/weights.ts';
-import { listSettings } from '../external/operator.ts';
 import { targetInCommand } from '../run/checkout.ts';
 import { isClaimed } from '../run/checks/claims.ts';
 import { requiredParts } from '../run/checks/requirements.ts';
-import { type NemesisPart, ableFamilies, parseNemesis } from '../run/faults/nemesis-spec.ts';
+import {
+  type NemesisPart,
+  ableFamilies,
+  hasLeader,
+  needsLeader,
+  parseNemesis,
+} from '../run/faults/nemesis-spec.ts';
 import { type Kind, findKind } from '../run/kind.ts';
 import { findWorkload } from '../run/load-target.ts';
 import { rangesByWorkload } from '../run/search-options.ts';
@@ -31,9 +36,6 @@ export interface PlannedSearch extends Runs {
 }
 
 type Families = Pick<SearchSpace, 'parts' | 'rareParts'>;
-
-/** The nemesis would skip these faults if no node says that it leads, and their time would be lost. */
-const OF_LEADERS = /^hunt:|leader|past-lease|split-vote/;
 
 const DATA_LOSS = [
   ['power', 'power loss'],
@@ -128,10 +130,6 @@ function describeRound(plan: Plan, { workloads, parts, rareParts = [] }: SearchS
   };
 }
 
-function hasLeader(target: Target): boolean {
-  return findKind(target).reportsRoles === true || listSettings(target.system).some(({ leads }) => leads);
-}
-
 /** Whether a default search of a server leaves out power loss or damaged disks: a clause for each, with the reason. */
 export function explainLeftOut({ space, runtime, values, kind }: PlannedSearch): string[] {
   if (kind.search?.explainsDataLoss !== true || values.nemesis !== undefined) return [];
@@ -171,7 +169,7 @@ function chooseFamilies({ testbed: { target, families }, runtime, nodes, values,
     const kinds = supportedKinds(family, runtime.abilities)
       .filter((one) => !requiredAbilities(family, one).some((ability) => spares(ability, family.name)))
       .filter((one) => !isLone || !needsPeers(family, one))
-      .filter((one) => hasLeader(target) || !OF_LEADERS.test(`${family.name}:${one}`));
+      .filter((one) => hasLeader(target) || !needsLeader(family, one));
     return kinds.length === 0 ? [] : [{ family, kinds }];
   });
   const usual = search?.hasDefaultFaults ? (target.nemesis ?? runtime.nemesis) : undefined;

@@ -14,6 +14,7 @@ import {
 import { UsageError, didYouMean } from '../../base/errors.ts';
 import type { NodeId } from '../../node/program.ts';
 import { listMaintenance, listSettings } from '../../external/operator.ts';
+import { findKind } from '../kind.ts';
 import type { Target } from '../target.ts';
 
 /** A family of faults and the kinds to draw from. A kind may name the nodes to strike: `loss@leader`. */
@@ -159,17 +160,28 @@ export function parseNemesis(text: string, environment: FaultEnvironment): Nemes
   return parts;
 }
 
-/** Parses one family. If no kinds are named, takes all that the runtime supports, and requires at least one. */
+export function hasLeader(target: Pick<Target, 'system'>): boolean {
+  return findKind(target).reportsRoles === true || listSettings(target.system).some(({ leads }) => leads);
+}
+
+/** The nemesis would skip these faults if no node says that it leads, and their time would be lost. */
+export function needsLeader({ name }: FaultFamily, kind: string): boolean {
+  return /^hunt:|leader|past-lease|split-vote/.test(`${name}:${kind}`);
+}
+
+/** Parses one family. If no kinds are named, takes all that the system can have, and requires at least one. */
 function partOf(words: string, environment: FaultEnvironment): NemesisPart {
   const [name, text] = words.split(':', 2) as [string, string?];
   const family = findFamily('--nemesis', name, environment);
   if (text === undefined) {
     const kinds = supportedKinds(family, environment.runtime.abilities);
     requireAble(`--nemesis ${name}`, family, kinds.at(0) ?? Object.keys(family.kinds)[0], environment);
-    const { nodes, runtime } = environment;
+    const { nodes, runtime, target } = environment;
     // In the simulator, a seed keeps the faults that it has always had.
-    const isLone = nodes.length === 1 && runtime.simulates !== true;
-    const useful = kinds.filter((kind) => !isLone || !needsPeers(family, kind));
+    if (runtime.simulates === true) return { family, kinds };
+    const useful = kinds
+      .filter((kind) => nodes.length > 1 || !needsPeers(family, kind))
+      .filter((kind) => target === undefined || hasLeader(target) || !needsLeader(family, kind));
     // If none is left, the nemesis skips each fault and says why.
     return { family, kinds: useful.length > 0 ? useful : kinds };
   }
