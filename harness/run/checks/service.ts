@@ -2,16 +2,31 @@
  * Whether the system worked while it was attacked. Checkers can only judge the operations that succeeded, so a system
  * that was stalled for most of its run has hardly been tested. The rule counts time and not operations: a slow machine
  * serves fewer operations, but it serves them all the time.
+ *
+ * Nor is a system tested that turns nearly every request away. But a shop that is sold out and a lock that is held
+ * refuse because of their data, and such a refusal is a test of that data.
  */
-import { type History, isClient } from '../../history/operation.ts';
+import { formatCount } from '../../base/words.ts';
+import { isRefusal } from '../../history/errors.ts';
+import { type History, type Operation, isClient } from '../../history/operation.ts';
 import { PROGRESS } from '../../history/progress.ts';
 import { waitsIn } from '../../history/recovery.ts';
-import { Stalls, type Streak, stallThresholdMs } from '../../history/stalls.ts';
+import { MAY_FAIL, Stalls, type Streak, stallThresholdMs } from '../../history/stalls.ts';
 import { NANOS_PER_MS, formatDuration } from '../../base/time.ts';
 import type { FaultRecord, Service, TestPlan } from '../../store/results.ts';
 
 /** Each function (read, write, …) must have been free of stalls for this share of the time limit. */
 const SERVED_MIN = 1 / 3;
+/** A function may be turned away this many times for each success. */
+const TURNED_AWAY_MAX = 10;
+/** So many successes of a function are enough, whatever else was refused. */
+const SUCCESSES_ENOUGH = 100;
+/** A run with fewer successes of all functions together has hardly changed the data. */
+const SUCCESSES_FEW = 10;
+/** A rate limit or a missing login stops a request before it reaches the data. */
+const NOT_ADMITTED = /^status (?:40[17]|429)\b|rate.?limit|too many requests|throttl/i;
+/** A bad request, or a conflict for which the application has no status of its own. */
+const NO_CONFLICT = /^status 4(?!09|12|23)\d\d\b/;
 
 export interface ServiceRequest {
   readonly plan: Pick<
@@ -51,9 +66,36 @@ export function judgeService(run: ServiceRequest): { readonly service: Service; 
       doubt: `the run tested too little: no ${f} succeeded for ${lost} of ${whole}; ${remedy}`,
     };
   }
+  const refused = describeExcessiveRefusals(run);
+  if (refused !== undefined) return { service, doubt: refused };
   if (struck.length === 0 || successes.during + successes.between + successes.after > 0) return { service };
   const doubt = 'no operation succeeded after the first fault began; let the clients run for longer';
   return { service, doubt };
+}
+
+/** The doubt about a function that was nearly always refused, and not because of the data. */
+function describeExcessiveRefusals({ history, mayFail = [] }: ServiceRequest): string | undefined {
+  const ends = history.filter((entry) => isClient(entry) && entry.type !== 'invoke');
+  const isOk = ({ type }: Operation): boolean => type === 'ok';
+  const hasFewSuccesses = ends.filter(isOk).length < SUCCESSES_FEW;
+  for (const [f, own] of Map.groupBy(ends, (entry) => entry.f)) {
+    const successes = own.filter(isOk).length;
+    if (successes >= SUCCESSES_ENOUGH || [...MAY_FAIL, ...mayFail].includes(f)) continue;
+    // After the last success, the data may have run out.
+    const lastSuccess = own.findLastIndex(isOk);
+    const reasons = own.flatMap((entry, at) => {
+      const reason = isRefusal(entry) && typeof entry.error === 'string' ? entry.error : '';
+      const isUnexplained = hasFewSuccesses && at < lastSuccess && NO_CONFLICT.test(reason);
+      return isUnexplained || NOT_ADMITTED.test(reason) ? reason : [];
+    });
+    if (reasons.length <= TURNED_AWAY_MAX * Math.max(1, successes)) continue;
+    return (
+      `the run tested too little: ${successes} of ${formatCount(own.length)} operations "${f}" succeeded, and most ` +
+      `were refused, as with "${reasons[0]}"; lift the limit for tests, or send requests that the system accepts. ` +
+      `If these refusals are what you test, list "${f}" in the workload's mayFail`
+    );
+  }
+  return undefined;
 }
 
 /** A function that makes the run too thin if it ends at `endNs`, and how long that function has stalled. */
