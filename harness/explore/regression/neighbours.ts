@@ -5,8 +5,12 @@
  *
  * - `retime` keeps the operations and faults, and stretches and shifts their times.
  * - `underLoad` repeats the faults while the workload generates operations, so that some are always in flight.
+ *
+ * Only the kept run itself must replay exactly, so the faults of its neighbours reach as far as new ones do.
  */
+import { isJsonObject } from '../../base/json.ts';
 import { type Random, createRandom } from '../../base/random.ts';
+import type { ScheduledFault } from '../../run/faults/schedule.ts';
 import { defaultRecoveryMs } from '../../run/phases/recovery.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { DEFAULT_SETTINGS, type SimSettings } from '../../simulator/options.ts';
@@ -38,11 +42,22 @@ export function countNeighbours({ timeLimitMs }: Scenario): number {
 export function makeNeighbour(scenario: Scenario, number: number): Scenario {
   const seed = `${scenario.seed}-${number}`;
   const random = createRandom(seed).fork('neighbour');
+  const settings = varySettings(scenario.settings, random);
   // Shrinking may have removed the final operations, without which a fixed system gives some checks nothing to judge.
-  const base = { ...scenario, seed, settings: varySettings(scenario.settings, random), final: true };
+  const base = { ...scenario, seed, settings, faults: scenario.faults.map(widenFault), final: true };
   const ordered = number % APART.every === 0 ? separateFaults(base) : base;
   const needsClients = scenario.operations?.length !== 0;
   return needsClients && number % LOAD_EVERY === 0 ? underLoad(ordered, random) : retime(ordered, random);
+}
+
+/**
+ * Older repros lose only the replies to certain writes. If their write has since moved into a CTE or a function, other
+ * writes would confirm the fault, and the bug would not get its chance.
+ */
+function widenFault(fault: ScheduledFault): ScheduledFault {
+  const { family, kind, parameters } = fault.plan;
+  if (family !== 'statements' || kind !== 'commit' || !isJsonObject(parameters)) return fault;
+  return { ...fault, plan: { ...fault.plan, parameters: { ...parameters, doubtful: true } } };
 }
 
 function separateFaults(scenario: Scenario): Scenario {
