@@ -1,23 +1,61 @@
 /**
  * The one rule by which secrets stay out of logs and reports, which get published. A value is secret if its name says
- * so: the name of its field, column, variable or key. Only that value is hidden, because the others are evidence.
+ * so: the name of its field, column, variable or key, or the name beside it in a row of settings. Only that value is
+ * hidden, because the others are evidence.
  */
 import type { Json } from './json.ts';
 import { listSqlValues } from './sql.ts';
 
 export const HIDDEN = '***';
-const PASSWORD = 'passw(?:or)?d|passphrase|secret(?!ar)|credential|(?:api|access|private)[-_]?key';
-const NAME = `(?:${PASSWORD}|token(?!i[sz]))`;
-const NAMES_PASSWORD = new RegExp(PASSWORD, 'i');
-const NAMES_SECRET = new RegExp(NAME, 'i');
+
+/** Stands in for the flag `i`, because case tells `dbPass` from `bypass`. No letter may be escaped or in a class. */
+function anyCase(pattern: string): string {
+  return pattern.replaceAll(/[a-z]/g, (letter) => `[${letter}${letter.toUpperCase()}]`);
+}
+
+const PASS = anyCase('(?:pass|pwd)');
+const NAME_END = String.raw`(?:_?${anyCase('hash')})?(?![\w-])`;
+/** `DB_PASS`, `MYSQL_PWD` and `smtpPass`, but no ticket, and no step of a computation. */
+const LAST_WORD_PASS =
+  String.raw`(?:(?:[a-zA-Z\d][-_]|${anyCase('db|pg')})${PASS}|[a-z\d]P(?:ass|wd)|;PWD)` +
+  `(?<!${anyCase('(?:boarding|day|season|first|second|last)[-_]?pass')})${NAME_END}`;
+const PASSWORD = `${anyCase(
+  'passw(?:or)?d|passphrase|secret(?!ar)|credential|(?:api|access|private)[-_]?key',
+)}|${LAST_WORD_PASS}`;
+/** Under these names, a number is not a secret. In capitals, `PASS` is a verdict and `PWD` a directory. */
+const TOKEN = String.raw`${anyCase('token(?!is|iz)')}|(?<![\w-])(?:pass|[pP]wd)${NAME_END}`;
+const NAME = `(?:${PASSWORD}|${TOKEN})`;
+const NAMES_PASSWORD = new RegExp(PASSWORD);
+const NAMES_SECRET = new RegExp(NAME);
+const ENDS_IN_SECRET = new RegExp(`${NAME}$`);
+/** Most texts lack these, and this is the fastest way to tell. */
+const STEM = /pass|pwd|secret|credential|(?:api|access|private).?key|token/i;
+/** In data, these words name evidence, such as the id of a session or a key in a store. */
+const ONLY_IN_HEADERS = /auth(?!or(?!i[sz]ation))|cookie|session|[cx]srf/i;
+const ONLY_IN_VARIABLES = /(?:KEY|^PASS|^PWD|SALT|PEPPER|PRIVATE|(?:^|_)PIN)(?:_|$)/;
+/** The columns of a row of settings, such as `{ name: 'smtp_password', value: '…' }`. */
+const SETTING = { name: /(?:name|key|setting|option|var)\b/i, value: /(?:value|(?:\b|_)val)\b/i };
 const NO_VALUE = /^(?:|true|false|null|nil|undefined)$/i;
 /** Fencing tokens are numbers, and workloads label attempts with a few words. Neither opens a door. */
 const PLAIN_TOKEN = /^[-\d./:]{1,20}[,)\]}]*$|^\w+ .*\d$/;
 
-const MAY_HAVE_SECRET = new RegExp(`${NAME}|://|bearer|basic`, 'i');
+const MAY_HAVE_SECRET = new RegExp(`${STEM.source}|://|bearer|basic`, 'i');
 /** `postgres://user:secret@host`. */
 const IN_URL = /(:\/\/[^\s:/@]*:)[^\s/]+@/g;
-const IN_HEADER = /(\bBearer |authorization\W{1,5}(?:basic|bearer) )(?![a-z]+\b)[\w.~+/=-]{6,}/g;
+const IN_HEADER = new RegExp(
+  String.raw`(\bBearer |${anyCase('authorization')}\W{1,7}${anyCase('(?:basic|bearer|token)')} )` +
+    String.raw`(?![a-z]+(?![\w=]))[\w.~+/=-]{4,}`,
+  'g',
+);
+/** Without the name of its header, only the decoded `user:password` tells a login from a basic plan. */
+const BASIC_LOGIN = /\b(Basic )([A-Za-z\d+/]{4,}={0,2})/g;
+/** A field of a multipart form. Its line breaks may have been escaped, or have become spaces. */
+const IN_FORM = /(; name=\\?"[^"]{1,100}"(?:\s|\\[rn])+)(.*?)(?=(?:\r?\n| |\\r\\n)--|$)/gs;
+/** `name: 'smtp_password', value: 'secret'`. */
+const IN_SETTING =
+  /(["']([\w.:-]{1,100})\\?["'],\s{0,9}(?:\\?["'])?\w{0,20}value(?:\\?["'])?\s?(?:=>|[:=])\s?(\\?["']))((?:(?!\3)(?:\\.|.))*)/gi;
+/** `set('password', 's3cret')`. A second word of mere letters is more likely the next in a list of names. */
+const IN_PAIR = /([([](["'])([\w.:-]{1,100})\2, ?\2)(?![a-z_]*\2)((?:(?!\2)[^\\]|\\.)*)(?=\2[)\]])/gi;
 /** `Key (id, token)=(1, secret) already exists`, in an error of PostgreSQL. */
 const IN_KEY = /\(([\w", ]{1,200})\)=\((.*?)\)(?= |\.?$)/gm;
 const IN_INSERT = /\binsert into .*/gi;
@@ -26,16 +64,16 @@ const IN_INSERT = /\binsert into .*/gi;
  * escaped in JSON within JSON, and the last is missing if the text was cut.
  */
 const QUOTED = new RegExp(
-  String.raw`(${NAME}\w{0,20}(?:\\?["'])?\s{0,3}(?:=>|[:=]|(?<!tokens?\W{0,4}))\s{0,3}(\\?["'\x60]))` +
+  String.raw`(${NAME}\w{0,20}(?:\\?["'])?\s{0,3}(?:=>|[:=]|(?<!(?:${anyCase('tokens?')}|${PASS})\W{0,4}))\s{0,3}(\\?["'\x60]))` +
     String.raw`(?![\s,:;)}\]])((?:(?!\2)(?:\\.|.))*)(?=\2|(?<=[:=]\s{0,3}\2\3)$)`,
-  'gim',
+  'gm',
 );
 /** `password=secret`, as in connection strings and variables. */
-const ASSIGNED = new RegExp(String.raw`(${NAME}\w{0,20}=(?!>))([^\s&;'"\x60$\\]+)`, 'gi');
+const ASSIGNED = new RegExp(String.raw`(${NAME}\w{0,20}=(?!>))([^\s&;'"\x60$\\]+)`, 'g');
 /** A number in JSON, or a word with letters and digits. Other words are prose, as in `invalid token: expired`. */
 const AFTER_COLON = new RegExp(
-  String.raw`(${NAME}\w{0,20}(?:": ?(?=\d)|: ?(?=[\w.+/-]{0,200}(?:[a-z]\d|\d[a-z]))))([\w.+/=-]+)`,
-  'gi',
+  String.raw`(${NAME}\w{0,20}(?:": ?(?=\d)|: ?(?=[\w.+/-]{0,200}(?:[a-zA-Z]\d|\d[a-zA-Z]))))([\w.+/=-]+)`,
+  'g',
 );
 /** A word by which a secret is recognized where it has no name. Lower-case words and numbers would match too much. */
 const WORD = /[\w+~@#$%^&!-]{6,}/g;
@@ -43,7 +81,16 @@ const COMMON_WORD = /^(?:.?[a-z_-]+|[^a-zA-Z]+)$/;
 
 /** Whether values under this name can be secret. */
 export function namesSecret(name: string): boolean {
-  return NAMES_SECRET.test(name);
+  return STEM.test(name) && NAMES_SECRET.test(name);
+}
+
+export function namesSecretHeader(name: string): boolean {
+  return namesSecret(name) || ONLY_IN_HEADERS.test(name);
+}
+
+/** @param name of an environment variable, in capitals */
+export function namesSecretVariable(name: string): boolean {
+  return namesSecret(name) || ONLY_IN_VARIABLES.test(name);
 }
 
 /** The rule. `name` may also be several names, or a text that has them. */
@@ -53,17 +100,83 @@ export function isSecret(name: string, value: string): boolean {
   );
 }
 
+/** The name by which the rule judges a field: its own, or that of the secret setting whose value it is. */
+export function nameField(row: object, field: string): string {
+  if (!SETTING.value.test(field)) return field;
+  for (const column in row) {
+    const name = nameSetting(row[column as keyof object]);
+    if (name !== undefined && column !== field && SETTING.name.test(column)) return name;
+  }
+  return field;
+}
+
+/** Undefined unless the text is the name of a secret setting. */
+function nameSetting(text: unknown): string | undefined {
+  if (typeof text !== 'string' || !/^[\w.:-]{1,100}$/.test(text) || !namesSecret(text)) return undefined;
+  // `password_min_length` has a number that is evidence, as a fencing token is.
+  return ENDS_IN_SECRET.test(text) ? text : 'token';
+}
+
+/** The strings and the parameters of a statement that are the values of secret settings. */
+export function listSecretSettings(sql: string, parameters: readonly string[] = []): string[] {
+  if (![...parameters, ...sql.split("'")].some(nameSetting)) return [];
+  let count = 0;
+  const numbered =
+    parameters.length === 0 || sql.includes('$1') ? sql : sql.replaceAll('?', () => `$${++count}`);
+  const cells = listSqlValues(numbered).map(({ text, literal, names }) => ({
+    names,
+    value: literal ?? parameters.at(Number(text.slice(1)) - 1) ?? '',
+  }));
+  const labels = cells.filter(({ names }) => SETTING.name.test(names));
+  const values = cells.filter(({ names }) => SETTING.value.test(names));
+  return cells.flatMap((cell, at) => {
+    const name = nameSetting(cell.value);
+    if (name === undefined) return [];
+    const row = labels.indexOf(cell);
+    const listOwn = (): typeof cells => {
+      // An INSERT without columns, whose values get all words of the statement as their names.
+      if (/\bvalues\b/.test(cell.names)) return name === cell.value ? cells.slice(at + 1, at + 2) : [];
+      if (row < 0) return [];
+      return labels.length === values.length ? [values[row]] : values;
+    };
+    return listOwn().flatMap(({ value }) => (isSecret(name, value) ? value : []));
+  });
+}
+
 /** Hides the secrets that a text names. */
 export function hidePasswords(text: string): string {
   if (!MAY_HAVE_SECRET.test(text)) return text;
   return text
     .replaceAll(IN_URL, `$1${HIDDEN}@`)
     .replaceAll(IN_HEADER, `$1${HIDDEN}`)
+    .replaceAll(BASIC_LOGIN, (all, scheme: string, login: string) => (isLogin(login) ? scheme + HIDDEN : all))
+    .replaceAll(IN_FORM, hideNamed)
+    .replaceAll(IN_SETTING, (all, start: string, name: string, _, value: string) =>
+      isSecret(nameSetting(name) ?? '', value) ? start + HIDDEN : all,
+    )
+    .replaceAll(IN_PAIR, (all, start: string, _, name: string, value: string) =>
+      ENDS_IN_SECRET.test(name) && isSecret(name, value) ? start + HIDDEN : all,
+    )
     .replaceAll(IN_KEY, (_, names: string, values: string) => `(${names})=(${hideInKey(names, values)})`)
     .replaceAll(IN_INSERT, hideInSql)
     .replaceAll(QUOTED, (all, name: string, _, value: string) => hideNamed(all, name, value))
     .replaceAll(ASSIGNED, hideNamed)
     .replaceAll(AFTER_COLON, hideNamed);
+}
+
+/** For a line of source code, where the parameters of a statement follow it in a list. */
+export function hideInCode(line: string): string {
+  const match = /^(.*?(?:\$\d|[=(,] ?\?)[^'"`]{0,200})(["'`], ?)([[(].*)/.exec(line);
+  if (match === null) return hidePasswords(line);
+  const [, statement, comma, list] = match;
+  const parameters = namesSecret(statement)
+    ? list.replaceAll(/(["'`])(?:\\.|(?!\1)[^\\])*\1/g, `$1${HIDDEN}$1`)
+    : list;
+  return hidePasswords(statement) + comma + hidePasswords(parameters);
+}
+
+function isLogin(base64: string): boolean {
+  return /^[ -~]+:[ -~]*$/.test(Buffer.from(base64, 'base64').toString());
 }
 
 function hideNamed(both: string, name: string, value: string): string {
@@ -79,9 +192,10 @@ function hideInKey(names: string, values: string): string {
 /** Hides the literals of a statement that belong to secret columns. */
 export function hideInSql(sql: string): string {
   if (!namesSecret(sql)) return sql;
+  const settings = listSecretSettings(sql);
   let [shown, copied] = ['', 0];
   for (const { text, index, literal, names } of listSqlValues(sql)) {
-    if (literal === undefined || !isSecret(names, literal)) continue;
+    if (literal === undefined || !(isSecret(names, literal) || settings.includes(literal))) continue;
     shown += `${sql.slice(copied, index)}'${HIDDEN}'`;
     copied = index + text.length;
   }
@@ -144,7 +258,8 @@ function mapScalars(
   let copy = value;
   for (const field in value) {
     const part: unknown = value[field as keyof object];
-    const changed = mapScalars(part, namesSecret(field) ? field : name, change);
+    const own = nameField(value, field);
+    const changed = mapScalars(part, namesSecret(own) ? own : name, change);
     if (!Object.is(changed, part)) copy = { ...copy, [field]: changed };
   }
   return copy;

@@ -1,6 +1,6 @@
 /** Makes a place in code from a frame of a stack. It includes the source, so that reports need no checkout. */
 import { readFileSync, statSync } from 'node:fs';
-import { hidePasswords } from '../base/passwords.ts';
+import { hideInCode } from '../base/passwords.ts';
 import { fromHere } from '../base/shell.ts';
 import type { StackFrame } from '../base/stack.ts';
 import type { CodePlace } from '../history/code-place.ts';
@@ -48,5 +48,5 @@ function linesOf(file: string, startedMs: number): string[] {
 
 /** For the code of an external system, which may hold its passwords. */
 export function withoutPasswords({ source, ...place }: CodePlace): CodePlace {
-  return { ...place, ...(source && { source: { ...source, lines: source.lines.map(hidePasswords) } }) };
+  return { ...place, ...(source && { source: { ...source, lines: source.lines.map(hideInCode) } }) };
 }

@@ -8,6 +8,7 @@
 import { realpathSync } from 'node:fs';
 import { attempt } from '../attempt.ts';
 import { UsageError, didYouMean, ParamError } from '../errors.ts';
+import { isSecret } from '../passwords.ts';
 import { findCallingScript, pathOf } from '../stack.ts';
 
 type Value = string | number | boolean;
@@ -17,7 +18,6 @@ declare const SPLITBRAIN_PARAM: string | undefined;
 
 const ASSIGNMENT = /^([A-Za-z_][\w-]*)=(.*)$/s;
 const SEPARATOR = /,(?=[A-Za-z_][\w-]*=)/;
-const SECRET = /passw(or)?d|secret|token(?!s)|api[-_]?key/i;
 
 /** The declared names, by the key of a module's instance. */
 const declared = new Map<string, readonly string[]>();
@@ -64,7 +64,8 @@ export function parameters<Defaults extends Readonly<Record<string, Value>>>(
 function checkDeclaration(name: string, value: unknown): void {
   if (ASSIGNMENT.exec(`${name}=`)?.[1] !== name)
     throw new UsageError(`parameters: "${name}": expected a name of letters, digits, "_" and "-"`);
-  if (SECRET.test(name))
+  // The command line can replace a text with any other.
+  if (isSecret(name, typeof value === 'string' ? 'any' : String(value)))
     throw new UsageError(
       `parameters: "${name}" looks like a secret, and parameters are stored in reports; use an environment variable`,
     );

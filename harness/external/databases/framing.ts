@@ -2,7 +2,7 @@
  * What the statement proxy knows of a connection's protocol. A framing only reads: it sees the bytes of both directions
  * in chunks of any size, and says which statements and replies they complete.
  */
-import { HIDDEN, hidePasswords, isSecret } from '../../base/passwords.ts';
+import { HIDDEN, hidePasswords, isSecret, listSecretSettings } from '../../base/passwords.ts';
 
 /** Characters of a statement that are kept. */
 export const TEXT_MAX = 500;
@@ -76,9 +76,10 @@ export function addValues<Sql extends { readonly text: string; readonly secrets?
 ): Sql {
   if (values.length === 0) return sql;
   const { text, secrets = [] } = sql;
+  const settings = listSecretSettings(text, values);
   // A parameter has no names if its part of the statement was not kept.
   const isHidden = (value: string, at: number): boolean =>
-    findNames !== undefined && isSecret(findNames(at) ?? 'token', value);
+    settings.includes(value) || (findNames !== undefined && isSecret(findNames(at) ?? 'token', value));
   const shown = values
     .map((value, at) => (isHidden(value, at) ? HIDDEN : hidePasswords(value)))
     .join(', ')

@@ -6,7 +6,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { getOrInsert } from '../../base/collections.ts';
 import { describeValue } from '../../base/mistake.ts';
-import { HIDDEN } from '../../base/passwords.ts';
+import { HIDDEN, namesSecretHeader } from '../../base/passwords.ts';
 import {
   type Access,
   HttpError,
@@ -33,7 +33,6 @@ const ACCEPT = 'application/json, text/plain, */*';
 const ORIGIN = 'http://localhost';
 /** Shorter cookies and words of headers are settings, such as a language. */
 const SECRET_MIN = 8;
-const SECRET_HEADER = /auth|cookie|token|api.?key|secret|session|[cx]srf/;
 
 export interface Visit {
   readonly access: Access;
@@ -242,7 +241,7 @@ class User implements UserSession {
 
 /** The secret words of a header. A server often keeps a signed cookie without its signature, so parts count too. */
 export function listCredentials([name, header]: readonly [string, string]): string[] {
-  if (!SECRET_HEADER.test(name)) return [];
+  if (!namesSecretHeader(name)) return [];
   const values = header.replaceAll(name === 'cookie' ? /(?:^|;)[^=;]*=/g : /^\w+ /g, ' ').split(' ');
   return values
     .flatMap((value) => [value, ...value.split(/%[\dA-F]{2}|[.:|]/)])

@@ -1,6 +1,6 @@
 /** Puts differences into words and rows for people. Reports get published, so secrets are hidden and tokens cut. */
 import { isJsonObject, ownField, type Json, type JsonObject } from '../../base/json.ts';
-import { HIDDEN, hidePasswords, hideSecrets, namesSecret } from '../../base/passwords.ts';
+import { HIDDEN, hidePasswords, hideSecrets, nameField, namesSecret } from '../../base/passwords.ts';
 import { formatCount, plural, printable } from '../../base/words.ts';
 import type { RequestOutcome, RowDifference } from '../../history/external/races.ts';
 import { isCall, isRedisKey, isSameTable, pickRow, type Mismatch, type Row, type State } from './state.ts';
@@ -46,7 +46,7 @@ export function describeMismatch(
     return { did: `deleted ${some} of \`${table}\``, instead, verb: 'delete' };
   }
   const sides = [mismatch.found, mismatch.expected].map(
-    (side) => (side?.after ?? row.before)?.[column] ?? null,
+    (side) => (hideSecrets(side?.after ?? row.before) as JsonObject | null)?.[column] ?? null,
   );
   const { path, values } =
     isRedisKey(row) || namesSecret(column) ? { path: [], values: sides } : narrow(sides);
@@ -115,7 +115,8 @@ function showRow(row: Row, values: JsonObject | null): JsonObject {
   // In Redis, it is the key that names the value.
   const isSecretKey = isRedisKey(row) && namesSecret(row.table);
   const entries = Object.entries(values ?? {}).map(([column, value]): [string, Json] => {
-    const shown = (hideSecrets({ [column]: openJson(value) }) as JsonObject)[column];
+    const name = nameField(values ?? {}, column);
+    const shown = (hideSecrets({ [name]: openJson(value) }) as JsonObject)[name];
     if (isSecretKey && column === 'key') return [column, row.table];
     if (isSecretKey && column === 'value') return [column, HIDDEN];
     if (typeof shown === 'string') return [column, shorten(cutTokens(shown), SHOWN_MAX.inRow)];

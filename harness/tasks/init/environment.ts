@@ -6,6 +6,7 @@
  * is left empty, because dotenv-expand replaces empty values. Examples often hold real secrets and hosts by accident,
  * so a value is copied only if it has a form that is known to be harmless.
  */
+import { namesSecretVariable } from '../../base/passwords.ts';
 import type { Variable } from './variables.ts';
 
 export type Database = 'postgres' | 'mysql' | 'redis';
@@ -78,8 +79,6 @@ const DIALECT = /_(?:CLIENT|DIALECT|DRIVER|TYPE|CONNECTION)$/;
 /** The start of the names that describe the application's own server. */
 const OWN = /^(?:APP|APPLICATION|SERVER|HTTP|API|WEB|NODE|BACKEND|BIND|LISTEN)?$/;
 const OWN_URL = /^(?:(?:APP|SITE|SERVER|PUBLIC|BASE|BACKEND|NEXTAUTH|BETTER_AUTH)(?:_BASE)?)?$/;
-const SECRET_NAME = /SECRET|PASS|PWD|TOKEN|KEY|SALT|CREDENTIAL|PRIVATE|PEPPER/;
-const SECRET_END = /(?:SECRET|PASSWORD|PASSWD|PASS|PWD|TOKEN|KEY|SALT|PIN)$/;
 
 const HARMLESS_WORDS = new Set(
   (
@@ -198,10 +197,12 @@ function pointTo(service: string, name: string, part: Part | undefined): Setting
 function setOther(variable: Parsed, all: readonly Parsed[]): Setting | undefined {
   const { name, value, words, part, isOptional } = variable;
   if (isAddress(variable) || part === 'port') return setOwnAddress(variable) ?? redirect(variable, all);
+  // `TOKEN_TTL` and `MAX_TOKENS` are only about secrets.
+  const endsInSecret = !/(?<!S)S$/.test(words) && namesSecretVariable(words.replace(/.*_/, ''));
   const isHarmless =
-    !SECRET_END.test(words) &&
+    !endsInSecret &&
     (HARMLESS_WORDS.has(value.toLowerCase()) || (QUANTITY.test(value) && QUANTITY_NAME.test(words)));
-  if (!isHarmless && SECRET_NAME.test(words)) return { name, code: SECRET, reads: [SECRET] };
+  if (!isHarmless && namesSecretVariable(words)) return { name, code: SECRET, reads: [SECRET] };
   if (isOptional) return undefined;
   if (isHarmless || value === '') return { name, code: `'${value}'` };
   return { name, code: "'TODO'", todo: 'choose a value for tests' };

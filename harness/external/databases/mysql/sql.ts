@@ -2,7 +2,7 @@
  * Reads just enough of MySQL's SQL to tell code from literals and comments. It differs from PostgreSQL's (base/sql.ts)
  * in its quotes, escapes, comments and parameters. It accepts any text, also one that was cut.
  */
-import { HIDDEN, hidePasswords, isSecret, namesSecret } from '../../../base/passwords.ts';
+import { HIDDEN, hidePasswords, isSecret, listSecretSettings, namesSecret } from '../../../base/passwords.ts';
 import { type SqlToken, listSqlValues } from '../../../base/sql.ts';
 
 /** The server runs what a comment with `!` contains, so only the beginning of such a comment is left out. */
@@ -39,11 +39,15 @@ export function showMysql(sql: string): ShownSql {
   const tokens = tokenizeMysql(sql);
   const values = tokens.filter(isValue);
   const owners = listSqlValues(tokens.map(translate).join(' ')).map(({ names }) => names);
+  const settings = listSecretSettings(
+    tokens.map((token) => (isValue(token) ? '?' : translate(token))).join(' '),
+    values.map(({ literal = '' }) => literal),
+  );
   const secrets: string[] = [];
   let shown = '';
   let copied = 0;
   for (const [at, { text, index, literal }] of values.entries()) {
-    if (literal === undefined || !isSecret(owners[at], literal)) continue;
+    if (literal === undefined || !(isSecret(owners[at], literal) || settings.includes(literal))) continue;
     secrets.push(literal);
     shown += `${sql.slice(copied, index)}'${HIDDEN}'`;
     copied = index + text.length;
