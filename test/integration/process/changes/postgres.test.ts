@@ -365,14 +365,14 @@ describe('the log of changes of PostgreSQL', () => {
 
   for (const [rows, width] of [
     [50, 1],
-    [400, 600],
+    [200, 500],
   ])
     it(`should restore the order of ${rows} rows, in the table and in an index with equal keys`, async () => {
       const log =
         await open(`CREATE TABLE t (id int PRIMARY KEY, zone int, pad text); CREATE INDEX ON t (zone);
         CREATE TABLE child (id int REFERENCES t); INSERT INTO child VALUES (NULL);
         INSERT INTO t SELECT n * 7 % ${rows}, 0, repeat('x', n * 131 % ${width}) FROM generate_series(1, ${rows}) n;
-        UPDATE t SET id = 1000 WHERE id = 7; SET enable_seqscan = off`);
+        UPDATE t SET id = 1000 WHERE id = 7; SET jit = off; SET enable_seqscan = off`);
       const list = async () => [
         await app('SELECT id FROM t WHERE pad IS NOT NULL'),
         await app('SELECT id FROM t WHERE zone = 0'),

@@ -6,9 +6,11 @@
 import { type Relation, quote, writeInsert } from './sql.ts';
 
 /** Sorting a larger table would cost more than a trial. */
-export const ORDERED = { rows: 500, bytes: 2 * 2 ** 20 };
-/** The dead rows that may pile up before the table is compacted. */
-const SLACK_BYTES = 256 * 1024;
+export const ORDERED = { rows: 200, bytes: 64 * 1024 };
+/** The size on disk, with dead rows, beyond which a table is compacted. One of twice that size is not even read. */
+const BLOATED_BYTES = 2 ** 20;
+/** A short row may go into a gap on an earlier page. */
+const TRIES = 4;
 /** A table that the application is writing stays as it is. */
 const LOCK_TIMEOUT_MS = 50;
 
@@ -39,7 +41,7 @@ export function writeSort(table: Relation): string {
   const present = `ARRAY(SELECT (r.*)::text FROM ONLY ${sqlName} r ORDER BY ctid)`;
   const body = `#variable_conflict use_column
     BEGIN
-      IF pg_table_size(${oid}) > ${ORDERED.bytes} THEN RETURN false; END IF;
+      IF pg_table_size(${oid}) > ${2 * BLOATED_BYTES} THEN RETURN false; END IF;
       IF (SELECT count(*) FROM (SELECT FROM ONLY ${sqlName} LIMIT ${ORDERED.rows + 1}) r)
         NOT BETWEEN 2 AND ${ORDERED.rows} THEN RETURN false; END IF;
       LOCK ONLY ${sqlName} IN EXCLUSIVE MODE;
@@ -47,11 +49,14 @@ export function writeSort(table: Relation): string {
         FROM (SELECT *, ${number} FROM (SELECT (r.*)::text AS text, ctid AS place FROM ONLY ${sqlName} r) r) now
         LEFT JOIN (SELECT *, ${number} FROM unnest($1, $2) m (text, place)) moved USING (text, copy)
         ORDER BY coalesce(moved.place, now.place));
-      IF $1 = ${present} THEN RETURN false; END IF;
-      DELETE FROM ONLY ${sqlName};
-      ${writeInsert(table)};
-      IF $1 <> ${present} OR pg_table_size(${oid}) > ${SLACK_BYTES} + 4 * pg_column_size($1)
-        THEN PERFORM _splitbrain.compact(${oid}, $1); END IF;
+      IF pg_column_size($1) > ${ORDERED.bytes} OR $1 = ${present} THEN RETURN false; END IF;
+      FOR "splitbrain try" IN 1..${TRIES} LOOP
+        DELETE FROM ONLY ${sqlName};
+        ${writeInsert(table)};
+        EXIT WHEN pg_table_size(${oid}) > ${BLOATED_BYTES};
+        IF $1 = ${present} THEN RETURN true; END IF;
+      END LOOP;
+      PERFORM _splitbrain.compact(${oid}, $1);
       RETURN true;
     EXCEPTION WHEN lock_not_available THEN RETURN false; END`;
   return `(text[], tid[]) RETURNS boolean LANGUAGE plpgsql
