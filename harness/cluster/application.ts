@@ -2,7 +2,7 @@
  * The contract of an application: a system in which some nodes, its *instances*, depend on others, its *databases*.
  * Faults and the phases of a run see it through this file. harness/external/app implements it.
  */
-import type { Statement } from '../history/external/statement.ts';
+import type { Reading, Statement } from '../history/external/statement.ts';
 import type { NodeId } from '../node/program.ts';
 
 /** What a database speaks. `bytes` is any other protocol: the proxy then knows requests and replies, but no more. */
@@ -78,6 +78,11 @@ export interface TracedStatement extends Statement, Position {
   readonly id: number;
   /** The text without its values (external/statements/steering.ts). Empty if the statement runs nothing. */
   readonly template: string;
+  readonly reading: Reading;
+  /** Equal for replies with equal data. Absent while it is open, and for MySQL. */
+  readonly checksum?: number | undefined;
+  /** The database that its connection has chosen within the service. Absent for the default of Redis. */
+  readonly database?: string | undefined;
   /** PostgreSQL's process for the connection. */
   readonly backend?: number | undefined;
   readonly isCued: boolean;

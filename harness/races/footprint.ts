@@ -1,11 +1,17 @@
 /** What a statement does to the data, as far as its reading and the schema tell. */
+import { getOrInsert } from '../base/collections.ts';
 import type { Schema } from '../external/databases/change.ts';
-import { type Sent, findEffect } from './traffic.ts';
+import { toKeyPattern, toRoute } from '../external/databases/route.ts';
+import type { TableUse } from '../history/external/statement.ts';
+import type { Sent } from './traffic.ts';
 
 /** Stands for every table of a service. */
 export const ANY = '*';
-const WRITE =
-  /(?:^|[(;)] )(?:insert into|update|delete from|merge into|truncate|copy)(?: table| only)* (?:\S+ \. )?(\S+)/g;
+/** The outcome of a write in SQL that has changed no row. */
+const NO_ROWS = /^(?:INSERT 0|UPDATE|DELETE|MERGE) 0$/;
+/** The same for a command of Redis, with its name. */
+const NO_KEYS = /^(?:(?:\w*(?:DEL|UNLINK|REM|POP|NX)|SADD) (?:0|nil)|SET nil)$/;
+const NONE = { reads: [], writes: [], mayRead: [], mayWrite: [], isConditional: false };
 
 /** Tables have the names of `Change.table`. */
 export interface Footprint {
@@ -26,41 +32,99 @@ export interface Footprint {
   readonly reply: string;
 }
 
+type Reach = Omit<Footprint, 'hasFailed' | 'hasMissed' | 'reply'>;
+
+/** By database and template. */
+const known = new WeakMap<Schema, Map<string, Reach>>();
+
 export function findFootprint(statement: Sent, schema: Schema | undefined): Footprint {
-  const { template, outcome } = statement;
-  const result = {
-    isConditional: /^with |\bselect\b/.test(template),
-    hasFailed: outcome.startsWith('error'),
-    hasMissed: /^(?!SELECT)[A-Z]+(?: 0)+$/.test(outcome),
-    reply: outcome,
-  };
-  const none = { reads: [], writes: [], mayRead: [], mayWrite: [], ...result };
-  if (schema === undefined) {
-    const kind = findEffect(statement) ?? 'other';
-    return { ...none, kind, mayRead: kind === 'other' ? [] : [ANY], mayWrite: kind === 'write' ? [ANY] : [] };
-  }
-  if (template.startsWith('commit ')) return { ...none, kind: 'commit' };
-  const mentions = (name: string): boolean => ` ${template} `.includes(` ${name.toLowerCase()} `);
-  const names = Object.keys(schema.tables);
-  const targets = [...template.matchAll(WRITE)].map(([, name]) => name);
-  const writes = names.filter((name) => targets.includes(name.toLowerCase()));
-  const named = names.filter(mentions);
-  const reads = named.filter((name) => !writes.includes(name));
-  const isOpaque =
-    /^(?:call|do|execute)\b/.test(template) ||
-    schema.functions.some((name) => mentions(`${name} (`)) ||
-    writes.length < new Set(targets).size ||
-    writes.some((name) => schema.triggered.includes(name));
-  if (isOpaque) return { ...result, kind: 'write', reads, writes, mayRead: [ANY], mayWrite: [ANY] };
-  const parents = writes.flatMap((name) => schema.tables[name]);
-  const children = names.filter((name) => schema.tables[name].some((one) => writes.includes(one)));
+  const { wire, database, template, outcome, checksum = 0 } = statement;
+  const reach =
+    schema === undefined || template === ''
+      ? findReach(statement)
+      : getOrInsert(findCache(schema), `${database} ${template}`, () => findSqlReach(statement, schema));
+  const isEmpty =
+    wire === 'redis' ? NO_KEYS.test(`${template.split(' ', 1)[0]} ${outcome}`) : NO_ROWS.test(outcome);
   return {
-    ...result,
-    kind: writes.length > 0 ? 'write' : reads.length > 0 ? 'read' : 'other',
-    reads,
-    writes,
-    mayRead: template.endsWith('…') || schema.views.some(mentions) ? [ANY] : [...named, ...parents],
-    // A deletion also affects the rows that another request is about to add.
-    mayWrite: /\b(?:delete from|truncate) /.test(template) ? [...writes, ...children] : writes,
+    ...reach,
+    hasFailed: outcome.startsWith('error'),
+    hasMissed: isEmpty,
+    reply: `${outcome} ${checksum}`,
   };
+}
+
+function findCache(schema: Schema): Map<string, Reach> {
+  if (!known.has(schema)) known.set(schema, new Map());
+  return known.get(schema) as Map<string, Reach>;
+}
+
+/** For a service without a schema. A mock may remember anything about any call. */
+function findReach({ wire, database, reading }: Sent): Reach {
+  const { kind, tables = [], isPartial = false } = reading;
+  if (kind !== 'read' && kind !== 'write' && !isPartial)
+    return { ...NONE, kind: kind === 'commit' ? kind : 'other' };
+  const prefix = database === undefined ? '' : `${database}.`;
+  const named = unique(
+    tables.map(([action, name]) =>
+      action === 'request' ? name.replace(/\/.*/s, toRoute) : prefix + toKeyPattern(name),
+    ),
+  );
+  const possible = wire === 'redis' && !isPartial ? named : [ANY];
+  return kind === 'read'
+    ? { ...NONE, kind, reads: named, mayRead: possible }
+    : { ...NONE, kind: 'write', writes: named, mayRead: possible, mayWrite: possible };
+}
+
+function findSqlReach({ reading, database }: Sent, schema: Schema): Reach {
+  const { kind, tables = [], calls = [], isPartial = false } = reading;
+  const isTable = (name: string): boolean => Object.hasOwn(schema.tables, name);
+  const isRead = ([action]: TableUse): boolean => action === 'read' || action === 'lock';
+  /** The connection's search path is unknown, so a name without a schema may mean any table of that name. */
+  const resolve = (name: string, given?: string): string[] =>
+    schema.places?.flatMap((place) =>
+      place.name === name && place.database === database && (given ?? place.schema) === place.schema
+        ? place.table
+        : [],
+    ) ?? [name];
+  const listPossible = (names: readonly string[]): string[] => unique(names.flatMap((name) => resolve(name)));
+  const listLikely = (uses: readonly TableUse[]): string[] =>
+    unique(
+      uses.flatMap(([, name, given]) => {
+        const likely = resolve(name, given ?? 'public');
+        return isTable(name) ? (likely.length > 0 ? likely : resolve(name, given)) : [];
+      }),
+    );
+  const changes = tables.filter((use) => !isRead(use));
+  const targets = changes.map(([, name]) => name);
+  const named = {
+    reads: listLikely(tables.filter(isRead)),
+    writes: listLikely(changes),
+    isConditional: changes.length > 0 && tables.length > 1,
+  };
+  // A target that is not a table is a view, or temporary.
+  const isOpaque =
+    (isPartial && kind !== 'read') ||
+    schema.functions.some((name) => calls.includes(name.toLowerCase())) ||
+    targets.some((name) => !isTable(name) || schema.triggered.includes(name));
+  if (isOpaque) return { ...named, kind: 'write', mayRead: [ANY], mayWrite: [ANY] };
+  const isUnclear = isPartial || tables.some(([, name]) => schema.views.includes(name));
+  const parents = targets.flatMap((name) => schema.tables[name]);
+  // A deletion also affects the rows that another request is about to add.
+  const deleted = changes.flatMap(([action, name]) => (action === 'delete' ? name : []));
+  const children = Object.keys(schema.tables).filter((name) =>
+    schema.tables[name].some((one) => deleted.includes(one)),
+  );
+  const listUsed = (uses: readonly TableUse[]): string[] =>
+    uses.flatMap(([, name, given]) => (isTable(name) ? resolve(name, given) : []));
+  const isOther = named.reads.length === 0 && !isUnclear;
+  return {
+    ...named,
+    kind: changes.length > 0 ? 'write' : kind === 'commit' ? kind : isOther ? 'other' : 'read',
+    mayRead: isUnclear ? [ANY] : unique([...listUsed(tables), ...listPossible(parents)]),
+    mayWrite: unique([...listUsed(changes), ...listPossible(children)]),
+  };
+}
+
+function unique(names: readonly string[]): string[] {
+  return [...new Set(names)];
 }

@@ -4,7 +4,6 @@
  */
 import { sleep } from '../base/time.ts';
 import type { Application, TracedStatement, Wire } from '../cluster/application.ts';
-import { guessEffect } from '../external/databases/redis/commands.ts';
 
 const POLL_MS = 2;
 /** Long waits need no precision. */
@@ -127,8 +126,6 @@ function summarize(outcome: string): string {
 }
 
 /** Whether a command of Redis, or a request to a mock, reads or may write. Undefined if it does neither. */
-export function findEffect({ wire, template }: Sent): 'read' | 'write' | undefined {
-  const [name] = template.split(' ', 1);
-  if (wire === 'redis') return guessEffect(name);
-  return /^(?:GET|HEAD|OPTIONS)$/.test(name) ? 'read' : 'write';
+export function findEffect({ reading: { kind } }: Sent): 'read' | 'write' | undefined {
+  return kind === 'read' || kind === 'write' ? kind : kind === 'commit' ? 'write' : undefined;
 }

@@ -20,6 +20,7 @@ import type { Remote } from '../../platform/agents/agent.ts';
 import { STATEMENTS_FILE } from '../../history/external/statement.ts';
 import type { NodeId } from '../../node/program.ts';
 import type { Tracer } from '../origins/tracer.ts';
+import { findReadingToSave } from '../statements/decode.ts';
 import type { StatementProxy } from '../statements/proxy.ts';
 import { readCatalog } from './catalog.ts';
 import { CONTROL, CONTROL_PORT, type InstanceInfo } from './instance-protocol.ts';
@@ -159,9 +160,10 @@ export class ApplicationControl implements Application {
     const tracer = this.#options.findTracer?.();
     const flushing = isLast ? tracer?.flush() : undefined;
     if (flushing !== undefined) await flushing;
-    const all = this.services.flatMap((to, at) =>
-      taken[at].map((statement) => Object.assign(statement, { to })),
-    );
+    const all = this.services.flatMap((to, at) => {
+      const { wire } = this.#options.locate(to);
+      return taken[at].map((one) => Object.assign(one, { to, reading: findReadingToSave(one, wire) }));
+    });
     const text = (tracer?.origins.join(all, isLast) ?? all.map((statement) => [statement, {}] as const))
       .map(([statement, origin]) => `${JSON.stringify({ ...statement, ...origin })}\n`)
       .join('');

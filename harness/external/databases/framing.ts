@@ -2,10 +2,23 @@
  * What the statement proxy knows of a connection's protocol. A framing only reads: it sees the bytes of both directions
  * in chunks of any size, and says which statements and replies they complete.
  */
-import { HIDDEN, hidePasswords, isSecret, listSecretSettings } from '../../base/passwords.ts';
+import type { Reading } from '../../history/external/statement.ts';
 
 /** Characters of a statement that are kept. */
 export const TEXT_MAX = 500;
+/** The same for each of its values. */
+export const VALUE_MAX = 60;
+
+/** A statement as a framing has read it. */
+export interface Framed {
+  /** Shortened, and without passwords. */
+  readonly text: string;
+  readonly reading: Reading;
+  /** PostgreSQL: the SQL as it was sent, so it may hold secrets. */
+  readonly source?: string | undefined;
+  /** See `TracedStatement.database`. */
+  readonly database?: string | undefined;
+}
 
 export interface Reply {
   /** In a few words: `UPDATE 1`, `error: deadlock detected`. */
@@ -14,6 +27,8 @@ export interface Reply {
   readonly isCommit: boolean;
   /** Present if it may acknowledge such a change, but need not. Says why, such as `add_charge()`, without values. */
   readonly doubt?: string | undefined;
+  /** Of all the data in it, if the caller has asked. */
+  readonly checksum?: number | undefined;
 }
 
 /** The server's catalog (cluster/application.ts). A name that it lacks is in doubt. */
@@ -23,17 +38,18 @@ export type Effects = ReadonlyMap<string, 'read' | 'write'>;
 export type GetEffects = () => Effects | undefined;
 
 export interface Framing {
-  /** The statements that these bytes of the client complete, without passwords. Throws if they are malformed. */
-  sent(bytes: Buffer): string[];
+  /** The statements that these bytes of the client complete. Throws if they are malformed. */
+  sent(bytes: Buffer): Framed[];
   /** One reply for each statement, in order. Throws if the server's bytes are malformed. */
-  received(bytes: Buffer): Reply[];
+  received(bytes: Buffer, wantsChecksums?: boolean): Reply[];
   /** Whether the replies so far leave the connection inside a transaction. */
   readonly isInTransaction: boolean;
-  /** PostgreSQL: the SQL of each statement that `sent` has just returned. One that is too long ends with `…`. */
-  readonly sources?: readonly (string | undefined)[];
   /** PostgreSQL: the id of the server's process. */
   readonly backend?: number | undefined;
 }
+
+/** The reading of a request in an unknown protocol. */
+export const UNKNOWN: Reading = { kind: 'other', isPartial: true };
 
 /**
  * The fallback for unknown and encrypted protocols. A request is what the client sends after the server has last
@@ -43,10 +59,10 @@ export class ByteFraming implements Framing {
   isInTransaction = false;
   #isAsking = false;
 
-  sent(bytes: Buffer): string[] {
+  sent(bytes: Buffer): Framed[] {
     if (this.#isAsking) return [];
     this.#isAsking = true;
-    return [`a request of ${bytes.length} bytes`];
+    return [{ text: `a request of ${bytes.length} bytes`, reading: UNKNOWN }];
   }
 
   received(bytes: Buffer): Reply[] {
@@ -59,34 +75,7 @@ export class ByteFraming implements Framing {
 
 /** A value as a part of a statement's text. */
 export function showValue(bytes: Buffer): string {
-  const text = bytes.toString('utf8', 0, 60);
+  const text = bytes.toString('utf8', 0, VALUE_MAX);
   if (/[^\P{Cc}\s]|\uFFFD./u.test(text)) return '(binary)';
-  return bytes.length > 60 ? `${text}…` : text;
-}
-
-/**
- * Appends the values of a prepared statement to its text, without the secret ones.
- *
- * @param findNames the names that the text has for a parameter; undefined if the statement names no secret
- */
-export function addValues<Sql extends { readonly text: string; readonly secrets?: readonly string[] }>(
-  sql: Sql,
-  values: readonly string[],
-  findNames: ((position: number) => string | undefined) | undefined,
-): Sql {
-  if (values.length === 0) return sql;
-  const { text, secrets = [] } = sql;
-  const settings = listSecretSettings(text, values);
-  // A parameter has no names if its part of the statement was not kept.
-  const isHidden = (value: string, at: number): boolean =>
-    settings.includes(value) || (findNames !== undefined && isSecret(findNames(at) ?? 'token', value));
-  const shown = values
-    .map((value, at) => (isHidden(value, at) ? HIDDEN : hidePasswords(value)))
-    .join(', ')
-    .slice(0, TEXT_MAX / 2);
-  return {
-    ...sql,
-    text: `${text.slice(0, TEXT_MAX - shown.length - 4)} -- ${shown}`,
-    secrets: [...secrets, ...values.filter(isHidden)],
-  };
+  return bytes.length > VALUE_MAX ? `${text}…` : text;
 }

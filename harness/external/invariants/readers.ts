@@ -11,7 +11,7 @@ import { oneAtATime } from '../../base/settle.ts';
 import { tokenizeSql } from '../../base/sql.ts';
 import type { ReceivedRequest } from '../app/http-mock.ts';
 import { type PostgresSessions, withRedis } from '../app/queries.ts';
-import { showCommand } from '../databases/redis/commands.ts';
+import { frameCommand } from '../databases/redis/commands.ts';
 
 const USER_TABLES = 'SELECT schemaname, relname FROM pg_stat_user_tables ORDER BY 1, 2';
 /** The tables that this transaction has read, and whether they still have the file and name of its snapshot. */
@@ -220,8 +220,8 @@ export class RedisReader {
   get tables(): string[] | undefined {
     if (['EVAL', 'KEYS', 'SCAN'].some((name) => this.#hasSent(name))) return undefined;
     return this.#commands.flatMap(([name, ...words]) =>
-      showCommand({ name: name.toUpperCase(), words: words.map(String), count: words.length })
-        .split(' ')
+      frameCommand({ name: name.toUpperCase(), words: words.map(String), count: words.length })
+        .text.split(' ')
         .slice(1),
     );
   }

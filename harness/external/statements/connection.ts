@@ -50,7 +50,7 @@ export interface ConnectionOptions {
     doubt?: string,
   ) => StatementTrouble | undefined;
   /** Called when a statement has got its reply, or never will. */
-  readonly record: (statement: Statement) => void;
+  readonly record: (statement: Statement, checksum?: number) => void;
 }
 
 /** Kept apart from the statements, which are stored. */
@@ -142,22 +142,21 @@ export class DatabaseConnection extends Relay implements Steerable {
 
   #passRequest(bytes: Buffer): { bytes: Buffer; delayMs: number } {
     const { from, number: connection, take, random, getSteering } = this.#options;
-    const texts = this.#read((framing) => framing.sent(bytes));
+    const framed = this.#read((framing) => framing.sent(bytes));
     const isInside = this.#framing.isInTransaction;
-    let isBroken = texts.length > 0 && isInside && take('transaction') !== undefined;
-    const delayMs = texts.length === 0 || isBroken ? 0 : random.next() * (take('delay')?.delayMs ?? 0);
+    let isBroken = framed.length > 0 && isInside && take('transaction') !== undefined;
+    const delayMs = framed.length === 0 || isBroken ? 0 : random.next() * (take('delay')?.delayMs ?? 0);
     const fault = isBroken ? 'connection broken' : delayMs >= 1 ? describeDelay(delayMs) : '';
     const continues = this.isInTransaction;
     const span = [this.#arrivedBytes, (this.#arrivedBytes += bytes.length)] as const;
     const steering = getSteering();
-    for (const [at, text] of texts.entries()) {
-      const statement = { atMs: now(), from, connection, text, outcome: '', continues, fault };
+    for (const { text, reading, source, database } of framed) {
+      const statement = { atMs: now(), from, connection, text, reading, outcome: '', continues, fault };
       this.#open.push({ statement, end: this.#arrivedBytes });
       const position = { ports: this.#ports, bytes: span };
       positions.set(statement, position);
       if (steering === undefined) continue;
-      const { sources, backend } = this.#framing;
-      const sent = { source: sources?.[at], backend, ...position };
+      const sent = { reading, source, database, backend: this.#framing.backend, ...position };
       if (steering.begin(statement, sent, this)) isBroken = true;
     }
     if (!isBroken) return { bytes, delayMs };
@@ -166,10 +165,10 @@ export class DatabaseConnection extends Relay implements Steerable {
   }
 
   #passReply(bytes: Buffer): { bytes: Buffer; delayMs: number } {
-    const { take, random, record } = this.#options;
+    const { take, random, record, getSteering } = this.#options;
     this.heardMs = now();
     this.#receivedBytes += bytes.length;
-    const replies = this.#read((framing) => framing.received(bytes));
+    const replies = this.#read((framing) => framing.received(bytes, getSteering() !== undefined));
     for (const { statement } of this.#open.slice(0, replies.length))
       this.#verbs.add(statement.text.replace(LEADING_COMMENTS, '').split(' ', 1)[0]);
     const hasCommit = replies.some(({ isCommit }) => isCommit);
@@ -179,11 +178,11 @@ export class DatabaseConnection extends Relay implements Steerable {
     if (mayHaveCommit || !this.#framing.isInTransaction) this.#verbs.clear();
     const isCut = !isLost && replies.length > 0 && bytes.length > 1 && take('reply') !== undefined;
     const fault = isLost ? 'reply lost' : isCut ? 'reply cut' : undefined;
-    for (const { outcome } of replies) {
+    for (const { outcome, checksum } of replies) {
       const statement = this.#open.shift()?.statement;
       if (statement === undefined) continue;
       if (fault === undefined) (positions.get(statement) as Position).received = this.#receivedBytes;
-      record(Object.assign(statement, { outcome, fault: fault ?? statement.fault }));
+      record(Object.assign(statement, { outcome, fault: fault ?? statement.fault }), checksum);
     }
     if (fault === undefined) return { bytes, delayMs: 0 };
     this.#isEnding = true;

@@ -202,9 +202,9 @@ export class StatementProxy {
       getEffects: () => this.#effects,
       getSteering: () => this.#steering,
       take: (kind, shape, doubt) => this.#take(kind, from, shape, doubt),
-      record: (statement) => {
+      record: (statement, checksum) => {
         if (this.#steering === undefined) this.#statements.push(statement);
-        else this.#steering.end(statement, findPosition(statement));
+        else this.#steering.end(statement, findPosition(statement), checksum);
         this.follower?.record(statement);
       },
     });

@@ -4,19 +4,15 @@
  * The number of a request's statements varies with the application's caches. So a cue names its statement by a
  * template, which is the text without values, and by how often that template has come before.
  */
-import { getOrInsert } from '../../base/collections.ts';
 import { tokenizeSql } from '../../base/sql.ts';
 import type { Cue, Position, Trace, TracedStatement, Wire } from '../../cluster/application.ts';
 import type { Statement } from '../../history/external/statement.ts';
+import { cacheByText } from '../databases/sql-statement.ts';
 
 /** An ORM numbers their names. */
 const SAVEPOINT = /^(savepoint|release|rollback to) [^;]*/;
-const COMMIT = /^(?:commit|end)\b/;
-const WRITE = /^(?:MULTI|insert|update|delete|merge|truncate|lock|with|call)\b| for (?:no key )?update\b/;
 /** A command of Redis with the first part of its key, or the method of an HTTP request. The rest may be random. */
 const COMMAND = /^\S+(?: [a-z]+:)?/i;
-
-const TEMPLATES_MAX = 2000;
 
 export interface Steerable {
   readonly isInTransaction: boolean;
@@ -25,11 +21,11 @@ export interface Steerable {
   hold(isHeld: boolean): void;
 }
 
-type Sent = Pick<TracedStatement, 'backend' | 'ports' | 'bytes'> & {
+type Sent = Pick<TracedStatement, 'reading' | 'database' | 'backend' | 'ports' | 'bytes'> & {
   /** The whole text, where the statement's own is shortened. */
   readonly source: string | undefined;
 };
-type Extra = Omit<TracedStatement, keyof Statement>;
+type Extra = Omit<TracedStatement, keyof Statement> & Pick<TracedStatement, 'reading'>;
 
 export class Steering {
   readonly #wire: Wire;
@@ -37,7 +33,7 @@ export class Steering {
   readonly #pending = new Map<Statement, Extra>();
   /** For each connection: its latest statement, and the template of its transaction's latest write. */
   readonly #latest = new Map<Steerable, { readonly id: number; readonly write: string | undefined }>();
-  readonly #templates = new Map<string, string>();
+  readonly #findTemplate = cacheByText(toTemplate);
   #cue: Cue | undefined;
   #occurrences = 0;
   #held: Steerable | undefined;
@@ -63,12 +59,17 @@ export class Steering {
         : (COMMAND.exec(statement.text)?.[0] ?? '');
     const earlierWrite = statement.continues ? this.#latest.get(connection)?.write : undefined;
     // All commits look alike, also those of background work.
-    const template = COMMIT.test(own) ? `commit after ${earlierWrite ?? 'reads'}` : own;
+    const { kind, tables = [] } = sent.reading;
+    const template =
+      kind === 'commit' && this.#wire === 'postgres' ? `commit after ${earlierWrite ?? 'reads'}` : own;
     const cue = this.#cue;
     const isCued = cue?.template === template && ++this.#occurrences === cue.occurrence;
     const extra = { ...sent, id: ++this.#count, template, isCued, isOpen: true };
     this.#pending.set(statement, extra);
-    this.#latest.set(connection, { id: extra.id, write: WRITE.test(own) ? own : earlierWrite });
+    // Redis has MULTI only for writes.
+    const isMulti = kind === 'begin' && this.#wire === 'redis';
+    const takesLocks = kind === 'write' || isMulti || tables.some(([action]) => action === 'lock');
+    this.#latest.set(connection, { id: extra.id, write: takesLocks ? own : earlierWrite });
     if (!isCued) return false;
     if (cue.action === 'break') return true;
     this.#held = connection;
@@ -76,9 +77,9 @@ export class Steering {
     return false;
   }
 
-  end(statement: Statement, position?: Position): void {
+  end(statement: Statement, position?: Position, checksum?: number): void {
     const extra = this.#pending.get(statement);
-    if (extra !== undefined) this.#pending.set(statement, { ...extra, ...position, isOpen: false });
+    if (extra !== undefined) this.#pending.set(statement, { ...extra, ...position, checksum, isOpen: false });
   }
 
   forget(connection: Steerable): void {
@@ -92,12 +93,6 @@ export class Steering {
       isInTransaction && write !== undefined ? id : [],
     );
     return { statements, uncommitted, hasQueue: this.#held?.hasQueue === true };
-  }
-
-  #findTemplate(sql: string): string {
-    // Some ORMs write the values into the text.
-    if (this.#templates.size > TEMPLATES_MAX) this.#templates.clear();
-    return getOrInsert(this.#templates, sql, () => toTemplate(sql));
   }
 }
 

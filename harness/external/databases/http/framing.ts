@@ -2,8 +2,10 @@
  * HTTP/1.1 as statements: a request is its method, its path and the start of its body. Headers are left out, because
  * they carry the logins. Every request that is not a read counts as a commit, whatever its status.
  */
+import { crc32 } from 'node:zlib';
 import { hidePasswords } from '../../../base/passwords.ts';
-import { type Framing, type Reply, TEXT_MAX } from '../framing.ts';
+import type { Reading } from '../../../history/external/statement.ts';
+import { type Framed, type Framing, type Reply, TEXT_MAX } from '../framing.ts';
 
 const REQUEST_LINE = /^([A-Z]+) (\S+) HTTP\/1\.\d$/;
 const STATUS_LINE = /^HTTP\/1\.\d (\d{3})\b/;
@@ -14,12 +16,15 @@ interface Message {
   readonly firstLine: string;
   /** The first bytes of the body. */
   readonly body: Buffer;
+  /** Of the whole body. */
+  readonly checksum: number;
 }
 
 /** Splits one direction of a connection into messages. Throws if the bytes are not HTTP. */
 class MessageReader {
   readonly #parser: Generator<Message | undefined, never>;
   #bytes: Buffer = Buffer.alloc(0);
+  #checksum = 0;
 
   /** @param mayHaveBody says whether the message with this first line can have a body; throws if the line is wrong */
   constructor(mayHaveBody: (firstLine: string) => boolean) {
@@ -43,8 +48,9 @@ class MessageReader {
         isChunked ||= /^transfer-encoding:.*chunked/i.test(line);
       }
       const parts: Buffer[] = [];
+      this.#checksum = 0;
       if (hasBody) yield* isChunked ? this.#readChunks(parts) : this.#readBytes(length, parts);
-      yield { firstLine, body: Buffer.concat(parts) };
+      yield { firstLine, body: Buffer.concat(parts), checksum: this.#checksum };
     }
   }
 
@@ -58,6 +64,7 @@ class MessageReader {
     for (let left = count; left > 0;) {
       if (this.#bytes.length === 0) yield;
       const part = this.#bytes.subarray(0, left);
+      if (part.length > 0) this.#checksum = crc32(part, this.#checksum);
       const room = TEXT_MAX - parts.reduce((sum, { length }) => sum + length, 0);
       if (room > 0) parts.push(part.subarray(0, room));
       this.#bytes = this.#bytes.subarray(part.length);
@@ -92,25 +99,32 @@ export class HttpFraming implements Framing {
     return this.#methods[0] !== 'HEAD' && !/^(?:1..|204|304)$/.test(status);
   });
 
-  sent(bytes: Buffer): string[] {
-    const texts: string[] = [];
+  sent(bytes: Buffer): Framed[] {
+    const statements: Framed[] = [];
     this.#requests.read(bytes, ({ firstLine, body }) => {
       const [method, path] = match(REQUEST_LINE, firstLine);
       this.#methods.push(method);
-      texts.push(`${method} ${hidePasswords(path)} ${showBody(body)}`.trimEnd().slice(0, TEXT_MAX));
+      const shown = hidePasswords(path);
+      const text = `${method} ${shown} ${showBody(body)}`.trimEnd().slice(0, TEXT_MAX);
+      statements.push({ text, reading: readRequest(method, shown) });
     });
-    return texts;
+    return statements;
   }
 
   received(bytes: Buffer): Reply[] {
     const replies: Reply[] = [];
-    this.#responses.read(bytes, ({ firstLine }) => {
+    this.#responses.read(bytes, ({ firstLine, checksum }) => {
       const [status] = match(STATUS_LINE, firstLine);
       if (status.startsWith('1')) return;
-      replies.push({ outcome: status, isCommit: !READS.includes(this.#methods.shift() ?? 'GET') });
+      replies.push({ outcome: status, checksum, isCommit: !READS.includes(this.#methods.shift() ?? 'GET') });
     });
     return replies;
   }
+}
+
+export function readRequest(method: string, path: string): Reading {
+  const table = `${method} ${path.split('?', 1)[0]}`.slice(0, TEXT_MAX);
+  return READS.includes(method) ? { kind: 'read' } : { kind: 'write', tables: [['request', table]] };
 }
 
 function match(pattern: RegExp, line: string): string[] {

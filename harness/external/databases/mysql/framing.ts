@@ -6,10 +6,12 @@
  * by a generator that gets one packet at each `yield`.
  */
 import { HIDDEN, hidePasswords } from '../../../base/passwords.ts';
-import { type Framing, type GetEffects, type Reply, TEXT_MAX } from '../framing.ts';
+import type { Framed, Framing, GetEffects, Reply } from '../framing.ts';
+import type { Part } from '../sql-reader.ts';
+import { toFramed } from '../sql-statement.ts';
 import { FULL_BYTES, Fields, PROTOCOL_VERSION, type Packet, Packets, UNSIGNED, hasBit } from './packets.ts';
 import { type Prepared, type Request, Requests } from './requests.ts';
-import { MysqlWrites, type Part, countsRows, isProcedural } from './writes.ts';
+import { MysqlWrites, countsRows, isProcedural } from './writes.ts';
 
 const HEAD = { ok: 0x00, upload: 0xfb, end: 0xfe, error: 0xff };
 // prettier-ignore
@@ -25,7 +27,7 @@ const UNSIGNED_COLUMN = 0x20;
 const VALUES_MAX = 4;
 /** Columns are not read by name, so any other value could be a secret. */
 const SMALL_NUMBER = /^(?:-?\d{1,5}(?:\.\d+)?|null)$/;
-const NO_SQL: Part = { verb: '', functions: [] };
+const NO_SQL: Part = { verb: '', kind: 'read', functions: [] };
 
 type Reading<T> = Generator<void, T, Packet>;
 
@@ -67,9 +69,9 @@ export class MysqlFraming implements Framing {
     return this.#writes.isInTransaction;
   }
 
-  sent(bytes: Buffer): string[] {
+  sent(bytes: Buffer): Framed[] {
     if (this.#offered === undefined) throw new RangeError('the server of MySQL speaks first');
-    const statements: string[] = [];
+    const statements: Framed[] = [];
     for (const packet of this.#client.read(bytes)) {
       if (this.#agreed === undefined) this.#agree(this.#offered, packet.body.readUInt32LE());
       // The numbers of a file's packets wrap around to 0.
@@ -77,7 +79,7 @@ export class MysqlFraming implements Framing {
       else if (packet.sequence === 0) {
         const request = this.#requests.read(packet);
         if (request !== undefined) this.#waiting.push(request);
-        if (request?.sql !== undefined) statements.push(request.sql.text.slice(0, TEXT_MAX));
+        if (request?.sql !== undefined) statements.push(toFramed(request.sql));
       }
     }
     return statements;

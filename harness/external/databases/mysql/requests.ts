@@ -1,8 +1,7 @@
 /** The commands that a client of MySQL sends (mysql.ts): their text, their values, and the response that they await. */
-import { addValues } from '../framing.ts';
+import { addValues, label } from '../sql-statement.ts';
 import { Fields, KEPT_BYTES, type Packet, hasBit } from './packets.ts';
-import { type ShownSql, showMysql, tokenizeMysql } from './sql.ts';
-import { type Part, splitParts } from './writes.ts';
+import { type Sql, readCut, readWhole } from './sql.ts';
 
 // prettier-ignore
 const COMMAND = {
@@ -15,10 +14,6 @@ const HAS_PARAMETER_COUNT = 0x08;
 const BULK_HAS_TYPES = 0x80;
 /** What stands in place of a value in a bulk, by its indicator. */
 const INDICATED: Readonly<Partial<Record<number, string>>> = { 1: 'null', 2: 'default', 3: 'ignore' };
-
-export interface Sql extends ShownSql {
-  readonly parts: readonly Part[];
-}
 
 export interface Prepared {
   readonly sql: Sql;
@@ -48,13 +43,13 @@ export class Requests {
   /** Undefined for a command that gets no response. */
   read({ body, length }: Packet): Request | undefined {
     const fields = new Fields(body, 1);
-    const isCut = length > KEPT_BYTES;
+    const readSql = length > KEPT_BYTES ? readCut : readWhole;
     switch (body[0]) {
       case COMMAND.query:
         if (this.hasAttributes) skipAttributes(fields);
-        return { awaits: 'results', sql: readSql(fields.bytes().toString(), isCut) };
+        return { awaits: 'results', sql: readSql(fields.bytes().toString()) };
       case COMMAND.prepare:
-        return this.#prepare(fields.bytes().toString(), isCut);
+        return this.#prepare(readSql(fields.bytes().toString()));
       case COMMAND.execute:
       case COMMAND.bulk:
         return this.#execute(fields, body[0] === COMMAND.bulk);
@@ -65,7 +60,7 @@ export class Requests {
         this.#prepared.delete(fields.integer(4));
         return undefined;
       case COMMAND.use:
-        return { awaits: 'results', sql: readSql(`USE ${fields.bytes().toString()}`, false) };
+        return { awaits: 'results', sql: readSql(`USE ${fields.bytes().toString()}`) };
       default:
         return readPlainCommand(body[0]);
     }
@@ -76,17 +71,20 @@ export class Requests {
     this.#prepared.set(id, prepared);
   }
 
-  #prepare(text: string, isCut: boolean): Request {
-    const parameters = isCut ? 0 : tokenizeMysql(text).filter((token) => token.text === '?').length;
-    const sql = readSql(text, isCut);
+  #prepare(sql: Sql): Request {
+    const { parameters } = sql;
     const prepared = { sql, parameters, parameterTypes: [], columnTypes: [], sentAhead: new Set<number>() };
     this.#prepared.set(LAST_PREPARED, prepared);
-    return { awaits: 'prepared', sql: { ...sql, text: `(prepare) ${sql.text}`, parts: [] }, prepared };
+    return {
+      awaits: 'prepared',
+      sql: { ...sql, ...label(`(prepare) ${sql.text}`), secrets: sql.secrets, parts: [] },
+      prepared,
+    };
   }
 
   #execute(fields: Fields, isBulk: boolean): Request {
     const prepared = this.#prepared.get(fields.integer(4));
-    if (prepared === undefined) return { awaits: 'results', sql: label('unknown prepared statement') };
+    if (prepared === undefined) return { awaits: 'results', sql: describe('unknown prepared statement') };
     const values = isBulk ? readBulk(fields, prepared) : readParameters(fields, prepared, this.hasAttributes);
     prepared.sentAhead.clear();
     return { awaits: 'results', sql: bind(prepared, values), prepared };
@@ -100,29 +98,25 @@ function readPlainCommand(command: number): Request | undefined {
     case COMMAND.changeUser:
       return { awaits: 'login', rollsBack: true };
     case COMMAND.reset:
-      return { awaits: 'results', sql: label('reset connection'), rollsBack: true };
+      return { awaits: 'results', sql: describe('reset connection'), rollsBack: true };
     case COMMAND.ping:
-      return { awaits: 'results', sql: label('ping') };
+      return { awaits: 'results', sql: describe('ping') };
     case COMMAND.fetch:
-      return { awaits: 'rows', sql: label('fetch') };
+      return { awaits: 'rows', sql: describe('fetch') };
     case COMMAND.fieldList:
-      return { awaits: 'rows', sql: label('list columns') };
+      return { awaits: 'rows', sql: describe('list columns') };
     case COMMAND.statistics:
-      return { awaits: 'line', sql: label('statistics') };
+      return { awaits: 'line', sql: describe('statistics') };
     case COMMAND.dump:
     case COMMAND.dumpGtid:
       throw new RangeError('the connection is that of a replica');
     default:
-      return { awaits: 'results', sql: label(`command ${command}`) };
+      return { awaits: 'results', sql: describe(`command ${command}`) };
   }
 }
 
-function label(name: string): Sql {
-  return { text: `(${name})`, secrets: [], parts: [] };
-}
-
-function readSql(sql: string, isCut: boolean): Sql {
-  return { ...showMysql(sql), parts: splitParts(tokenizeMysql(sql), isCut) };
+function describe(name: string): Sql {
+  return { ...label(`(${name})`), parts: [], parameters: 0 };
 }
 
 function skipAttributes(fields: Fields): void {

@@ -4,6 +4,8 @@
  */
 import { HIDDEN, hidePasswords, isSecret, listSecretSettings, namesSecret } from '../../../base/passwords.ts';
 import { type SqlToken, listSqlValues } from '../../../base/sql.ts';
+import { type Part, readSql } from '../sql-reader.ts';
+import { type SqlStatement, cacheByText } from '../sql-statement.ts';
 
 /** The server runs what a comment with `!` contains, so only the beginning of such a comment is left out. */
 export const COMMENT = String.raw`(?:--(?!\S)|#).*|/\*M?!\d*|/\*[^]*?(?:\*/|$)`;
@@ -15,14 +17,29 @@ const TOKEN = new RegExp(
   'gu',
 );
 
-/** A statement as the proxy records it. */
-export interface ShownSql {
-  /** One line, without secrets. */
-  readonly text: string;
-  /** The secrets among its values. An error may quote them. */
-  readonly secrets: readonly string[];
+/** The verb of a statement that was cut off. */
+export const UNSEEN = 'a long statement';
+
+export interface Sql extends SqlStatement {
+  readonly parts: readonly Part[];
+  readonly parameters: number;
   /** The names of each `?`, if any may be a secret. */
   readonly names?: readonly string[];
+}
+
+export const readWhole = cacheByText((sql) => parse(sql, false));
+export const readCut = cacheByText((sql) => parse(sql, true));
+
+function parse(sql: string, isCut: boolean): Sql {
+  const tokens = tokenizeMysql(sql);
+  const shown = hideSecrets(sql, tokens);
+  const read = readSql(tokens, 'mysql', isCut);
+  const { slots } = shown.text === sql ? read : readSql(tokenizeMysql(shown.text), 'mysql', isCut);
+  if (!isCut) return { ...read, ...shown, slots };
+  const unseen: Part = { verb: UNSEEN, kind: 'write', functions: [] };
+  const last = read.parts.at(-1) ?? unseen;
+  const parts = [...read.parts.slice(0, -1), { ...last, functions: [...last.functions, UNSEEN] }, unseen];
+  return { ...read, ...shown, slots, parts, parameters: 0 };
 }
 
 /** Leaves out comments. */
@@ -34,9 +51,8 @@ export function tokenizeMysql(sql: string): SqlToken[] {
   });
 }
 
-export function showMysql(sql: string): ShownSql {
+function hideSecrets(sql: string, tokens: readonly SqlToken[]): Pick<Sql, 'text' | 'secrets' | 'names'> {
   if (!namesSecret(sql) && !/identified/i.test(sql)) return { text: toOneLine(sql), secrets: [] };
-  const tokens = tokenizeMysql(sql);
   const values = tokens.filter(isValue);
   const owners = listSqlValues(tokens.map(translate).join(' ')).map(({ names }) => names);
   const settings = listSecretSettings(

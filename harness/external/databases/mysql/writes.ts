@@ -3,56 +3,16 @@
  * open, but not which kind of statement it belongs to. That comes from the text. Procedures, stored functions and
  * changes of the schema are in doubt.
  */
-import type { SqlToken } from '../../../base/sql.ts';
 import type { Effects, GetEffects, Reply } from '../framing.ts';
+import type { Part } from '../sql-reader.ts';
+import { UNSEEN } from './sql.ts';
 
-/** The verb of a statement that was cut off. */
-const UNSEEN = 'a long statement';
-const WRITES = /^(?:insert|update|delete|replace|load)$/;
-const READS = /^(?:select|with|table|values|show|explain|describe|desc|use|do|)$/;
-const CONTROLS = /^(?:set|begin|start|commit|rollback|savepoint|release|lock|unlock|prepare|deallocate)$/;
-/** These end the open transaction, also if the next one begins at once. */
-const ENDS = /^(?:commit|rollback|begin|start)$/;
+/** The server counts the rows that these change. */
+const COUNTED = /^(?:insert|update|delete|replace|load)$/;
 /** These may return any number of result sets before their own result, and may commit before they fail. */
 const PROCEDURAL = /^(?:call|execute)$/;
 /** Stands in for the server's list of stored functions. */
-const BUILT_IN =
-  /^(?:select|from|join|on|where|and|or|not|in|any|exists|as|values?|count|sum|min|max|coalesce|now)$/;
-
-/** One of the statements of a text. */
-export interface Part {
-  /** In lower case. Empty for a command that is not SQL. */
-  readonly verb: string;
-  readonly functions: readonly string[];
-}
-
-export function splitParts(tokens: readonly SqlToken[], isCut: boolean): Part[] {
-  const texts: SqlToken[][] = [[]];
-  for (const token of tokens)
-    if (token.text === ';') texts.push([]);
-    else texts[texts.length - 1].push(token);
-  const parts = texts.filter((text) => text.length > 0).map(readPart);
-  if (!isCut) return parts;
-  const { verb = UNSEEN, functions = [] } = parts.pop() ?? {};
-  return [...parts, { verb, functions: [...functions, UNSEEN] }, { verb: UNSEEN, functions: [] }];
-}
-
-function readPart(tokens: readonly SqlToken[]): Part {
-  const functions = tokens.flatMap(({ word }, at) =>
-    word !== undefined && tokens.at(at + 1)?.text === '(' && tokens[at - 1]?.word !== 'into' ? word : [],
-  );
-  const words = tokens.flatMap(({ text, word }) => (word === undefined || text.startsWith('`') ? [] : word));
-  const [first = '', second] = words;
-  if (first === 'rollback' && words.includes('to')) return { verb: 'savepoint', functions };
-  if (first === 'xa' && second === 'rollback') return { verb: 'rollback', functions };
-  if (first === 'begin' && second === 'not') return { verb: 'call', functions };
-  // `WITH … UPDATE`, and MariaDB's `SET STATEMENT … FOR UPDATE t`, but not a lock or the function REPLACE.
-  const hasPrefix = first === 'with' || (first === 'set' && second === 'statement');
-  const forAt = first === 'set' ? words.indexOf('for') : -1;
-  const isVerb = (word: string, at: number): boolean =>
-    WRITES.test(word) && !functions.includes(word) && (words[at - 1] !== 'for' || at - 1 === forAt);
-  return { verb: (hasPrefix ? words.find(isVerb) : undefined) ?? first, functions };
-}
+const BUILT_IN = /^(?:count|sum|min|max|coalesce|now)$/;
 
 /** Follows the transactions of one connection. */
 export class MysqlWrites {
@@ -70,21 +30,22 @@ export class MysqlWrites {
   }
 
   /** @param rows changed or returned */
-  succeed({ verb, functions }: Part, rows: number, isInside: boolean): void {
+  succeed({ verb, kind, functions }: Part, rows: number, isInside: boolean): void {
     const wasInside = this.isInTransaction;
     this.isInTransaction = isInside;
     // A transaction that ends during a read was rolled back by an earlier error.
-    if (verb === 'rollback' || (wasInside && !isInside && READS.test(verb))) {
+    if (kind === 'rollback' || (wasInside && !isInside && kind === 'read')) {
       this.#forget();
       return;
     }
     const effects = this.#getEffects();
     for (const name of functions) if (mayWrite(name, effects)) this.#doubts.add(`${name}()`);
-    if (WRITES.test(verb)) this.#hasWritten ||= rows > 0;
-    else if (!READS.test(verb) && !CONTROLS.test(verb)) this.#doubts.add(verb);
+    if (countsRows(verb)) this.#hasWritten ||= rows > 0;
+    else if (kind === 'write') this.#doubts.add(verb);
     // A view can hide a function that writes, so even a transaction of reads gets a turn.
-    if (verb === 'commit' && wasInside && this.#doubts.size === 0) this.#doubts.add('COMMIT');
-    if (isInside && !ENDS.test(verb)) return;
+    if (kind === 'commit' && wasInside && this.#doubts.size === 0) this.#doubts.add('COMMIT');
+    // These end the open transaction, also if the next one begins at once.
+    if (isInside && kind !== 'commit' && kind !== 'begin') return;
     this.#isCommit ||= this.#hasWritten;
     for (const doubt of this.#doubts) this.#committedDoubts.add(doubt);
     this.#forget();
@@ -118,7 +79,7 @@ export class MysqlWrites {
 
 export const isProcedural = (verb: string): boolean => PROCEDURAL.test(verb);
 /** Whether the number of rows in the statement's result means anything. */
-export const countsRows = (verb: string): boolean => WRITES.test(verb);
+export const countsRows = (verb: string): boolean => COUNTED.test(verb);
 
 /** The catalog lists the stored functions. No other function changes a table. */
 function mayWrite(name: string, effects: Effects | undefined): boolean {

@@ -1,16 +1,16 @@
 /**
  * The framing of PostgreSQL's protocol, version 3. A statement is a simple query, or the Execute of an extended one.
- * Login messages are skipped unread.
+ * Of a login, only the name of the database is read.
  *
  * Responses do not name their requests, and the server ignores some requests: all up to the next Sync after an error,
  * and each Sync during a COPY. So every request waits in a queue until its response comes, or is known not to.
  */
-import { getOrInsert } from '../../../base/collections.ts';
-import { HIDDEN, hideInSql, hidePasswords, isSecret, namesSecret } from '../../../base/passwords.ts';
-import { listSqlValues, toOneLine } from '../../../base/sql.ts';
-import { type Framing, type GetEffects, type Reply, TEXT_MAX, addValues } from '../framing.ts';
-import { KEPT_BYTES, Messages, readValues } from './messages.ts';
-import { PostgresWrites, type Suspects, findSuspects } from './writes.ts';
+import { HIDDEN, hidePasswords } from '../../../base/passwords.ts';
+import type { Framed, Framing, GetEffects, Reply } from '../framing.ts';
+import { addValues, label, toFramed } from '../sql-statement.ts';
+import { Messages, readValues } from './messages.ts';
+import { type Sql, readMessage } from './sql.ts';
+import { PostgresWrites } from './writes.ts';
 
 /** The codes of SSLRequest and GSSENCRequest. The server responds to them with a single byte. */
 const ENCRYPTION_REQUESTS = [80_877_103, 80_877_104];
@@ -22,30 +22,17 @@ const AWAITS_READY = 'QFS';
 const COPY_END = 'c';
 /** The outcomes of EmptyQueryResponse, PortalSuspended and FunctionCallResponse. */
 const UNTAGGED: Readonly<Partial<Record<string, string>>> = { I: 'ok', s: 'suspended', V: 'FUNCTION' };
-const KNOWN_MAX = 2000;
-const LONG_SELECT = /^(SELECT \S+) (?:(?! FROM |SELECT ).){100,} (FROM )/i;
-
-interface Sql {
-  readonly text: string;
-  /** As it was sent, so it may hold secrets. */
-  readonly source?: string;
-  readonly suspects?: Suspects;
-  /** The names of each parameter, if any may be a secret. */
-  readonly names?: ReadonlyMap<string, string>;
-  /** The secrets among its values. An error may quote them. */
-  readonly secrets?: readonly string[];
-}
 
 interface Request {
   readonly type: string;
   /** Present if the request is a statement. */
   readonly sql: Sql | undefined;
   outcome?: string;
+  checksum?: number | undefined;
 }
 
 export class PostgresFraming implements Framing {
   isInTransaction = false;
-  sources: (string | undefined)[] = [];
   backend: number | undefined;
   readonly #client = new Messages(false);
   readonly #server = new Messages(true);
@@ -55,6 +42,7 @@ export class PostgresFraming implements Framing {
   /** The last Parse since the last Sync, and whether an Execute has come since then. */
   #parsed: Sql | undefined;
   #hasExecuted = false;
+  #database: string | undefined;
   #awaitsEncryption = false;
   #isCopying = false;
   /** The requests since the server was last ready, and how many of them have their responses. */
@@ -68,7 +56,7 @@ export class PostgresFraming implements Framing {
     this.#writes = new PostgresWrites(getEffects);
   }
 
-  sent(bytes: Buffer): string[] {
+  sent(bytes: Buffer): Framed[] {
     const statements: Sql[] = [];
     for (const [given, body] of this.#client.read(bytes)) {
       const type = given === 'f' ? COPY_END : given;
@@ -80,11 +68,11 @@ export class PostgresFraming implements Framing {
       if (/^[PBCDEQFSc]$/.test(type)) this.#requests.push({ type, sql });
       if (sql !== undefined) statements.push(sql);
     }
-    this.sources = statements.map(({ source }) => source);
-    return statements.map(({ text }) => text.slice(0, TEXT_MAX));
+    return statements.map((sql) => ({ ...toFramed(sql), source: sql.source, database: this.#database }));
   }
 
-  received(bytes: Buffer): Reply[] {
+  received(bytes: Buffer, wantsChecksums = false): Reply[] {
+    if (wantsChecksums) this.#server.checksum ??= 0;
     if (this.#awaitsEncryption) {
       if (bytes[0] !== REFUSED) throw new RangeError('the connection is encrypted');
       this.#awaitsEncryption = false;
@@ -94,12 +82,12 @@ export class PostgresFraming implements Framing {
   }
 
   #readRequest(type: string, body: Buffer): Sql | undefined {
-    const [first = '', second = ''] = /^[QPBCE]$/.test(type) ? body.toString().split('\0', 2) : [];
-    const isCut = body.length === KEPT_BYTES;
+    const [first = '', second = ''] = /^[PBCE]$/.test(type) ? body.toString().split('\0', 2) : [];
     if (type === '') {
       this.#awaitsEncryption = ENCRYPTION_REQUESTS.includes(body.readInt32BE(0));
       this.#client.hasTypes = !this.#awaitsEncryption;
-    } else if (type === 'P') this.#prepared.set(first, (this.#parsed = readSql(second, isCut)));
+      this.#database = readDatabase(body);
+    } else if (type === 'P') this.#prepared.set(first, (this.#parsed = readMessage(body, 1)));
     else if (type === 'C') (first.startsWith('S') ? this.#prepared : this.#portals).delete(first.slice(1));
     else if (type === 'B') this.#portals.set(first, bind(this.#prepared.get(second) ?? byName(second), body));
     else if (type === 'E') {
@@ -109,10 +97,10 @@ export class PostgresFraming implements Framing {
       const described = this.#hasExecuted ? undefined : this.#parsed;
       this.#hasExecuted = false;
       this.#parsed = undefined;
-      if (type === 'Q') return readSql(first, isCut);
-      if (type === 'F') return { text: '(function call)' };
+      if (type === 'Q') return readMessage(body, 0);
+      if (type === 'F') return label('(function call)');
       // A driver that only describes a statement waits for the server too.
-      return described && { text: `(prepare) ${described.text}` };
+      return described && label(`(prepare) ${described.text}`);
     }
     return undefined;
   }
@@ -131,6 +119,9 @@ export class PostgresFraming implements Framing {
     if (outcome !== undefined) {
       this.#outcomes.push((request.outcome = outcome));
       this.#firstValue = '';
+      request.checksum = this.#server.checksum;
+      // The results of one text count together.
+      if (request.type !== 'Q') this.#server.checksum &&= 0;
     }
     if (ENDED_BY[request.type]?.includes(type) === true) this.#answered++;
     return [];
@@ -159,6 +150,7 @@ export class PostgresFraming implements Framing {
   /** @param current the first request that was not answered in full */
   #finish(current: Request | undefined, isInside: boolean): Reply[] {
     this.isInTransaction = isInside;
+    this.#server.checksum &&= 0;
     // The end of the login belongs to no request.
     if (current === undefined || (current.type !== 'S' && current.outcome === undefined)) return [];
     const end = AWAITS_READY.includes(current.type)
@@ -176,42 +168,27 @@ export class PostgresFraming implements Framing {
     const suspects = statements.flatMap(({ sql }) => sql?.suspects ?? []);
     const verdict = this.#writes.judge(suspects, this.#outcomes.splice(0), isInside);
     const otherwise = current.outcome === undefined ? 'ok' : 'skipped';
-    return statements.map(({ outcome = otherwise }, at) =>
-      at === statements.length - 1 ? { outcome, ...verdict } : { outcome, isCommit: false },
-    );
+    return statements.map(({ outcome = otherwise, checksum }, at) => ({
+      outcome,
+      checksum,
+      ...(at === statements.length - 1 ? verdict : { isCommit: false }),
+    }));
   }
 }
 
-/** An application sends the same few texts again and again, and reading them is most of the proxy's work. */
-const known = new Map<string, Sql>();
-
-function readSql(sql: string, isCut: boolean): Sql {
-  if (known.size > KNOWN_MAX) known.clear();
-  return getOrInsert(known, `${Number(isCut)}${sql}`, () => parseSql(sql, isCut));
-}
-
-function parseSql(sql: string, isCut: boolean): Sql {
-  const values = namesSecret(sql) ? listSqlValues(sql) : [];
-  const names = new Map<string, string>();
-  for (const value of values) names.set(value.text, `${names.get(value.text) ?? ''} ${value.names}`);
-  return {
-    text: shortenColumns(hidePasswords(hideInSql(toOneLine(sql)))),
-    source: isCut ? `${sql}…` : sql,
-    suspects: findSuspects(sql, isCut),
-    ...(values.length > 0 && { names }),
-    secrets: values.flatMap(({ literal = '', names: own }) => (isSecret(own, literal) ? literal : [])),
-  };
-}
-
-/** An ORM lists every column. The end of such a text would be cut, and with it the table and the condition. */
-function shortenColumns(text: string): string {
-  return text.length > TEXT_MAX / 2 ? text.replace(LONG_SELECT, '$1 … $2') : text;
+/** A startup message has names and values in turn. The database is named after the user by default. */
+function readDatabase(body: Buffer): string | undefined {
+  const strings = body.toString('utf8', 4).split('\0');
+  const find = (name: string): string | undefined =>
+    strings.find((_, at) => at % 2 === 1 && strings[at - 1] === name);
+  return find('database') ?? find('user');
 }
 
 /** A statement or a portal that was made in SQL, with PREPARE or DECLARE. Any of its values may be a secret. */
 function byName(name: string): Sql {
   return {
-    text: name,
+    ...label(name),
+    reading: { kind: 'write', isPartial: true },
     source: 'execute',
     suspects: { clauses: ['execute'], functions: [] },
     names: new Map(),

@@ -1,14 +1,19 @@
 /** Cuts one direction of PostgreSQL's protocol into messages: a type, a length and a body. */
+import { crc32 } from 'node:zlib';
 import { showValue } from '../framing.ts';
 
 /** Bytes of a message that are read. The rest is only counted. */
-export const KEPT_BYTES = 4096;
+const KEPT_BYTES = 4096;
+/** The same for a client's message with SQL. An ORM lists every column before it names a table. */
+export const SQL_BYTES = 32_768;
 /** The server's own limit. A greater length is the beginning of TLS, or of another protocol. */
 const STARTUP_BYTES_MAX = 10_000;
 
 export class Messages {
   /** The client's first messages have no type. */
   hasTypes: boolean;
+  /** Of the whole data rows since it was set to 0. */
+  checksum: number | undefined;
   #buffer: Buffer = Buffer.alloc(0);
   /** The beginning of a long message, and how many of its bytes are still to come. */
   #long: { readonly type: string; readonly body: Buffer; left: number } | undefined;
@@ -23,6 +28,7 @@ export class Messages {
       const message = this.#long ?? this.#begin();
       if (message === undefined) return;
       const skipped = Math.min(message.left, this.#buffer.length);
+      if (message.type === 'D') this.#addToChecksum(skipped);
       this.#buffer = this.#buffer.subarray(skipped);
       message.left -= skipped;
       this.#long = message.left > 0 ? message : undefined;
@@ -38,11 +44,17 @@ export class Messages {
     const length = buffer.readInt32BE(start - 4) - 4;
     if (length < 0 || (!this.hasTypes && length > STARTUP_BYTES_MAX))
       throw new RangeError('not a message of PostgreSQL');
-    const end = start + Math.min(length, KEPT_BYTES);
-    if (buffer.length < end) return undefined;
-    this.#buffer = buffer.subarray(end);
     const type = buffer.toString('latin1', 0, start - 4);
+    const end = start + Math.min(length, type === 'Q' || type === 'P' ? SQL_BYTES : KEPT_BYTES);
+    if (buffer.length < end) return undefined;
+    if (type === 'D') this.#addToChecksum(end);
+    this.#buffer = buffer.subarray(end);
     return { type, body: buffer.subarray(start, end), left: start + length - end };
+  }
+
+  #addToChecksum(count: number): void {
+    if (this.checksum !== undefined && count > 0)
+      this.checksum = crc32(this.#buffer.subarray(0, count), this.checksum);
   }
 }
 

@@ -3,7 +3,7 @@
  * `WITH … INSERT` and a function's call get the tag of a read, and the tags of CALL and DO say nothing. Those are in
  * doubt.
  */
-import { tokenizeSql } from '../../../base/sql.ts';
+import type { SqlToken } from '../../../base/sql.ts';
 import type { Effects, GetEffects, Reply } from '../framing.ts';
 
 const WRITES = /^(?:INSERT \d+|UPDATE|DELETE|MERGE) [1-9]/;
@@ -29,8 +29,12 @@ export interface Suspects {
   readonly functions: readonly string[];
 }
 
-export function findSuspects(sql: string, isCut: boolean): Suspects {
-  const words = tokenizeSql(sql).map(({ text, word }) => word ?? (text.length === 1 ? text : ''));
+/**
+ * Suspects decide which replies a fault loses, so stored repros depend on each of them. That is why they are not taken
+ * from the statement's reading, which is more exact.
+ */
+export function findSuspects(tokens: readonly SqlToken[], isCut: boolean): Suspects {
+  const words = tokens.map(({ text, word }) => word ?? (text.length === 1 ? text : ''));
   const clauses = isCut ? ['a long statement'] : [];
   const functions: string[] = [];
   for (const [at, word] of words.entries()) {

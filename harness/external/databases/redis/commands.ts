@@ -1,6 +1,7 @@
-/** What a command of Redis means to the proxy: whether it writes, and which of its words are secret. */
+/** What a command of Redis means to the proxy: whether it writes, its keys, and its secret words. */
 import { HIDDEN, hidePasswords, isSecret, namesSecret } from '../../../base/passwords.ts';
-import { type Effects, type Reply, TEXT_MAX } from '../framing.ts';
+import type { Action, Reading, StatementKind } from '../../../history/external/statement.ts';
+import { type Effects, type Framed, type Reply, TEXT_MAX } from '../framing.ts';
 
 /** Commands whose arguments can include a password that has no name. */
 const LOGINS = /^(?:AUTH|HELLO|ACL|CONFIG|MIGRATE)$/;
@@ -17,6 +18,28 @@ const UNLIKE_READS = /REM|SET|STORE/;
 /** With the reply nil, these have found nothing to take. An idle worker sends them all the time. */
 const TAKES = /POP|MOVE|^XREADGROUP$/;
 export const SCRIPTS = /^(?:EVAL|EVALSHA|FCALL)$/;
+const CONTROLS: Readonly<Partial<Record<string, StatementKind>>> = {
+  MULTI: 'begin',
+  EXEC: 'commit',
+  DISCARD: 'rollback',
+};
+/** Any other write is an update. */
+const ACTIONS = [
+  [/^(?:[LR]PUSHX?|[SXZ]ADD)$/, 'insert'],
+  [/DEL|UNLINK|REM|POP/, 'delete'],
+] as const;
+/** Which arguments are keys, for the commands that have more than the first. */
+const KEYS: readonly (readonly [RegExp, (at: number, count: number) => boolean])[] = [
+  [/^(?:MGET|DEL|UNLINK|EXISTS|TOUCH|PF(?:COUNT|MERGE)|S(?:INTER|UNION|DIFF)(?:STORE)?)$/, () => true],
+  [/^MSET(?:NX)?$/, (at) => at % 2 === 0],
+  [/^(?:RENAME(?:NX)?|COPY|(?:B?L|S)MOVE|B?RPOPLPUSH)$/, (at) => at < 2],
+  [/^B(?:[LR]POP|ZPOPM..)$/, (at, count) => at < count - 1],
+];
+/** These use keys that they do not name, or name them among other words. */
+const UNLISTED = [
+  /^(?:KEYS|SCAN|RANDOMKEY|DBSIZE|FLUSH|SWAPDB|MOVE|SORT|BITOP|OBJECT|X(?:READ|GROUP|INFO)|Z(?:INTER|UNION|DIFF))/,
+  /MPOP|STORE|INTERCARD|_RO$/,
+];
 
 export interface Command {
   /** In upper case. */
@@ -40,10 +63,37 @@ export function findEffect({ name, words }: Command, isNil: boolean, effects: Ef
   return { isCommit: false, doubt: SCRIPTS.test(name) ? `${name} ${words.at(0)}` : name };
 }
 
-/** Whether a command may change data, as far as its name tells. Undefined if it does not touch any. */
-export function guessEffect(name: string): 'read' | 'write' | undefined {
-  if (SESSION.test(name)) return undefined;
-  return LIKE_READS.test(name) && !UNLIKE_READS.test(name) ? 'read' : 'write';
+export function frameCommand(command: Command): Framed {
+  const shown = hideWords(command);
+  return {
+    text: [command.name, ...shown].join(' ').slice(0, TEXT_MAX),
+    reading: readCommand(command, shown),
+  };
+}
+
+/** @param shown the words without secrets */
+export function readCommand({ name, words, count }: Command, shown: readonly string[]): Reading {
+  if (name in CONTROLS || SESSION.test(name) || LOGINS.test(name)) return { kind: CONTROLS[name] ?? 'other' };
+  const isRead = LIKE_READS.test(name) && !UNLIKE_READS.test(name);
+  const action: Action = isRead ? 'read' : (ACTIONS.find(([names]) => names.test(name))?.[1] ?? 'update');
+  const isScript = SCRIPTS.test(name);
+  const isKey = KEYS.find(([names]) => names.test(name))?.[1];
+  const isUnlisted = isScript || (isKey === undefined && UNLISTED.some((names) => names.test(name)));
+  const declared = isScript
+    ? words.slice(2, 2 + Number(words[1]))
+    : words.filter((_, at) => isKey?.(at, count) ?? at === 0);
+  // A script that declares no keys may have them among its other arguments.
+  const keys = isScript && declared.length === 0 ? shown.slice(2) : declared.map(hideInKey);
+  const isHash = name.startsWith('H') && shown.length > 1;
+  return {
+    kind: isRead ? 'read' : 'write',
+    tables: keys.map((key) => [action, key]),
+    ...((isUnlisted || (isKey !== undefined && count > words.length)) && { isPartial: true }),
+    ...((isHash || action !== 'update') && {
+      picks: isHash ? { field: [shown[1]] } : { '': shown.slice(1) },
+    }),
+    ...(/^H?SET$/.test(name) && { sets: { '': shown.slice(isHash ? 2 : 1) } }),
+  };
 }
 
 /** Whether the reply can be a secret. */
@@ -52,16 +102,15 @@ export function mentionsSecret({ name, words }: Command): boolean {
 }
 
 /** A value has the name of its field and key. Where the command does not tell those, all earlier words count. */
-export function showCommand({ name, words }: Command): string {
-  if (LOGINS.test(name)) return `${name} ${HIDDEN}`;
+function hideWords({ name, words }: Command): string[] {
+  if (LOGINS.test(name)) return [HIDDEN];
   const firstValue = FIRST_VALUE[name];
   const listNames = (at: number): readonly string[] => {
     if (firstValue === undefined) return words.slice(0, at).filter((word) => !JSON_VALUE.test(word));
     const isValue = at >= firstValue && (at - firstValue) % 2 === 0;
     return isValue ? [...words.slice(0, firstValue - 1), words[at - 1]] : [];
   };
-  const shown = words.map((word, at) => (isSecret(listNames(at).join(' '), word) ? HIDDEN : hideInKey(word)));
-  return [name, ...shown].join(' ').slice(0, TEXT_MAX);
+  return words.map((word, at) => (isSecret(listNames(at).join(' '), word) ? HIDDEN : hideInKey(word)));
 }
 
 /** In `token:abc`, the key itself has the secret. */

@@ -5,8 +5,8 @@
  * connection and never on the content alone, because a list can hold what looks like a published message.
  */
 import { hidePasswords } from '../../../base/passwords.ts';
-import type { Framing, GetEffects, Reply } from '../framing.ts';
-import { SCRIPTS, type Command, type Effect, findEffect, mentionsSecret, showCommand } from './commands.ts';
+import type { Framed, Framing, GetEffects, Reply } from '../framing.ts';
+import { SCRIPTS, type Command, type Effect, findEffect, frameCommand, mentionsSecret } from './commands.ts';
 import { type Value, Values } from './resp.ts';
 
 const SUBSCRIPTION = /^([PS]?)(UN)?SUBSCRIBE$/;
@@ -26,6 +26,7 @@ export class RedisFraming implements Framing {
   #subscriptions: Record<string, number> = { '': 0, P: 0, S: 0 };
   /** How many of its channels the first command has had confirmed. */
   #confirmed = 0;
+  #database: string | undefined;
   #isResp2 = true;
   #isMonitor = false;
   /** As set by CLIENT REPLY. */
@@ -44,18 +45,19 @@ export class RedisFraming implements Framing {
     return this.#isResp2 && Object.values(this.#subscriptions).some((count) => count > 0);
   }
 
-  sent(bytes: Buffer): string[] {
+  sent(bytes: Buffer): Framed[] {
     // The server skips an empty command.
     const values = this.#client.read(bytes).filter(({ size }) => size > 0);
     return values.map(({ size, strings: [name = '', ...words] }) => {
       const command = { name: name.toUpperCase(), words, count: size - 1 };
       this.#commands.push(command);
-      return showCommand(command);
+      if (command.name === 'SELECT') this.#database = words[0] === '0' ? undefined : `db${words[0]}`;
+      return { ...frameCommand(command), database: this.#database };
     });
   }
 
-  received(bytes: Buffer): Reply[] {
-    return this.#server.read(bytes).flatMap((value) => {
+  received(bytes: Buffer, wantsChecksums = false): Reply[] {
+    return this.#server.read(bytes, wantsChecksums).flatMap((value) => {
       const replies = this.#takeUnanswered();
       const command = this.#commands.at(0);
       if (!this.#isLastReply(value, command) || command === undefined) return replies;
@@ -63,11 +65,11 @@ export class RedisFraming implements Framing {
       const isError = value.type === '-' || value.type === '!';
       const effect = isError ? this.#fail(command, value) : this.#apply(command, value);
       // As with PostgreSQL's rows, text that was read could be anybody's secret.
-      const { type, strings } = value;
+      const { type, strings, checksum } = value;
       const isPlain = type === '+' || isError || strings.every((one) => /^(?:-?\d{1,5}|nil|OK)$/.test(one));
       const mayBeSecret = mentionsSecret(command) && type !== ':' && !/^(?:OK|QUEUED|nil)$/.test(strings[0]);
       const words = isPlain && !mayBeSecret ? hidePasswords(strings.join(' ')) : '…';
-      return [...replies, { outcome: `${isError ? 'error: ' : ''}${words}`, ...effect }];
+      return [...replies, { outcome: `${isError ? 'error: ' : ''}${words}`, checksum, ...effect }];
     });
   }
 

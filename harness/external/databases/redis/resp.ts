@@ -1,4 +1,5 @@
 /** Cuts one direction of Redis's protocol, RESP 2 and 3, into top-level values, and keeps only their beginnings. */
+import { crc32 } from 'node:zlib';
 import { showValue } from '../framing.ts';
 
 /** How many strings of a value are kept, and how many bytes of each. */
@@ -16,6 +17,8 @@ export interface Value {
   readonly size: number;
   /** Its first strings and numbers, at any depth. */
   readonly strings: string[];
+  /** Of all its bytes, if the caller has asked. */
+  readonly checksum?: number | undefined;
 }
 
 export class Values {
@@ -28,24 +31,33 @@ export class Values {
   #aside = 0;
   /** Bytes of a long string that are still to come. */
   #skipping = 0;
+  #checksum: number | undefined;
 
   constructor(side: 'client' | 'server') {
     this.#isClient = side === 'client';
   }
 
-  read(bytes: Buffer): Value[] {
+  read(bytes: Buffer, wantsChecksums = false): Value[] {
+    if (wantsChecksums) this.#checksum ??= 0;
     this.#buffer = this.#buffer.length === 0 ? bytes : Buffer.concat([this.#buffer, bytes]);
     const values: Value[] = [];
     do {
       const skipped = Math.min(this.#skipping, this.#buffer.length);
-      this.#buffer = this.#buffer.subarray(skipped);
+      this.#advance(skipped);
       this.#skipping -= skipped;
       if (this.#value !== undefined && this.#lacking + this.#skipping === 0) {
-        values.push(this.#value);
+        values.push({ ...this.#value, checksum: this.#checksum });
+        this.#checksum &&= 0;
         this.#value = undefined;
       }
     } while (this.#skipping === 0 && (this.#isInline ? this.#readInline() : this.#readItem()));
     return values;
+  }
+
+  #advance(count: number): void {
+    if (this.#checksum !== undefined && count > 0)
+      this.#checksum = crc32(this.#buffer.subarray(0, count), this.#checksum);
+    this.#buffer = this.#buffer.subarray(count);
   }
 
   get #isInline(): boolean {
@@ -79,7 +91,7 @@ export class Values {
     const start = lineEnd + 2;
     const kept = isBlob ? Math.min(size, KEPT.bytes) : 0;
     if (buffer.length < start + kept) return false;
-    this.#buffer = buffer.subarray(start);
+    this.#advance(start);
     this.#skipping = isBlob && size >= 0 ? size + 2 : 0;
     const items = Math.max(0, size) * (AGGREGATES[type] ?? 0);
     if (this.#aside > 0) this.#aside += items - (type === '|' ? 0 : 1);

@@ -8,7 +8,7 @@ import { type Json, type JsonObject, isJsonObject } from '../../../base/json.ts'
 import type { Wire } from '../../../cluster/application.ts';
 import { nameMessage, readRequestLine, readStatus } from '../../../simulator/application/message-names.ts';
 import { FRAMINGS } from '../../statements/connection.ts';
-import type { Framing } from '../../databases/framing.ts';
+import { type Framing, UNKNOWN } from '../../databases/framing.ts';
 
 export interface Said {
   /** Types are counted and filtered by, so they have no values in them. */
@@ -25,7 +25,7 @@ export function readOutcome(bytes: Buffer): Json {
 
 const HTTP: Framing = {
   isInTransaction: false,
-  sent: (bytes) => [readRequestLine(bytes) ?? []].flat(),
+  sent: (bytes) => [readRequestLine(bytes) ?? []].flat().map((text) => ({ text, reading: UNKNOWN })),
   received: (bytes) => [readStatus(bytes) ?? []].flat().map((outcome) => ({ outcome, isCommit: false })),
 };
 
@@ -45,7 +45,7 @@ export class Dialogue {
 
   ask(bytes: Buffer): Said[] {
     return this.#read(bytes, (framing) =>
-      framing.sent(bytes).map((text) => {
+      framing.sent(bytes).map(({ text }) => {
         const verb = /^(?:\/\*.*?\*\/|[ (])*([a-z]+)/i.exec(text)?.[1].toUpperCase();
         const said = { message: { type: verb ?? 'statement', text } };
         this.#isLogin = false;

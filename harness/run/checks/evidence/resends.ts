@@ -3,7 +3,7 @@
  * commands when they have reconnected, and a correct library above them then fails. Only a trace can tell that from a
  * retry by the application (external/origins).
  */
-import { guessEffect } from '../../../external/databases/redis/commands.ts';
+import { findReading } from '../../../external/statements/decode.ts';
 import type { Problem } from '../../../history/checker.ts';
 import { wasBroken } from '../../../history/external/statement.ts';
 import { type History, callsAt } from '../../../history/operation.ts';
@@ -11,8 +11,6 @@ import { keyText } from '../../../history/words.ts';
 import { type AttributedStatement, measureMentions } from './attribute.ts';
 
 const TEXT_MAX = 80;
-/** Every connection or transaction has these. */
-const ROUTINE = /^(?:begin|start|commit|rollback|savepoint|show|login|a request of)\b/i;
 
 export interface Resend {
   readonly first: AttributedStatement;
@@ -41,8 +39,8 @@ export function findResends(statements: readonly AttributedStatement[]): Resend[
 }
 
 /** What a lost transaction has written is rolled back. */
-function mayWrite({ text, continues }: AttributedStatement): boolean {
-  return !continues && !ROUTINE.test(text) && guessEffect(text.split(' ', 1)[0].toUpperCase()) === 'write';
+function mayWrite(statement: AttributedStatement): boolean {
+  return !statement.continues && findReading(statement).kind === 'write';
 }
 
 /** Tells of a resend by one of the problem's operations, or else of the latest one on its keys or with its values. */

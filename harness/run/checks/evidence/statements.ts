@@ -12,6 +12,7 @@ import { tryParseJson } from '../../../base/attempt.ts';
 import { isJsonObject, listScalars } from '../../../base/json.ts';
 import { SCRIPT } from '../../../base/loading/compile.ts';
 import { fromHere } from '../../../base/shell.ts';
+import { findReading } from '../../../external/statements/decode.ts';
 import type { Problem } from '../../../history/checker.ts';
 import {
   INVARIANTS,
@@ -22,12 +23,7 @@ import {
   roleOf,
 } from '../../../history/external/background.ts';
 import { findFailedStart } from '../../../history/external/startup.ts';
-import {
-  STATEMENTS_FILE,
-  type SavedStatement,
-  isHttpWrite,
-  wasBroken,
-} from '../../../history/external/statement.ts';
+import { STATEMENTS_FILE, type SavedStatement, wasBroken } from '../../../history/external/statement.ts';
 import { type Call, type History, callsAt, isClient } from '../../../history/operation.ts';
 import { placeAt, withoutPasswords } from '../../../platform/read-place.ts';
 import { RUN_FILES } from '../../../store/directory.ts';
@@ -144,6 +140,10 @@ function withCulprits(problem: Problem, run: RunStatements): Problem | undefined
     statements: tabulateCalls(calls, sent, weigh),
     ...(isOwn && { place: withoutPasswords(placeAt(line)) }),
   };
+}
+
+function isHttpWrite(statement: AttributedStatement): boolean {
+  return findReading(statement).tables?.at(0)?.[0] === 'request';
 }
 
 function isSentBy(calls: readonly Call[], { operation }: AttributedStatement): boolean {

@@ -2,6 +2,7 @@
  * The committed writes to an invariant's tables, and the races among them. Two writes have raced if one of them rests
  * on a read that the other has made stale. No serial order of their requests has that.
  */
+import { findReading } from '../../../external/statements/decode.ts';
 import { type InvariantReads, roleOf } from '../../../history/external/background.ts';
 import { wasBroken } from '../../../history/external/statement.ts';
 import { type Call, type History, pairCalls } from '../../../history/operation.ts';
@@ -57,8 +58,8 @@ export function listAccesses(
       const last = transaction[transaction.length - 1];
       const service = roleOf(last.to);
       if (!Object.hasOwn(reads, service)) continue;
-      const isOpen =
-        /^(?:BEGIN|START|MULTI)/i.test(transaction[0].text) && !/COMMIT|END|EXEC/i.test(last.text);
+      const [begun, ended] = [transaction[0], last].map((one) => findReading(one, reads[service].wire));
+      const isOpen = (begun.control ?? begun.kind) === 'begin' && (ended.control ?? ended.kind) !== 'commit';
       const isUndone = isOpen || UNDONE.test(last.outcome) || (last.continues && last.outcome === 'nil');
       const doneNs = Math.max(last.time, followers.get(last)?.time ?? sender.call?.completion?.time ?? 0);
       const about = { transaction, sender, commitNs: last.time, doneNs };

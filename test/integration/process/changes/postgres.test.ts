@@ -480,6 +480,12 @@ describe('the log of changes of PostgreSQL', () => {
       views: ['v'],
       functions: ['f'],
       triggered: ['p1', 'p'],
+      places: ['a', 'p', 'p1'].map((name) => ({
+        database: 'postgres',
+        schema: 'public',
+        name,
+        table: name[0],
+      })),
     });
   });
 

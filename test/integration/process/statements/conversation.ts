@@ -50,7 +50,7 @@ export function converse(port, framing, chunkBytes = Infinity) {
   let heard = '';
   const feed = (method, bytes, results) => {
     for (let at = 0; at < bytes.length; at += chunkBytes)
-      results.push(...framing[method](bytes.subarray(at, at + chunkBytes)));
+      results.push(...framing[method](bytes.subarray(at, at + chunkBytes)).map((one) => one.text ?? one));
   };
   const chunks = socket[Symbol.asyncIterator]();
   return {

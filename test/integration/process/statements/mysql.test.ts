@@ -58,7 +58,7 @@ describe('a real MySQL', () => {
       const texts = [];
       const lines = [];
       const tap = (see) => new Transform({ transform: (bytes, _, done) => done(void see(bytes), bytes) });
-      const writable = tap((bytes) => texts.push(...framing.sent(bytes)));
+      const writable = tap((bytes) => texts.push(...framing.sent(bytes).map(({ text }) => text)));
       const readable = tap((bytes) => {
         for (const reply of framing.received(bytes))
           lines.push(

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { findReading } from '../../../../harness/external/statements/decode.ts';
 import { Steering } from '../../../../harness/external/statements/steering.ts';
 import { Noise } from '../../../../harness/races/judge/noise.ts';
 import { Points } from '../../../../harness/races/points.ts';
@@ -20,7 +21,8 @@ function runOf(requests, changes = []) {
     texts.map((source) => {
       const [service, wire] = source.startsWith('redis ') ? ['cache', 'redis'] : ['db', 'postgres'];
       const statement = { text: source.replace(/^redis /, ''), outcome: 'ok', connection: 1, continues };
-      steerings[service].begin(statement, { source, port: 1, bytes: [count, ++count] }, connection);
+      const reading = findReading(statement, wire);
+      steerings[service].begin(statement, { reading, source, port: 1, bytes: [count, ++count] }, connection);
       steerings[service].end(statement);
       continues = source === 'BEGIN' || (continues && source !== 'COMMIT');
       return { ...steerings[service].take().statements[0], service, wire, by, isLate: false };

@@ -30,7 +30,7 @@ export async function openPostgresLog(service: DatabaseAddress, lockTimeoutMs = 
 }
 
 class ServerLog implements SqlLog {
-  schema: Schema = describeSchema([]);
+  schema: Schema = describeSchema(new Map());
   readonly #service: DatabaseAddress;
   readonly #lockTimeoutMs: number;
   readonly #clients: pg.Client[] = [];
@@ -146,7 +146,7 @@ class ServerLog implements SqlLog {
     const databases = [...this.#databases.values()];
     for (const database of databases.filter(({ isStale }) => isStale)) {
       await database.attach();
-      this.schema = describeSchema(databases);
+      this.schema = describeSchema(this.#databases);
     }
   }
 
@@ -170,7 +170,8 @@ class ServerLog implements SqlLog {
 const qualify = (database: string, name: string): string =>
   database === MAIN_DATABASE ? name : `${database}.${name}`;
 
-function describeSchema(databases: readonly DatabaseLog[]): Schema {
+function describeSchema(byName: ReadonlyMap<string, DatabaseLog>): Schema {
+  const databases = [...byName.values()];
   const relations = databases.flatMap((database) => [...database.relations.values()]);
   const tables = new Map<string, string[]>();
   for (const { kind, bareName, related } of relations)
@@ -182,5 +183,15 @@ function describeSchema(databases: readonly DatabaseLog[]): Schema {
     views: relations.filter(({ kind }) => kind !== 'r' && kind !== 'p').map(({ bareName }) => bareName),
     functions: databases.flatMap(({ functions }) => functions),
     triggered: [...new Set(triggered.flatMap(({ bareName, rootName }) => [bareName, rootName]))],
+    places: [...byName].flatMap(([database, log]) =>
+      [...log.relations.values()]
+        .filter(({ kind }) => kind === 'r' || kind === 'p')
+        .map(({ schema, bareName, name }) => ({
+          database,
+          schema,
+          name: bareName,
+          table: qualify(database, name),
+        })),
+    ),
   };
 }

@@ -111,6 +111,7 @@ export const DRAIN = `
 export interface Relation {
   readonly oid: number;
   readonly kind: 'r' | 'p' | 'f' | 'v' | 'm';
+  readonly schema: string;
   readonly bareName: string;
   /** Qualified and quoted. */
   readonly sqlName: string;
@@ -128,7 +129,7 @@ export interface Relation {
 
 export const RELATIONS = `
   SELECT c.oid, c.relkind AS kind, c.relname AS "bareName", format('%I.%I', nspname, c.relname) AS "sqlName",
-    root.relname AS "rootName",
+    nspname AS schema, root.relname AS "rootName",
     concat((SELECT nullif(nspname, 'public') || '.' FROM pg_namespace WHERE oid = root.relnamespace), root.relname)
       AS name,
     ARRAY(SELECT attname::text FROM pg_attribute WHERE attrelid = c.oid AND attnum = ANY ((

@@ -21,7 +21,7 @@ function converse(framing, turns, sizes = [Infinity]) {
     assert.equal(replies.length, texts.length);
     const state = framing.isInTransaction ? ' [inside]' : '';
     return replies.map(
-      ({ outcome, isCommit }, at) => `${texts[at]} → ${outcome}${isCommit ? ' [commit]' : state}`,
+      ({ outcome, isCommit }, at) => `${texts[at].text} → ${outcome}${isCommit ? ' [commit]' : state}`,
     );
   });
 }
@@ -146,7 +146,10 @@ describe("the framing of Redis's protocol", () => {
       'SET user:1 ann',
     ]) {
       const sent = new RedisFraming().sent(Buffer.from(command(...text.split(' '))));
-      assert.deepEqual(sent, [text.replace('hunter2', '***')]);
+      assert.deepEqual(
+        sent.map((one) => one.text),
+        [text.replace('hunter2', '***')],
+      );
     }
   });
 

@@ -58,7 +58,7 @@ function converse(turns, { wanted = 0, offered = undefined, sizes = [Infinity] }
   ];
   const texts = [];
   const lines = [...login, ...turns].flatMap(([request, reply]) => {
-    texts.push(...feed('sent', request));
+    texts.push(...feed('sent', request).map(({ text }) => text));
     return feed('received', reply).map(({ outcome, isCommit, doubt }) => {
       const marks = [isCommit && 'commit', doubt && `maybe ${doubt}`, framing.isInTransaction && 'inside'];
       return [`${texts.shift()} → ${outcome}`, ...marks.filter(Boolean).map((mark) => `[${mark}]`)].join(' ');
@@ -224,7 +224,7 @@ describe("the framing of MySQL's protocol", () => {
   it('should find the verb after a prefix, and doubt only stored functions', () => {
     const judge = (sql) => converse([[query(sql), response(ok(1))]])[0].split(' → ')[1];
     assert.equal(judge('WITH a AS (SELECT 1) UPDATE t SET n = 1'), 'UPDATE 1 [commit]');
-    assert.equal(judge("WITH a AS (SELECT replace(n, 'a', 'b')) SELECT 1 INTO @n FOR UPDATE"), 'WITH');
+    assert.equal(judge("WITH a AS (SELECT replace(n, 'a', 'b')) SELECT 1 INTO @n FOR UPDATE"), 'SELECT');
     assert.equal(judge('SET STATEMENT max_statement_time = 1 FOR UPDATE t SET n = 1'), 'UPDATE 1 [commit]');
     assert.equal(judge('/* DELETE */ DO `app`.`Charge`(1)'), 'DO [maybe charge()]');
     assert.equal(judge("DO concat('charge(1)')"), 'DO');
