@@ -1,6 +1,6 @@
 /**
  * junit.xml, for CI systems that gate merges. A run is one test suite, with a test case each for the verdict, every
- * claim, every check, the faults (or each race that was found) and the harness.
+ * claim, every check, the faults (or each cause of races) and the harness.
  *
  * `unknown` becomes an error, never a pass. A claim that the target does not make under the run's faults, or that
  * the run did not test, becomes skipped. So the file and the exit code always agree.
@@ -20,7 +20,7 @@ import {
   stoppedWords,
   targetWords,
 } from './words.ts';
-import { readSearch, type ShownFinding, type ShownSearch } from './races/search.ts';
+import { listRemarks, readSearch, type ShownFinding, type ShownSearch } from './races/search.ts';
 import { toShownRecord } from './shown-record.ts';
 
 export const junit: Reporter = {
@@ -56,7 +56,7 @@ function renderJunit(record: RunRecord): string {
       setup: setupWords(plan, results),
       ...(search === undefined
         ? { nemesis: plan.nemesis, seed: plan.seed }
-        : { tried: search.tried, noise: search.noise.join(', ') }),
+        : { tried: search.tried, noise: search.noise.join(', '), ignored: search.ignored.join(', ') }),
       ...(results.stopped === undefined ? {} : { stopped: stoppedWords(results.stopped) }),
       ...(results.notes === undefined ? {} : { notes: results.notes.join(' ') }),
       command: plan.command,
@@ -138,8 +138,9 @@ function testCases(results: RunResults, search: ShownSearch | undefined): TestCa
 }
 
 /** A warning passes, with its text as the output. */
-function findingCase({ name, sentence, remedy, place, fails }: ShownFinding): TestCase {
-  const text = [sentence, ...placeLines(place), remedy].join('\n');
+function findingCase(finding: ShownFinding): TestCase {
+  const { name, sentence, remedy, place, fails } = finding;
+  const text = [sentence, ...placeLines(place), ...listRemarks(finding), remedy].join('\n');
   const output = fails ? undefined : `Warning: ${text}`;
   return { name, seconds: 0, outcome: outcomeOf(!fails, true, sentence, text), place, output };
 }

@@ -8,7 +8,7 @@ import { problemSentence } from '../harness/history/problem-kind.ts';
 import { callWords, nodeOf, showKey } from '../harness/history/words.ts';
 import type { Reporter, RunRecord } from '../harness/store/reporter.ts';
 import { formatProblem } from '../harness/store/results.ts';
-import { readSearch, type ShownSearch } from './races/search.ts';
+import { listRemarks, readSearch, type ShownSearch } from './races/search.ts';
 import {
   describeBrokenClaim,
   causeTitle,
@@ -59,28 +59,33 @@ function raceBlocks({
   problems,
   doubts,
   noise,
+  ignored,
   notes,
 }: ShownSearch): string[] {
-  const rows = findings
-    .slice(0, FINDINGS_MAX)
-    .map(({ fails, sentence, name, place, remedy }) => [
-      fails ? 'FAIL' : 'WARNING',
-      sentence,
-      name,
-      place === undefined ? '' : placeWords(place),
-      remedy,
-    ]);
   const first = (texts: readonly string[]): readonly string[] =>
     texts.length <= ROWS_MAX
       ? texts
       : [...texts.slice(0, ROWS_MAX), `The report has ${texts.length - ROWS_MAX} more.`];
+  const items = findings.slice(0, FINDINGS_MAX).flatMap((finding) => {
+    const { fails, sentence, name, place, remedy } = finding;
+    const facts = [
+      place === undefined ? name : `${name} at ${placeWords(place)}`,
+      ...first(listRemarks(finding)),
+      `Usual remedy: ${remedy}`,
+    ];
+    return [
+      `- **${fails ? 'FAIL' : 'WARNING'}** ${escaped(sentence)}`,
+      ...facts.map((fact) => `  - ${escaped(fact)}`),
+    ];
+  });
   return [
     escaped(`${capitalized(found)}. ${tried && `Tried ${tried}.`} ${reason}`),
-    table(['Verdict', 'Finding', 'Name', 'Code', 'Usual remedy'], rows),
-    findings.length > rows.length ? `The report has ${findings.length - rows.length} more.` : '',
+    items.join('\n'),
+    findings.length > FINDINGS_MAX ? `The report has ${findings.length - FINDINGS_MAX} more.` : '',
     paragraph('Problems of the run', first(problems.map(formatProblem))),
     paragraph('Unknown', first(doubts.map(({ sentence }) => sentence))),
     paragraph(`Noise (${plural(noise.length, 'column')})`, noise.length === 0 ? [] : [noise.join(', ')]),
+    paragraph('Ignored', ignored.length === 0 ? [] : [ignored.join(', ')]),
     paragraph('Notes', first(notes)),
   ];
 }

@@ -7,12 +7,13 @@ import { capitalized, formatCount, plural } from '../../harness/base/words.ts';
 import type { Checker, Problem, Verdict } from '../../harness/history/checker.ts';
 import { SERVICES, type ServiceUse, backgroundEntries } from '../../harness/history/external/background.ts';
 import {
+  type Race,
   type RaceEntry,
   findRaceEntry,
-  listFailingFindings,
-  nameFinding,
+  groupRaces,
 } from '../../harness/history/external/race-entry.ts';
-import { RACES, type RaceFinding } from '../../harness/history/external/races.ts';
+import { RACES } from '../../harness/history/external/races.ts';
+import { formatName } from '../../harness/history/findings/key.ts';
 import type { History } from '../../harness/history/operation.ts';
 
 const withFullStop = (sentence: string): string => sentence.replace(/(?<![.!?])$/, '.');
@@ -29,14 +30,14 @@ export const races: Checker = {
 };
 
 function judge(entry: RaceEntry, history: History): Verdict {
-  const failing = listFailingFindings(entry);
+  const groups = groupRaces(entry);
+  // Each is a problem of its own, also if it follows from another, because each needs its own excuse.
+  const failing = groups.flat().filter(({ fails }) => fails);
   const doubts = listDoubts(entry, history);
-  const warnings = entry.findings
-    .filter((finding) => !failing.includes(finding))
-    .map((finding) => `Warning: ${withFullStop(finding.sentence)} (${nameFinding(finding)})`);
-  const notes = [...warnings, ...entry.notes];
+  const notes = [...groups.flatMap(describeWarnings), ...entry.notes];
   if (failing.length > 0) {
-    const more = failing.length === 1 ? '' : ` The search has ${plural(failing.length - 1, 'more finding')}.`;
+    const others = groups.filter(([{ fails }]) => fails).length - 1;
+    const more = others === 0 ? '' : ` The search has ${plural(others, 'more finding')}.`;
     const summary = withFullStop(failing[0].sentence) + more;
     return { valid: false, summary, problems: failing.map(explain), notes: [...doubts, ...notes] };
   }
@@ -47,7 +48,16 @@ function judge(entry: RaceEntry, history: History): Verdict {
   return { valid: true, summary: describeCoverage(entry), problems: [], notes, ...examined };
 }
 
-function explain({ kind, origin, sentence, remedy, statements }: RaceFinding): Problem {
+/** One note for the warnings of a cause. */
+function describeWarnings(group: readonly Race[]): string[] {
+  const told = group
+    .filter(({ fails }) => !fails)
+    .map(({ sentence, key }) => `${withFullStop(sentence)} (${formatName(key)})`);
+  const lead = group[0].fails ? `Warning with the cause of "${formatName(group[0].key)}"` : 'Warning';
+  return told.length === 0 ? [] : [`${lead}: ${told.join(' Also: ')}`];
+}
+
+function explain({ kind, origin, sentence, remedy, statements }: Race): Problem {
   const place = statements.find(({ event }) => event !== undefined && event !== 'waited')?.place;
   return {
     title: origin === '' ? capitalized(kind) : `${capitalized(kind)}: ${origin}`,
@@ -91,11 +101,12 @@ function countSchedules({ pairs }: RaceEntry): number {
 }
 
 function describeCoverage(entry: RaceEntry): string {
-  const { pairs, breaks, noise } = entry;
+  const { pairs, breaks, noise, ignored = [] } = entry;
   const independent = pairs.filter(({ state }) => state === 'independent').length;
   return (
     `Tried ${plural(pairs.length, 'pair')} of requests (${formatCount(independent)} independent) in ` +
     `${plural(countSchedules(entry), 'schedule')}, and broke ${plural(breaks, 'connection')}. ` +
-    (noise.length === 0 ? 'No column was treated as noise.' : `Treated as noise: ${noise.join(', ')}.`)
+    (noise.length === 0 ? 'No column was treated as noise.' : `Treated as noise: ${noise.join(', ')}.`) +
+    (ignored.length === 0 ? '' : ` Ignored: ${ignored.join(', ')}.`)
   );
 }

@@ -8,5 +8,5 @@ export type {
   SuiteConfig,
   SuiteTest,
 } from '../suite/config.ts';
-export type { EntryState, EntryVerdict, Finding, Gate } from '../suite/gate.ts';
+export type { EntryState, EntryVerdict, Gate, GateFinding as Finding } from '../suite/gate.ts';
 export { type VerifyOptions, verifyTarget } from './verify.ts';

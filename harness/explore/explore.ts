@@ -4,7 +4,8 @@
  */
 import { messageOf, UsageError } from '../base/errors.ts';
 import { defined } from '../base/json.ts';
-import { fatalName, isKnownFailure } from '../history/failure-name.ts';
+import { fatalName } from '../history/failure-name.ts';
+import { isKnownFailure } from '../history/findings/finding.ts';
 import type { Evaluator, Extras, Failure, Outcome } from './evaluate/evaluate.ts';
 import { listPlannedKinds } from './findings/scenarios.ts';
 import type { Triage } from './findings/triage.ts';

@@ -86,6 +86,11 @@ const habitsShape = z.strictObject({
   impatience: z.strictObject({ share: z.number().min(0).max(1), lateMs: z.number().min(0) }).exactOptional(),
 } satisfies FieldShapes<Habits>);
 
+export const relatedNamesShape = z.object({
+  formerNames: z.array(z.string()).optional(),
+  cause: z.string().optional(),
+});
+
 const racesShape = z.strictObject({
   budgetMs: z.number().positive(),
   record: z.union([z.string().min(1), z.literal(true)]).exactOptional(),
@@ -95,6 +100,7 @@ const racesShape = z.strictObject({
     .refine(({ index, count }) => index <= count, '"index" must not be greater than "count"')
     .exactOptional(),
   strict: z.boolean().exactOptional(),
+  mustChange: z.array(z.string()).exactOptional(),
 } satisfies FieldShapes<RaceSettings>);
 
 /** A scenario is stricter about the sizes, because it will be run. A stored plan must load whatever the limits are. */

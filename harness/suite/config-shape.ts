@@ -16,7 +16,7 @@ import { only } from '../external/shape.ts';
 import { DURATION, FLAG, type OptionType, choice, isText } from '../plan/option-types.ts';
 import { OPTION_ROWS, type OptionName } from '../plan/options.ts';
 import type { KnownFailure, Profile, RaceOptions, SuiteConfig, SuiteTest } from './config.ts';
-import { checkerInName, parseFindingName } from '../history/failure-name.ts';
+import { parseName } from '../history/findings/key.ts';
 
 export const DEFAULT_PROFILE = 'default';
 
@@ -100,8 +100,7 @@ const KNOWN = only({
   variant: TEXT.optional(),
   failure: each(
     "one kind of failure as the summary names it, such as 'linearizable: stale read' (a whole claim cannot be excused)",
-    (value) =>
-      isText(value) && (/^[^:]+: \S/.test(value) || isFatal(checkerInName(parseFindingName(value).failure))),
+    (value) => isText(value) && (/^[^:]+: \S/.test(value) || isFatal(parseName(value, 'user').check)),
   ),
   reason: kind('the reason why the failure is accepted, such as the URL of its issue', isText),
   expires: kind("an expiry date, such as '2027-03-01'", (value) => z.iso.date().safeParse(value).success),
@@ -170,6 +169,11 @@ export function findConfig(given = '.'): string {
   throw new UsageError(
     `there is no configuration ${candidates[0]}; pass its path, or create one with: npx splitbrain init`,
   );
+}
+
+/** Whether the working directory has a configuration. */
+export function hasConfig(): boolean {
+  return FILES.some((name) => existsSync(name));
 }
 
 export async function loadConfig(file: string): Promise<SuiteConfig> {

@@ -4,7 +4,7 @@
  */
 import { didYouMean } from '../base/errors.ts';
 import type { FaultFamily } from '../cluster/fault.ts';
-import { parseFindingName } from '../history/failure-name.ts';
+import { formatFailure, parseName } from '../history/findings/key.ts';
 
 interface Typo {
   readonly message: string;
@@ -14,8 +14,8 @@ interface Typo {
 const MALFORMED = / \[.*\] (?:under|without)\b[^\]]*$/;
 
 export function findFaultTypo(name: string, families: readonly FaultFamily[]): Typo | undefined {
-  const { failure, triggers } = parseFindingName(name);
-  if (MALFORMED.test(failure)) {
+  const key = parseName(name, 'user');
+  if (MALFORMED.test(formatFailure(key))) {
     const forms = '"without faults", or faults as in "under kill and pause or statements:reply"';
     return { message: `after the brackets of "${name}", expected ${forms}`, isCertain: true };
   }
@@ -25,10 +25,10 @@ export function findFaultTypo(name: string, families: readonly FaultFamily[]): T
   ]);
   const isExplicit = (fault: string): boolean =>
     families.some((family) => family.explicit !== undefined && fault.startsWith(`${family.name}:`));
-  const unknown = triggers.flat().find((fault) => !names.includes(fault) && !isExplicit(fault));
+  const unknown = key.triggers?.flat().find((fault) => !names.includes(fault) && !isExplicit(fault));
   if (unknown === undefined) return undefined;
   const hint = didYouMean(unknown, names);
-  const isCertain = failure.endsWith(']') || unknown.includes(':');
+  const isCertain = key.origin !== undefined || unknown.includes(':');
   if (hint === '' && !isCertain) return undefined;
   return { message: `there is no fault "${unknown}"${hint}; splitbrain list shows all faults`, isCertain };
 }

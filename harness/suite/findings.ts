@@ -7,23 +7,17 @@ import { sum } from '../base/collections.ts';
 import { plural } from '../base/words.ts';
 import { fromHere, quoted } from '../base/shell.ts';
 import { RUN_FILES } from '../store/directory.ts';
-import type { Finding } from './gate.ts';
+import type { GateFinding } from './gate.ts';
 import type { BaseLine, FindingLine, Header, JournalEntry, KeptLine, Line, RunLine } from './journal.ts';
-import { type RunPart, createSplitter, rankRepro } from './split-runs.ts';
+import { type RunPart, createSplitter, rankRepro, readFinding } from './split-runs.ts';
 import { RACES } from '../history/external/races.ts';
-import {
-  checkerInName,
-  isKnownFailure,
-  matchesFailure,
-  omitsOrigin,
-  parseFindingName,
-  withoutPlace,
-} from '../history/failure-name.ts';
+import { type Finding, groupByCause, isNamed, isSameFinding, listKeys } from '../history/findings/finding.ts';
+import { covers, formatFailure, parseName, withoutPlace } from '../history/findings/key.ts';
 
 type Rules = Pick<Header, 'entries' | 'known' | 'oldFailures'>;
 
 /** The runs of one entry that failed in the same way. */
-export interface FailedRuns extends Pick<Finding, 'failure' | 'status' | 'blocks' | 'note'> {
+export interface FailedRuns extends Pick<GateFinding, 'failure' | 'status' | 'blocks' | 'note'> {
   readonly entry: number;
   readonly runs: readonly RunPart[];
   readonly finding?: FindingLine | undefined;
@@ -32,20 +26,20 @@ export interface FailedRuns extends Pick<Finding, 'failure' | 'status' | 'blocks
 /** The kind of failure by which a failed run is grouped, and the run's status before it is tried on the base commit. */
 export function leadOf(
   rules: Rules,
-  run: Pick<RunLine, 'entry' | 'failures' | 'faultKinds'>,
-): Pick<Finding, 'failure' | 'status'> {
+  run: RunFacts & Pick<RunLine, 'failures'>,
+): Pick<GateFinding, 'failure' | 'status'> {
   const { entry, failures = [] } = run;
   const { kind, caughtBy } = rules.entries[entry];
   const [first = 'no problem named'] = failures;
   if (kind === 'caught') {
     const catching = failures.find(
-      (failure) => caughtBy === undefined || checkerInName(failure) === caughtBy,
+      (failure) => caughtBy === undefined || parseName(failure).check === caughtBy,
     );
     // A variant that fails in another way may be broken by accident, and so proves nothing about its checker.
     return { failure: catching ?? first, status: catching === undefined ? 'failed' : 'caught' };
   }
   const strange =
-    failures.find((failure) => isKept(rules.entries[entry], failure)) ??
+    failures.find((failure) => isKept(rules.entries[entry], readFinding(run, failure))) ??
     failures.find((failure) => knownAs(rules, run, failure) === undefined);
   return {
     failure: strange ?? first,
@@ -53,23 +47,24 @@ export function leadOf(
   };
 }
 
-type RunFaults = Pick<RunLine, 'entry' | 'faultKinds'>;
+type RunFacts = Pick<RunLine, 'entry' | 'faultKinds' | 'findings'>;
 
-function knownAs(rules: Rules, run: RunFaults, failure: string): Header['known'][number] | undefined {
-  return isKept(rules.entries[run.entry], failure) ? undefined : findKnown(rules, run, failure);
+function knownAs(rules: Rules, run: RunFacts, failure: string): Header['known'][number] | undefined {
+  const finding = readFinding(run, failure);
+  return isKept(rules.entries[run.entry], finding) ? undefined : findKnown(rules, run, finding);
 }
 
-function findKnown({ known }: Rules, run: RunFaults, failure: string): Header['known'][number] | undefined {
+function findKnown({ known }: Rules, run: RunFacts, finding: Finding): Header['known'][number] | undefined {
   return known.find(
     ({ entries, failures }) =>
-      entries.includes(run.entry) && isKnownFailure(failures, failure, run.faultKinds),
+      entries.includes(run.entry) && failures.some((name) => isNamed(finding, name, run.faultKinds)),
   );
 }
 
 /** Whether this may be the failure that a regression guards against. Nothing excuses that one. */
-export function isKept({ kind, kept }: JournalEntry, failure: string): boolean {
-  const names = [failure, withoutPlace(failure), checkerInName(failure)];
-  return kind === 'regression' && (kept === undefined || names.includes(kept.failure));
+export function isKept({ kind, kept }: JournalEntry, finding: Finding): boolean {
+  const keys = listKeys(finding).flatMap((key) => [key, withoutPlace(key), { check: key.check }]);
+  return kind === 'regression' && (kept === undefined || keys.map(formatFailure).includes(kept.failure));
 }
 
 /** A known failure without its message excuses one bug. If it fits several messages, any of them may be new. */
@@ -77,11 +72,13 @@ function withoutAmbiguous(rules: Rules, runs: readonly RunLine[]): Rules {
   const known = rules.known.map((one) => {
     const own = runs.filter(({ entry }) => one.entries.includes(entry));
     const isClear = (name: string): boolean => {
-      const { failure } = parseFindingName(name);
-      const fitting = own.flatMap(({ failures = [], faultKinds }) =>
-        failures.filter((full) => omitsOrigin(failure, full) && matchesFailure(name, full, faultKinds)),
+      if (parseName(name, 'user').origin !== undefined) return true;
+      const fitting = own.flatMap((run) =>
+        (run.failures ?? [])
+          .map((failure) => readFinding(run, failure))
+          .filter((finding) => finding.key.origin !== undefined && isNamed(finding, name, run.faultKinds)),
       );
-      return new Set(fitting.map(withoutPlace)).size < 2;
+      return new Set(fitting.map(({ key }) => formatFailure(withoutPlace(key)))).size < 2;
     };
     return { ...one, failures: one.failures.filter(isClear) };
   });
@@ -89,16 +86,16 @@ function withoutAmbiguous(rules: Rules, runs: readonly RunLine[]): Rules {
 }
 
 /** Explains a failure that blocks although `knownFailures` seems to list it. */
-function explainUnexcused(rules: Rules, run: RunFaults, failure: string): string {
-  if (findKnown(rules, run, failure) === undefined) {
+function explainUnexcused(rules: Rules, run: RunFacts, finding: Finding): string {
+  if (findKnown(rules, run, finding) === undefined) {
     const other = rules.known
       .flatMap(({ entries, failures }) => (entries.includes(run.entry) ? failures : []))
-      .find((name) => matchesFailure(parseFindingName(name).failure, failure));
+      .find((name) => covers({ ...parseName(name, 'user'), triggers: undefined }, finding.key));
     return other === undefined
       ? ''
       : `knownFailures has "${other}", but these runs did not have those faults.`;
   }
-  return isKept(rules.entries[run.entry], failure)
+  return isKept(rules.entries[run.entry], finding)
     ? 'knownFailures does not excuse the failure of a regression. Fix the bug, or remove the file.'
     : 'The name in knownFailures matches several different failures. Use the full name, with its message in brackets.';
 }
@@ -136,7 +133,7 @@ export function groupFailures(given: Rules, runs: readonly RunLine[], lines: rea
     return {
       ...group,
       blocks: true,
-      note: explainUnexcused(given, run, failure),
+      note: explainUnexcused(given, run, readFinding(run, failure)),
       ...againstBase(rules, group, own),
     };
   });
@@ -149,10 +146,11 @@ function againstBase(rules: Rules, { runs }: FailedRuns, tries: readonly BaseLin
   if (tried === 0) return doubt === undefined ? {} : { note: `Not rerun on the base commit: ${doubt}.` };
   const share = `${same} of ${plural(tried, 'run')} repeated on the base commit failed in the same way`;
   if (2 * same < tried) return { status: 'new', note: `New: ${share}.` };
-  const seen = new Set(tries.flatMap((line) => line.seen).map(withoutPlace));
-  const unseen = runs
-    .flatMap((run) => run.failures?.filter((failure) => knownAs(rules, run, failure) === undefined) ?? [])
-    .find((failure) => !seen.has(withoutPlace(failure)));
+  const seen = tries.flatMap((line) => line.seen).map((name) => parseName(name));
+  const isNew = (run: RunPart, failure: string): boolean =>
+    knownAs(rules, run, failure) === undefined &&
+    !seen.some((key) => isSameFinding(readFinding(run, failure), key));
+  const unseen = runs.flatMap((run) => run.failures?.filter((failure) => isNew(run, failure)) ?? []).at(0);
   if (unseen !== undefined)
     return { status: 'new', note: `Partly new: the base commit did not show "${unseen}".` };
   const why = rules.oldFailures === 'block' ? "oldFailures is not 'report'" : doubt;
@@ -160,7 +158,7 @@ function againstBase(rules: Rules, { runs }: FailedRuns, tries: readonly BaseLin
   return { status: 'old', blocks: why !== undefined, note: `Old: ${share}.${blocking}` };
 }
 
-const ORDER: readonly Finding['status'][] = ['new', 'failed', 'old', 'known', 'caught'];
+const ORDER: readonly GateFinding['status'][] = ['new', 'failed', 'old', 'known', 'caught'];
 
 /** Joins the groups of all entries of a target. */
 export function findingsOf(
@@ -168,7 +166,7 @@ export function findingsOf(
   groups: readonly FailedRuns[],
   lines: readonly Line[],
   store: string,
-): Finding[] {
+): GateFinding[] {
   const keyOf = ({ entry, seed }: RunLine | KeptLine): string => `${entry} ${seed}`;
   const kept = new Map(lines.filter((line) => line.line === 'kept').map((line) => [keyOf(line), line]));
   const findKept = (run: RunPart): KeptLine | FindingLine | undefined => {
@@ -183,12 +181,12 @@ export function findingsOf(
   const alike = Map.groupBy(groups, ({ entry, failure, finding, status, blocks }) =>
     JSON.stringify([entries[entry].target, entries[entry].variant, finding?.name ?? failure, status, blocks]),
   );
-  const findings = [...alike.values()].map((same): Finding => {
+  const findings = [...alike.values()].map((same): Listed => {
     const [{ failure, finding, status, blocks, note }] = same;
     const runs = same.flatMap((group) => group.runs);
     const example = runs.reduce((best, run) => (sizeOf(run) < sizeOf(best) ? run : best));
     const entry = entries[example.entry];
-    return {
+    const shown: GateFinding = {
       targetName: entry.targetName,
       variant: entry.variant,
       failure,
@@ -205,9 +203,32 @@ export function findingsOf(
       entries: same.map((group) => entries[group.entry].name),
       ...exampleOf(entry, example, findKept(example), store),
     };
+    return { ...readFinding(example, failure), target: entry.target, shown };
   });
-  const rank = ({ blocks, status }: Finding): number => (blocks ? 0 : ORDER.length) + ORDER.indexOf(status);
-  return findings.sort((left, right) => rank(left) - rank(right));
+  const rank = ({ blocks, status }: GateFinding): number =>
+    (blocks ? 0 : ORDER.length) + ORDER.indexOf(status);
+  return linkFollowers(findings).sort((left, right) => rank(left) - rank(right));
+}
+
+interface Listed extends Finding {
+  readonly target: string;
+  readonly shown: GateFinding;
+}
+
+/** Only findings with the same status share an entry, so that a new one never stands under an excused one. */
+function linkFollowers(findings: readonly Listed[]): GateFinding[] {
+  const alike = Map.groupBy(findings, ({ target, shown }) =>
+    // Findings that differ only in their faults have different causes.
+    JSON.stringify([target, shown.variant, shown.status, shown.blocks, shown.name]),
+  );
+  return [...alike.values()]
+    .flatMap((own) => groupByCause(own))
+    .flatMap((group) => {
+      const [first, ...others] = group.map(({ shown }) => shown);
+      if (others.length === 0) return first;
+      const followers = others.map(({ failure, sentence }) => ({ failure, sentence }));
+      return [{ ...first, followers }, ...others.map((other) => ({ ...other, shownUnder: first.failure }))];
+    });
 }
 
 function exampleOf(
@@ -215,7 +236,7 @@ function exampleOf(
   run: RunLine,
   kept: KeptLine | FindingLine | undefined,
   store: string,
-): Pick<Finding, 'sentence' | 'seed' | 'directory' | 'report' | 'repro' | 'shrunk' | 'command'> {
+): Pick<GateFinding, 'sentence' | 'seed' | 'directory' | 'report' | 'repro' | 'shrunk' | 'command'> {
   const { seed, sentence = '' } = run;
   const place = kept?.directory ?? run.directory;
   const command = commandFor(entry, seed);
@@ -226,7 +247,7 @@ function exampleOf(
   const replay = hasRepro ? quoted(path(RUN_FILES.repro)) : `${quoted(path(''))} --runtime ${entry.runtime}`;
   const [name = ''] = run.failures ?? [];
   const finding =
-    checkerInName(name) === RACES && entry.kind !== 'regression' ? ` --finding ${quoted(name)}` : '';
+    parseName(name).check === RACES && entry.kind !== 'regression' ? ` --finding ${quoted(name)}` : '';
   return {
     sentence,
     seed,

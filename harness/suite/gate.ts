@@ -1,8 +1,8 @@
 /** The verdict of a suite as data. `gate.json` holds it, and the terminal, the page, Markdown and JUnit show it. */
 import type { AssertionCount } from '../explore/coverage/tally.ts';
-import type { Joinable } from '../explore/findings/join.ts';
 import type { Validity } from '../history/checker.ts';
 import type { CodePlace } from '../history/code-place.ts';
+import type { Sightings } from '../history/findings/finding.ts';
 
 /** The worst state first. `valid` is the verdict that the state gives the gate. */
 export const ENTRY_STATES = {
@@ -44,16 +44,20 @@ export interface EntryVerdict {
 }
 
 /** The runs of one target that failed in the same way, in all entries and shards. */
-export interface Finding {
+export interface GateFinding {
   readonly targetName: string;
   readonly variant?: string | undefined;
   /** Checker, kind of problem, and for some kinds a message or a place in brackets. */
   readonly failure: string;
   /** Present if a search that keeps going has found it: `failure` with its faults, as `knownFailures` takes it. */
   readonly name?: string;
-  readonly faults?: Pick<Joinable, 'needs' | 'triggers' | 'isProved'>;
+  readonly faults?: Pick<Sightings, 'needs' | 'triggers' | 'isProved'>;
   /** Other kinds that the same runs have shown. */
   readonly also: readonly string[];
+  /** Present if reports show it under that other finding, which has the same cause and the same status. */
+  readonly shownUnder?: string;
+  /** The findings that reports show under this one. */
+  readonly followers?: readonly Pick<GateFinding, 'failure' | 'sentence'>[];
   /** `failed`: it was not tried on a base. */
   readonly status: 'failed' | 'new' | 'old' | 'known' | 'caught';
   readonly blocks: boolean;
@@ -84,7 +88,7 @@ export interface Gate {
   /** The worst first. */
   readonly entries: readonly EntryVerdict[];
   /** Those that block come first. */
-  readonly findings: readonly Finding[];
+  readonly findings: readonly GateFinding[];
   /** Shards that are missing, cut off or foreign. Each makes the gate red. */
   readonly problems: readonly string[];
   /** Remarks that change no verdict. */

@@ -16,7 +16,7 @@ import { POINT_KINDS } from '../explore/coverage/tally.ts';
 import { makeDirectory } from '../store/directory.ts';
 import { entriesOf, isRunName } from '../store/list.ts';
 import { version } from '../base/version.ts';
-import { shownShape } from '../store/shapes.ts';
+import { relatedNamesShape, shownShape } from '../store/shapes.ts';
 import { tryParseJson } from '../base/attempt.ts';
 
 /** Raise this when an older version could not read the file. Files of all versions must stay readable. */
@@ -126,7 +126,9 @@ const runShape = z.object({
   /** Why the run did not pass. */
   sentence: z.string().optional(),
   /** For each failure of a search for races: its own sentence, and the pairs of requests that have shown it. */
-  findings: z.record(z.string(), z.object({ sentence: z.string(), pairs: z.array(texts) })).optional(),
+  findings: z
+    .record(z.string(), relatedNamesShape.extend({ sentence: z.string(), pairs: z.array(texts) }))
+    .optional(),
   /** Why a search for races that has failed could not have passed either. */
   doubt: z.string().optional(),
   /** Older journals have this in place of `shown`: why the run of a regression does not count. */

@@ -13,7 +13,8 @@ import { ENTRY_STATES, type EntryState, type EntryVerdict, type Gate } from './g
 import type { Header } from './journal.ts';
 import { judgeEntry } from './judge-entry.ts';
 import { assertionsOf, unreachedNotes } from './reach.ts';
-import { matchesFailure } from '../history/failure-name.ts';
+import { readFinding } from './split-runs.ts';
+import { isNamed } from '../history/findings/finding.ts';
 
 const STATES = Object.keys(ENTRY_STATES) as EntryState[];
 
@@ -96,7 +97,9 @@ function goneFailures(
     const gone = failures.filter(
       (kind) =>
         runs > 0 &&
-        !own.some((run) => run.failures?.some((name) => matchesFailure(kind, name, run.faultKinds))),
+        !own.some((run) =>
+          run.failures?.some((name) => isNamed(readFinding(run, name), kind, run.faultKinds)),
+        ),
     );
     return gone.map(
       (kind) =>

@@ -2,9 +2,11 @@
 import { join } from 'node:path';
 import { UsageError } from '../base/errors.ts';
 import type { CodePlace } from '../history/code-place.ts';
-import { failureName, matchesFailure } from '../history/failure-name.ts';
+import { failureName } from '../history/failure-name.ts';
+import { isKnownFailure } from '../history/findings/finding.ts';
+import { parseName } from '../history/findings/key.ts';
 import { readResults } from '../store/shapes.ts';
-import type { Finding, Gate } from './gate.ts';
+import type { GateFinding, Gate } from './gate.ts';
 
 export function placedGate(gate: Gate, store: string): Gate {
   return {
@@ -13,14 +15,14 @@ export function placedGate(gate: Gate, store: string): Gate {
   };
 }
 
-function placeOf({ directory, failure, status }: Finding, store: string): CodePlace | undefined {
+function placeOf({ directory, failure, status }: GateFinding, store: string): CodePlace | undefined {
   if (directory === undefined || status === 'caught') return undefined;
+  const { check, kind } = parseName(failure);
   try {
     const alike = readResults(join(store, directory)).checks.flatMap(({ checker, problems }) =>
       // A run that ended its process has no kind in the name of its failure.
-      problems.filter(
-        (problem) =>
-          matchesFailure(checker, failure) || matchesFailure(failure, failureName(checker, problem)),
+      problems.filter((problem) =>
+        kind === undefined ? checker === check : isKnownFailure([failure], failureName(checker, problem)),
       ),
     );
     return alike.at(0)?.place;

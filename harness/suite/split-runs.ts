@@ -4,12 +4,19 @@
  * and the lists of all shards are joined. Counts come from the runs, so a shard that was repeated counts once.
  */
 import { joinFindings } from '../explore/findings/join.ts';
+import { type Finding, decodeFinding } from '../history/findings/finding.ts';
+import { formatName } from '../history/findings/key.ts';
 import type { FindingLine, Line, RunLine } from './journal.ts';
 
 export interface RunPart extends RunLine {
   /** The run of which this is a part. */
   readonly whole?: RunLine;
   readonly finding?: FindingLine;
+}
+
+/** One of the run's `failures`, with what else its line knows of it. */
+export function readFinding({ findings }: Pick<RunLine, 'findings'>, failure: string): Finding {
+  return decodeFinding(failure, findings?.[failure]);
 }
 
 /** Lower is better: the size of a shrunk repro, then a run with a report, then any stored run. */
@@ -25,7 +32,9 @@ export function rankRepro({
 /** @param lines those of all journals of one suite */
 export function createSplitter(lines: readonly Line[] = []): (run: RunLine) => RunPart[] {
   const listed = lines.filter((line) => line.line === 'finding').sort((a, b) => rankRepro(a) - rankRepro(b));
-  const joined = [...Map.groupBy(listed, ({ entry }) => entry).values()].flatMap((own) => joinFindings(own));
+  const joined = [...Map.groupBy(listed, ({ entry }) => entry).values()]
+    .flatMap((own) => joinFindings(own.map((line) => ({ ...line, ...decodeFinding(line.failure) }))))
+    .map((finding) => ({ ...finding, name: formatName(finding.key) }));
   const byRun = Map.groupBy(
     joined.flatMap((finding) => finding.seeds.map((seed) => ({ finding, seed }))),
     ({ finding, seed }) => `${finding.entry} ${seed}`,

@@ -2,28 +2,16 @@
 import { quoted } from '../../harness/base/shell.ts';
 import { formatList, plural } from '../../harness/base/words.ts';
 import type { CodePlace } from '../../harness/history/code-place.ts';
+import type { Sightings } from '../../harness/history/findings/finding.ts';
 import type { Recipe } from '../../harness/store/reporter.ts';
+import type { Gate, GateFinding } from '../../harness/suite/gate.ts';
 
 /** Failures that have one check, one place in the code, and need the same kinds of fault. */
-export interface SearchFinding {
+export interface SearchFinding extends Sightings {
   /** Unique in its search, and what `--known-failure` takes. */
   readonly name: string;
   /** The name of the failure, without the faults. */
   readonly failure: string;
-  /** The number of runs that showed it. */
-  readonly runs: number;
-  /** The seeds of those runs. */
-  readonly seeds?: readonly string[] | undefined;
-  /** Kinds of fault, such as `statements:reply`. Empty if it occurs without faults. */
-  readonly needs: readonly string[];
-  /** Present if several sets of faults each trigger it. `needs` then has the faults of all. */
-  readonly triggers?: readonly (readonly string[])[] | undefined;
-  /** Other failures of the same check that came with it. */
-  readonly also?: readonly string[] | undefined;
-  /** Whether reruns have shown that it needs them. Otherwise they are only the kinds that all its runs had. */
-  readonly isProved: boolean;
-  /** The time of the search at which it first showed. */
-  readonly afterMs: number;
   /** Its smallest repro and its report. Absent if the run could not be saved. */
   readonly example?: FoundFailure | undefined;
 }
@@ -79,7 +67,7 @@ export interface FoundFailure {
 type ReproSize = Pick<NonNullable<FoundFailure['shrunk']>, 'operations' | 'faults' | 'unchanged' | 'recipe'>;
 
 /** `needs kill and pause`. Without a proof it says only what was seen. */
-export function describeNeeds(finding: Pick<SearchFinding, 'needs' | 'triggers' | 'isProved'>): string {
+export function describeNeeds(finding: Pick<Sightings, 'needs' | 'triggers' | 'isProved'>): string {
   const { needs, triggers = [needs], isProved } = finding;
   if (needs.length === 0) return isProved ? 'needs no fault' : 'no fault in common (not proved)';
   const faults = triggers.map(formatList).join(', or ');
@@ -91,6 +79,15 @@ export function describeSize({ shrunk }: { readonly shrunk?: ReproSize | undefin
   if (shrunk === undefined || shrunk.unchanged) return 'not shrunk';
   if (shrunk.recipe !== undefined) return 'a recipe';
   return `${plural(shrunk.operations, 'operation')}, ${plural(shrunk.faults, 'fault')}`;
+}
+
+/** The findings of a suite that get an entry: one for each cause. */
+export function listCauses({ findings }: Gate): GateFinding[] {
+  return findings.filter(({ shownUnder }) => shownUnder === undefined);
+}
+
+export function describeFollowers({ followers = [] }: GateFinding): string[] {
+  return followers.map(({ failure, sentence }) => `Same cause: ${failure}: ${sentence}`);
 }
 
 export function formatKnownFlag(name: string): string {

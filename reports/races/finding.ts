@@ -7,7 +7,7 @@ import { codeFrame } from '../html/code-frame.ts';
 import { markup, scrolling, type Child, type Markup } from '../html/markup.ts';
 import { badge, verdictClass } from '../html/sections.ts';
 import { cut } from '../words.ts';
-import { describePair, type ShownFinding } from './search.ts';
+import { IF_BOOKKEEPING, type NamedRace, type ShownFinding, describePair, formatIgnore } from './search.ts';
 
 const ROWS_MAX = 10;
 const VALUE_MAX = { differing: 2000, other: 60 };
@@ -23,23 +23,43 @@ const EVENTS = {
 const OUTCOMES = { ok: 'succeeded', refused: 'was refused', failed: 'failed' };
 
 export function findingCard(finding: ShownFinding): Markup {
-  const { number, sentence, name, requests, pairs, rows, remedy, fails, place } = finding;
+  const { number, sentence, name, requests, pairs, remedy, fails, place, followers } = finding;
   const others = pairs.filter((pair) => describePair(pair.toSorted()) !== describePair(requests.toSorted()));
-  const sides =
-    requests.length === 1 ? ['Connection broken', 'Without a fault'] : ['At once', 'One after the other'];
   return markup`
     <article class="problem ${verdictClass(fails ? false : 'unknown')}" id="finding-${number}">
       <h3>${number}. ${withCode(sentence)}</h3>
       <p>${findingBadge(finding)} <code>${name}</code></p>
-      ${others.length === 0 ? '' : markup`<p>Same cause: ${others.map(describePair).join('; ')}.</p>`}
-      ${rows.map((difference) => rowsTable(difference, sides))}
+      ${others.length === 0 ? '' : markup`<p>Also shown by: ${others.map(describePair).join('; ')}.</p>`}
+      ${dataFigures(finding)}
+      ${followers.length === 0 ? '' : followerList(followers)}
       ${statementsFigure(finding)}
       ${codeFrame(place, Infinity, `sent the statement that was ${requests.length === 1 ? 'broken off' : 'held'}`)}
       <p class="remedy"><strong>Usual remedy:</strong> ${withCode(remedy)}</p>
     </article>`;
 }
 
-export function findingBadge({ fails }: ShownFinding): Markup {
+function followerList(followers: readonly NamedRace[]): Markup {
+  const items = followers.map(
+    (race) => markup`<li><p>${findingBadge(race)} <code>${race.name}</code></p>
+      <p>${withCode(race.sentence)}</p>${dataFigures(race)}</li>`,
+  );
+  return markup`<h4>With the same cause <span class="hint">A known failure excuses only its own name.</span></h4>
+    <ul class="followers">${items}</ul>`;
+}
+
+function dataFigures(race: NamedRace): Child {
+  const sides =
+    race.requests.length === 1
+      ? ['Connection broken', 'Without a fault']
+      : ['At once', 'One after the other'];
+  const line = formatIgnore(race);
+  return [
+    race.rows.map((difference) => rowsTable(difference, sides)),
+    line && markup`<p class="hint">${IF_BOOKKEEPING} <code>${line}</code></p>`,
+  ];
+}
+
+export function findingBadge({ fails }: NamedRace): Markup {
   return fails ? badge(false, true) : badge('unknown', true, 'WARNING');
 }
 
@@ -84,10 +104,11 @@ function rowsTable(
 function statementsFigure(finding: ShownFinding): Markup {
   const { requests, outcomes, statements } = finding;
   const heads = requests.map((request, by) => {
-    const { type, message } = outcomes[by];
+    const { type, message, exception } = outcomes[by];
     const instance = statements.find((statement) => statement.by === by)?.instance;
     return markup`<p><strong>${label(by)}: ${request}</strong>${instance && ` on ${instance}`}
-      ${OUTCOMES[type]}${message && `: ${cut(message, VALUE_MAX.differing)}`}</p>`;
+      ${OUTCOMES[type]}${message && `: ${cut(message, VALUE_MAX.differing)}`}
+      ${exception && markup`<code class="exception">${cut(exception, VALUE_MAX.differing)}</code>`}</p>`;
   });
   const items = splitIntoRuns(finding).map(({ isRelated, run }) => {
     const shown = run.map(statementItem);

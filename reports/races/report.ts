@@ -21,10 +21,11 @@ const RULE = `Two requests that run at once must leave the data as they would on
   connection broken at each write and commit. Each finding has occurred again after a fresh start.`;
 const NOISE =
   'These columns differ between equal serial runs, so a race that shows only in them is not found.';
+const IGNORED = "The target's ignore names this data, so a race that shows only in it is not found.";
 
 export function renderRacesPage(record: RunRecord, search: ShownSearch): string {
   const { plan, results } = record;
-  const { findings, doubts, noise, notes } = search;
+  const { findings, doubts, noise, ignored, notes } = search;
   const problems = search.problems.map(
     (problem) =>
       markup`<h3>${problemSentence(problem)}</h3><pre>${problem.explanation}</pre>${codeFrame(problem.place)}`,
@@ -32,13 +33,14 @@ export function renderRacesPage(record: RunRecord, search: ShownSearch): string 
   const doubtItems = doubts.map(
     ({ sentence }, at) => markup`<li id="doubt-${at + 1}">${withCode(sentence)}</li>`,
   );
-  const noiseItems = noise.map((column) => markup`<li><code>${column}</code></li>`);
+  const codeItem = (name: string): Markup => markup`<li><code>${name}</code></li>`;
   const all: [id: string, title: string, content: Child][] = [
     ['findings', 'Findings', findings.length === 0 ? undefined : findings.map(findingCard)],
     ['problems', 'Problems of the run', problems.length === 0 ? undefined : problems],
     ['pairs', 'Pairs', pairsGrid(search)],
     ['doubts', 'What is unknown', list(doubtItems)],
-    ['noise', `Noise: ${plural(noise.length, 'column')}`, list(noiseItems, NOISE)],
+    ['noise', `Noise: ${plural(noise.length, 'column')}`, list(noise.map(codeItem), NOISE)],
+    ['ignored', 'Ignored', list(ignored.map(codeItem), IGNORED)],
     ['notes', 'Notes', list(notes.map((note) => markup`<li>${withCode(note)}</li>`))],
   ];
   const sections = all.filter(([, , content]) => content !== undefined);

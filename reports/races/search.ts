@@ -2,29 +2,32 @@
 import { formatList, plural } from '../../harness/base/words.ts';
 import type { Problem } from '../../harness/history/checker.ts';
 import type { CodePlace } from '../../harness/history/code-place.ts';
-import {
-  findRaceEntry,
-  listFailingFindings,
-  nameFinding,
-} from '../../harness/history/external/race-entry.ts';
-import { RACES, type RaceFinding, type RaceReport } from '../../harness/history/external/races.ts';
+import { type Race, findRaceEntry, groupRaces } from '../../harness/history/external/race-entry.ts';
+import { RACES, type RaceReport } from '../../harness/history/external/races.ts';
+import { formatName } from '../../harness/history/findings/key.ts';
 import type { RunRecord } from '../../harness/store/reporter.ts';
 import { groupProblems } from '../story.ts';
 
-export interface ShownFinding extends RaceFinding {
-  /** Its position in the reports, from 1. */
-  readonly number: number;
+export interface NamedRace extends Race {
   /** As `knownFailures` accepts it. */
   readonly name: string;
-  /** Whether it fails the run. A warning does in a strict search. */
-  readonly fails: boolean;
-  /** The user's line behind the statement that was held or broken. */
-  readonly place: CodePlace | undefined;
 }
 
-export interface ShownSearch extends RaceReport {
+/** One entry of the reports: a cause, with the findings that follow from it. */
+export interface ShownFinding extends NamedRace {
+  /** Its position in the reports, from 1. */
+  readonly number: number;
+  /** The user's line behind the statement that was held or broken. */
+  readonly place: CodePlace | undefined;
+  readonly followers: readonly NamedRace[];
+  /** For each request that has failed with one: `pay threw TypeError: …`. */
+  readonly exceptions: readonly string[];
+}
+
+export interface ShownSearch extends Omit<RaceReport, 'findings'> {
   /** Failures before warnings. */
   readonly findings: readonly ShownFinding[];
+  readonly ignored: readonly string[];
   /** `2 failures and 1 warning`. */
   readonly found: string;
   /** The pairs, schedules and broken connections, in words. Empty if the run ended before its report. */
@@ -50,16 +53,8 @@ export function readSearch({ plan, results, history }: RunRecord): ShownSearch |
   if (plan.races === undefined) return undefined;
   const entry = findRaceEntry(history);
   const report = entry ?? NO_REPORT;
-  const failing = listFailingFindings(report);
-  const findings = report.findings
-    .toSorted((a, b) => Number(a.severity === 'warning') - Number(b.severity === 'warning'))
-    .map((finding, at) => ({
-      ...finding,
-      number: at + 1,
-      name: nameFinding(finding),
-      fails: failing.includes(finding),
-      place: finding.statements.find(({ event, place }) => event && event !== 'waited' && place)?.place,
-    }));
+  const findings = groupRaces(report).map((group, at) => toShownFinding(group, at + 1));
+  const failing = findings.filter(({ fails }) => fails);
   const counts = Object.entries({ failure: failing.length, warning: findings.length - failing.length });
   const problems = groupProblems(results).flatMap((group) =>
     group.decides && group.foundBy !== RACES ? [group.problems[0]] : [],
@@ -72,12 +67,56 @@ export function readSearch({ plan, results, history }: RunRecord): ShownSearch |
   return {
     ...report,
     findings,
+    ignored: report.ignored ?? [],
     notes: [...report.notes, ...notes],
     found: formatList(counts.flatMap(([noun, count]) => (count === 0 ? [] : plural(count, noun)))) || nothing,
     tried: entry === undefined ? '' : describeTrials(report),
     problems,
     reason: isExplained ? '' : results.summary,
   };
+}
+
+function toShownFinding(group: readonly Race[], number: number): ShownFinding {
+  const [first, ...followers] = group.map((race) => ({ ...race, name: formatName(race.key) }));
+  const exceptions = group.flatMap(({ requests, outcomes }) =>
+    outcomes.flatMap(({ exception }, by) =>
+      exception === undefined ? [] : `${requests[by]} threw ${exception}`,
+    ),
+  );
+  const pairs = group.flatMap((race) => race.pairs);
+  return {
+    ...first,
+    number,
+    place: first.statements.find(({ event, place }) => event && event !== 'waited' && place)?.place,
+    followers,
+    exceptions: [...new Set(exceptions)],
+    pairs: [...new Map(pairs.map((pair) => [JSON.stringify(pair.toSorted()), pair])).values()],
+  };
+}
+
+export const IF_BOOKKEEPING = 'If this data is only bookkeeping, add to the target:';
+
+/** The line of the target that leaves out the data of a finding: `ignore: ['stats.clicks']`. Empty if none can. */
+export function formatIgnore({ ignore }: Race): string {
+  return ignore === undefined ? '' : `ignore: ['${ignore.replaceAll(/['\\]/g, '\\$&')}']`;
+}
+
+/** What the reports in plain text say after a finding's sentence, one line each. */
+export function listRemarks(finding: ShownFinding): string[] {
+  const offer = (race: Race): string[] =>
+    race.ignore === undefined ? [] : [`${IF_BOOKKEEPING} ${formatIgnore(race)}`];
+  return [
+    ...finding.exceptions,
+    ...offer(finding),
+    ...finding.followers.flatMap((race) => [
+      `${labelFollower(race)} ${race.name}: ${race.sentence}`,
+      ...offer(race),
+    ]),
+  ];
+}
+
+export function labelFollower({ fails }: Race): string {
+  return fails ? 'Same cause:' : 'Same cause (warning):';
 }
 
 function describeTrials({ requests, pairs, breaks }: RaceReport): string {

@@ -4,7 +4,12 @@ main, .problem, .index { overflow-wrap: anywhere; }
 :is(h1, h3, figcaption) code { font-size: .92em; font-weight: inherit; }
 .index { margin: 12px 0 0; padding-left: 28px; } .index li { margin: 4px 0; } .index .badge { min-width: 88px; }
 .remedy { margin: 12px 0 0; max-width: none; } li:target { outline: 2px solid var(--doubt); outline-offset: 2px; }
-#noise ul { columns: 280px; } #doubts li, #notes li { margin-bottom: 6px; max-width: 110ch; }
+.followers { list-style: none; margin: 0; padding: 0; } .followers p { margin: 4px 0; }
+.followers > li { margin-bottom: 10px; padding-left: 12px; border-left: 3px solid var(--line); }
+.problem h4 { margin: 16px 0 6px; } .problem h4 .hint { font-weight: 400; }
+.exception { display: block; margin-top: 2px; color: var(--bad); }
+:is(#noise, #ignored) ul { columns: 280px; }
+#doubts li, #notes li { margin-bottom: 6px; max-width: 110ch; }
 .rows mark, .statements mark { color: inherit; font-weight: 700; padding: 1px 4px; border-radius: 3px;
   background: color-mix(in srgb, var(--bad) 16%, transparent); }
 .rows { width: auto; overflow-wrap: normal; } .rows :is(th, td) { padding-right: 18px; white-space: nowrap; }

@@ -3,16 +3,23 @@ import { plural, printable } from '../../harness/base/words.ts';
 import { formatProblem } from '../../harness/store/results.ts';
 import { plain, wrap } from '../terminal/layout.ts';
 import type { Part } from '../terminal/parts.ts';
-import type { ShownFinding, ShownSearch } from './search.ts';
+import {
+  IF_BOOKKEEPING,
+  type NamedRace,
+  type ShownFinding,
+  type ShownSearch,
+  formatIgnore,
+  labelFollower,
+} from './search.ts';
 
-export const RACES_SHORTENED_FIRST = ['Noise', 'Note', 'Warning', 'Unknown', 'Problem', 'Failure'];
+export const RACES_SHORTENED_FIRST = ['Noise', 'Ignored', 'Note', 'Warning', 'Unknown', 'Problem', 'Failure'];
 
 export function listRaceParts(search: ShownSearch, room: number): Part[] {
-  const { findings, doubts, problems, noise, notes, tried, reason } = search;
+  const { findings, doubts, problems, noise, ignored, notes, tried, reason } = search;
   const failures = findings.filter(({ fails }) => fails).map((finding) => findingLines(finding, room));
   const warnings = findings.filter(({ fails }) => !fails).map((finding) => findingLines(finding, room));
   const sentences = (texts: readonly string[]): Item[] =>
-    texts.map((text) => ({ short: wrap(text, room, 1), long: wrap(text, room, 4) }));
+    texts.map((text) => [wrap(text, room, 1), wrap(text, room, 4)]);
   return [
     { label: '', lines: () => wrap(reason, room, 4), size: [4, 4] },
     listPart('Failure', failures, [Infinity, 6]),
@@ -23,49 +30,70 @@ export function listRaceParts(search: ShownSearch, room: number): Part[] {
       failures.length > 0 ? 2 : 8,
     ]),
     { label: 'Tried', lines: () => wrap(tried, room, 2), size: [2, 2] },
-    { label: 'Noise', lines: (most) => noiseLines(noise, room, most), size: [4, 1] },
+    omittedPart('Ignored', `${plural(ignored.length, 'name')} in the target's ignore`, ignored, room),
+    omittedPart('Noise', `${plural(noise.length, 'column')} not compared`, noise, room),
     listPart('Note', sentences(notes), [6, 1]),
   ];
 }
 
-/** One entry of a list: on one line, and in full. */
-interface Item {
-  readonly short: readonly string[];
-  readonly long: readonly string[];
-}
+/** One entry of a list in its forms: the first has one line, and each of the others says more. */
+type Item = readonly (readonly string[])[];
 
-/** A name is never cut, because people copy it. */
-function findingLines({ name, sentence, place }: ShownFinding, room: number): Item {
+/** Names and the line for the target are never cut, because people copy them. */
+function findingLines(finding: ShownFinding, room: number): Item {
+  const { name, sentence, place, exceptions, followers } = finding;
   const at = place === undefined ? [] : [`at ${printable(place.file)}:${place.line}`];
-  const both = [plain(name), ...at].join(' ');
-  const [first, ...rest] = both.length <= room ? [both] : [plain(name), ...at];
-  return {
-    short: [first],
-    long: [first, ...[...wrap(sentence, room - 2, 3), ...rest].map((line) => `  ${line}`)],
+  const join = (start: string, ends: readonly string[], width: number): string[] => {
+    const both = [start, ...ends].join(' ');
+    return both.length <= width ? [both] : [start, ...ends];
   };
+  const [first, ...rest] = join(plain(name), at, room);
+  const indent = (lines: readonly string[]): string[] => lines.map((line) => `  ${line}`);
+  const offer = (race: NamedRace): string[] =>
+    race.ignore === undefined ? [] : join(IF_BOOKKEEPING, [plain(formatIgnore(race))], room - 4);
+  const title = (race: NamedRace): string => `${labelFollower(race)} ${plain(race.name)}`;
+  const story = [
+    ...wrap(sentence, room - 2, 3),
+    ...rest,
+    ...exceptions.flatMap((one) => wrap(one, room - 2, 2)),
+  ];
+  const told = (race: NamedRace): string[] => [title(race), ...indent(wrap(race.sentence, room - 4, 2))];
+  const counted = followers.length === 0 ? [] : [`${plural(followers.length, 'more name')} in the report`];
+  return [
+    [],
+    [...story, ...counted],
+    [...story, ...followers.map(title)],
+    [...story, ...followers.flatMap(told)],
+    [...story, ...offer(finding), ...followers.flatMap((race) => [...told(race), ...indent(offer(race))])],
+  ].map((lines) => [first, ...indent(lines)]);
 }
 
-/** Each item gets a line, and the first ones get what room is left. */
+/** Each item gets a line. Then they grow in turns, the first ones first, as long as there is room. */
 function listPart(label: string, items: readonly Item[], size: Part['size']): Part {
   const lines = (most: number): string[] => {
     if (items.length > most) {
-      const told = items.slice(0, most - 1).flatMap(({ short }) => short);
+      const told = items.slice(0, most - 1).flatMap(([short]) => short);
       return [
         ...told,
         `${most === 1 ? items.length : `… and ${items.length - told.length} more`} in the report`,
       ];
     }
-    let spare = most - items.length;
-    return items.flatMap(({ short, long }) => ((spare -= long.length - 1) >= 0 ? long : short));
+    const shown = items.map(([short]) => short);
+    for (let form = 1; items.some(({ length }) => form < length); form++)
+      for (const [at, item] of items.entries()) {
+        const longer = item.at(form) ?? shown[at];
+        if (shown.with(at, longer).flat().length <= most) shown[at] = longer;
+      }
+    return shown.flat();
   };
   return { label, lines, size };
 }
 
-function noiseLines(noise: readonly string[], room: number, linesMax: number): string[] {
-  if (noise.length === 0) return [];
-  const head = `${plural(noise.length, 'column')} not compared`;
-  const all = wrap(`${head}: ${noise.join(', ')}`, room, Infinity);
-  return all.length <= linesMax
-    ? all
-    : wrap(`${head}, listed in the report: ${noise.join(', ')}`, room, linesMax);
+/** The data that was not compared. */
+function omittedPart(label: string, head: string, names: readonly string[], room: number): Part {
+  const lines = (most: number): string[] => {
+    const all = names.length === 0 ? [] : wrap(`${head}: ${names.join(', ')}`, room, Infinity);
+    return all.length <= most ? all : wrap(`${head}, listed in the report: ${names.join(', ')}`, room, most);
+  };
+  return { label, lines, size: [4, 1] };
 }

@@ -3,7 +3,8 @@
  * drops cases of equal names, shows all. Missing or incomplete shards add a case. The file is red when the gate is.
  */
 import { placeLines } from '../../harness/history/code-place.ts';
-import { ENTRY_STATES, type EntryVerdict, type Finding, type Gate } from '../../harness/suite/gate.ts';
+import { ENTRY_STATES, type EntryVerdict, type GateFinding, type Gate } from '../../harness/suite/gate.ts';
+import { listCauses } from '../findings/finding.ts';
 import { type TestCase, junitText } from '../junit.ts';
 import { entryWords, findingLines, findingTitle } from './gate-words.ts';
 import { SIGNATURE } from './view.ts';
@@ -23,9 +24,9 @@ export function gateJunit(gate: Gate): string {
   return junitText({ name: 'splitbrain', seconds, properties: { origin, madeBy: SIGNATURE }, cases });
 }
 
-/** The findings of a search for races have separate causes, so each is a case of its own. */
-function listCases(entry: EntryVerdict, { findings }: Gate): TestCase[] {
-  const own = findings.filter(({ entries }) => entries.includes(entry.name));
+/** In a search for races, each cause is a case of its own. */
+function listCases(entry: EntryVerdict, gate: Gate): TestCase[] {
+  const own = listCauses(gate).filter(({ entries }) => entries.includes(entry.name));
   if (own.at(0)?.isRaces !== true || !['failed', 'old', 'known'].includes(entry.state))
     return [caseOf(entry, own)];
   return own.map((finding) => {
@@ -36,7 +37,7 @@ function listCases(entry: EntryVerdict, { findings }: Gate): TestCase[] {
   });
 }
 
-function caseOf(entry: EntryVerdict, own: readonly Finding[]): TestCase {
+function caseOf(entry: EntryVerdict, own: readonly GateFinding[]): TestCase {
   const { name, state, ms, command } = entry;
   const { valid, word } = ENTRY_STATES[state];
   const about = { name, seconds: ms / 1000, output: entry.notes?.join('\n') };

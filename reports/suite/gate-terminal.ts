@@ -1,6 +1,6 @@
 /** The verdict of a suite on one screen. It names only what needs attention; the page has all entries. */
 import { placeLines } from '../../harness/history/code-place.ts';
-import { ENTRY_STATES, type Finding, type Gate } from '../../harness/suite/gate.ts';
+import { ENTRY_STATES, type GateFinding, type Gate } from '../../harness/suite/gate.ts';
 import {
   type TerminalOptions,
   debugLines,
@@ -11,7 +11,7 @@ import {
   wrap,
 } from '../terminal/layout.ts';
 import { plural, printable } from '../../harness/base/words.ts';
-import { describeNeeds, describeSize } from '../findings/finding.ts';
+import { describeFollowers, describeNeeds, describeSize, listCauses } from '../findings/finding.ts';
 import { type ListItem, fitList } from '../findings/list-lines.ts';
 import { findingLines, findingTitle } from './gate-words.ts';
 import { targetLabel } from './suite.ts';
@@ -24,7 +24,7 @@ const CODE_LINES = 4;
 const NOTE_LINES = { least: 4, most: 10 };
 const LIST_LINES = { least: 9, screen: 24 };
 
-const LABELS: Readonly<Record<Finding['status'], string>> = {
+const LABELS: Readonly<Record<GateFinding['status'], string>> = {
   failed: 'Failure',
   new: 'New failure',
   old: 'Old failure',
@@ -39,7 +39,7 @@ export function gateSummary(
   const room = roomIn(options);
   const told = (label: string, text: string, linesMax = 4): string[] =>
     labelled(label, wrap(text, room, linesMax));
-  const findings = gate.findings.filter(({ status }) => status !== 'caught');
+  const findings = listCauses(gate).filter(({ status }) => status !== 'caught');
   // A failed entry is left out here, because its findings are printed.
   const red = gate.entries.filter(({ state }) => ENTRY_STATES[state].valid !== true && state !== 'failed');
   const open = gate.entries.filter(({ untested }) => untested.length > 0);
@@ -77,7 +77,7 @@ export function gateSummary(
   ]).join('\n');
 }
 
-function toListItem(finding: Finding): ListItem {
+function toListItem(finding: GateFinding): ListItem {
   const {
     targetName,
     variant,
@@ -95,6 +95,7 @@ function toListItem(finding: Finding): ListItem {
     faults === undefined ? '' : describeNeeds(faults),
     `repro: ${describeSize(finding)}`,
     note,
+    ...describeFollowers(finding),
   ];
   return { label: LABELS[status], name, sentence, facts: facts.filter(Boolean), path: report };
 }
@@ -116,7 +117,7 @@ function some<T>(items: readonly T[], most: number, noun: string, tell: (item: T
   ];
 }
 
-function findingBlock(finding: Finding, room: number, codeLines: number): string[] {
+function findingBlock(finding: GateFinding, room: number, codeLines: number): string[] {
   const title = `${findingTitle(finding)} of ${finding.entries.join('; ')}`;
   const lines = [title, ...findingLines(finding)].flatMap((text) => wrap(text, room, 3));
   return [

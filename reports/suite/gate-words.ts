@@ -1,21 +1,23 @@
 /** The words for a suite's verdict that the terminal, the page, Markdown and JUnit share. */
-import type { EntryVerdict, Finding } from '../../harness/suite/gate.ts';
+import type { EntryVerdict, GateFinding } from '../../harness/suite/gate.ts';
 import { capitalized, plural } from '../../harness/base/words.ts';
-import { describeNeeds } from '../findings/finding.ts';
+import { describeFollowers, describeNeeds } from '../findings/finding.ts';
 import { targetLabel } from './suite.ts';
 
 /** `likes: linearizable: stale read, in 37 runs`. */
-export function findingTitle({ targetName, variant, failure, name = failure, runs }: Finding): string {
+export function findingTitle({ targetName, variant, failure, name = failure, runs }: GateFinding): string {
   return `${targetLabel(targetName, variant)}: ${name}, in ${plural(runs, 'run')}`;
 }
 
 /** The lines of a finding that may be wrapped: all but its paths and its command. */
-export function findingLines({ sentence, also, note, shrunk, seed, isRaces, faults }: Finding): string[] {
+export function findingLines(finding: GateFinding): string[] {
+  const { sentence, also, note, shrunk, seed, isRaces, faults } = finding;
   const sizes = Object.entries(shrunk ?? {}).map(([what, count]) => plural(count, what.slice(0, -1)));
   return [
     isRaces
       ? sentence
       : `${sentence} Seed ${seed}${sizes.length === 0 ? '' : `, shrunk to ${sizes.join(', ')}`}.`,
+    ...describeFollowers(finding),
     ...(faults === undefined ? [] : [`${capitalized(describeNeeds(faults))}.`]),
     ...(also.length === 0 ? [] : [`The same runs also show: ${also.join('; ')}.`]),
     ...(note === '' ? [] : [note]),

@@ -127,7 +127,7 @@ function failureItem(failure: Suite['failures'][number], served: boolean): Marku
     <p class="hint">${isNew ? markup`<span class="badge is-fail">NEW</span>` : ''}
       <strong>${first.target}</strong>${first.variant === undefined ? '' : ' (wrong on purpose)'} · ${name}</p>
     <h3><a href="${reportLink(example, served)}">${sentence}</a></h3>
-    <p>${cause.join(' ')}</p></div>${facts}</article>`;
+    <p>${cause.join(' ')}</p>${failure.followers?.map((line) => markup`<p>${line}</p>`)}</div>${facts}</article>`;
 }
 
 function matrixSection({ runs, families }: Suite, served: boolean): Markup {

@@ -3,7 +3,7 @@
  * checker and kind of the deciding problem are equal. The faults are no part of that: each seed draws others, and one
  * bug would be listed once for each seed. Nothing here needs a history.
  */
-import { describeNeeds } from '../findings/finding.ts';
+import { describeFollowers, describeNeeds, listCauses } from '../findings/finding.ts';
 import { describeRecipe } from '../recipe.ts';
 import type { CodePlace } from '../../harness/history/code-place.ts';
 import { PROGRESS } from '../../harness/history/progress.ts';
@@ -35,6 +35,8 @@ export interface DistinctFailure {
   readonly name: string;
   /** The faults that it needs, in words. Only a search that keeps going finds that out. */
   readonly needs?: string | undefined;
+  /** A line for each failure that follows from it. */
+  readonly followers?: readonly string[];
   readonly count: number;
   readonly first: ListedRun;
   /** The run with the smallest repro, or else the first. */
@@ -116,39 +118,38 @@ export function distinctFailures(
 }
 
 /** The failures of a suite, from the findings of its gate. The gate knows which are new, and the smallest repros. */
-export function gateFailures({ findings }: Gate, runs: readonly ListedRun[]): DistinctFailure[] {
-  return findings.flatMap(
-    ({
+export function gateFailures(gate: Gate, runs: readonly ListedRun[]): DistinctFailure[] {
+  return listCauses(gate).flatMap((finding) => {
+    const {
       targetName,
       variant,
       failure,
       name = failure,
       faults,
-      runs: count,
       status,
       note,
       directory,
       command,
-    }) => {
-      const alike = runs.filter(
-        (run) => run.target === targetLabel(targetName, variant) && run.failure === name,
-      );
-      const example = alike.find(({ path }) => path === directory) ?? alike.at(0);
-      if (example === undefined) return [];
-      const novelty =
-        note || (status === 'caught' ? 'no: it is expected' : 'unknown: not rerun on a base commit');
-      return {
-        name,
-        needs: faults && describeNeeds(faults),
-        count,
-        first: example,
-        example,
-        isNew: status === 'new',
-        novelty,
-        command,
-      };
-    },
-  );
+    } = finding;
+    const alike = runs.filter(
+      (run) => run.target === targetLabel(targetName, variant) && run.failure === name,
+    );
+    const example = alike.find(({ path }) => path === directory) ?? alike.at(0);
+    if (example === undefined) return [];
+    const novelty =
+      note || (status === 'caught' ? 'no: it is expected' : 'unknown: not rerun on a base commit');
+    return {
+      name,
+      needs: faults && describeNeeds(faults),
+      followers: describeFollowers(finding),
+      count: finding.runs,
+      first: example,
+      example,
+      isNew: status === 'new',
+      novelty,
+      command,
+    };
+  });
 }
 
 function isDecided({ state }: SuiteRun): boolean {

@@ -52,6 +52,7 @@ function list(title: string, items: readonly string[]): string[] {
 function failureItem({
   name,
   needs,
+  followers = [],
   count,
   first,
   example,
@@ -65,6 +66,7 @@ function failureItem({
     ...(place === undefined ? [] : [`Code: ${placeWords(place)}`]),
     ...cause,
     `${name}, in ${plural(count, 'run')}. First: ${originWords(first)}. New? ${novelty.replace(/\.$/, '')}.`,
+    ...followers,
     ...(needs === undefined ? [] : [`Faults: ${needs}`]),
     `Smallest repro: ${reproWords(example)}. Run: ${example.path || 'not stored'}`,
     ...(command === undefined ? [] : [`Repeat: ${command}`]),

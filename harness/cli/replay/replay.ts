@@ -12,9 +12,16 @@ import {
   defaultReplayRuntime,
 } from '../../explore/replay.ts';
 import { slowDown } from '../../explore/slow-down.ts';
+import { isSameFinding } from '../../history/findings/finding.ts';
+import { formatName } from '../../history/findings/key.ts';
 import { toFlag } from '../../plan/options.ts';
 import { assertCanRace } from '../../plan/races.ts';
-import { listFindings, narrowToFindings, selectFindings } from '../../run/repro/race-repro.ts';
+import {
+  listFindings,
+  narrowToFindings,
+  requireChanges,
+  selectFindings,
+} from '../../run/repro/race-repro.ts';
 import { countRepeats, summarizeRecipe } from '../../run/repro/recipe.ts';
 import { findKind } from '../../run/kind.ts';
 import type { Share } from '../../run/repro/repro.ts';
@@ -80,7 +87,9 @@ export async function replay(path: string, options: ReplayOptions, realTimes: nu
 /** Of a search for races that has failed, only the findings are repeated. */
 function pickFindings(stored: StoredRun, name: string | undefined): StoredRun {
   const findings = selectFindings(stored.findings, name);
-  return findings ? { ...stored, ...narrowToFindings(stored, findings), requested: undefined } : stored;
+  if (findings === undefined) return stored;
+  const repro = narrowToFindings(stored, findings);
+  return { ...stored, ...repro, scenario: requireChanges(repro.scenario, findings), requested: undefined };
 }
 
 /** A rate was measured for the repro on its runtime, and not for the whole run beside it. */
@@ -173,8 +182,11 @@ async function runRaces(request: Replay, { json, verbose }: ReplayOptions): Prom
   assertRuntimeSupports(stored, testbed, runtime);
   const { runs, error } = await replayOnClusters(request, ({ directory, record }, number) => {
     const { plan, results } = withoutSecrets(record);
-    const found = listFindings(record.history) ?? {};
-    const findings = Object.keys({ ...stored.findings }).map((name) => ({ name, reproduced: name in found }));
+    const found = listFindings(record.history) ?? [];
+    const findings = (stored.findings ?? []).map(({ key }) => ({
+      name: formatName(key),
+      reproduced: found.some((finding) => isSameFinding(finding, key)),
+    }));
     if (json) {
       print({ directory, plan, results, replay: { number, runtime: runtime.name, findings } });
       return;

@@ -1,8 +1,8 @@
 /** The commands of the merge gate: `suite`, `merge` and `keep`. */
 import { Command } from 'commander';
+import { listCauses } from '../../../reports/findings/finding.ts';
 import { gateSummary } from '../../../reports/suite/gate-terminal.ts';
 import { findingTitle } from '../../../reports/suite/gate-words.ts';
-import { quoted } from '../../base/shell.ts';
 import { printable } from '../../base/words.ts';
 import { annotate } from '../../tasks/common/annotations.ts';
 import { withWatch } from '../../tasks/common/cluster-steps.ts';
@@ -121,7 +121,7 @@ async function runHere(config: string | undefined, options: SuiteOptions): Promi
 
 function printVerdict({ gate, page }: WrittenVerdict, json = false, annotates = true): void {
   print(json ? gate : gateSummary(gate, { ...terminalStyle(), page }));
-  const blocking = gate.findings.filter(({ blocks }) => blocks);
+  const blocking = listCauses(gate).filter(({ blocks }) => blocks);
   if (annotates) annotate(blocking.map((one) => ({ ...one, title: findingTitle(one) })));
   process.exitCode = gate.exitCode;
 }
@@ -155,7 +155,7 @@ export function keepCommand(): Command {
   return new Command('keep')
     .argument('<run>', "the failed run's directory, or its repro.json")
     .option('--name <name>', 'name of the regression file (default: derived from the target and the failure)')
-    .option('--finding <name>', 'after races: keep only this finding (default: each in a file of its own)')
+    .option('--finding <name>', 'after races: keep only this finding (default: a file for each cause)')
     .option('--config <file>', 'suite configuration file (default: splitbrain.config.ts)')
     .option(
       '--budget <duration>',
@@ -165,8 +165,6 @@ export function keepCommand(): Command {
     .addHelpText('after', KEEP_EXAMPLES)
     .action(async (run: string, options: KeepOptions) => {
       const interruption = 'keeping the smallest failing run so far';
-      const files = await withWatch({ interruption }, (watch) => keepRegression(run, options, watch));
-      for (const file of files)
-        print(`Kept as ${file}. Every suite now runs it first. Commit it:\n  git add ${quoted(file)}`);
+      print(await withWatch({ interruption }, (watch) => keepRegression(run, options, watch)));
     });
 }

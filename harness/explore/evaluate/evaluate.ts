@@ -43,7 +43,7 @@ import { asRecorded, type Scenario } from '../../run/repro/scenario.ts';
 import { judge, simulate, type Judgement, type SimulateOptions, type SimulatedRun } from './simulate.ts';
 import { measure, type TrialResult } from '../trial.ts';
 import type { WriteRunOptions } from '../../run/write-run.ts';
-import { isKnownFailure } from '../../history/failure-name.ts';
+import { isKnownFailure } from '../../history/findings/finding.ts';
 
 export type { Failure };
 

@@ -8,24 +8,12 @@
  * - So is a failure that three unrelated sets of faults trigger, because it is not specific to any of them.
  */
 import { sum } from '../../base/collections.ts';
-import { type Triggers, checkerInName, hasFaults, withFaultsInName } from '../../history/failure-name.ts';
+import type { Finding, Sightings } from '../../history/findings/finding.ts';
+import { type FindingKey, type Triggers, formatFailure, hasFaults } from '../../history/findings/key.ts';
 import { RECOVERY } from '../../history/recovery.ts';
 
-/** A finding, as far as joining reads it. Other fields, such as an example, come from the simplest of those joined. */
-export interface Joinable {
-  readonly name: string;
-  readonly failure: string;
-  readonly runs: number;
-  /** The seeds of those runs. */
-  readonly seeds?: readonly string[] | undefined;
-  readonly needs: readonly string[];
-  /** Present if several sets of faults each trigger it. `needs` then has the faults of all. */
-  readonly triggers?: Triggers | undefined;
-  /** Other failures of the same check that came with it. */
-  readonly also?: readonly string[] | undefined;
-  readonly isProved: boolean;
-  readonly afterMs: number;
-}
+/** Other fields, such as an example, come from the simplest of those joined. */
+type Seen = Finding & Sightings;
 
 const SPECIFIC_TRIGGERS_MAX = 2;
 /** A reply that is cut may be that of a commit, or one inside a transaction. A family stands for all its kinds. */
@@ -38,28 +26,28 @@ const OVERLAPPING = [
 /** A longer list of faults would hide the failure in its name, and say little. */
 const NAMED_FAULTS_MAX = 4;
 
-/** Joins findings, also those of several lists, and names them anew. The earliest comes first. */
-export function joinFindings<Finding extends Joinable>(findings: readonly Finding[]): Finding[] {
-  return [...Map.groupBy(findings, ({ failure }) => failure).values()]
+/** Joins findings, also those of several lists, and puts their faults into their keys. The earliest comes first. */
+export function joinFindings<Found extends Seen>(findings: readonly Found[]): Found[] {
+  return [...Map.groupBy(findings, ({ key }) => formatFailure(key)).values()]
     .flatMap(joinAlike)
-    .map((finding) => ({ ...finding, name: nameFinding(finding) }))
+    .map((finding) => ({ ...finding, key: { ...finding.key, triggers: findKeyTriggers(finding) } }))
     .sort((a, b) => a.afterMs - b.afterMs);
 }
 
-/** Whether the name has a message or a place in the code. The brackets of `recovery` only name an operation. */
-export function hasPlace(failure: string): boolean {
-  return failure.endsWith(']') && checkerInName(failure) !== RECOVERY;
+/** Whether the key has a message or a place in the code. The brackets of `recovery` only name an operation. */
+export function hasPlace({ check, origin }: FindingKey): boolean {
+  return origin !== undefined && check !== RECOVERY;
 }
 
-export function listTriggers({ triggers, needs }: Pick<Joinable, 'triggers' | 'needs'>): Triggers {
+export function listTriggers({ triggers, needs }: Pick<Sightings, 'triggers' | 'needs'>): Triggers {
   return triggers ?? [needs];
 }
 
-function joinAlike<Finding extends Joinable>(alike: readonly Finding[]): Finding[] {
+function joinAlike<Found extends Seen>(alike: readonly Found[]): Found[] {
   const proved = alike.filter(({ isProved }) => isProved);
-  const distinct: Finding[] = [];
-  const guessed: Finding[] = [];
-  const absorb = (finding: Finding): boolean => {
+  const distinct: Found[] = [];
+  const guessed: Found[] = [];
+  const absorb = (finding: Found): boolean => {
     const at = distinct.findIndex((simpler) => explains(simpler, finding));
     if (at >= 0) distinct[at] = addUp([distinct[at], finding]);
     return at >= 0;
@@ -74,23 +62,23 @@ function joinAlike<Finding extends Joinable>(alike: readonly Finding[]): Finding
   if (distinct.length === 1) return distinct;
   const triggers = keepSimplest(distinct.flatMap(listTriggers));
   const isOneBug =
-    hasPlace(alike[0].failure) ||
+    hasPlace(alike[0].key) ||
     triggers.length > SPECIFIC_TRIGGERS_MAX ||
     OVERLAPPING.some((group) => triggers.every((faults) => group.some((one) => hasFaults(faults, [one])))) ||
     // Two such findings would have the same name.
-    distinct.some((one) => nameFinding(one) === one.failure);
+    distinct.some((one) => findKeyTriggers(one) === undefined);
   if (!isOneBug) return distinct;
   const needs = [...new Set(triggers.flat())].sort();
   const isProved = guessed.length === 0;
   return [{ ...addUp(distinct), needs, triggers: triggers.length > 1 ? triggers : undefined, isProved }];
 }
 
-function compareSimplicity(a: Joinable, b: Joinable): number {
-  const countLeast = (one: Joinable): number => Math.min(...listTriggers(one).map(({ length }) => length));
+function compareSimplicity(a: Sightings, b: Sightings): number {
+  const countLeast = (one: Sightings): number => Math.min(...listTriggers(one).map(({ length }) => length));
   return countLeast(a) - countLeast(b) || listTriggers(b).length - listTriggers(a).length;
 }
 
-function explains(simpler: Joinable, finding: Joinable): boolean {
+function explains(simpler: Sightings, finding: Sightings): boolean {
   return listTriggers(finding).every((faults) =>
     listTriggers(simpler).some((needs) => hasFaults(faults, needs)),
   );
@@ -103,7 +91,7 @@ function keepSimplest(triggers: Triggers): Triggers {
 }
 
 /** The first finding, with the runs of all. */
-function addUp<Finding extends Joinable>(findings: readonly Finding[]): Finding {
+function addUp<Found extends Seen>(findings: readonly Found[]): Found {
   const also = [...new Set(findings.flatMap((one) => one.also ?? []))];
   const hasSeeds = findings.every(({ seeds }) => seeds !== undefined);
   const seeds = hasSeeds ? [...new Set(findings.flatMap((one) => one.seeds ?? []))] : undefined;
@@ -116,9 +104,9 @@ function addUp<Finding extends Joinable>(findings: readonly Finding[]): Finding 
   };
 }
 
-/** Only a run without faults shows that none is needed. */
-function nameFinding(finding: Joinable): string {
-  const { failure, needs, isProved } = finding;
+/** The faults that belong into the key. Only a run without faults shows that none is needed. */
+function findKeyTriggers(finding: Sightings): Triggers | undefined {
+  const { needs, isProved } = finding;
   const isVague = needs.length > NAMED_FAULTS_MAX || (needs.length === 0 && !isProved);
-  return isVague ? failure : withFaultsInName(failure, listTriggers(finding));
+  return isVague ? undefined : listTriggers(finding);
 }

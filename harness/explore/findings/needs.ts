@@ -5,7 +5,7 @@
  * little. Faults count as needed only if the failure also survives a shift while they are there, and stays away
  * without each of them under two seeds.
  */
-import { hasFaults } from '../../history/failure-name.ts';
+import { hasFaults } from '../../history/findings/key.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import type { Failure, Outcome } from '../evaluate/evaluate.ts';
 import { calmDown, keepFaults } from './scenarios.ts';

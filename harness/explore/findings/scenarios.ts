@@ -5,7 +5,7 @@
 import { createRandom } from '../../base/random.ts';
 import type { FaultFamily } from '../../cluster/fault.ts';
 import { MILD_FAULTS } from '../../history/external/background.ts';
-import { type Triggers, hasFaults, parseFindingName } from '../../history/failure-name.ts';
+import { type Triggers, hasFaults, parseName } from '../../history/findings/key.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { withFaults } from '../shrink/simplify/faults.ts';
 import { unscheduledOf } from '../shrink/troubles.ts';
@@ -73,7 +73,7 @@ export function avoidFaults(scenario: Scenario, triggers: Triggers): Scenario {
 
 /** The scenario that goes past these known failures, and mostly avoids the faults in their names. */
 export function withKnown(scenario: Scenario, known: readonly string[]): Scenario {
-  const triggers = known.flatMap((name) => parseFindingName(name).triggers);
+  const triggers = known.flatMap((name) => parseName(name, 'user').triggers ?? []);
   return avoidFaults({ ...scenario, known }, triggers);
 }
 

@@ -6,14 +6,16 @@
 import { getOrInsert } from '../../base/collections.ts';
 import type { FaultFamily } from '../../cluster/fault.ts';
 import { INVARIANTS } from '../../history/external/background.ts';
-import { checkerInName, fatalName, hasFaults, isKnownFailure } from '../../history/failure-name.ts';
+import { fatalName } from '../../history/failure-name.ts';
+import { type Finding, type Sightings, isKnownFailure } from '../../history/findings/finding.ts';
+import { formatFailure, formatName, hasFaults, parseName } from '../../history/findings/key.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import type { Outcome } from '../evaluate/evaluate.ts';
-import { type Joinable, hasPlace, joinFindings } from './join.ts';
+import { hasPlace, joinFindings } from './join.ts';
 import { type Cause, type Retry, type Witness, findCause } from './needs.ts';
 import { avoidFaults, calmDown, listPlannedKinds, listSuspects } from './scenarios.ts';
 
-export interface Finding extends Joinable {
+export interface Witnessed extends Finding, Sightings {
   readonly witness: Witness;
 }
 
@@ -46,7 +48,7 @@ interface Ledger {
   isBusy: boolean;
 }
 
-type Counted = Omit<Finding, 'seeds'> & { readonly seeds: ReadonlySet<string> };
+type Counted = Omit<Witnessed, 'seeds'> & { readonly seeds: ReadonlySet<string> };
 
 export class Triage {
   readonly #options: TriageOptions;
@@ -61,7 +63,7 @@ export class Triage {
     this.#options = options;
   }
 
-  get findings(): Finding[] {
+  get findings(): Witnessed[] {
     const counted = [...this.#ledgers].flatMap(([failure, ledger]) => listFindings(failure, ledger));
     return joinFindings(foldCompanions(counted));
   }
@@ -178,8 +180,8 @@ export class Triage {
     const rest = ledger.causes.filter((own) => !hasFaults(own.needs, needs));
     ledger.causes.splice(0, Infinity, ...rest, cause);
     ledger.unexplained = ledger.unexplained.filter(({ faults }) => !hasFaults(faults, needs));
-    const [{ name }] = joinFindings([{ ...cause, name: '', failure, runs: 1, afterMs: 0 }]);
-    if (isProved) this.#options.announce?.(`finding: ${name}`);
+    const [{ key }] = joinFindings([{ ...cause, key: parseName(failure), runs: 1, afterMs: 0 }]);
+    if (isProved) this.#options.announce?.(`finding: ${formatName(key)}`);
   }
 }
 
@@ -198,7 +200,7 @@ function listFindings(failure: string, { runs, causes, unexplained }: Ledger): C
     if (witness === undefined) return [];
     const { needs, isProved } = cause ?? { needs: intersect(own.map(([, run]) => run)), isProved: false };
     const [[, { afterMs }]] = own;
-    return [{ name: '', failure, needs, isProved, witness, runs: seeds.size, seeds, afterMs }];
+    return [{ key: parseName(failure), needs, isProved, witness, runs: seeds.size, seeds, afterMs }];
   });
 }
 
@@ -206,7 +208,7 @@ function listFindings(failure: string, { runs, causes, unexplained }: Ledger): C
  * One bug often gives several kinds of problem of one check, as a lost update gives several cycles. So a failure that
  * mostly comes with a more frequent one of its check is listed under that, unless they need different faults.
  */
-function foldCompanions(counted: readonly Counted[]): Finding[] {
+function foldCompanions(counted: readonly Counted[]): Witnessed[] {
   const leaders: Counted[] = [];
   for (const one of counted.toSorted((a, b) => b.runs - a.runs)) {
     const at = leaders.findIndex((leader) => isCompanion(one, leader));
@@ -216,17 +218,20 @@ function foldCompanions(counted: readonly Counted[]): Finding[] {
     }
     const { also = [], seeds, afterMs } = leaders[at];
     const all = new Set([...seeds, ...one.seeds]);
-    const joined = { also: [...new Set([...also, one.failure])], afterMs: Math.min(afterMs, one.afterMs) };
+    const joined = {
+      also: [...new Set([...also, formatFailure(one.key)])],
+      afterMs: Math.min(afterMs, one.afterMs),
+    };
     leaders[at] = { ...leaders[at], ...joined, seeds: all, runs: all.size };
   }
   return leaders.map((leader) => ({ ...leader, seeds: [...leader.seeds] }));
 }
 
 function isCompanion(one: Counted, leader: Counted): boolean {
-  const checker = checkerInName(one.failure);
+  const { check } = one.key;
   // Each invariant on data is a check of its own. The assertions of a node program break one after another.
-  const standsAlone = checker === INVARIANTS || hasPlace(one.failure);
-  if (standsAlone || one.failure === leader.failure || checker !== checkerInName(leader.failure))
+  const standsAlone = check === INVARIANTS || hasPlace(one.key);
+  if (standsAlone || check !== leader.key.check || formatFailure(one.key) === formatFailure(leader.key))
     return false;
   const isCertain = one.isProved && (leader.isProved || one.needs.length === 0);
   const hasOtherNeeds = isCertain && one.needs.join() !== leader.needs.join();

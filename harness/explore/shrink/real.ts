@@ -26,7 +26,8 @@ import type { Cursor, Pass, Rules, Simplification } from './simplify/pass.ts';
 import { earlierEnd, laterStart, lengthOf, lessIdle } from './simplify/times.ts';
 import { stepsOf } from './size.ts';
 import { ASSERTIONS } from '../../history/assertions.ts';
-import { isKnownFailure } from '../../history/failure-name.ts';
+import { isKnownFailure } from '../../history/findings/finding.ts';
+import { parseName } from '../../history/findings/key.ts';
 
 /** One run of a scenario. */
 export interface Try {
@@ -252,7 +253,8 @@ class Shrinker {
     if (failure === undefined || failure.kind !== first.failure?.kind) return false;
     const name = symptoms?.names[0];
     if (name === undefined || name === first.symptoms?.names[0]) return true;
-    return failure.kind !== ASSERTIONS && !name.endsWith(']') && !isKnownFailure(scenario.known ?? [], name);
+    const hasMessage = parseName(name).origin !== undefined;
+    return failure.kind !== ASSERTIONS && !hasMessage && !isKnownFailure(scenario.known ?? [], name);
   }
 
   /** Goes through the passes until none finds anything. */

@@ -1,7 +1,8 @@
-/** The one entry that a search for races leaves in its run's history, and the names of its findings. */
-import { failureName } from '../failure-name.ts';
+/** The one entry that a search for races leaves in its run's history, and its findings with their keys. */
+import { type Finding, groupByCause } from '../findings/finding.ts';
+import type { FindingKey } from '../findings/key.ts';
 import type { History } from '../operation.ts';
-import { RACES, type RaceFinding, type RaceReport, type RaceSettings } from './races.ts';
+import { type Anomaly, RACES, type RaceFinding, type RaceReport, type RaceSettings } from './races.ts';
 
 /** It has the settings that bear on the verdict, because a checker sees no plan. */
 export type RaceEntry = RaceReport & Pick<RaceSettings, 'only' | 'part' | 'strict'>;
@@ -11,12 +12,24 @@ export function findRaceEntry(history: History): RaceEntry | undefined {
   return entry?.value as RaceEntry | undefined;
 }
 
-export function nameFinding({ kind, origin }: RaceFinding): string {
-  return failureName(RACES, { title: kind, kind, origin });
+export interface Race extends Finding, Omit<RaceFinding, 'cause' | 'formerNames'> {
+  /** Whether it fails the run. A warning does in a strict search. */
+  readonly fails: boolean;
 }
 
-/** The findings that fail the run, failures before warnings. */
-export function listFailingFindings({ findings, strict }: RaceEntry): RaceFinding[] {
-  const failures = findings.filter(({ severity }) => severity === 'failure');
-  return strict === true ? [...new Set([...failures, ...findings])] : failures;
+/** The findings of each cause. Failures come before warnings, among the groups and within each. */
+export function groupRaces({ findings, strict = false }: Pick<RaceEntry, 'findings' | 'strict'>): Race[][] {
+  const races = findings.map(({ cause, formerNames, ...rest }): Race => ({
+    ...rest,
+    key: toKey(rest),
+    formerKeys: formerNames?.map(toKey),
+    cause: cause && toKey(cause),
+    fails: strict || rest.severity === 'failure',
+  }));
+  const rank = ({ severity }: Race): number => Number(severity === 'warning');
+  return groupByCause(races, rank).sort(([a], [b]) => rank(a) - rank(b));
+}
+
+function toKey({ kind, origin }: Pick<Anomaly, 'kind' | 'origin'>): FindingKey {
+  return { check: RACES, kind, origin };
 }

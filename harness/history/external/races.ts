@@ -18,6 +18,8 @@ export interface RaceSettings {
   readonly part?: { readonly index: number; readonly count: number };
   /** Whether warnings fail the run. */
   readonly strict?: boolean;
+  /** In a repetition: the tables, or `table.column`, of its findings. It passes only if its requests change them. */
+  readonly mustChange?: readonly string[];
 }
 
 export interface RequestOutcome {

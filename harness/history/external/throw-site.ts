@@ -2,6 +2,7 @@
 import { basename } from 'node:path';
 import { framesIn, isOfHarness } from '../../base/stack.ts';
 import { messageTemplate } from '../failure-name.ts';
+import { THROWN_IN } from '../findings/key.ts';
 import type { Uncaught } from './background.ts';
 
 /** The origin of an uncaught error: its message, and the function and file that threw it. */
@@ -10,5 +11,5 @@ export function describeThrow({ message, stack }: Uncaught): string {
   if (frame === undefined) return messageTemplate(message);
   // V8 calls an anonymous callback after the field that holds it, such as `_onTimeout`, which differs by runtime.
   const name = /^(?:new |\S*\.)?(?!_on)([\w$#]+)(?: \[as .*)?$/.exec(frame.function)?.[1];
-  return `${messageTemplate(message)}, thrown in ${name ? `${name} of ` : ''}${basename(frame.file)}`;
+  return `${messageTemplate(message)}${THROWN_IN}${name ? `${name} of ` : ''}${basename(frame.file)}`;
 }

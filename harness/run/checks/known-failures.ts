@@ -5,7 +5,8 @@
  */
 import { canonical } from '../../base/json.ts';
 import type { Checker, Problem } from '../../history/checker.ts';
-import { failureName, isKnownFailure } from '../../history/failure-name.ts';
+import { failureName } from '../../history/failure-name.ts';
+import { isKnownFailure } from '../../history/findings/finding.ts';
 import { type History, type Operation, pairCalls } from '../../history/operation.ts';
 import { problemKind } from '../../history/problem-kind.ts';
 import { type CheckResult, type FaultRecord, confirmedKinds, namedFailures } from '../../store/results.ts';

@@ -14,11 +14,13 @@ import { fromNow } from '../../base/time.ts';
 import type { Cluster, ClusterPlan, Runtime } from '../../cluster/cluster.ts';
 import { NotStarted, startUnlessAborted } from '../../cluster/not-started.ts';
 import { CREDENTIALS, SERVICES } from '../../history/external/background.ts';
+import { groupRaces } from '../../history/external/race-entry.ts';
 import { RACES, type RaceFinding, type RaceReport, type RaceSettings } from '../../history/external/races.ts';
 import type { Recorder } from '../../history/recorder.ts';
 import { findSecretsOfRun } from '../../store/secrets.ts';
 import { assertHealthy } from '../cluster-health.ts';
 import type { DriveOutcome, RunSetup } from './request.ts';
+import { findUnchanged } from '../repro/race-repro.ts';
 import type { RunLog } from '../run-log.ts';
 import { listDataInvariants } from '../target.ts';
 import { findServiceUse } from '../application/background.ts';
@@ -82,10 +84,13 @@ export async function driveRaces(run: RaceRun, cluster: Cluster, recorder: Recor
       onCredentials: (secret) => recordCredentials({ secret }),
       onFinding(finding) {
         findings.push(finding);
+        // One that follows from a finding which was told already can wait for the report.
+        if (!groupRaces({ findings }).some(([{ sentence }]) => sentence === finding.sentence)) return;
         say(`${finding.severity === 'failure' ? 'found' : 'warning'}: ${finding.sentence}`);
       },
     });
-    recordReport(report);
+    const unchanged = run.signal.aborted ? [] : findUnchanged(settings, report);
+    recordReport({ ...report, doubts: [...unchanged, ...report.doubts] });
   } catch (error) {
     // What the user has been told stands.
     const doubts = [{ requests: [], sentence: `The search ended early: ${messageOf(error)}` }];
@@ -122,9 +127,10 @@ async function withFreshCluster<T>(
     await startUnlessAborted(cluster, signal).catch((error: unknown) => {
       // The first cluster has shown that the target is right.
       if (!(error instanceof NotStarted)) throw error;
-      throw new HarnessError(`a second cluster did not start beside the first: ${error.message}`, {
-        cause: error,
-      });
+      // This cluster keeps no logs, so the message is all that is left of the reason.
+      const { node, exit } = error.trouble.failure ?? {};
+      const why = exit?.message === undefined ? error.message : `${node} ended with ${exit.message}`;
+      throw new HarnessError(`a second cluster did not start beside the first: ${why}`, { cause: error });
     });
     await assertHealthy(cluster);
     return await work(cluster);

@@ -11,12 +11,15 @@ import { readJson } from '../../base/files/json-file.ts';
 import { defined } from '../../base/json.ts';
 import { version } from '../../base/version.ts';
 import { printable } from '../../base/words.ts';
+import { type Finding, decodeFinding, encodeRelated } from '../../history/findings/finding.ts';
+import { formatName } from '../../history/findings/key.ts';
 import { isPath } from '../load-target.ts';
 import { targetFrom } from '../checkout.ts';
 import { findKind } from '../kind.ts';
 import type { Target } from '../target.ts';
 import type { RunRepro } from '../../store/reporter.ts';
 import type { Failure } from '../../store/results.ts';
+import { relatedNamesShape } from '../../store/shapes.ts';
 import { writeRunFile } from '../../base/files/run-file.ts';
 import { RUN_FILES } from '../../store/directory.ts';
 import { parseScenario, type Scenario } from './scenario.ts';
@@ -32,6 +35,14 @@ const VERSION = 1;
 export interface Share {
   readonly times: number;
   readonly of: number;
+}
+
+/** A finding of a search for races, as far as its repetition needs it. */
+export interface KeptRace extends Finding {
+  /** A pair that shows it, or a request whose connection is broken. */
+  readonly requests: readonly string[];
+  /** What those requests must change to test it. Older files lack it. */
+  readonly tables?: readonly string[] | undefined;
 }
 
 export interface Repro extends Pick<RunRepro, 'shrunk'> {
@@ -54,8 +65,8 @@ export interface Repro extends Pick<RunRepro, 'shrunk'> {
     /** In an application: the line that sends the deciding statement. */
     readonly line?: number;
   };
-  /** Of a search for races: by the name of each finding, the requests that show it. */
-  readonly findings?: Readonly<Record<string, readonly string[]>> | undefined;
+  /** Of a search for races. The file has their requests in `findings`, and the rest in `details`, both by name. */
+  readonly findings?: readonly KeptRace[] | undefined;
   /** In a regression: the name of its failure, and the requirements that the failing run met. */
   readonly kept?: { readonly failure: string; readonly met?: readonly string[] };
   readonly versions: { readonly splitbrain: string; readonly node: string };
@@ -100,6 +111,9 @@ const shape = z.looseObject({
   findings: z
     .record(z.string(), z.array(z.string()).max(2))
     .refine((all) => Object.keys(all).length > 0, 'expected at least one finding')
+    .optional(),
+  details: z
+    .record(z.string(), relatedNamesShape.extend({ tables: z.array(z.string()).optional() }))
     .optional(),
   kept: z.object({ failure: z.string(), met: z.array(z.string()).exactOptional() }).optional(),
   scenario: z.unknown(),
@@ -157,7 +171,14 @@ export function readRepro(file: string): Repro {
     );
   }
   const { target, ...scenario } = parseScenario(data.scenario, `${file}: scenario`);
-  const { runtime, fails, certain, findings, kept, shrunk } = data;
+  const { runtime, fails, certain, details, kept, shrunk } = data;
+  const findings =
+    data.findings &&
+    Object.entries(data.findings).map(([name, requests]) => ({
+      ...decodeFinding(name, details?.[name]),
+      requests,
+      tables: details?.[name]?.tables,
+    }));
   return {
     scenario: { target: isPath(target) ? resolve(dirname(file), target) : target, ...scenario },
     failure: { kind: data.failure.checker, summary: data.failure.summary },
@@ -171,9 +192,23 @@ export function repeatOn(runtime = 'sim'): string {
 }
 
 export function reproText(repro: Repro, command = repeatOn(repro.runtime)): string {
-  const { scenario, failure, runtime, shrunk, fails, certain, findings, kept, versions } = repro;
+  const { scenario, failure, runtime, shrunk, fails, certain, kept, versions } = repro;
+  const byName = (pick: (race: KeptRace) => unknown): object | undefined =>
+    repro.findings && Object.fromEntries(repro.findings.map((race) => [formatName(race.key), pick(race)]));
+  const findings = byName(({ requests }) => requests);
+  const details = byName((race) => ({ tables: race.tables, ...encodeRelated(race) }));
   const { operations, faults, ...rest } = scenario;
-  const about = defined({ repeat: command, runtime, shrunk, fails, certain, findings, kept, versions });
+  const about = defined({
+    repeat: command,
+    runtime,
+    shrunk,
+    fails,
+    certain,
+    findings,
+    details,
+    kept,
+    versions,
+  });
   const lists = operations === undefined ? { faults } : { faults, operations };
   return [
     '{',

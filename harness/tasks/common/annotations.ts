@@ -3,6 +3,7 @@
  * request. The runner reads workflow commands from both outputs. These go to standard error, so `--json` stays JSON.
  */
 import { relative, resolve } from 'node:path';
+import { readSearch } from '../../../reports/races/search.ts';
 import { findProblemWithCode, buildStory } from '../../../reports/story.ts';
 import { cut, targetWords } from '../../../reports/words.ts';
 import { isOfPackage } from '../../base/stack.ts';
@@ -31,23 +32,22 @@ export function annotate(annotations: readonly Annotation[]): void {
 }
 
 /**
- * The problem that failed the run, and the one with a place if that is another; of a search for races, each finding.
+ * The problem that failed the run, and the one with a place if that is another; of a search for races, each cause.
  * None if the run did not fail.
  */
 export function createAnnotations(record: RunRecord): Annotation[] {
   const { plan, results } = record;
   if (results.valid !== false) return [];
+  const title = `${targetWords(plan)}, ${plan.races ? 'races' : `seed ${plan.seed}`}`;
+  const search = plan.races && readSearch(withoutSecrets(record));
   const story = buildStory(record);
-  const ofRaces = plan.races && withoutSecrets(record).results.checks.flatMap(({ problems }) => problems);
-  const problems = new Set(ofRaces ?? (story && [story.problem, findProblemWithCode(story)]));
-  return [...problems]
-    .filter((problem) => problem !== undefined)
-    .map((problem) => ({
-      title: `${targetWords(plan)}, ${plan.races ? 'races' : `seed ${plan.seed}`}`,
-      sentence: problemSentence(problem),
-      place: problem.place,
-      command: plan.command,
-    }));
+  const problems = new Set(search?.problems ?? (story && [story.problem, findProblemWithCode(story)]));
+  return [
+    ...(search?.findings.filter(({ fails }) => fails) ?? []),
+    ...[...problems].flatMap((problem) =>
+      problem ? { ...problem, sentence: problemSentence(problem) } : [],
+    ),
+  ].map(({ sentence, place }) => ({ title, sentence, place, command: plan.command }));
 }
 
 /** The workflow commands, each with its line break. Empty outside GitHub Actions. */

@@ -9,9 +9,11 @@ import type { SearchFinding } from '../../../reports/index.ts';
 import { messageOf } from '../../base/errors.ts';
 import { joinFindings, listTriggers } from '../../explore/findings/join.ts';
 import { calmDown, listPlannedKinds, listSuspects } from '../../explore/findings/scenarios.ts';
-import type { Finding } from '../../explore/findings/triage.ts';
+import type { Witnessed } from '../../explore/findings/triage.ts';
 import { INVARIANTS } from '../../history/external/background.ts';
-import { checkerInName, failureName, hasFaults, matchesFailure } from '../../history/failure-name.ts';
+import { failureName } from '../../history/failure-name.ts';
+import { isNamed } from '../../history/findings/finding.ts';
+import { formatFailure, formatName, hasFaults } from '../../history/findings/key.ts';
 import { nameSimulator } from '../../run/repro/repro.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { createRun } from '../../run/run.ts';
@@ -41,21 +43,21 @@ export interface FindingsContext extends FailureContext {
 const STORED_MAX = { usual: 50, interrupted: 3 };
 
 export async function followUpFindings(
-  findings: readonly Finding[],
+  findings: readonly Witnessed[],
   context: FindingsContext,
 ): Promise<SearchFinding[]> {
   const { shrinking, watch, runtime } = context;
-  const names = findings.flatMap(({ failure, also = [] }) => [failure, ...also]);
-  const stored = new Map<Finding, StoredFailure>();
+  const names = findings.flatMap(({ key, also = [] }) => [formatFailure(key), ...also]);
+  const stored = new Map<Witnessed, StoredFailure>();
   for (const finding of findings) {
     if (stored.size >= STORED_MAX[watch.signal.aborted ? 'interrupted' : 'usual']) break;
     try {
       stored.set(finding, await storeFinding(finding, names, context));
     } catch (error) {
-      watch.observer.phase(`the run of "${finding.name}" could not be saved: ${messageOf(error)}`);
+      watch.observer.phase(`the run of "${formatName(finding.key)}" could not be saved: ${messageOf(error)}`);
     }
   }
-  const listed: SearchFinding[] = [];
+  const listed: (Omit<Witnessed, 'witness'> & Pick<SearchFinding, 'example'>)[] = [];
   let leftMs = shrinking?.allMs ?? 0;
   for (const [at, finding] of findings.entries()) {
     const { witness, ...fields } = finding;
@@ -77,16 +79,20 @@ export async function followUpFindings(
     };
     listed.push({ ...fields, ...correctNeeds(finding, failure.shrunk, context), example });
   }
-  return joinFindings(listed);
+  return joinFindings(listed).map(({ key, ...rest }) => ({
+    name: formatName(key),
+    failure: formatFailure(key),
+    ...rest,
+  }));
 }
 
 /** A smallest run that fails without a fault that seemed to be needed has the last word. */
 function correctNeeds(
-  finding: Finding,
+  finding: Witnessed,
   shrunk: ShrunkFailure | undefined,
   { testbed, runtime }: FindingsContext,
-): Partial<SearchFinding> {
-  if (shrunk?.outcome.symptoms?.names[0] !== finding.failure) return {};
+): Partial<Witnessed> {
+  if (shrunk?.outcome.symptoms?.names[0] !== formatFailure(finding.key)) return {};
   if (calmDown(shrunk.scenario) === shrunk.scenario)
     return { needs: [], triggers: undefined, isProved: true };
   const left = listSuspects(listPlannedKinds(shrunk.scenario), testbed.families);
@@ -98,19 +104,21 @@ function correctNeeds(
 
 /** @param names the failures of all findings, which a smaller run may show as well */
 async function storeFinding(
-  { failure: name, witness }: Finding,
+  finding: Witnessed,
   names: readonly string[],
   context: FindingsContext,
 ): Promise<StoredFailure> {
   const { store, directories, testbed } = context;
+  const { key, witness } = finding;
+  const name = formatFailure(key);
   const { symptoms, failure: deciding } = witness.outcome;
   const decides = symptoms === undefined || symptoms.names[0] === name;
-  const failure = decides ? deciding : { kind: checkerInName(name), summary: name };
+  const failure = decides ? deciding : { kind: key.check, summary: name };
   // With known failures, a run of node programs would no longer end at its broken assertion.
   const isAsFound = decides && witness.scenario.keepsGoing !== true;
   const scenario = isAsFound
     ? witness.scenario
-    : setAside(witness.scenario, [...(symptoms?.names ?? []), ...names], name);
+    : setAside(witness.scenario, [...(symptoms?.names ?? []), ...names], finding);
   const real = directories?.get(witness.seed);
   const directory = real === undefined || decides ? real : await copyRun(real, name, context);
   const stored = await storeFailure({ scenario, failure, directory }, { store }, context);
@@ -122,12 +130,10 @@ async function storeFinding(
 }
 
 /** The scenario in which these failures are known, except the one that is to decide. */
-function setAside(scenario: Scenario, others: readonly string[], name: string): Scenario {
-  const known = [...new Set([...(scenario.known ?? []), ...others])].filter(
-    (one) => !matchesFailure(one, name),
-  );
+function setAside(scenario: Scenario, others: readonly string[], finding: Witnessed): Scenario {
+  const known = [...new Set([...(scenario.known ?? []), ...others])].filter((one) => !isNamed(finding, one));
   // The rest of a run would only cost time. Other failures get their names when the run is over.
-  const stops = checkerInName(name) === INVARIANTS && scenario.keepsGoing === true;
+  const stops = finding.key.check === INVARIANTS && scenario.keepsGoing === true;
   return { ...scenario, ...(known.length > 0 && { known }), ...(stops && { failFast: true }) };
 }
 

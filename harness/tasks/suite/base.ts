@@ -7,7 +7,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { EXIT, HarnessError, messageOf } from '../../base/errors.ts';
 import { RUN_AWAY } from '../../explore/evaluate/pool.ts';
-import { fatalName, withoutPlace } from '../../history/failure-name.ts';
+import { fatalName } from '../../history/failure-name.ts';
+import { type Finding, isSameFinding } from '../../history/findings/finding.ts';
+import { parseName } from '../../history/findings/key.ts';
 import { readRepro, reproFor, reproText } from '../../run/repro/repro.ts';
 import { findKind } from '../../run/kind.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
@@ -17,7 +19,7 @@ import { RUN_FILES } from '../../store/directory.ts';
 import { type FailedRuns, groupFailures, isKept } from '../../suite/findings.ts';
 import { isUnchanged } from '../../suite/git.ts';
 import type { BaseLine, JournalWriter } from '../../suite/journal.ts';
-import type { RunPart } from '../../suite/split-runs.ts';
+import { type RunPart, readFinding } from '../../suite/split-runs.ts';
 import { withProgress, type Watch } from '../common/cluster-steps.ts';
 import { type BaseSettings, type InBase, launchOnBase, prepareBase } from './base-checkout.ts';
 import type { PlannedEntry } from './entry.ts';
@@ -47,11 +49,15 @@ export async function tryOnBase(
 ): Promise<void> {
   const runs = journal.lines.filter((line) => line.line === 'run');
   // The failure that a regression guards against always blocks. Its simulated neighbours may also find an older one.
-  const groups = groupFailures(header, runs, journal.lines).filter(({ blocks, entry, failure }) => {
-    const { about } = entries[entry];
-    const mayFindOthers = about.runtime === 'sim' || about.isRaces === true;
-    return blocks && (about.kind === 'test' || (mayFindOthers && !isKept(about, failure)));
-  });
+  const groups = groupFailures(header, runs, journal.lines).filter(
+    ({ blocks, entry, failure, runs: [run] }) => {
+      const { about } = entries[entry];
+      const mayFindOthers = about.runtime === 'sim' || about.isRaces === true;
+      return (
+        blocks && (about.kind === 'test' || (mayFindOthers && !isKept(about, readFinding(run, failure))))
+      );
+    },
+  );
   const { signal } = watch;
   const scratch = realpathSync(mkdtempSync(join(tmpdir(), 'splitbrain-base-')));
   let prepared: Promise<InBase> | undefined;
@@ -85,13 +91,14 @@ async function tryGroup(
   // Try one run of each symptom first. The failure counts as old only if the base shows every symptom.
   const unlike = [...Map.groupBy(runs, ({ failures }) => String(failures)).values()].map(([first]) => first);
   const chosen = [...new Set([...unlike, ...runs])].slice(0, TRIED_MAX[runtime === 'sim' ? 'sim' : 'real']);
+  const wanted = readFinding(all[0], failure);
   const width = runtime === 'running' ? 1 : request.jobs;
   const shown: string[][] = [];
   for (let at = 0; at < chosen.length; at += width)
     shown.push(
-      ...(await Promise.all(chosen.slice(at, at + width).map((run) => tryRun(entry, run, failure, request)))),
+      ...(await Promise.all(chosen.slice(at, at + width).map((run) => tryRun(entry, run, wanted, request)))),
     );
-  const same = shown.filter((kinds) => includesFailure(kinds, failure)).length;
+  const same = shown.filter((kinds) => includesFinding(kinds, wanted)).length;
   return {
     tried: chosen.length,
     same,
@@ -100,9 +107,8 @@ async function tryGroup(
   };
 }
 
-/** A change may move or rename the code that throws, and the base may run a release whose names have no place. */
-function includesFailure(names: readonly string[], failure: string): boolean {
-  return names.map(withoutPlace).includes(withoutPlace(failure));
+function includesFinding(names: readonly string[], finding: Finding): boolean {
+  return names.some((name) => isSameFinding(finding, parseName(name)));
 }
 
 function findDoubt({ testbed }: PlannedEntry, base: BaseSettings): string | undefined {
@@ -114,7 +120,7 @@ function findDoubt({ testbed }: PlannedEntry, base: BaseSettings): string | unde
 async function tryRun(
   entry: PlannedEntry,
   run: RunPart,
-  failure: string,
+  wanted: Finding,
   request: BaseRequest,
 ): Promise<string[]> {
   const { inBase, scratch, signal } = request;
@@ -135,7 +141,7 @@ async function tryRun(
     seen.push(
       ...(made === undefined ? [fatalName(RUN_AWAY, error)] : (symptomsOf(made.results)?.names ?? [])),
     );
-    if (includesFailure(seen, failure)) break;
+    if (includesFinding(seen, wanted)) break;
     // A search that could not try its pairs does not show that the failure is new.
     if (entry.about.isRaces === true && made?.results.valid === 'unknown')
       throw new HarnessError(made.results.summary.replace(/\.$/, ''));
@@ -153,7 +159,7 @@ function listRepeatCommands(
   const own = entry.createScenario(seed);
   if (own.races !== undefined) {
     // Only the pairs of this finding are tried. A failure without pairs, such as a failed start, needs the whole part.
-    const { part: _part, ...settings } = own.races;
+    const { part: _part, mustChange: _mustChange, ...settings } = own.races;
     const only = findings?.[failures[0]].pairs ?? [];
     const scenario = only.length === 0 ? own : { ...own, races: { ...settings, only } };
     return [['replay', writeBaseRepro(scenario, request), `--runtime=${entry.about.runtime}`]];

@@ -9,7 +9,7 @@ import type { Testbed } from '../../run/testbed.ts';
 import type { NewRun } from '../../run/run.ts';
 import { simRuntime } from '../../simulator/runtime.ts';
 import { commandFor } from '../../suite/findings.ts';
-import type { Finding } from '../../suite/gate.ts';
+import type { GateFinding } from '../../suite/gate.ts';
 import type { FindingLine, JournalWriter, KeptLine } from '../../suite/journal.ts';
 import type { Watch } from '../common/cluster-steps.ts';
 import { followUp } from '../failure/follow-up.ts';
@@ -26,7 +26,7 @@ export interface FirstFailure extends Pick<Found, 'scenario' | 'failure'> {
   readonly place: number;
   readonly entry: PlannedEntry;
   readonly run: NewRun;
-  readonly lead: Pick<Finding, 'failure' | 'status'>;
+  readonly lead: Pick<GateFinding, 'failure' | 'status'>;
 }
 
 /** The most failures to report and to shrink. Both steps take time beyond the suite's budget. */

@@ -1,8 +1,11 @@
 /** `splitbrain keep`: saves a failure as a regression, which every later suite runs first. */
 import { existsSync, readFileSync } from 'node:fs';
-import { dirname, join, resolve } from 'node:path';
+import { join, relative } from 'node:path';
+import { inspect } from 'node:util';
 import { UsageError } from '../../base/errors.ts';
 import { hidePasswords } from '../../base/passwords.ts';
+import { groupByCause } from '../../history/findings/finding.ts';
+import { formatName } from '../../history/findings/key.ts';
 import { narrowToFindings, selectFindings } from '../../run/repro/race-repro.ts';
 import { isFatal, poolEvaluator } from '../../explore/evaluate/pool.ts';
 import { loadStoredTestbed } from '../../stock/testbed.ts';
@@ -13,7 +16,7 @@ import type { Testbed } from '../../run/testbed.ts';
 import { fromHere, quoted } from '../../base/shell.ts';
 import { writeRunFile } from '../../base/files/run-file.ts';
 import { makeDirectory } from '../../store/directory.ts';
-import { findConfig, loadConfig } from '../../suite/config-shape.ts';
+import { hasConfig } from '../../suite/config-shape.ts';
 import { simRuntime } from '../../simulator/runtime.ts';
 import type { Watch } from '../common/cluster-steps.ts';
 import { duration } from '../../plan/values.ts';
@@ -21,6 +24,8 @@ import { withEvaluator } from '../common/runs.ts';
 import { runtimeFlag } from '../failure/messages.ts';
 import { shrinkFailure } from '../failure/shrink.ts';
 import { digest, regressionsDirectory } from './plan.ts';
+import { loadSource } from './suite.ts';
+import { isPath } from '../../run/load-target.ts';
 import { regressionRequirements } from '../../explore/regression/regression.ts';
 import { type Shown, type Symptoms, symptomsOf } from '../../store/results.ts';
 
@@ -36,22 +41,41 @@ type Kept = Omit<Repro, 'versions'>;
 /** The most characters of a failure in the name of a file. */
 const NAME_MAX = 100;
 
-/** Returns the paths of the regressions. Only a search for races gives several: one for each finding. */
-export async function keepRegression(path: string, options: KeepOptions, watch: Watch): Promise<string[]> {
+/** Returns what to tell the user. Only a search for races gives several regressions: one for each cause. */
+export async function keepRegression(path: string, options: KeepOptions, watch: Watch): Promise<string> {
   const budgetMs = duration('--budget', options.budget);
   if (options.name !== undefined && !/^\w[\w.-]*$/.test(options.name))
     throw new UsageError(`--name: expected letters, digits, ".", "_" and "-", got "${options.name}"`);
-  const config = findConfig(options.config);
-  const directory = regressionsDirectory({
-    config: await loadConfig(config),
-    home: dirname(resolve(config)),
-  });
+  const source = options.config !== undefined || hasConfig() ? await loadSource(options.config) : undefined;
+  const directory = regressionsDirectory(source ?? { config: { tests: [] }, home: '.' });
   const stored = await readStoredRun(path);
   const testbed = await loadStoredTestbed(stored);
   const all = splitRaces(stored, options) ?? [await shrinkIfSimulated(stored, testbed, budgetMs, watch)];
-  return all.map((kept) =>
-    writeRegression(directory, reproFor(directory, kept), testbed.target.name, options.name),
-  );
+  const messages = all.map((kept) => {
+    const file = writeRegression(directory, reproFor(directory, kept), testbed.target.name, options.name);
+    const commit = `Commit it:\n  git add ${quoted(file)}`;
+    return source === undefined
+      ? `Kept as ${file}. ${commit}\nRepeat it:\n  ${formatReplay(file, kept)}`
+      : `Kept as ${file}. Every suite now runs it first. ${commit}`;
+  });
+  return [...messages, ...(source === undefined ? [suggestConfig(all[0])] : [])].join('\n');
+}
+
+function formatReplay(file: string, { runtime }: Kept): string {
+  return `npx splitbrain replay ${quoted(file)}${runtimeFlag(runtime)}`;
+}
+
+/** The smallest configuration whose suite runs the regression. */
+function suggestConfig({ scenario: { target, races }, runtime = 'sim' }: Kept): string {
+  const { record } = races ?? {};
+  const test = {
+    target: isPath(target) ? `./${relative('', target)}` : target,
+    ...(races === undefined ? { runtime } : { races: record === undefined || { record } }),
+  };
+  return [
+    '`npx splitbrain suite` runs all regressions, once there is a splitbrain.config.ts such as:',
+    `  export default { tests: [${inspect(test, { breakLength: Infinity })}] };`,
+  ].join('\n');
 }
 
 function writeRegression(directory: string, repro: Repro, target: string, given: string | undefined): string {
@@ -59,7 +83,7 @@ function writeRegression(directory: string, repro: Repro, target: string, given:
   const defaultName = `${target}-${failure.slice(0, NAME_MAX)}-${digest(repro.scenario).slice(0, 6)}`;
   const name = `${(given ?? defaultName.replaceAll(/[^\w.-]+/g, '-')).replace(/\.json$/, '')}.json`;
   const file = fromHere(join(directory, name));
-  const text = reproText(repro, `npx splitbrain replay ${quoted(file)}${runtimeFlag(repro.runtime)}`);
+  const text = reproText(repro, formatReplay(file, repro));
   if (existsSync(file) && readFileSync(file, 'utf8') !== text)
     throw new UsageError(`${file} already contains a different regression; choose another --name`);
   makeDirectory(directory);
@@ -67,7 +91,7 @@ function writeRegression(directory: string, repro: Repro, target: string, given:
   return file;
 }
 
-/** A regression for each finding. Undefined unless the run is a search for races that has some. */
+/** A regression for each cause. Undefined unless the run is a search for races that has some. */
 function splitRaces(stored: StoredRun, options: KeepOptions): Kept[] | undefined {
   const { record } = stored.scenario.races ?? {};
   if (record === true)
@@ -82,12 +106,15 @@ function splitRaces(stored: StoredRun, options: KeepOptions): Kept[] | undefined
     );
   const selected = selectFindings(stored.findings, options.finding);
   if (selected === undefined) return undefined;
-  const names = Object.keys(selected);
-  if (names.length > 1 && options.name !== undefined)
-    throw new UsageError(`--name: each finding gets a file; pick one with --finding ${quoted(names[0])}`);
-  return names.map((name) => ({
-    ...narrowToFindings(stored, { [name]: selected[name] }),
-    kept: { failure: name },
+  // The regression of a cause also fails while one of its followers is left.
+  const causes = groupByCause(selected).map(([first]) => first);
+  if (causes.length > 1 && options.name !== undefined)
+    throw new UsageError(
+      `--name: each finding gets a file; pick one with --finding ${quoted(formatName(causes[0].key))}`,
+    );
+  return causes.map((finding) => ({
+    ...narrowToFindings(stored, [finding]),
+    kept: { failure: formatName(finding.key) },
   }));
 }
 

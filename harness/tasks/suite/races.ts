@@ -6,8 +6,10 @@ import { relative } from 'node:path';
 import { UsageError } from '../../base/errors.ts';
 import { defined } from '../../base/json.ts';
 import { quoted } from '../../base/shell.ts';
-import { findRaceEntry, nameFinding } from '../../history/external/race-entry.ts';
+import { findRaceEntry, groupRaces } from '../../history/external/race-entry.ts';
 import type { RaceSettings } from '../../history/external/races.ts';
+import { encodeRelated } from '../../history/findings/finding.ts';
+import { formatName } from '../../history/findings/key.ts';
 import { problemSentence } from '../../history/problem-kind.ts';
 import { OPTION_ROWS, type RunOptions, hasFlag, toArguments, toFlag } from '../../plan/options.ts';
 import { DEFAULT_RACES_BUDGET, loadRaceSubject, planRaces } from '../../plan/races.ts';
@@ -119,14 +121,17 @@ export function withinBudget(scenario: Scenario, leftMs: number): Scenario {
 export async function readRaceFacts(directory: string): Promise<Pick<RunLine, 'findings' | 'doubt'>> {
   const { history, results } = withoutSecrets(await loadRun(directory));
   const report = findRaceEntry(history);
+  const races = report === undefined ? [] : groupRaces(report).flat();
   const findings: NonNullable<RunLine['findings']> = {};
   for (const check of results.checks.filter(({ valid }) => valid === false))
     for (const [at, name] of namedFailures(check).entries()) {
       const problem = check.problems.at(at);
-      const { pairs = [] } = report?.findings.find((finding) => nameFinding(finding) === name) ?? {};
+      const race = races.find(({ key }) => formatName(key) === name);
+      const { pairs = [] } = race ?? {};
       findings[name] ??= {
         sentence: problem === undefined ? check.summary : problemSentence(problem),
         pairs: pairs.slice(0, PAIRS_MAX).flatMap((pair) => (pair.length === 0 ? [] : [[...pair]])),
+        ...(race && encodeRelated(race)),
       };
     }
   const isOpen = report === undefined || report.pairs.some(({ state }) => state === 'unknown');

@@ -13,7 +13,8 @@ import { resolveRuntime } from '../../stock/registry.ts';
 import { type PlannedEntry, describeTarget, estimateRunMs, toJournalRequirements } from './entry.ts';
 import { writeRunFile } from '../../base/files/run-file.ts';
 import { fnv1a } from '../../base/fnv.ts';
-import { checkerInName } from '../../history/failure-name.ts';
+import { parseName } from '../../history/findings/key.ts';
+import { requireChanges } from '../../run/repro/race-repro.ts';
 import { countRepeats } from '../../run/repro/recipe.ts';
 import { reproFor, reproText } from '../../run/repro/repro.ts';
 import type { JournalEntry } from '../../suite/journal.ts';
@@ -48,7 +49,7 @@ function listDirectory(directory: string): string[] {
 export async function planRegression(file: string, name: string): Promise<PlannedEntry> {
   const stored = await readStoredRun(file);
   // The suite's present list of known failures replaces the one with which the failure was found.
-  const { known: _known, ...scenario } = stored.scenario;
+  const { known: _known, ...scenario } = requireChanges(stored.scenario, stored.findings);
   const testbed = await loadStoredTestbed(stored);
   const choice = { runtime: stored.runtime, variant: scenario.variant };
   const { name: runtime } = await resolveRuntime(testbed.target, testbed.modules.targetModule, choice, 'sim');
@@ -95,7 +96,7 @@ export function writeReplay(
   store: string,
 ): string[] {
   const home = join(store, 'gate');
-  const failure = { kind: checkerInName(kept?.failure ?? ''), summary: name };
+  const failure = { kind: parseName(kept?.failure ?? '').check, summary: name };
   const text = reproText(reproFor(home, { scenario, failure, runtime }));
   const file = `regression-${fnv1a(text)}.json`;
   makeDirectory(home);

@@ -6,7 +6,7 @@ import { join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
 import { tryParseJson } from '../../../harness/base/attempt.ts';
-import { parseFindingName } from '../../../harness/history/failure-name.ts';
+import { formatFailure, parseName } from '../../../harness/history/findings/key.ts';
 import { readPlan, readResults } from '../../../harness/store/shapes.ts';
 import type { ExplorationReport, SearchFinding } from '../../../reports/index.ts';
 import type { FailedRun } from './bugs.ts';
@@ -52,7 +52,8 @@ function readEarlierFaults(directory: string): FailedRun['faults'] {
 
 /** What the name of a finding tells: one item for each set of faults that triggers it. */
 function readName(name: string, afterMs = 0): Finding[] {
-  const { failure, triggers } = parseFindingName(name);
+  const { triggers = [[]], ...key } = parseName(name, 'user');
+  const failure = formatFailure(key);
   return triggers.map((needs) => {
     const faults = needs.map((need) => need.split(':')).map(([family, kind = '']) => ({ family, kind }));
     return { name, symptoms: [failure], names: [failure], nodes: 0, faults, afterMs };

@@ -1,6 +1,9 @@
 import assert from 'node:assert/strict';
 import { describeThrow } from '../../../../harness/history/external/throw-site.ts';
-import { fatalName, matchesFailure, messageTemplate } from '../../../../harness/history/failure-name.ts';
+import { fatalName, messageTemplate } from '../../../../harness/history/failure-name.ts';
+import { isKnownFailure } from '../../../../harness/history/findings/finding.ts';
+
+const matchesFailure = (known, ...rest) => isKnownFailure([known], ...rest);
 
 describe('the name of a failure', () => {
   it('should keep the words of a message, and drop its values', () => {

@@ -14,7 +14,10 @@ import { simulate } from '../../../../harness/explore/evaluate/simulate.ts';
 import { readSchedule } from '../../../../harness/run/faults/schedule-file.ts';
 import { withRepro } from '../../../../harness/run/repro/run-repro.ts';
 import { loadRun } from '../../../../harness/store/load.ts';
-import { namedFailures } from '../../../../harness/store/results.ts';
+import { namedFailures, symptomsOf } from '../../../../harness/store/results.ts';
+import { joinAttempts } from '../../../../harness/suite/attempts.ts';
+import { readJournal } from '../../../../harness/suite/journal.ts';
+import { judgeSuite } from '../../../../harness/suite/judge.ts';
 import { faults as families } from '../../../../nemesis/index.ts';
 import { reporters } from '../../../../harness/stock/reports.ts';
 
@@ -94,8 +97,43 @@ describe('a stored search for races', () => {
   it('should be ready to be repeated, from its directory and from its repro.json', async () => {
     for (const path of [directory, join(directory, 'repro.json')]) {
       const earlier = await readStoredRun(path);
-      assert.deepEqual(earlier.findings, { 'races: duplicate row [payment]': ['pay', 'pay'] });
+      assert.partialDeepStrictEqual(earlier.findings, [
+        { key: { check: 'races', kind: 'duplicate row', origin: 'payment' }, requests: ['pay', 'pay'] },
+      ]);
       assert.equal((await loadStoredTestbed(earlier)).target.name, 'payments');
     }
+  });
+});
+
+describe('what release 5d2d113 stored for a wallet with three bugs', () => {
+  const directory = join(STORED, 'wallet');
+  const { findings } = JSON.parse(readFileSync(join(directory, 'gate.json'), 'utf8'));
+  const journal = readJournal(join(directory, 'journal.jsonl'));
+  const judge = (known = []) =>
+    judgeSuite(joinAttempts([{ ...journal, header: { ...journal.header, known } }]), 'gated');
+
+  for (const [run, name] of [
+    ['20261231T204107Z-races', 'races: lost update [wallet.balance]'],
+    ['20261231T204139Z-1', 'invariants: tips once'],
+  ])
+    it(`should load the run with "${name}" whole, and give every report`, async () => {
+      const record = withRepro(await loadRun(join(directory, 'store/wallet', run)));
+      assert.deepEqual([record.complete, symptomsOf(record.results).names], [true, [name]]);
+      for (const reporter of reporters) assert.match(await reporter.render(record), /wallet/, reporter.name);
+    });
+
+  it('should give the same findings from its journal', () => {
+    const withoutPlaces = findings.map(({ place: _place, ...finding }) => finding);
+    assert.deepEqual(JSON.parse(JSON.stringify(judge().findings)), withoutPlaces);
+  });
+
+  it('should excuse each finding by the name that it printed, but not in a regression', () => {
+    const failures = findings.map(({ name, failure }) => name ?? failure);
+    const gate = judge([{ entries: [0, 1, 2, 3], failures, reason: 'accepted', expires: '2999-01-01' }]);
+    assert.deepEqual(
+      gate.entries.map(({ name, state }) => `${name.split(' ')[0]} ${state}`),
+      ['regression failed', 'regression failed', 'races known', 'faults known'],
+    );
+    assert.deepEqual(gate.notes, []);
   });
 });

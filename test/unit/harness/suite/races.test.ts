@@ -1,6 +1,7 @@
 /** The plan and the verdict of a suite that searches for races. test/e2e/gate/races.test.ts has the real runs. */
 import assert from 'node:assert/strict';
 import { gateJunit } from '../../../../reports/suite/gate-junit.ts';
+import { gateSummary } from '../../../../reports/suite/gate-terminal.ts';
 import { joinAttempts } from '../../../../harness/suite/attempts.ts';
 import { placeIn, requireConfig } from '../../../../harness/suite/config-shape.ts';
 import type { Journal, Line } from '../../../../harness/suite/journal.ts';
@@ -144,6 +145,69 @@ describe('the verdict of a suite with races', () => {
       [LOST, 'old'],
     ]);
     assert.equal(judge(shard([failed([LOST]), tried(LOST, 1)])).exitCode, 0);
+  });
+
+  /** A run in which TWICE has these related names. */
+  const related = (names: object) => {
+    const run = failed([LOST, TWICE]);
+    return { ...run, findings: { ...run.findings, [TWICE]: { ...run.findings[TWICE], ...names } } };
+  };
+  const knowing = (...failures: string[]) => ({ known: [{ ...known[0], failures }] });
+
+  it('should show one entry for a cause, with its followers', () => {
+    const gate = judge(shard([related({ cause: LOST })]));
+    const [junit, terminal] = [gateJunit(gate), gateSummary(gate, { colour: false, width: 100 })];
+    assert.match(junit, /tests="1" failures="1"/);
+    assert.equal(terminal.match(/^Failure/gm).length, 1);
+    for (const text of [junit, terminal]) assert.ok(text.includes(`Same cause: ${TWICE}: Saw`), text);
+  });
+
+  it('should need an excuse for a cause and for each follower', () => {
+    const judgeWith = (...names: string[]) => judge(shard([related({ cause: LOST })], knowing(...names)));
+    for (const [excused, other] of [
+      [LOST, TWICE],
+      [TWICE, LOST],
+    ]) {
+      const gate = judgeWith(excused);
+      assert.equal(gate.exitCode, 1);
+      assert.ok(
+        gateSummary(gate, { colour: false, width: 100 }).includes(
+          `Failure     ${gate.findings[0].targetName}: ${other}`,
+        ),
+      );
+    }
+    assert.equal(judgeWith(LOST, TWICE).exitCode, 0);
+  });
+
+  it('should take a former name for its finding: in known failures, on the base, and in a regression', () => {
+    const FORMER = 'races: limit exceeded [order.id]';
+    const onBase = [LOST, TWICE].map((failure) => ({
+      line: 'base',
+      entry: 0,
+      failure,
+      tried: 1,
+      same: 1,
+      seen: [LOST, FORMER],
+    }));
+    const entries = [{ ...entry, kind: 'regression', requires: [], kept: { seed: '0', failure: FORMER } }];
+    const judgeAll = (run) => {
+      const excused = judge(shard([run], knowing(LOST, FORMER)));
+      const regression = judge(shard([run], { entries, ...knowing(LOST, TWICE) }));
+      const base = judge(shard([run, ...onBase]));
+      return {
+        excused: excused.exitCode,
+        unused: excused.notes.length,
+        base: base.exitCode,
+        regression: regression.exitCode,
+      };
+    };
+    assert.deepEqual(judgeAll(related({ formerNames: [FORMER] })), {
+      excused: 0,
+      unused: 0,
+      base: 0,
+      regression: 1,
+    });
+    assert.deepEqual(judgeAll(related({})), { excused: 1, unused: 1, base: 1, regression: 0 });
   });
 
   it('should keep every warning as a note', () => {

@@ -4,7 +4,7 @@ import { terminalSummary } from '../../../../reports/index.ts';
 import { junit } from '../../../../reports/junit.ts';
 import { markdown } from '../../../../reports/markdown.ts';
 import { originWords, planFacts } from '../../../../reports/suite/suite.ts';
-import { crowdedRecord, racesRecord, sampleFinding, statement } from './sample.ts';
+import { crowdedRecord, racesRecord, sampleFinding, sampleGroup, statement } from './sample.ts';
 
 const terminal = (record) => terminalSummary(record, { colour: false, width: 100, directory: 'store/run' });
 const page = (record) => /<body>.*<\/main>/s.exec(html.render(record))[0];
@@ -39,6 +39,41 @@ describe('the reports of a search for races', () => {
       assert.doesNotMatch(text, /fault|nemesis|client|seed|latency|timeline/i);
     }
     assert.equal(originWords(planFacts(racesRecord(true, {}).plan)), 'races, commit not recorded');
+  });
+
+  it('should give a cause one entry, with its followers, their exception and the line that ignores their data', () => {
+    const texts = renderAll(racesRecord(false, { findings: sampleGroup() }));
+    assert.deepEqual(texts[0].split('\n').slice(0, 9), [
+      'FAIL        shop: 1 failure',
+      'Failure     races: duplicate row [payment] at src/pay.ts:12',
+      '              pay and pay at once left 2 rows in `payment`; one after the other, they leave 1',
+      '              pay threw TypeError: <i>no order</i>',
+      '              Same cause: races: lost update [stats.clicks]',
+      '                a click was lost',
+      "                If this data is only bookkeeping, add to the target: ignore: ['stats.clicks']",
+      '              Same cause (warning): races: concurrent error [pay]',
+      '                pay failed',
+    ]);
+    const entries = [/^(?:Failure|Warning)/gm, /<article/g, /^- /gm, / name="races: /g];
+    assert.deepEqual(
+      texts.map((text, at) => text.match(entries[at]).length),
+      [1, 1, 1, 1],
+    );
+    for (const text of texts.slice(1)) {
+      for (const part of [
+        /TypeError: \S+no order/,
+        /concurrent error.*pay failed/s,
+        /a click was lost.*ignore: \S+stats\.clicks/s,
+      ])
+        assert.match(text, part);
+      assert.doesNotMatch(text, /<i>/);
+    }
+  });
+
+  it('should list what a pass has ignored', () => {
+    for (const text of renderAll(racesRecord(true, { ignored: ['visits'] })))
+      assert.match(text, /ignored.*visits/is);
+    assert.doesNotMatch(terminal(racesRecord(true, {})), /ignore/i);
   });
 
   it('should fit a screen, and say where the rest is', () => {

@@ -46,6 +46,35 @@ export function sampleFinding(more = {}): RaceFinding {
   };
 }
 
+/** One bug with three findings, of which the cause is not the first. */
+export function sampleGroup(): RaceFinding[] {
+  const cause = { kind: 'duplicate row', origin: 'payment' };
+  const outcomes = [
+    { type: 'ok' },
+    { type: 'failed', message: '500', exception: 'TypeError: <i>no order</i>' },
+  ];
+  return [
+    sampleFinding({
+      severity: 'warning',
+      kind: 'concurrent error',
+      origin: 'pay',
+      sentence: 'pay failed',
+      rows: [],
+      outcomes,
+      cause,
+    }),
+    sampleFinding({
+      kind: 'lost update',
+      origin: 'stats.clicks',
+      sentence: 'a click was lost',
+      ignore: 'stats.clicks',
+      outcomes,
+      cause,
+    }),
+    sampleFinding({ outcomes }),
+  ];
+}
+
 export const PASSED: RaceReport = {
   requests: ['pay', 'cancel'],
   pairs: [

@@ -1,16 +1,17 @@
 import assert from 'node:assert/strict';
 import { joinFindings } from '../../../../../harness/explore/findings/join.ts';
+import { formatName, parseName } from '../../../../../harness/history/findings/key.ts';
 
 const failure = 'linearizable: stale read';
 const createFinding = (needs, more = {}) => ({
-  failure,
+  key: parseName(failure),
   needs,
   runs: 1,
   isProved: true,
   afterMs: 9,
   ...more,
 });
-const summarize = (findings) => joinFindings(findings).map(({ name, runs }) => `${runs} ${name}`);
+const summarize = (findings) => joinFindings(findings).map(({ key, runs }) => `${runs} ${formatName(key)}`);
 
 describe('joining the findings of shards', () => {
   it('should add up equal findings, and keep others apart', () => {
@@ -25,9 +26,9 @@ describe('joining the findings of shards', () => {
   it('should count a finding to one that needs fewer faults, in any order', () => {
     const findings = [createFinding(['kill'], { afterMs: 2 }), createFinding([], { example: 'calm' })];
     for (const order of [findings, findings.toReversed()]) {
-      const [{ name, runs, afterMs, example }, ...others] = joinFindings(order);
+      const [{ key, runs, afterMs, example }, ...others] = joinFindings(order);
       assert.deepEqual(
-        [name, runs, afterMs, example, others],
+        [formatName(key), runs, afterMs, example, others],
         [`${failure} without faults`, 2, 2, 'calm', []],
       );
     }

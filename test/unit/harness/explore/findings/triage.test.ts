@@ -4,7 +4,7 @@ import { fnv1a } from '../../../../../harness/base/fnv.ts';
 import { Explorer } from '../../../../../harness/explore/explore.ts';
 import { listPlannedKinds, withKnown } from '../../../../../harness/explore/findings/scenarios.ts';
 import { Triage } from '../../../../../harness/explore/findings/triage.ts';
-import { checkerInName } from '../../../../../harness/history/failure-name.ts';
+import { formatFailure, formatName, parseName } from '../../../../../harness/history/findings/key.ts';
 import { parseSettings } from '../../../../../harness/simulator/options.ts';
 import { statements } from '../../../../../nemesis/application/statements.ts';
 import { kill } from '../../../../../nemesis/process/kill.ts';
@@ -33,7 +33,7 @@ async function search(fail, { draw = createScenario, budgetMs = undefined, ...re
     evaluated.push(faultKinds);
     const names = fail((kind) => faultKinds.includes(kind), scenario).filter(Boolean);
     const failed = names.length > 0 && {
-      failure: { kind: checkerInName(names[0]), summary: '' },
+      failure: { kind: parseName(names[0]).check, summary: '' },
       symptoms: { names, kinds: names, sentence: '' },
     };
     const counts = { operations: 1, simulatedMs: 1, features: [] };
@@ -50,7 +50,7 @@ async function search(fail, { draw = createScenario, budgetMs = undefined, ...re
     ...request,
   }).run();
   const { findings } = triage;
-  return { findings, names: findings.map(({ name }) => name), lines, evaluated, runs };
+  return { findings, names: findings.map(({ key }) => formatName(key)), lines, evaluated, runs };
 }
 
 /** Any change of the scenario rolls the dice again, as a shift does in the simulator. */
@@ -115,7 +115,7 @@ describe('sorting failures into findings', () => {
     const cycles = ['isolation: G-single', 'isolation: lost update', 'isolation: G2-item'];
     const { findings } = await search((_, { seed }) => (byChance(seed, 3) ? cycles : cycles.slice(0, 1)));
     assert.deepEqual(
-      findings.map(({ failure, also }) => [failure, ...also]),
+      findings.map(({ key, also }) => [formatFailure(key), ...also]),
       [cycles],
     );
     assert.equal((await search(() => ['invariants: a', 'invariants: b'])).names.length, 2);
@@ -130,7 +130,7 @@ describe('sorting failures into findings', () => {
       const failure = { kind: 'linearizable', summary: '' };
       triage.add(createScenario(String(seed), faultKinds), { failure, symptoms: { names }, faultKinds });
     }
-    assert.deepEqual(triage.findings.map(({ name }) => name).sort(), [
+    assert.deepEqual(triage.findings.map(({ key }) => formatName(key)).sort(), [
       `${LOST} without faults`,
       `${STALE} under ${IDLE}`,
     ]);

@@ -1,12 +1,27 @@
 import assert from 'node:assert/strict';
-import { narrowToFindings, selectFindings } from '../../../../../harness/run/repro/race-repro.ts';
+import { decodeFinding } from '../../../../../harness/history/findings/finding.ts';
+import { formatName } from '../../../../../harness/history/findings/key.ts';
+import {
+  findUnchanged,
+  listFindings,
+  narrowToFindings,
+  requireChanges,
+  selectFindings,
+} from '../../../../../harness/run/repro/race-repro.ts';
+import { readRepro, writeRepro } from '../../../../../harness/run/repro/repro.ts';
+import { ROOT, temporaryDirectory } from '../../../../support/e2e/cli.ts';
+import { racesRecord, sampleFinding } from '../../../reports/races/sample.ts';
 
 const [PAID, LOST, PARTS] = [
   'races: duplicate row [payment]',
   'races: lost update [stock.n]',
   'races: partial commit',
 ];
-const FINDINGS = { [PAID]: ['pay', 'pay'], [LOST]: ['pay', 'pay'], [PARTS]: ['cancel'] };
+const kept = (name, requests = ['pay', 'pay']) => ({ ...decodeFinding(name), requests });
+const FINDINGS = [kept(PAID), kept(LOST), kept(PARTS, ['cancel'])];
+const select = (findings, name) => selectFindings(findings, name).map(({ key }) => formatName(key));
+const listDoubts = (findings, reached) =>
+  findUnchanged(requireChanges({ races: {} }, findings).races, { reached });
 
 describe('the repro of a search for races', () => {
   it('should try the pair of each finding once, in no shard and with the whole budget', () => {
@@ -19,8 +34,55 @@ describe('the repro of a search for races', () => {
 
   it('should pick a finding by its name, and list the names otherwise', () => {
     for (const name of [LOST, 'lost update [stock.n]', 'lost update'])
-      assert.deepEqual(Object.keys(selectFindings(FINDINGS, name)), [LOST]);
+      assert.deepEqual(select(FINDINGS, name), [LOST]);
     assert.throws(() => selectFindings(FINDINGS, 'lost'), /no finding "lost".*"races: partial commit"/);
     assert.throws(() => selectFindings(undefined, LOST), /--finding: this run has no finding/);
+  });
+
+  it("should keep a finding's former names in its file, and the table that the serial orders change", () => {
+    const formerNames = [{ kind: 'limit exceeded', origin: 'order.id' }];
+    const findings = [
+      sampleFinding({ table: 'payment', formerNames }),
+      sampleFinding({ kind: 'violated invariant', origin: 'paid once', cause: sampleFinding() }),
+      sampleFinding({ origin: 'refund', table: 'refund' }),
+    ];
+    const found = listFindings(racesRecord(false, { findings, reached: ['payment'] }).history);
+    const stored = readRepro(`${ROOT}/test/fixtures/stored/races/repro.json`);
+    const { path, remove } = temporaryDirectory();
+    try {
+      const read = readRepro(writeRepro(path, narrowToFindings(stored, found))).findings;
+      assert.deepEqual(select(read, 'limit exceeded [order.id]'), [PAID]);
+      assert.deepEqual(
+        read.map(({ tables }) => tables),
+        [['payment'], ['payment'], []],
+      );
+      assert.deepEqual(
+        read.map((one) => listDoubts([one], ['visit']).length),
+        [1, 1, 0],
+      );
+    } finally {
+      remove();
+    }
+  });
+
+  for (const [origin, table] of [
+    ['account.balance', 'account'],
+    ['billing.invoice.total', 'billing.invoice'],
+    ['cart:*', 'cart:*'],
+    ['POST /v1.2/charge', 'POST /v1.2/charge'],
+  ])
+    it(`should need a change of ${table} if an older file has only the name [${origin}]`, () => {
+      const findings = [kept(`races: lost update [${origin}]`)];
+      assert.deepEqual(listDoubts(findings, ['rate:*', table]), []);
+      const [{ sentence }] = listDoubts(findings, ['rate:*', table.slice(0, -1), `${table}_log`]);
+      assert.ok(
+        sentence.includes(`no longer change \`${origin}\``) && sentence.includes('renamed'),
+        sentence,
+      );
+    });
+
+  it('should not take the name of an invariant or of a request for a table', () => {
+    const findings = [kept('races: violated invariant [paid once]'), kept('races: commits in parts [pay]')];
+    assert.deepEqual(listDoubts(findings, ['payment']), []);
   });
 });

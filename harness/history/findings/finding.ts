@@ -1,0 +1,100 @@
+/**
+ * A finding of any search: one way in which a target fails. Excuses, regressions, `--finding` and the comparison with a
+ * base commit all match it here. Released files have names in place of keys, and are decoded where they are read.
+ */
+import { type FindingKey, type Triggers, covers, formatFailure, parseName, withoutPlace } from './key.ts';
+
+export interface Finding {
+  readonly key: FindingKey;
+  /** Its keys in earlier releases, which users' files may still have. */
+  readonly formerKeys?: readonly FindingKey[] | undefined;
+  /** Present if it only follows from that other finding. Reports show it there, but it needs an excuse of its own. */
+  readonly cause?: FindingKey | undefined;
+}
+
+/** How often a search has seen a finding, and under which faults. */
+export interface Sightings {
+  /** The number of runs that showed it. */
+  readonly runs: number;
+  /** The seeds of those runs. */
+  readonly seeds?: readonly string[] | undefined;
+  /** Kinds of fault, such as `statements:reply`. Empty if it occurs without faults. */
+  readonly needs: readonly string[];
+  /** Present if several sets of faults each trigger it. `needs` then has the faults of all. */
+  readonly triggers?: Triggers | undefined;
+  /** Other failures of the same check that came with it. */
+  readonly also?: readonly string[] | undefined;
+  /** Whether reruns have shown that it needs them. Otherwise they are only the kinds that all its runs had. */
+  readonly isProved: boolean;
+  /** The time of the search at which it first showed. */
+  readonly afterMs: number;
+}
+
+/** What journals and repros keep of a finding beside its name. */
+export interface RelatedNames {
+  readonly formerNames?: string[] | undefined;
+  readonly cause?: string | undefined;
+}
+
+export function decodeFinding(name: string, { formerNames, cause }: RelatedNames = {}): Finding {
+  return {
+    key: parseName(name),
+    formerKeys: formerNames?.map((former) => parseName(former)),
+    cause: cause === undefined ? undefined : parseName(cause),
+  };
+}
+
+export function encodeRelated({ formerKeys, cause }: Finding): RelatedNames {
+  return { formerNames: formerKeys?.map(formatFailure), cause: cause && formatFailure(cause) };
+}
+
+export function listKeys({ key, formerKeys = [] }: Finding): FindingKey[] {
+  return [key, ...formerKeys];
+}
+
+/**
+ * Whether a name that a user has written means this finding.
+ *
+ * @param faults the run's confirmed faults, as `family:kind`
+ */
+export function isNamed(finding: Finding, name: string, faults?: readonly string[]): boolean {
+  const given = parseName(name, 'user');
+  return listKeys(finding).some((key) => covers(given, key, faults));
+}
+
+/** Whether one of the known failures means a run's failure of this name. */
+export function isKnownFailure(known: readonly string[], name: string, faults?: readonly string[]): boolean {
+  const finding = decodeFinding(name);
+  return known.some((one) => isNamed(finding, one, faults));
+}
+
+/** Whether another run has shown the same finding under this key, perhaps with other code or an earlier release. */
+export function isSameFinding(finding: Finding, other: FindingKey): boolean {
+  const wanted = formatFailure(withoutPlace(other));
+  return listKeys(finding).some((key) => formatFailure(withoutPlace(key)) === wanted);
+}
+
+/**
+ * The findings of each cause, in the order of their first. The cause leads its group, unless it is not among them or
+ * another has a lower rank.
+ */
+export function groupByCause<Found extends Finding>(
+  findings: readonly Found[],
+  rank: (finding: Found) => number = () => 0,
+): Found[][] {
+  const causes = new Map(findings.map(({ key, cause }) => [formatFailure(key), cause]));
+  const findRoot = ({ key }: Finding): string => {
+    const chain = new Set([formatFailure(key)]);
+    for (const name of chain) {
+      const cause = causes.get(name);
+      if (cause === undefined) return name;
+      chain.add(formatFailure(cause));
+    }
+    // Two trials can each blame the other's finding.
+    return [...chain].sort()[0];
+  };
+  const follows = ({ cause }: Finding): number => Number(cause !== undefined);
+  return [...Map.groupBy(findings, findRoot).values()].map((group) =>
+    group.sort((a, b) => rank(a) - rank(b) || follows(a) - follows(b)),
+  );
+}
