@@ -12,7 +12,7 @@ import { type StackFrame, isOfHarness, isOfPackage, pathOf, placeName } from '..
 /** In the instance's own directory, because its user may be unable to read splitbrain's files. */
 export const PRELOAD_FILE = '.splitbrain-origins.cjs';
 /** Each frame costs time for each promise. */
-const FRAMES = { captured: 30, kept: 6 };
+const FRAMES = { captured: 30, kept: 6, keptOfLibraries: 12 };
 const POOLING = /connect|acquire|reserve|grant/i;
 /** Drivers, pools and query builders, whose lines say nothing about the application. */
 const PLUMBING = [
@@ -53,10 +53,10 @@ export function isForConnection(stack: Error): boolean {
   return names.includes('connect') || POOLING.test(names.slice(0, 2).join());
 }
 
-/** The user's frames in the first stack that has any, or else the nearest frame of a library that is not plumbing. */
+/** The user's frames in the first stack that has any, or else those of libraries that are not plumbing. */
 export function findFrames(stacks: readonly (Error | undefined)[]): StackFrame[] {
   const own: StackFrame[] = [];
-  let ofLibrary: StackFrame | undefined;
+  const ofLibraries: StackFrame[] = [];
   try {
     for (const error of stacks)
       for (const site of own.length === 0 ? readSites(error) : []) {
@@ -64,14 +64,14 @@ export function findFrames(stacks: readonly (Error | undefined)[]): StackFrame[]
         const inPackages = frame.file.replace(/.*\/node_modules\//, '');
         if (isOfHarness(frame)) continue;
         if (!isOfPackage(frame)) own.push(frame);
-        else if (!PLUMBING.some((names) => names.test(inPackages))) ofLibrary ??= frame;
+        else if (!PLUMBING.some((names) => names.test(inPackages))) ofLibraries.push(frame);
         if (own.length === FRAMES.kept) break;
       }
   } catch {
     // The line of this frame is unknown, and a farther one would mislead.
     return own;
   }
-  return own.length > 0 || ofLibrary === undefined ? own : [ofLibrary];
+  return own.length > 0 ? own : ofLibraries.slice(0, FRAMES.keptOfLibraries);
 }
 
 /** The innermost frames, as far as all stacks have the same lines. */

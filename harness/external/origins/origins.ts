@@ -6,7 +6,7 @@
 import type { Socket } from 'node:net';
 import { getOrInsert } from '../../base/collections.ts';
 import { SCRIPT } from '../../base/loading/compile.ts';
-import { type StackFrame, placeName } from '../../base/stack.ts';
+import { type StackFrame, isOfPackage, placeName } from '../../base/stack.ts';
 import { callers } from '../../client/caller.ts';
 import type { Position } from '../../cluster/application.ts';
 import type { Statement } from '../../history/external/statement.ts';
@@ -51,6 +51,8 @@ export class Origins {
   /** The lines that have several callers. Most applications send all statements through one, which tells nothing. */
   readonly #helpers = new Set<string>();
   readonly #callers = new Map<string, string>();
+  /** For each frame in a library, the different stacks that have it. */
+  readonly #stacks = new Map<string, Set<string>>();
   /** The statements on connections of which no instance has told yet. */
   #early: Entry[] = [];
   #count = 0;
@@ -193,10 +195,21 @@ export class Origins {
     const operations = new Set(calls.map(({ cause }) => this.#findOperation(cause)));
     const operation = operations.size === 1 ? [...operations][0] : undefined;
     const frames = findCommonFrames(calls.map((one) => one.frames ?? []));
-    const frame = frames.find((one) => !this.#helpers.has(placeName(one))) ?? frames.at(0);
+    const frame = this.#pickFrame(frames);
     // Reports get published, and a source map can name any file.
     const line = frame && SCRIPT.test(frame.file) && { column: 1, ...frame };
     return { ...(operation !== undefined && { operation }), ...(line && { line }) };
+  }
+
+  /**
+   * A library reaches its driver through many layers, and is reached through a router. All statements share those, so
+   * its telling frame is the innermost of those that the fewest stacks have.
+   */
+  #pickFrame(frames: readonly StackFrame[]): StackFrame | undefined {
+    if (!frames.some(isOfPackage))
+      return frames.find((one) => !this.#helpers.has(placeName(one))) ?? frames.at(0);
+    const shares = frames.map((frame) => this.#stacks.get(nameCall(frame))?.size ?? 0);
+    return frames[shares.indexOf(Math.min(...shares))];
   }
 
   #findOperation(start: Cause): Origin['operation'] {
@@ -217,11 +230,20 @@ export class Origins {
   }
 
   #learnHelpers(frames: readonly StackFrame[]): void {
+    if (frames.some(isOfPackage)) {
+      const calls = frames.map(nameCall);
+      const stack = calls.join();
+      for (const call of calls) getOrInsert(this.#stacks, call, () => new Set()).add(stack);
+      return;
+    }
     const lines = frames.map(placeName);
     for (const [at, caller] of lines.slice(1).entries())
       if (getOrInsert(this.#callers, lines[at], () => caller) !== caller) this.#helpers.add(lines[at]);
   }
 }
+
+/** A library may be minified, so that one line has many calls. */
+const nameCall = (frame: StackFrame): string => `${placeName(frame)}:${frame.column}`;
 
 const findEnd = ({ position }: Entry): number => position.received ?? END;
 

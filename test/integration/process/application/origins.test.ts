@@ -20,7 +20,13 @@ const TYPESCRIPT = `interface Pool {
 export async function send(pool: Pool) {
   await pool.query("SELECT 'tag_compiled'"); // postgres://ann:hunter2@db
 }`;
-const LIBRARY = `export const send = (pool, done) => pool.query("SELECT 'tag_library'").then(done);`;
+const LIBRARY = `const run = (pool, text) => pool.query(text);
+const select = (pool, tag) => run(pool, "SELECT '" + tag + "'");
+export async function send(pool, done) {
+  await select(pool, 'tag_first');
+  await select(pool, 'tag_second');
+  done();
+}`;
 
 describe('the origins of statements', () => {
   const directory = temporaryDirectory();
@@ -138,9 +144,9 @@ describe('the origins of statements', () => {
     assert.match(readLine(place), /tag_compiled.*ann:\*\*\*@db/);
   });
 
-  it("should name a library's line if the user has none", async () => {
-    const [{ place }] = await findPlaces('library');
-    assert.equal(readLine(place), LIBRARY);
+  it("should name a library's line if the user has none, and not the helpers that its statements share", async () => {
+    const lines = (await findPlaces('library')).map(({ place }) => readLine(place).trim());
+    assert.deepEqual(lines, ["await select(pool, 'tag_first');", "await select(pool, 'tag_second');"]);
   });
 
   it('should name lines in an instance that starts during the work', async () => {
