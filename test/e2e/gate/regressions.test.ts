@@ -1,5 +1,7 @@
 /** A regression guards against its bug, and not against one timing. */
 import assert from 'node:assert/strict';
+import { testCases } from '../../support/e2e/cases.ts';
+import { requirePrograms } from '../../support/programs.ts';
 import { COUNTING, FlawedProject, knowing } from '../../support/e2e/flawed-project.ts';
 import { shareCommandProcess } from '../../support/e2e/command-lines.ts';
 
@@ -72,5 +74,25 @@ describe('a regression', () => {
     await project.expect('suite --jobs 1', 0, /regresions\/counter does not exist.*did you mean regressions/);
     project.configure({ tests, regressions: 'regressions/counter' });
     assert.doesNotMatch(await project.expect('suite --jobs 1', 0, /2 passed/), /does not exist/);
+  });
+});
+
+describe('an old regression whose write has moved into a CTE', () => {
+  const suite = {
+    command: 'suite --jobs 1 --grep regression',
+    config: { tests: [{ target: './target.ts', runtime: 'sim' }] },
+  };
+  before(function () {
+    requirePrograms(this, 'postgres', 'cc');
+  });
+
+  testCases('rewritten', {
+    'should fail while the bug is there': { ...suite, exit: 1, says: /"charged once" is violated/ },
+    'should pass once the bug is fixed @full': {
+      ...suite,
+      edits: [['target.ts', 'text NOT NULL', 'text UNIQUE']],
+      exit: 0,
+      says: /1 passed/,
+    },
   });
 });
