@@ -52,8 +52,11 @@ const BASIC_LOGIN = /\b(Basic )([A-Za-z\d+/]{4,}={0,2})/g;
 /** A field of a multipart form. Its line breaks may have been escaped, or have become spaces. */
 const IN_FORM = /(; name=\\?"[^"]{1,100}"(?:\s|\\[rn])+)(.*?)(?=(?:\r?\n| |\\r\\n)--|$)/gs;
 /** `name: 'smtp_password', value: 'secret'`. */
-const IN_SETTING =
-  /(["']([\w.:-]{1,100})\\?["'],\s{0,9}(?:\\?["'])?\w{0,20}value(?:\\?["'])?\s?(?:=>|[:=])\s?(\\?["']))((?:(?!\3)(?:\\.|.))*)/gi;
+const IN_SETTING = new RegExp(
+  String.raw`(["']([\w.:-]{1,100})\\?["'],\s{0,9}(?:\\?["'])?\w{0,20}value(?:\\?["'])?\s?(?:=>|[:=])\s?(\\?["']))` +
+    String.raw`((?:(?!\3)(?:\\.|.))*)`,
+  'gi',
+);
 /** `set('password', 's3cret')`. A second word of mere letters is more likely the next in a list of names. */
 const IN_PAIR = /([([](["'])([\w.:-]{1,100})\2, ?\2)(?![a-z_]*\2)((?:(?!\2)[^\\]|\\.)*)(?=\2[)\]])/gi;
 /** `Key (id, token)=(1, secret) already exists`, in an error of PostgreSQL. */
@@ -64,7 +67,8 @@ const IN_INSERT = /\binsert into .*/gi;
  * escaped in JSON within JSON, and the last is missing if the text was cut.
  */
 const QUOTED = new RegExp(
-  String.raw`(${NAME}\w{0,20}(?:\\?["'])?\s{0,3}(?:=>|[:=]|(?<!(?:${anyCase('tokens?')}|${PASS})\W{0,4}))\s{0,3}(\\?["'\x60]))` +
+  String.raw`(${NAME}\w{0,20}(?:\\?["'])?\s{0,3}` +
+    String.raw`(?:=>|[:=]|(?<!(?:${anyCase('tokens?')}|${PASS})\W{0,4}))\s{0,3}(\\?["'\x60]))` +
     String.raw`(?![\s,:;)}\]])((?:(?!\2)(?:\\.|.))*)(?=\2|(?<=[:=]\s{0,3}\2\3)$)`,
   'gm',
 );

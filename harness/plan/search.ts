@@ -24,7 +24,6 @@ import {
 import { type Kind, findKind } from '../run/kind.ts';
 import { findWorkload } from '../run/load-target.ts';
 import { rangesByWorkload } from '../run/search-options.ts';
-import type { Target } from '../run/target.ts';
 import { RUN_OPTIONS, type RunOptions, formatCommand } from './options.ts';
 import { type Plan, type Runs, type Subject, createPlan } from './plan.ts';
 

@@ -30,7 +30,10 @@ for (const isStored of [true, false])
       });
       await cluster.start();
     });
-    after(() => cluster?.stop());
+    after(async () => {
+      await cluster?.stop();
+      directory.remove();
+    });
 
     it('should return what each instance has logged, and nothing from before the work', async () => {
       const sendBoth = (...paths) =>
