@@ -1,7 +1,7 @@
 /**
  * The contract of a deployment: the place where the nodes of an outside system run, and the faults that reach them
  * there. Pods, local processes and running clusters implement it. A deployment knows nothing of the system's protocol.
- * `OutsideCluster` (cluster.ts) adds that, and the two together are a cluster like any other.
+ * `OutsideCluster` (cluster/) adds that, and the two together are a cluster like any other.
  */
 import type { Cluster, Parts } from '../cluster/cluster.ts';
 import type { JsonObject, Json } from '../base/json.ts';

@@ -1,7 +1,7 @@
 /**
  * Roles: the groups of alike nodes in a system. A plain service has one role, an application has its instances and
  * their databases, and a compose file has one for each service. Deployments start the nodes, and the cluster
- * (cluster.ts) gives each the functions and the place in the start order that its role has.
+ * (cluster/) gives each the functions and the place in the start order that its role has.
  *
  * A node's name begins with its role. So faults aim at roles, and reports name them, without knowing this file.
  */

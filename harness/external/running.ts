@@ -21,7 +21,7 @@ import type { JsonObject, Json } from '../base/json.ts';
 import { describeThrown } from '../base/mistake.ts';
 import type { NodeId } from '../node/program.ts';
 import { type NodeAddresses, hostAndPort } from '../cluster/access.ts';
-import { OutsideCluster } from './cluster.ts';
+import { OutsideCluster } from './cluster/cluster.ts';
 import type { Deployment, Site } from './deployment.ts';
 import type { Means, Running } from './system.ts';
 

@@ -7,7 +7,7 @@ import { stripVTControlCharacters } from 'node:util';
 import { hidePasswords } from '../base/passwords.ts';
 import { poll } from '../base/polling.ts';
 import type { Cluster } from '../cluster/cluster.ts';
-import { OutsideCluster } from '../external/cluster.ts';
+import { OutsideCluster } from '../external/cluster/cluster.ts';
 import { CrashReader } from '../external/crash.ts';
 import type { NodeId } from '../node/program.ts';
 

@@ -7,7 +7,7 @@ import { UsageError, messageOf } from '../../base/errors.ts';
 import { type Ability, type ClusterPlan, type Runtime, type Way, native } from '../../cluster/cluster.ts';
 import { Kubectl } from '../../platform/kubectl.ts';
 import { reapMarked } from '../../platform/process/marks.ts';
-import { OutsideCluster } from '../cluster.ts';
+import { OutsideCluster } from '../cluster/cluster.ts';
 import type { Kubernetes } from '../system.ts';
 import { PodDeployment, type Selection } from './deployment.ts';
 import { type Pod, comesBack, isLive, nodesAmong } from './pod.ts';

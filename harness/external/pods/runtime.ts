@@ -4,7 +4,7 @@ import { findAddress } from '../../platform/docker/address.ts';
 import type { EngineOptions } from '../../platform/engine-run.ts';
 import { reapMarked } from '../../platform/process/marks.ts';
 import { dockerRuntime } from '../../programs/docker/runtime.ts';
-import { OutsideCluster } from '../cluster.ts';
+import { OutsideCluster } from '../cluster/cluster.ts';
 import { withPower } from '../power.ts';
 import { findRole, withRoles } from '../roles.ts';
 import { withStrace } from '../strace/abilities.ts';

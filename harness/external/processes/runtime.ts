@@ -21,7 +21,7 @@ import { DISK_ABILITIES } from '../../platform/disk-faults.ts';
 import { processRuntime } from '../../programs/process/runtime.ts';
 import { UsageError } from '../../base/errors.ts';
 import { CLOCK_CONDITIONS } from '../probes.ts';
-import { OutsideCluster } from '../cluster.ts';
+import { OutsideCluster } from '../cluster/cluster.ts';
 import { requireVolumesInPlace } from '../launch.ts';
 import { withPower } from '../power.ts';
 import { mayBeContainer, mergeProtocols, placeRoles, withRoles } from '../roles.ts';

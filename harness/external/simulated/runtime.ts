@@ -11,7 +11,7 @@ import { simRuntime } from '../../simulator/runtime.ts';
 import type { World } from '../../simulator/world.ts';
 import { type TargetSource, loadsTarget } from '../app/instance-program.ts';
 import { type LoadedTarget, forwardsOperations } from '../app/instance.ts';
-import { OutsideCluster } from '../cluster.ts';
+import { OutsideCluster } from '../cluster/cluster.ts';
 import { requireVolumesInPlace } from '../launch.ts';
 import {
   type PlacedRole,

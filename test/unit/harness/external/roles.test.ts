@@ -10,7 +10,7 @@ import {
   withRoles,
 } from '../../../../harness/external/roles.ts';
 import { SYSTEM } from '../../../../harness/external/shape.ts';
-import { Startup } from '../../../../harness/external/startup.ts';
+import { StartOrder } from '../../../../harness/external/cluster/start-order.ts';
 import { aimProblem, drawNodes } from '../../../../nemesis/common/aim.ts';
 
 const start = () => ({});
@@ -31,7 +31,7 @@ describe('roles', () => {
     const roles = placeRoles({ roles: { db: role(), web: role({ count: 2, after: ['db'] }) } });
     const events = [];
     const note = async (event) => void events.push(event);
-    const startup = new Startup({ roles }, ({ name }) => note(`${name} prepared`));
+    const startup = new StartOrder({ roles }, ({ name }) => note(`${name} prepared`));
     await Promise.all(['web-1', 'web-2', 'db'].map((node) => startup.launch(node, () => note(node))));
     assert.deepEqual(events, ['db', 'db prepared', 'web-1', 'web-2']);
   });
@@ -104,7 +104,7 @@ describe('app', () => {
     async function list(alone) {
       const events = [];
       const note = async (event) => void events.push(event);
-      const startup = new Startup({ roles }, ({ name }) => note(`${name} done`), alone);
+      const startup = new StartOrder({ roles }, ({ name }) => note(`${name} done`), alone);
       const nodes = roles.flatMap((one) => one.nodes).toReversed();
       await Promise.all(nodes.map((node) => startup.launch(node, () => note(node))));
       return events.slice(events.indexOf('migrate')).join();

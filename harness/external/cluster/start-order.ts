@@ -3,13 +3,13 @@
  * works alike for processes and containers, because deployments hand over each start (`Site.launch`). If that start
  * fails, run/start.ts decides what it means.
  */
-import { getOrInsert } from '../base/collections.ts';
-import type { NodeId } from '../node/program.ts';
-import { type PlacedRole, type SystemSpec, findRole, splitApplication } from './roles.ts';
+import { getOrInsert } from '../../base/collections.ts';
+import type { NodeId } from '../../node/program.ts';
+import { type PlacedRole, type SystemSpec, findRole, splitApplication } from '../roles.ts';
 
 const noop = (): undefined => undefined;
 
-export class Startup {
+export class StartOrder {
   readonly #system: Pick<SystemSpec, 'roles'>;
   readonly #prepare: (role: PlacedRole) => Promise<void>;
   readonly #leftOut: readonly NodeId[];

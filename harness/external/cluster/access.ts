@@ -1,0 +1,91 @@
+/** How the user's functions and clients reach the nodes of a cluster: addresses, HTTP helpers, sessions and state. */
+import { within } from '../../base/settle.ts';
+import { type Access, NeverSent, type NodeAccess } from '../../cluster/access.ts';
+import type { BackgroundEvent } from '../../history/external/background.ts';
+import type { NodeId } from '../../node/program.ts';
+import type { ClientProxies } from '../client-proxies.ts';
+import type { Deployment } from '../deployment.ts';
+import { HttpClient } from '../http/client.ts';
+import { Users, duringVisit } from '../http/users.ts';
+import { strictly } from '../launch.ts';
+import type { SystemSpec } from '../roles.ts';
+
+export const READY_MS = 60_000;
+
+interface AccessOptions {
+  readonly nodes: readonly NodeId[];
+  readonly spec: SystemSpec;
+  readonly deployment: Deployment;
+  readonly proxies: ClientProxies | undefined;
+  readonly killed: ReadonlySet<NodeId>;
+  readonly report: (event: BackgroundEvent) => void;
+}
+
+export class ClusterAccess {
+  /** The nodes that clients talk to. */
+  readonly entries: readonly NodeId[];
+  readonly users: Users;
+  readonly #options: AccessOptions;
+  readonly #state = {};
+  /** Created on first use, because a simulation loads the target's settings anew as it starts. */
+  #http: HttpClient | undefined;
+
+  constructor(options: AccessOptions) {
+    const { nodes, deployment, report } = options;
+    this.#options = options;
+    this.entries = deployment.entries ?? nodes;
+    this.users = new Users({
+      findAccess: () => this.to(this.entries[0], READY_MS),
+      // The credentials of a borrowed cluster outlive the run, so no file may get them.
+      report: (event) => (deployment.isBorrowed === true ? undefined : report(event)),
+    });
+  }
+
+  get everyone(): NodeId[] {
+    return [...this.#options.nodes, ...(this.#options.deployment.bystanders ?? [])];
+  }
+
+  /** Only clients go through the proxies, so the probes suffer no fault of theirs. */
+  to(node: NodeId, timeoutMs: number, isClient = false): Access {
+    const { spec, deployment, proxies, killed } = this.#options;
+    const deadline = performance.now() + timeoutMs;
+    const accessOf = (id: NodeId): NodeAccess => {
+      const addresses = deployment.addresses(id);
+      const reach = strictly((isClient ? proxies?.reach(id) : undefined) ?? addresses.reach);
+      this.#http ??= new HttpClient(spec.protocol.http);
+      const http = this.#http.to((port) => {
+        // A proxy would accept the request, and leave its outcome unknown.
+        if (isClient && killed.has(id)) throw new NeverSent(`${id} is down`);
+        return { dial: reach[port], address: addresses.reach[port] };
+      }, deadline);
+      return { id, reach, advertised: strictly(addresses.advertised), ...http };
+    };
+    const nodes = this.everyone.map(accessOf);
+    const own = nodes.find(({ id }) => id === node) ?? accessOf(node);
+    // Every operation comes here, and V8 is slow to add fields after a spread.
+    return { nodes, timeoutMs, session: this.users.session, state: this.#state, ...own };
+  }
+
+  /** Calls one of the user's functions, if there is one. */
+  async ask<T>(
+    question: ((node: Access) => T | Promise<T>) | undefined,
+    node: NodeId,
+    timeoutMs: number,
+  ): Promise<T | undefined> {
+    if (question === undefined) return undefined;
+    const access = this.to(node, timeoutMs);
+    // A role's own functions see only its nodes, so that a service works unchanged as a role.
+    const role = this.#options.spec.roles.find(
+      ({ nodes, spec }) => nodes.includes(node) && Object.values(spec).includes(question),
+    );
+    const nodes = access.nodes.filter(({ id }) => role?.nodes.includes(id) ?? true);
+    return within(
+      timeoutMs,
+      duringVisit({ access, harmless: 0 }, () => question({ ...access, nodes })),
+    );
+  }
+
+  close(): void {
+    this.#http?.close();
+  }
+}

@@ -1,0 +1,323 @@
+/**
+ * A cluster of programs that know nothing of splitbrain: a deployment (deployment.ts), and the user's functions that
+ * talk to the system. Node programs answer the harness's probes themselves. Here, probes.ts answers them instead,
+ * so the nemesis needs no second way to confirm a fault.
+ */
+import {
+  type Cluster,
+  type ClusterPlan,
+  type NodeState,
+  PARTS,
+  type Parts,
+  type Reply,
+} from '../../cluster/cluster.ts';
+import { HarnessError, messageOf } from '../../base/errors.ts';
+import type { Json, JsonObject } from '../../base/json.ts';
+import { describeThrown } from '../../base/mistake.ts';
+import { unreachable } from '../../cluster/node-group.ts';
+import { UPGRADE } from '../../cluster/operator.ts';
+import type { NodeId } from '../../node/program.ts';
+import { type ClusterTime, realTime, sleep } from '../../base/time.ts';
+import { NeverSent, type SystemAccess } from '../../cluster/access.ts';
+import type { DatabaseAddress } from '../../cluster/application.ts';
+import { UNCAUGHT } from '../../history/external/background.ts';
+import type { LogEntry } from '../../history/checker.ts';
+import { ApplicationControl } from '../app/control.ts';
+import { CONTROL_PORT } from '../app/instance-protocol.ts';
+import { Supervisor } from '../app/supervisor.ts';
+import { Workers } from '../app/workers.ts';
+import { ClientProxies } from '../client-proxies.ts';
+import type { Deployment, Site } from '../deployment.ts';
+import { SystemOperator } from '../operator.ts';
+import { Probes } from '../probes.ts';
+import { POLL_MS } from '../readiness.ts';
+import { type SystemSpec, isMock, splitApplication } from '../roles.ts';
+import { ClientWatch, WatchedSockets } from '../sockets.ts';
+import { describeUncaught } from '../uncaught.ts';
+import { ClusterAccess } from './access.ts';
+import { ClusterOutput } from './output.ts';
+import { ClusterStart } from './start.ts';
+
+/**
+ * How long a restart waits for the program to listen. The wait is short because it delays the healing of other faults,
+ * and the program may not listen until they are healed.
+ */
+const LISTEN_MS = 5000;
+
+export class OutsideCluster implements Cluster {
+  readonly runtime: string;
+  readonly nodes: readonly NodeId[];
+  readonly spares = [];
+  readonly time: ClusterTime;
+  readonly enter: Cluster['enter'];
+  readonly system: SystemAccess;
+  readonly #plan: ClusterPlan;
+  readonly #spec: SystemSpec;
+  readonly #deployment: Deployment;
+  readonly #access: ClusterAccess;
+  readonly #output: ClusterOutput;
+  readonly #start: ClusterStart;
+  readonly #probes: Probes;
+  readonly #operator: SystemOperator;
+  readonly #supervisor: Supervisor;
+  readonly #application: ApplicationControl | undefined;
+  readonly #workers: Workers | undefined;
+  readonly #watch = new ClientWatch((error) =>
+    this.#output.report({ f: UNCAUGHT, value: describeUncaught(error) }),
+  );
+  readonly #proxies: ClientProxies | undefined;
+  readonly #killed = new Set<NodeId>();
+  readonly #stopping = new AbortController();
+  /** Work that goes on until the cluster stops, and then what `onStop` has asked for. */
+  readonly #beforeStop: (() => Promise<unknown>)[] = [];
+  #unawaitedNote: string | undefined;
+
+  /** Notes an unhandled rejection in a driver or client. Node.js would otherwise exit, with all faults in force. */
+  readonly #noteUnawaited = (error: unknown): void => {
+    this.#unawaitedNote = `Unhandled promise rejection; the target may be missing an await: ${describeThrown(error)}`;
+  };
+
+  constructor(plan: ClusterPlan, spec: SystemSpec, deploy: (site: Site) => Deployment) {
+    this.#plan = plan;
+    this.#spec = spec;
+    this.nodes = plan.nodes;
+    const supervised = spec.roles.flatMap((role) => (role.spec.supervised === true ? role.nodes : []));
+    const supervisor = new Supervisor(supervised, (node) => this.#output.noteRestart(node));
+    this.#supervisor = supervisor;
+    const output = new ClusterOutput(plan, spec, supervisor, () => this.#start.hasStarted);
+    this.#output = output;
+    const stopped = this.#stopping.signal;
+    const deployment = deploy({
+      log: (node) => output.log(node),
+      access: (node, timeoutMs) => this.#access.to(node, timeoutMs),
+      kill: (node) => this.kill(node),
+      launch: (node, start) => this.#start.launch(node, start),
+      explain: (unready) => this.#start.explain(unready),
+      stopped,
+    });
+    this.#deployment = deployment;
+    this.#adopt(deployment);
+    this.runtime = deployment.runtime;
+    this.time = deployment.simulation?.time ?? realTime();
+    this.enter = deployment.simulation?.enter.bind(deployment.simulation);
+    if (plan.abilities?.has('client-proxy') === true)
+      this.#proxies = new ClientProxies(this.#watch, plan.seed, (...link) =>
+        deployment.tracer?.origins.relay(...link),
+      );
+    const common = { spec, deployment, proxies: this.#proxies };
+    const report = output.report.bind(output);
+    const access = new ClusterAccess({ ...common, nodes: plan.nodes, killed: this.#killed, report });
+    this.#access = access;
+    const application = this.#createApplication();
+    this.#application = application;
+    const workers = application && new Workers(spec.roles, application);
+    this.#workers = workers;
+    this.#start = new ClusterStart({
+      ...common,
+      plan,
+      supervisor,
+      application,
+      workers,
+      access,
+      output,
+      stopped,
+    });
+    const system = { spec, deployment, readiness: this.#start.readiness, ask: access.ask.bind(access) };
+    this.#probes = new Probes(this, system, this.#start.usesFaketime);
+    this.#operator = new SystemOperator(system);
+    this.system = this.#createSystem(supervised);
+  }
+
+  get followsCallers(): boolean {
+    return this.#deployment.tracer !== undefined;
+  }
+
+  get notes(): readonly string[] {
+    const parts = [this.#deployment, this.#watch, this.#probes, this.#workers];
+    return parts.flatMap((part) => part?.notes ?? []).concat(this.#unawaitedNote ?? []);
+  }
+
+  start(): Promise<void> {
+    process.on('unhandledRejection', this.#noteUnawaited);
+    return this.#enter(async () => {
+      await this.#start.run(this.#probes);
+      if (this.#start.hasStarted) this.#supervise();
+    });
+  }
+
+  #supervise(): void {
+    if (this.#spec.roles.length < 2 && !this.nodes.some((node) => this.#supervisor.covers(node))) return;
+    const { signal } = this.#stopping;
+    const watching = this.#supervisor.watch(
+      this.#deployment,
+      this.#start.readiness,
+      (node) => this.#killed.has(node),
+      signal,
+    );
+    const saving = this.#application?.keepSaving(signal);
+    const connecting = this.#workers?.watch(signal);
+    this.#beforeStop.push(() => Promise.all([watching, saving, connecting]));
+  }
+
+  async awaitReady(signal = this.#stopping.signal): Promise<string | undefined> {
+    return (await this.#start.readiness.awaitAll(this.#start.serving, signal))?.message;
+  }
+
+  endpoint(node: NodeId): string {
+    const ports = Object.entries(this.#deployment.addresses(node).reach);
+    return ports.find(([name]) => name !== CONTROL_PORT)?.[1] ?? '-';
+  }
+
+  /** The entries of the node's log, in a run without a directory. */
+  entries(node: NodeId): LogEntry[] {
+    return this.#output.log(node).entries;
+  }
+
+  call(node: NodeId, path: string, body: JsonObject, timeoutMs: number): Promise<Reply> {
+    return this.#enter(() => this.#call(node, path, body, timeoutMs));
+  }
+
+  /** Any path that is not a probe becomes a `POST` to the node's first port. */
+  async #call(node: NodeId, path: string, body: JsonObject, timeoutMs: number): Promise<Reply> {
+    try {
+      if (path.startsWith('_/'))
+        return { kind: 'answer', body: await this.#probes.answer(node, path.slice(2), body, timeoutMs) };
+      const { post, reach } = this.system.access(node, timeoutMs);
+      return { kind: 'answer', body: await post<Json>(Object.keys(reach)[0], `/${encodeURI(path)}`, body) };
+    } catch (error) {
+      if (error instanceof NeverSent) return unreachable(error.message);
+      return { kind: 'lost', error: messageOf(error) };
+    }
+  }
+
+  state(node: NodeId): Promise<NodeState> {
+    return this.#deployment.state(node);
+  }
+
+  kill(node: NodeId): Promise<void> {
+    // The supervisor must not take the kill for a crash.
+    if (this.#supervisor.covers(node)) this.#killed.add(node);
+    return this.#takeDown(node, this.#deployment.kill(node));
+  }
+
+  async restart(node: NodeId, version?: string): Promise<void> {
+    if (version === UPGRADE) await this.#operator.upgrade(node);
+    const isCovered = this.#application?.instances.includes(node) === true || this.#supervisor.covers(node);
+    if (!isCovered) this.#killed.delete(node);
+    else this.#supervisor.cover(node);
+    await this.#deployment.restart(node).finally(() => isCovered && this.#killed.delete(node));
+    const deadline = performance.now() + LISTEN_MS;
+    while (performance.now() < deadline && !(await this.#start.readiness.isListening(node))) {
+      if (this.#killed.has(node) || this.#stopping.signal.aborted) return;
+      if ((await this.state(node)) === 'down') {
+        if (isCovered) return;
+        throw new HarnessError(await this.#start.readiness.describeExit(node));
+      }
+      await sleep(POLL_MS);
+    }
+    if (performance.now() < deadline) this.#supervisor.release(node);
+    await this.#application?.setReachable(node, true);
+  }
+
+  pause(node: NodeId): Promise<void> {
+    return this.#deployment.pause(node);
+  }
+
+  resume(node: NodeId): Promise<void> {
+    return this.#deployment.resume(node);
+  }
+
+  async collect(options: { readonly disks: boolean }): Promise<void> {
+    if (this.#start.hasLaunched) await this.#application?.saveStatements(true);
+    await this.#deployment.collect(options);
+    this.#output.requireWhole();
+  }
+
+  async stop(): Promise<void> {
+    if (this.enter !== undefined && this.#stopping.signal.aborted) return;
+    try {
+      await this.#enter(() => this.#stop());
+    } finally {
+      // Closing rejects the open requests. Wait for those rejections before the listener is removed.
+      await (this.#deployment.simulation?.end() ?? sleep(POLL_MS));
+      process.off('unhandledRejection', this.#noteUnawaited);
+    }
+  }
+
+  async #stop(): Promise<void> {
+    this.#stopping.abort();
+    await Promise.allSettled(this.#beforeStop.splice(0).map((close) => close()));
+    this.#proxies?.close();
+    await this.#start.settle();
+    await this.#deployment.stop().finally(() => this.#access.close());
+  }
+
+  #enter<T>(work: () => Promise<T>): Promise<T> {
+    return this.enter?.(work) ?? work();
+  }
+
+  /** Takes over the optional parts that the deployment has. */
+  #adopt(deployment: Deployment): void {
+    for (const part of Object.keys(PARTS) as (keyof Parts)[])
+      Object.assign(this, { [part]: deployment[part] });
+    const { shutdowns } = deployment;
+    if (shutdowns !== undefined) {
+      const terminate = (node: NodeId, graceMs: number): Promise<void> => {
+        this.#killed.add(node);
+        return this.#takeDown(node, shutdowns.terminate(node, graceMs));
+      };
+      Object.assign(this, { shutdowns: { terminate } });
+    }
+  }
+
+  #createSystem(supervised: readonly NodeId[]): SystemAccess {
+    return {
+      entries: this.#access.entries,
+      keyPrefix: this.#deployment.isBorrowed === true ? `${this.#plan.runId}-` : '',
+      access: (node, timeoutMs) => this.#access.to(node, timeoutMs, true),
+      users: this.#access.users,
+      isKilled: (node) => this.#killed.has(node),
+      supervised,
+      sockets: () => new WatchedSockets(this.#watch),
+      troubles: this.#proxies,
+      application: this.#application,
+      operator: this.#operator,
+      tracer: this.#deployment.tracer,
+      databases: () => this.#listDatabases(),
+      listen: (listener) => this.#output.listen(listener),
+      onStop: (close) => this.#beforeStop.push(close),
+    };
+  }
+
+  #createApplication(): ApplicationControl | undefined {
+    const nodes = splitApplication(this.#spec.roles);
+    const proxy = this.#deployment.statements?.bind(this.#deployment);
+    if (nodes === undefined || proxy === undefined) return undefined;
+    return new ApplicationControl({
+      ...nodes,
+      proxy,
+      locate: (node) => ({
+        wire: this.#spec.roles.find((role) => role.nodes.includes(node))?.spec.protocol ?? 'bytes',
+        address: this.endpoint(node),
+      }),
+      access: (node, timeoutMs) => this.#access.to(node, timeoutMs),
+      stepping: this.#spec.roles.flatMap((role) => (role.spec.start === undefined ? [] : role.nodes)),
+      directory: this.#plan.directory,
+      findTracer: () => this.#deployment.tracer,
+    });
+  }
+
+  #listDatabases(): DatabaseAddress[] {
+    return this.#spec.roles.flatMap(({ name, nodes: [first], spec }) =>
+      spec.protocol === undefined
+        ? []
+        : { name: name || 'db', wire: spec.protocol, address: this.endpoint(first), isMock: isMock(spec) },
+    );
+  }
+
+  async #takeDown(node: NodeId, dying: Promise<void>): Promise<void> {
+    await dying;
+    this.#killed.add(node);
+    await this.#application?.setReachable(node, false);
+  }
+}
