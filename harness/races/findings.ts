@@ -1,17 +1,20 @@
 /**
- * Collects the anomalies of a search by their causes. An anomaly is only a suspicion: thousands of trials on one start
+ * Collects the anomalies of a search by their names. An anomaly is only a suspicion: thousands of trials on one start
  * of an application may leave something behind that an undo does not reach. It becomes a finding when it occurs again
  * after a fresh start, against serial runs from that start.
  */
 import { getOrInsert } from '../base/collections.ts';
 import { withOrigins } from '../external/origins/tracer.ts';
 import type { Anomaly, RaceDoubt, RaceFinding } from '../history/external/races.ts';
+import { withExceptions } from './exception.ts';
 import { describeViolation } from './invariants.ts';
-import { judgeBreak, judgeSchedule } from './judge/judge.ts';
-import type { Noise } from './judge/noise.ts';
+import { judgeBreak } from './judge/break.ts';
+import type { Knowledge } from './judge/comparison.ts';
+import { judgeSchedule } from './judge/judge.ts';
+import { judgeOrder } from './judge/responses.ts';
 import { type Plan, isBreak } from './sending.ts';
 import type { Care, Stage, Trial } from './stage.ts';
-import { USUAL_CAUSES, findDifference } from './survey.ts';
+import { USUAL_CAUSES, repeat } from './survey.ts';
 import { namePair } from './tally.ts';
 
 /** Once a held request is released, both run freely, so a schedule need not end alike each time. */
@@ -27,37 +30,38 @@ export interface Case {
   readonly alone: readonly Trial[];
 }
 
-interface Cause {
+interface Suspicion {
   readonly anomaly: Anomaly;
   /** The lists of requests that have shown it. */
   readonly pairs: Map<string, readonly string[]>;
   /** Those that have not been repeated yet. */
   cases: Case[];
+  /** The name of the anomaly that it has followed from. Absent once it has been the cause in a trial. */
+  follows: string | undefined;
   finding?: Omit<RaceFinding, 'pairs'>;
   hasFailedToRepeat?: boolean;
 }
 
 const nameAnomaly = ({ severity, kind, origin }: Anomaly): string => [severity, kind, origin].join('\n');
+const isFailure = ({ anomaly }: Suspicion): boolean => anomaly.severity === 'failure';
 
 export class Findings {
-  readonly #causes = new Map<string, Cause>();
-  readonly #noise: Noise;
+  readonly #suspicions = new Map<string, Suspicion>();
+  readonly #knowledge: Knowledge;
   readonly #onFinding: (finding: RaceFinding) => void;
 
-  constructor(noise: Noise, onFinding: (finding: RaceFinding) => void) {
-    this.#noise = noise;
+  constructor(knowledge: Knowledge, onFinding: (finding: RaceFinding) => void) {
+    this.#knowledge = knowledge;
     this.#onFinding = onFinding;
   }
 
   get confirmed(): RaceFinding[] {
-    return this.#listCauses().flatMap(({ finding, pairs }) =>
-      finding === undefined ? [] : { ...finding, pairs: [...pairs.values()] },
-    );
+    return [...this.#suspicions.values()].flatMap((suspicion) => this.#toFinding(suspicion) ?? []);
   }
 
   /** One for each pair with a failure that was not confirmed. */
   get doubts(): RaceDoubt[] {
-    return [...this.#causes.values()].flatMap(({ anomaly, finding, pairs, hasFailedToRepeat }) => {
+    return [...this.#suspicions.values()].flatMap(({ anomaly, finding, pairs, hasFailedToRepeat }) => {
       if (finding !== undefined || anomaly.severity !== 'failure') return [];
       const why = hasFailedToRepeat
         ? `That did not occur again after a fresh start. ${USUAL_CAUSES}.`
@@ -66,92 +70,123 @@ export class Findings {
     });
   }
 
-  get hasPending(): boolean {
-    return this.#listPending().length > 0;
+  hasPending(severity?: Anomaly['severity']): boolean {
+    return this.#listPending(severity).length > 0;
   }
 
   /** Whether the case shows an anomaly that no case has shown before. */
   isNew(found: Case): boolean {
-    return this.#judge(found).some((anomaly) => !this.#causes.has(nameAnomaly(anomaly)));
+    return this.#judge(found).some((anomaly) => !this.#suspicions.has(nameAnomaly(anomaly)));
   }
 
   add(found: Case): void {
     const { requests } = found.trial;
-    for (const anomaly of this.#judge(found)) {
-      const cause = getOrInsert(this.#causes, nameAnomaly(anomaly), (): Cause => ({
+    const anomalies = this.#judge(found);
+    for (const anomaly of anomalies) {
+      const suspicion = getOrInsert(this.#suspicions, nameAnomaly(anomaly), (): Suspicion => ({
         anomaly,
         pairs: new Map(),
         cases: [],
+        follows: nameAnomaly(anomalies[0]),
       }));
-      cause.pairs.set(namePair(requests), requests);
-      if (cause.finding === undefined) cause.cases.push(found);
+      if (anomaly === anomalies[0]) suspicion.follows = undefined;
+      suspicion.pairs.set(namePair(requests), requests);
+      if (suspicion.finding === undefined && !suspicion.cases.includes(found)) suspicion.cases.push(found);
     }
   }
 
   /** Repeats the pending anomalies. The stage has just started, in the state in which they were found. */
   async confirm(stage: Stage): Promise<void> {
     const pending = this.#listPending();
-    for (let round = 0; round < TRIES; round++)
-      for (const cause of pending.filter(({ finding }) => finding === undefined))
-        await this.#repeat(cause, cause.cases[round % cause.cases.length], stage);
+    for (const group of [pending.filter(isFailure), pending.filter((one) => !isFailure(one))])
+      for (let round = 0; round < TRIES; round++) {
+        const repeated = new Set<Case>();
+        for (const { finding, cases } of group) {
+          const found = cases[round % cases.length];
+          if (finding === undefined && !repeated.has(found)) await this.#repeat(found, stage);
+          repeated.add(found);
+        }
+      }
     this.#listPending();
-    for (const cause of pending) Object.assign(cause, { cases: [], hasFailedToRepeat: true });
+    for (const suspicion of pending) Object.assign(suspicion, { cases: [], hasFailedToRepeat: true });
   }
 
   /** The trial comes first, so that nothing that its serial runs leave behind can cause it. */
-  async #repeat(cause: Cause, { plan, care: usual, trial: { requests } }: Case, stage: Stage): Promise<void> {
+  async #repeat({ plan, care: usual, trial: { requests } }: Case, stage: Stage): Promise<void> {
     const care = { ...usual, isCareful: true };
-    const [trial, locate] = await withOrigins(stage.cluster, () => stage.run(requests, plan, care));
-    const serial = await runSerially(requests, care, stage);
-    const later = await runSerially(requests, care, stage);
-    const differs = (kind: keyof typeof serial): boolean =>
-      serial[kind].some((run, at) => findDifference([run, later[kind][at]], this.#noise) !== undefined);
-    if (differs('alone') || differs('orders')) return;
-    const anomalies = this.#judge({ plan, care, trial, ...serial });
-    const anomaly = anomalies.find((one) => nameAnomaly(one) === nameAnomaly(cause.anomaly));
-    if (anomaly === undefined) return;
-    const { outcomes, statements, sent } = trial;
-    const places = locate(sent);
-    const placed = statements.map((statement, at) => {
+    const [[trial, locate], exceptions] = await withExceptions(
+      stage.cluster,
+      () => withOrigins(stage.cluster, () => stage.run(requests, plan, care)),
+      ([{ instances, outcomes }]) =>
+        isBreak(plan) ? [] : instances.filter((_, at) => outcomes[at].type === 'failed'),
+    );
+    const serial = await runSerially(requests, care, stage, this.#knowledge);
+    if (serial === undefined) return;
+    const outcomes = trial.outcomes.map((outcome, at) => {
+      const exception = outcome.type === 'failed' ? exceptions.get(trial.instances[at]) : undefined;
+      return { ...outcome, ...(exception !== undefined && { exception }) };
+    });
+    const places = locate(trial.sent);
+    const statements = trial.statements.map((statement, at) => {
       const place = places.at(at);
       return { ...statement, ...(place && { place }) };
     });
-    cause.finding = { ...anomaly, requests, outcomes, statements: placed };
-    this.#onFinding({ ...cause.finding, pairs: [...cause.pairs.values()] });
-  }
-
-  /** Noise that was learned after an anomaly may explain it, or give it another name. */
-  #listPending(): Cause[] {
-    const isPending = ({ finding, cases }: Cause): boolean => finding === undefined && cases.length > 0;
-    for (const [name, cause] of [...this.#causes].filter(([, one]) => isPending(one))) {
-      if (cause.cases.some((found) => this.#judge(found).map(nameAnomaly).includes(name))) continue;
-      this.#causes.delete(name);
-      for (const found of cause.cases) this.add(found);
+    for (const anomaly of this.#judge({ plan, care, trial, ...serial })) {
+      const suspicion = this.#suspicions.get(nameAnomaly(anomaly));
+      if (suspicion === undefined || suspicion.finding !== undefined) continue;
+      suspicion.finding = { ...anomaly, requests, outcomes, statements };
+      this.#onFinding(this.#toFinding(suspicion) as RaceFinding);
     }
-    return this.#listCauses().filter(isPending);
   }
 
-  /** A warning whose pairs all fail is another symptom of their race. */
-  #listCauses(): Cause[] {
-    const causes = [...this.#causes.values()];
-    const isFailure = ({ anomaly }: Cause): boolean => anomaly.severity === 'failure';
-    const failing = new Set(causes.filter(isFailure).flatMap(({ pairs }) => [...pairs.keys()]));
-    return causes.filter(
-      (cause) => isFailure(cause) || [...cause.pairs.keys()].some((pair) => !failing.has(pair)),
+  #toFinding(suspicion: Suspicion): RaceFinding | undefined {
+    const { finding, pairs } = suspicion;
+    const { kind, origin } = this.#findCause(suspicion).anomaly;
+    const isCause = kind === finding?.kind && origin === finding.origin;
+    return (
+      finding && { ...finding, pairs: [...pairs.values()], ...(!isCause && { cause: { kind, origin } }) }
     );
   }
 
+  /** A finding follows from an earlier or a graver one that has all its pairs, or that has always come with it. */
+  #findCause(suspicion: Suspicion): Suspicion {
+    const weigh = (one: Suspicion): number => (isFailure(one) ? 0 : 2) + Number(one.follows !== undefined);
+    const confirmed = [...this.#suspicions.values()].filter(
+      (one) => one.finding !== undefined || one === suspicion,
+    );
+    const ranked = confirmed.toSorted((a, b) => weigh(a) - weigh(b));
+    const earlier = ranked.slice(0, ranked.indexOf(suspicion));
+    const cause =
+      earlier.find(({ pairs }) => [...suspicion.pairs.keys()].every((pair) => pairs.has(pair))) ??
+      earlier.find(({ anomaly }) => nameAnomaly(anomaly) === suspicion.follows);
+    return cause === undefined ? suspicion : this.#findCause(cause);
+  }
+
+  /** What was learned after an anomaly may explain it, or give it another name. */
+  #listPending(severity?: Anomaly['severity']): Suspicion[] {
+    const isPending = ({ anomaly, finding, cases }: Suspicion): boolean =>
+      finding === undefined && cases.length > 0 && anomaly.severity === (severity ?? anomaly.severity);
+    for (const [name, { cases }] of [...this.#suspicions].filter(([, one]) => isPending(one))) {
+      if (cases.some((found) => this.#judge(found).map(nameAnomaly).includes(name))) continue;
+      this.#suspicions.delete(name);
+      for (const found of cases) this.add(found);
+    }
+    return [...this.#suspicions.values()].filter(isPending);
+  }
+
+  /** The cause comes first. */
   #judge({ plan, trial, orders, alone }: Case): Anomaly[] {
     const how = describePlan(plan, trial.requests);
-    const ofData = isBreak(plan)
-      ? judgeBreak(trial, alone[0], this.#noise)
-      : plan.point && judgeSchedule(trial, { orders, alone: [alone[0], alone[1]] }, this.#noise);
-    const crashes = trial.hasCrashed ? [describeCrash(plan, how)] : [];
-    const ofInvariants = trial.violations.map((violation) => describeViolation(violation, how));
-    if (ofData?.severity !== 'failure') return [...(ofData ? [ofData] : []), ...ofInvariants, ...crashes];
-    // The race is the cause, and its name stays the same when somebody adds an invariant.
-    const violated = trial.violations.map(({ invariant }) => `. That violates the invariant "${invariant}"`);
-    return [{ ...ofData, sentence: ofData.sentence + violated.join('') }, ...crashes];
+    const anomalies = [
+      ...(isBreak(plan) ? judgeBreak(trial, alone[0], this.#knowledge) : []),
+      ...(plan.order.length === 2 && plan.point
+        ? judgeSchedule(trial, { orders, alone }, this.#knowledge)
+        : []),
+      ...trial.violations.map((violation) => describeViolation(violation, how)),
+      ...(trial.hasCrashed ? [describeCrash(plan, how)] : []),
+      ...(plan.order.length === 2 && !plan.point ? judgeOrder(trial, plan.order, alone) : []),
+    ];
+    return anomalies.sort((a, b) => Number(a.severity === 'warning') - Number(b.severity === 'warning'));
   }
 }
 
@@ -165,17 +200,23 @@ export function listOrders([first, second]: readonly string[]): number[][] {
       ];
 }
 
+/** Undefined if one of the runs does not repeat. */
 async function runSerially(
   names: readonly string[],
   care: Care,
   stage: Stage,
-): Promise<Pick<Case, 'orders' | 'alone'>> {
-  const alone: Trial[] = [];
-  const orders: Trial[] = [];
-  for (const name of names) alone.push(await stage.run([name], { order: [0] }, care));
-  if (names.length === 2)
-    for (const order of listOrders(names)) orders.push(await stage.run(names, { order }, care));
-  return { alone, orders };
+  { noise }: Knowledge,
+): Promise<Pick<Case, 'orders' | 'alone'> | undefined> {
+  const distinct = [...new Set(names)];
+  const plans = [
+    ...distinct.map((name) => [[name], { order: [0] }] as const),
+    ...(names.length === 2 ? listOrders(names).map((order) => [names, { order }] as const) : []),
+  ];
+  const runs: Trial[] = [];
+  for (const [requests, plan] of plans) runs.push(await stage.run(requests, plan, care));
+  for (const [at, [, plan]] of plans.entries())
+    if ((await repeat(runs[at], plan, care, { stage, noise })) !== undefined) return undefined;
+  return { alone: names.map((name) => runs[distinct.indexOf(name)]), orders: runs.slice(distinct.length) };
 }
 
 function describePlan(plan: Plan, requests: readonly string[]): string {

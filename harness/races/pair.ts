@@ -3,9 +3,10 @@
  * compared with nothing, so the pair is tried again with more care.
  */
 import { type Case, type Findings, listOrders } from './findings.ts';
+import { findMaskedContest } from './judge/judge.ts';
 import type { Plan } from './sending.ts';
 import type { Care, Stage, Trial } from './stage.ts';
-import { type SurveyContext, USUAL_CAUSES, findDifference } from './survey.ts';
+import { type SurveyContext, USUAL_CAUSES, repeat } from './survey.ts';
 import type { Tally } from './tally.ts';
 
 /** The second is cheap, and enough if one stray write of a timer has spoilt the first. */
@@ -52,7 +53,7 @@ async function attempt(
   care: Care,
   context: PairContext,
 ): Promise<string | Trial[]> {
-  const { stage, noise, tally } = context;
+  const { stage, noise, bookkeeping, tally } = context;
   const serial = listOrders(names).map((order): Plan => ({ order }));
   const orders: Trial[] = [];
   for (const plan of serial) orders.push(await stage.run(names, plan, care));
@@ -68,11 +69,24 @@ async function attempt(
   const trials: Trial[] = [];
   for (const plan of plans) trials.push(await runToPoint(names, plan, care, stage));
   const later: Trial[] = [];
+  const repetition = {
+    stage,
+    noise,
+    isCacheRuledOut: care.isPatient,
+    onRun: (run: Trial) => later.push(run),
+  };
   for (const [at, plan] of plans.length > 0 ? serial.entries() : []) {
-    later.push(await stage.run(names, plan, care));
-    const difference = findDifference([orders[at], later[at]], noise, care.isPatient);
+    const difference = await repeat(orders[at], plan, care, repetition);
     if (difference !== undefined) return difference;
+    bookkeeping.learnRefusal(orders[at], alone);
   }
+  const masked = plans.length > 0 ? findMaskedContest({ orders, alone }, context) : undefined;
+  if (masked !== undefined)
+    tally.doubt(
+      names,
+      `${names.join(' and ')} both write \`${masked}\`, which differs between equal runs, so a race over it would ` +
+        `not show. Make it repeat in tests, or add ignore: [${JSON.stringify(masked)}] to the target`,
+    );
 
   for (const [at, trial] of orders.entries())
     context.findings.add({ plan: serial[at], care, trial, orders, alone });
@@ -85,7 +99,10 @@ async function attempt(
     plan.point?.isInside ? [] : identify(plan),
   );
   for (const [at, { hold }] of trials.entries())
-    if (hold === 'queued' || (hold === 'missed' && lasting.includes(identify(plans[at]))))
+    if (
+      plans[at].point?.isRead !== true &&
+      (hold === 'queued' || (hold === 'missed' && lasting.includes(identify(plans[at]))))
+    )
       tally.doubt(names, `${names.join(' and ')} ${OBSTACLES[hold]}`);
   return orders;
 }
@@ -106,14 +123,23 @@ export async function runToPoint(
   stage: Stage,
 ): Promise<Trial> {
   const trial = await stage.run(names, plan, care);
-  return trial.hold === 'missed' ? stage.run(names, plan, { ...care, isCareful: true }) : trial;
+  return trial.hold === 'missed' && plan.point?.isRead !== true
+    ? stage.run(names, plan, { ...care, isCareful: true })
+    : trial;
 }
 
-/** Work that came too late for its trial looks like a race, so a trial that shows something new is made again. */
-export async function judge(found: Case, { stage, habits, findings }: PairContext): Promise<void> {
-  const { plan, care, trial } = found;
+/**
+ * Work that came too late for its trial looks like a race, and so does a minute or a day that has ended since the
+ * survey. So a trial that shows something new is made again, and so are its requests alone.
+ */
+export async function judge(found: Case, { stage, habits, noise, findings }: PairContext): Promise<void> {
+  const { plan, care, trial, alone } = found;
   if (trial.hold !== 'reached') return;
+  const careful = { ...care, isCareful: true };
+  if (findings.isNew(found))
+    for (const run of new Set(alone))
+      noise.compare([run, await stage.run(run.requests, { order: [0] }, careful)]);
   const isDoubtful = habits.lags.size > 0 && findings.isNew(found);
-  const again = isDoubtful ? await stage.run(trial.requests, plan, { ...care, isCareful: true }) : trial;
+  const again = isDoubtful ? await stage.run(trial.requests, plan, careful) : trial;
   findings.add(again.hold === 'reached' ? { ...found, trial: again } : found);
 }

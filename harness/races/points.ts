@@ -1,23 +1,15 @@
 /**
- * Where a request is held or broken. A hold before a write or a commit that conflicts with the other request shows the
- * races that a hold anywhere would, in the applications that were measured, with a tenth of the trials.
- *
- * Statements conflict if they touch one table, and one of them writes. Their text tells the tables, and errs towards
- * more: every word that names a table counts as a read. All of Redis counts as one table, and so does a mock.
+ * Where a request is held or broken. It is held before each write and commit that conflicts with the other request, and
+ * before each read whose result the other request changes. Statements conflict if they may touch one table, and one of
+ * them writes (footprint.ts).
  */
 import type { Cue } from '../cluster/application.ts';
-import type { Schema } from '../external/databases/change.ts';
+import { ANY } from './footprint.ts';
+import { matchStatements } from './judge/bookkeeping.ts';
 import type { Noise } from './judge/noise.ts';
-import type { Observation } from './observation.ts';
-import { type Sent, findEffect } from './traffic.ts';
+import type { Observation, ObservedStatement } from './observation.ts';
+import type { Sent } from './traffic.ts';
 
-const ANY = '*';
-const WRITE =
-  /(?:^|[(;)] )(?:insert into|update|delete from|merge into|truncate|copy)(?: table| only)* (?:\S+ \. )?(\S+)/g;
-/** The text of these does not tell what they run. */
-const OPAQUE = /^(?:call|do|execute)\b/;
-/** A write that decides by what it reads. */
-const CONDITIONAL = /^with |\bselect\b/;
 /** Of a statement in a loop, the first two and the last are enough. */
 const LOOP_HEAD = 2;
 /** With fewer requests, an update that they all send may be their business, and pruning saves little. */
@@ -26,34 +18,29 @@ const COMMON_MIN = 6;
 export interface Point extends Omit<Cue, 'action'> {
   /** Whether the statement runs first, and is held between its write and its own commit. */
   readonly isInside: boolean;
+  /** A cache may spare the request a read, so such a point need not be reached. */
+  readonly isRead: boolean;
 }
 
 /** A run with its statements as they were sent. `isLate`: after the response, or by a worker. */
 export interface Traced extends Observation {
-  readonly sent: readonly (Sent & { readonly by: number | undefined; readonly isLate: boolean })[];
+  readonly sent: readonly (Sent & ObservedStatement & { readonly isLate: boolean })[];
 }
 
-/** Tables as `service table`. */
-interface Footprint {
+/** Tables are written as `service table`. */
+interface Step {
   readonly reads: readonly string[];
+  /** Those of a commit are those of its transaction. */
   readonly writes: readonly string[];
-}
-
-interface Step extends Footprint {
   readonly statement: Traced['sent'][number];
   readonly occurrence: number;
-  /** Its writes are then those of its transaction. */
-  readonly isCommit: boolean;
 }
 
 export class Points {
-  readonly #schemas: ReadonlyMap<string, { readonly schema: Schema }>;
   readonly #noise: Noise;
-  readonly #footprints = new Map<string, Footprint>();
   #commonUpdates = new Set<string>();
 
-  constructor(schemas: ReadonlyMap<string, { readonly schema: Schema }>, noise: Noise) {
-    this.#schemas = schemas;
+  constructor(noise: Noise) {
     this.#noise = noise;
   }
 
@@ -76,7 +63,39 @@ export class Points {
     const before = writing.filter((step) => step !== own[first] || step.statement.wire === 'redis');
     const single = writing.filter(isAutocommit);
     const inside = single.filter((step) => before.length === 0 || decides(step));
-    return [...toPoints(before, false), ...toPoints(inside, true)];
+    const reading = this.#listChangedReads(orders, held, own, written).filter((step) => step !== own[first]);
+    return [...toPoints(before, false), ...toPoints(inside, true), ...toPoints(reading, false)];
+  }
+
+  /**
+   * The reads that get another result when the other request has run first. Of those that the request does not get as
+   * far as then, the first of each table stands for all.
+   */
+  #listChangedReads(
+    orders: readonly Traced[],
+    held: number,
+    own: readonly Step[],
+    written: string[],
+  ): Step[] {
+    const [run, by] = orders.length === 1 ? [orders[0], 1 - held] : [orders[1], held];
+    const changed = [...new Set(orders.flatMap((each) => this.#noise.mask([each])[0].map(nameChanged)))];
+    const tables = changed.filter((table) => overlap([table], written));
+    const later = matchStatements(
+      own.map(({ statement }) => statement),
+      run.sent.filter((one) => one.by === by),
+    );
+    const seen = new Set<string>();
+    let hasConflict = false;
+    return own.filter(({ statement: { footprint }, reads, writes }, at) => {
+      const isNew =
+        later[at] === undefined && reads.some((table) => overlap([table], tables) && !seen.has(table));
+      if (later[at] === undefined) for (const table of reads) seen.add(table);
+      const differs = later[at] !== undefined && later[at].footprint.reply !== footprint.reply;
+      const isChanged = footprint.kind === 'read' && overlap(reads, tables) && (isNew || differs);
+      const isWorthHolding = isChanged && hasConflict;
+      hasConflict ||= isChanged || overlap(writes, written);
+      return isWorthHolding;
+    });
   }
 
   /** A response cannot tell of work that comes after it. */
@@ -89,7 +108,7 @@ export class Points {
 
   /** Whether any statement of the run may have written. */
   hasWrite({ sent }: Traced): boolean {
-    return sent.some((statement) => this.#findFootprint(statement).writes.length > 0);
+    return sent.some((statement) => statement.footprint.mayWrite.length > 0);
   }
 
   /** Call with a run of each request alone. */
@@ -116,95 +135,58 @@ export class Points {
         return this.#noise.hasEffect({ ...run, changes });
       });
     const tables = alike.flatMap(({ writes }) => writes);
-    return new Set(tables.filter((table) => !table.endsWith(ANY) && !hasEffect(table)));
+    return new Set(tables.filter((table) => !table.endsWith(` ${ANY}`) && !hasEffect(table)));
   }
 
   #listSteps({ sent, changes }: Traced, by: number): Step[] {
-    const named = sent.flatMap((statement) => this.#findFootprint(statement).writes);
-    // Cascades and partitions change tables that no statement names.
-    const unnamed = [...new Set(changes.map(nameChanged))].filter((table) => !overlap([table], named));
+    const { ignored } = this.#noise;
+    const qualify = (service: string, tables: readonly string[]): string[] =>
+      tables.flatMap((table) => (table !== ANY && ignored.hasTable(table) ? [] : `${service} ${table}`));
+    const named = [
+      ...new Set(sent.flatMap(({ service, footprint }) => qualify(service, footprint.mayWrite))),
+    ];
+    // Cascades change tables that no statement names.
+    const unnamed = [...new Set(ignored.filter(changes).map(nameChanged))].filter(
+      (table) => !overlap([table], named),
+    );
     const counts = new Map<string, number>();
     const uncommitted = new Map<string, readonly string[]>();
     // In a serial run, what a worker does belongs to the request whose turn it is.
     const mine = sent.filter((one) => (one.by ?? one.turn) === by);
     return mine.map((statement) => {
-      const { service, template, connection, continues } = statement;
-      const { reads, writes: own } = this.#findFootprint(statement);
+      const { service, template, connection, continues, footprint } = statement;
+      const own = qualify(service, footprint.mayWrite);
       const writes = own.length === 0 ? own : [...own, ...unnamed];
       const occurrence = (counts.get(`${service} ${template}`) ?? 0) + 1;
       counts.set(`${service} ${template}`, occurrence);
       const earlier = continues ? (uncommitted.get(`${service} ${connection}`) ?? []) : [];
       uncommitted.set(`${service} ${connection}`, [...new Set([...earlier, ...writes])]);
-      const isCommit = template.startsWith('commit ');
-      return { statement, occurrence, isCommit, reads, writes: isCommit ? earlier : writes };
+      const reads = qualify(service, footprint.mayRead);
+      return { statement, occurrence, reads, writes: footprint.kind === 'commit' ? earlier : writes };
     });
   }
-
-  #findFootprint(statement: Sent): Footprint {
-    const { service, template } = statement;
-    const schema = this.#schemas.get(service)?.schema;
-    const qualify = (tables: readonly string[]): string[] => tables.map((table) => `${service} ${table}`);
-    if (schema === undefined) {
-      const effect = findEffect(statement);
-      return { reads: qualify(effect ? [ANY] : []), writes: qualify(effect === 'write' ? [ANY] : []) };
-    }
-    let footprint = this.#footprints.get(`${service} ${template}`);
-    if (footprint === undefined) {
-      const { reads, writes } = readFootprint(template, schema);
-      footprint = { reads: qualify(reads), writes: qualify(writes) };
-      this.#footprints.set(`${service} ${template}`, footprint);
-    }
-    return footprint;
-  }
-}
-
-function readFootprint(template: string, schema: Schema): Footprint {
-  if (template.startsWith('commit ')) return { reads: [], writes: [] };
-  const mentions = (name: string): boolean => ` ${template} `.includes(` ${name.toLowerCase()} `);
-  const tables = new Map(
-    Object.entries(schema.tables).map(([name, parents]) => [name.toLowerCase(), parents.map(toLowerCase)]),
-  );
-  const targets = [...template.matchAll(WRITE)].map(([, name]) => name);
-  // A target that is not a table is a view, a temporary table, or a name with odd signs.
-  const isOpaque =
-    OPAQUE.test(template) ||
-    schema.functions.some((name) => mentions(`${name} (`)) ||
-    targets.some((name) => !tables.has(name) || schema.triggered.map(toLowerCase).includes(name));
-  if (isOpaque) return { reads: [ANY], writes: [ANY] };
-  const parents = targets.flatMap((name) => tables.get(name) ?? []);
-  const children = [...tables.keys()].filter((name) =>
-    tables.get(name)?.some((one) => targets.includes(one)),
-  );
-  const isUnclear = template.endsWith('…') || schema.views.some(mentions);
-  return {
-    reads: isUnclear ? [ANY] : [...[...tables.keys()].filter(mentions), ...parents],
-    // A deletion also affects the rows that another request is about to add.
-    writes: /\b(?:delete from|truncate) /.test(template) ? [...targets, ...children] : targets,
-  };
-}
-
-function toLowerCase(name: string): string {
-  return name.toLowerCase();
 }
 
 function nameChanged({ service, table }: Observation['changes'][number]): string {
-  return `${service} ${table.slice(table.lastIndexOf('.') + 1).toLowerCase()}`;
+  return `${service} ${table}`;
 }
 
 function overlap(some: readonly string[], others: readonly string[]): boolean {
   const covers = (all: string, table: string): boolean =>
-    all.endsWith(ANY) && table.startsWith(all.slice(0, -1));
+    all.endsWith(` ${ANY}`) && table.startsWith(all.slice(0, -1));
   return some.some((one) =>
     others.some((other) => one === other || covers(one, other) || covers(other, one)),
   );
 }
 
-function isAutocommit({ statement: { wire, continues, outcome }, isCommit }: Step): boolean {
-  return wire === 'postgres' && !continues && !isCommit && !/^error|^[A-Z]+(?: 0)+$/.test(outcome);
+/** Only a backend can be held between a write and its own commit. */
+function isAutocommit({ statement: { backend, continues, footprint } }: Step): boolean {
+  const { kind, hasFailed, hasMissed } = footprint;
+  return backend !== undefined && !continues && kind !== 'commit' && !hasFailed && !hasMissed;
 }
 
-function decides({ statement, writes }: Step): boolean {
-  return CONDITIONAL.test(statement.template) || writes.some((table) => table.endsWith(ANY));
+function decides({ statement: { footprint } }: Step): boolean {
+  return footprint.isConditional || footprint.mayWrite.includes(ANY);
 }
 
 function toPoints(steps: readonly Step[], isInside: boolean): Point[] {
@@ -221,9 +203,9 @@ function toPoints(steps: readonly Step[], isInside: boolean): Point[] {
     .map(
       ([
         {
-          statement: { service, template },
+          statement: { service, template, footprint },
           occurrence,
         },
-      ]) => ({ service, template, occurrence, isInside }),
+      ]) => ({ service, template, occurrence, isInside, isRead: footprint.kind === 'read' }),
     );
 }

@@ -1,4 +1,7 @@
 /** Tries all that belongs to one starting state: each request alone, each pair, and each broken connection. */
+import type { Case } from './findings.ts';
+import { matchStatements } from './judge/bookkeeping.ts';
+import { type ObservedStatement, isOk, listStatements } from './observation.ts';
 import { type PairContext, judge, runToPoint, tryPair } from './pair.ts';
 import type { Scene } from './requests.ts';
 import type { Selection } from './selection.ts';
@@ -28,6 +31,7 @@ export class SceneSearch {
   }
 
   static async run(selection: Selection, context: SceneContext): Promise<void> {
+    context.noise.forgetWords();
     const names = [...new Set([...selection.pairs.flat(), ...selection.breaks])];
     await new SceneSearch(selection.scene, await surveyRequests(names, context), context).#run(selection);
   }
@@ -59,18 +63,46 @@ export class SceneSearch {
   }
 
   #noteAlone(trial: Trial): void {
-    const { findings, noise, tally } = this.#context;
-    if (noise.hasEffect(trial)) tally.writers.add(trial.requests[0]);
+    const { findings, bookkeeping, tally } = this.#context;
+    bookkeeping.learnRefusal(trial);
+    if (bookkeeping.hasEffect(trial)) tally.writers.add(trial.requests[0]);
     findings.add({ plan: ALONE, care: {}, trial, orders: [], alone: [] });
     this.#noteSuccesses(trial);
   }
 
-  /** A recorded request has written once. If it does not again, something has remembered it. */
   #noteSuccesses(trial: Trial): void {
+    const { noise, tally } = this.#context;
+    for (const { table } of noise.mask([trial])[0]) tally.reached.add(table);
     for (const [at, name] of trial.requests.entries()) {
-      const isRemembered = name === this.#scene.recorded && !this.#context.noise.hasEffect(trial);
-      if (trial.outcomes[at].type === 'ok' && !isRemembered) this.#succeeded.add(name);
+      const alone = this.#survey.alone.get(name);
+      // A recorded request has written once. If it does not again, something has remembered it.
+      const isRemembered = name === this.#scene.recorded && !noise.hasEffect(trial);
+      if (isOk(trial.outcomes[at]) && !isRemembered && !this.#hasBounced(trial, at))
+        this.#succeeded.add(name);
+      // A counter that turns a request away is the data under test.
+      if (
+        trial.outcomes[at].type === 'refused' &&
+        trial.requests.length === 2 &&
+        alone &&
+        isOk(alone.outcomes[0])
+      )
+        if (noise.hasEffect(trial)) tally.writers.add(trial.requests[1 - at]);
     }
+  }
+
+  /** Whether a form has only redirected, as to a login, and has written no more than it does when it changes nothing. */
+  #hasBounced(trial: Trial, at: number): boolean {
+    const alone = this.#survey.alone.get(trial.requests[at]);
+    if (trial.redirects[at]?.isAfterWrite !== true || alone === undefined) return false;
+    const { bookkeeping } = this.#context;
+    if (trial.requests.length === 1) return !bookkeeping.hasEffect(trial);
+    const hasWritten = ({ footprint }: ObservedStatement): boolean =>
+      footprint.kind === 'write' && !footprint.hasMissed;
+    const written = listStatements(trial, at).filter(hasWritten);
+    return (
+      !bookkeeping.hasEffect(alone) &&
+      !matchStatements(written, alone.sent.filter(hasWritten)).includes(undefined)
+    );
   }
 
   async #tryPair(names: readonly [string, string]): Promise<void> {
@@ -83,15 +115,19 @@ export class SceneSearch {
   }
 
   async #tryBreaks(name: string): Promise<void> {
-    const { stage, points, tally } = this.#context;
+    const { stage, points, bookkeeping, tally } = this.#context;
     const alone = this.#survey.alone.get(name);
+    const cases: Case[] = [];
     if (alone?.outcomes[0].type === 'ok')
       for (const point of points.listBreaks(alone)) {
         const plan = { ...ALONE, point };
         const trial = await runToPoint([name], plan, {}, stage);
-        if (trial.hold === 'reached') tally.breaks++;
-        await judge({ plan, care: {}, trial, orders: [], alone: [alone] }, this.#context);
+        if (trial.hold !== 'reached') continue;
+        tally.breaks++;
+        bookkeeping.learnFailure(trial, alone);
+        cases.push({ plan, care: {}, trial, orders: [], alone: [alone] });
       }
+    for (const found of cases) await judge(found, this.#context);
     tally.finishBreaks();
   }
 
@@ -104,7 +140,7 @@ export class SceneSearch {
       if (this.#succeeded.has(name) || (await this.#succeedsAfterAnother(name))) {
         if (outcomes[0].type === 'ok' && !tally.writers.has(name))
           tally.note(
-            `${name} succeeded without changing any data. If it should write, look at its response.`,
+            `${name} succeeded without changing any data but bookkeeping. If it should write, look at its response.`,
           );
         if (outcomes[0].type !== 'ok')
           tally.note(
@@ -119,7 +155,10 @@ export class SceneSearch {
         this.#survey.alone.set(name, again);
         revived.push(name);
       } else {
-        const why = again.outcomes[0].message ?? 'it no longer writes';
+        const route = again.redirects[0]?.route;
+        const bounce =
+          route === undefined ? 'it no longer writes' : `it redirected to ${route}, and changed no data`;
+        const why = again.outcomes[0].message ?? bounce;
         tally.doubt([name], `${name} never succeeded (${why}). Give it a starting state in which it can`);
       }
     }

@@ -15,6 +15,7 @@ import type { DataInvariant } from '../external/invariants/invariant.ts';
 import { CREDENTIALS } from '../history/external/background.ts';
 import type { RaceFinding, RaceReport, RaceSettings } from '../history/external/races.ts';
 import { Findings } from './findings.ts';
+import { Bookkeeping } from './judge/bookkeeping.ts';
 import { Noise } from './judge/noise.ts';
 import { Points } from './points.ts';
 import { recordRequests } from './record/record.ts';
@@ -22,7 +23,7 @@ import type { Requests, Scene } from './requests.ts';
 import { SceneSearch } from './scene.ts';
 import { selectTrials } from './selection.ts';
 import { prepareRequests } from './send.ts';
-import { Habits, PATIENT_MS, Stage } from './stage.ts';
+import { GAP_MS, Habits, Stage } from './stage.ts';
 import { Tally } from './tally.ts';
 
 /** The least time that `requests` gets. */
@@ -69,7 +70,8 @@ class OutOfTime extends Error {}
 
 class Search {
   readonly #search: RaceSearch;
-  readonly #noise = new Noise();
+  readonly #noise: Noise;
+  readonly #bookkeeping: Bookkeeping;
   readonly #habits = new Habits();
   readonly #tally = new Tally();
   readonly #findings: Findings;
@@ -82,13 +84,15 @@ class Search {
 
   constructor(search: RaceSearch) {
     this.#search = search;
-    this.#findings = new Findings(this.#noise, search.onFinding);
+    this.#noise = new Noise(search.ignore);
+    this.#bookkeeping = new Bookkeeping(this.#noise);
+    this.#findings = new Findings({ noise: this.#noise, bookkeeping: this.#bookkeeping }, search.onFinding);
     this.#startsBeside = search.settings.record === undefined;
     this.#deadlineMs = search.begunMs + search.settings.budgetMs;
   }
 
   async run(): Promise<RaceReport> {
-    const { cluster, settings, signal } = this.#search;
+    const { cluster, settings, signal, ignore = [] } = this.#search;
     const tally = this.#tally;
     const budget = `The budget of ${formatDuration(settings.budgetMs)}`;
     const start = formatDuration(performance.now() - this.#search.begunMs);
@@ -106,7 +110,8 @@ class Search {
         );
       else throw error;
     }
-    return tally.toReport(this.#findings.confirmed, this.#findings.doubts, this.#noise.columns);
+    const report = tally.toReport(this.#findings.confirmed, this.#findings.doubts, this.#noise.columns);
+    return { ...report, ...(ignore.length > 0 && { ignored: ignore }) };
   }
 
   /** Runs the target's `requests` on a cluster that has just started. */
@@ -127,7 +132,7 @@ class Search {
       Math.max(PREPARE_MS, timeoutMs),
     );
     await this.#withStage(cluster, async (stage) => {
-      await (isFirst ? stage.watchIdle() : stage.awaitCalm());
+      await (isFirst ? stage.watchIdle() : stage.letStateAge().then(() => stage.awaitCalm()));
       const names = Object.keys(requests);
       const pairs = names.flatMap((first, at) => names.slice(at).map((second) => [first, second] as const));
       const scene = { start: await stage.log.mark(), requests, pairs };
@@ -165,7 +170,7 @@ class Search {
       if (command === true) this.#deadlineMs += performance.now() - begunMs;
       for (const doubt of doubts) this.#tally.doubt([], doubt);
       for (const note of notes) this.#tally.note(note);
-      await stage.settle(PATIENT_MS / 2);
+      await stage.settle(GAP_MS);
       await this.#searchScenes(stage, scenes);
     });
   }
@@ -201,7 +206,8 @@ class Search {
       habits: this.#habits,
       noise: this.#noise,
       findings: this.#findings,
-      points: new Points(stage.log.sql, this.#noise),
+      bookkeeping: this.#bookkeeping,
+      points: new Points(this.#noise),
       isPart: settings.part !== undefined,
       afterStep: async (): Promise<void> => {
         if (performance.now() - shownMs > PROGRESS_MS) {
@@ -209,7 +215,8 @@ class Search {
           say(`racing: ${tally.progress}`, 'routine');
         }
         // A restart in the middle of a scene could end the sessions that it needs.
-        if (this.#startsBeside && performance.now() > this.#confirmAfterMs) await this.#confirm(stage);
+        const isDue = this.#startsBeside && performance.now() > this.#confirmAfterMs;
+        if (isDue && this.#findings.hasPending('failure')) await this.#confirm(stage);
       },
     };
     say('running each request alone', 'routine');
@@ -228,7 +235,7 @@ class Search {
 
   async #confirm(stage: Stage): Promise<void> {
     const { say } = this.#search;
-    if (!this.#findings.hasPending) return;
+    if (!this.#findings.hasPending()) return;
     const begunMs = performance.now();
     say(`repeating a finding after a fresh start; ${this.#tally.progress}`, 'routine');
     this.#isConfirming = true;
@@ -253,9 +260,7 @@ class Search {
       await this.#withWritten(cluster, false, (fresh) => this.#findings.confirm(fresh));
     }).catch((error: unknown) => {
       if (start.hasSucceeded || signal.aborted || !(error instanceof HarnessError)) throw error;
-      this.#tally.note(
-        'A second cluster did not start, so findings were repeated after a restart of the instances.',
-      );
+      this.#tally.note(`Findings were repeated after a restart of the instances, because ${error.message}`);
     });
     return start.hasSucceeded;
   }
@@ -265,7 +270,10 @@ class Search {
     const { part, only = [] } = this.#search.settings;
     const tally = this.#tally;
     if (tally.writers.size === 0 && !tally.isEmpty)
-      tally.doubt([], 'No request changed any data, so nothing was tested. Race requests that write');
+      tally.doubt(
+        [],
+        'No request changed any data but bookkeeping, so nothing was tested. Race requests that write',
+      );
     for (const requests of part === undefined ? only : [])
       if (!tally.has(requests))
         tally.doubt(requests, `The recording has no state from which to race ${requests.join(' and ')}`);
@@ -279,6 +287,9 @@ class Search {
       tally.note(
         `The instances remember ${formatList([...restarts])}, so they were restarted for each such trial.`,
       );
+    const { unused } = this.#noise.ignored;
+    if (unused.length > 0 && part === undefined && only.length === 0)
+      tally.note(`No request changed ${formatList(unused)}, which the target ignores. Check the spelling.`);
     if (log.unlogged.length > 0)
       tally.note(`The data of ${formatList(log.unlogged)} was neither compared nor taken back.`);
   }

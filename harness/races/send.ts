@@ -1,5 +1,6 @@
 /** Calls the target's code: `requests` once for each cluster, and then the requests that it returns. */
 import { AsyncLocalStorage } from 'node:async_hooks';
+import { attempt } from '../base/attempt.ts';
 import { UsageError, messageOf } from '../base/errors.ts';
 import type { Json } from '../base/json.ts';
 import { atFunction, describeThrown, describeValue, isProgrammingError } from '../base/mistake.ts';
@@ -8,8 +9,9 @@ import { within } from '../base/settle.ts';
 import type { Access, SystemAccess } from '../cluster/access.ts';
 import { forwardToInstance } from '../external/app/instance-client.ts';
 import { CONTROL_PORT } from '../external/app/instance-protocol.ts';
+import { toRoute } from '../external/databases/route.ts';
 import type { Call } from '../external/client.ts';
-import { duringVisit } from '../external/http/users.ts';
+import { type Visit, duringVisit } from '../external/http/users.ts';
 import type { RequestOutcome } from '../history/external/races.ts';
 import type { Operation } from '../history/operation.ts';
 import { Refusal } from '../node/program.ts';
@@ -20,10 +22,20 @@ const MESSAGE_MAX = 200;
 /** What has succeeded, as invariants get it. */
 export type Success = Pick<Operation, 'f' | 'key' | 'value'>;
 
+export interface Redirect {
+  /** Without ids and the values of its query: `/orders/:id?error`. */
+  readonly route: string;
+  readonly isAfterWrite: boolean;
+}
+
 export interface Response {
   readonly outcome: RequestOutcome;
   /** The operations of `start` that the request has called, or else the request itself. */
   readonly successes: readonly Success[];
+  /** What it has returned, as JSON. */
+  readonly result?: string;
+  /** Present if it has succeeded after a redirect. */
+  readonly redirect?: Redirect | undefined;
   /** Whether the instance has not responded. It may have crashed, or still be at work. */
   readonly isLost: boolean;
   /** Present if the request's own code is wrong. */
@@ -85,7 +97,8 @@ export async function prepareRequests(
 /** Never rejects. Each request begins with the cookies of the starting state, whatever others have done to theirs. */
 export async function send(name: string, request: RaceRequest, access: Access): Promise<Response> {
   const successes: Success[] = [];
-  const call = (): unknown => duringVisit({ access, harmless: 0, jars: new Map() }, () => request(access));
+  const visit: Visit = { access, harmless: 0, jars: new Map() };
+  const call = (): unknown => duringVisit(visit, () => request(access));
   try {
     const result = await within(access.timeoutMs, calls.run({ access, successes }, call));
     const status = findStatus(result);
@@ -96,7 +109,10 @@ export async function send(name: string, request: RaceRequest, access: Access): 
     const complaint = findGraphqlError(result);
     if (complaint !== undefined) return toResponse('refused', complaint, successes, false);
     if (successes.length === 0) successes.push({ f: name, value: (result ?? null) as Json });
-    return { outcome: { type: 'ok' }, successes, isLost: false };
+    // The headers of a whole response differ each time.
+    const body = isResponse(result) && typeof result.text === 'string' ? [status, result.text] : result;
+    const json = attempt(() => JSON.stringify(body ?? null)) ?? '';
+    return { outcome: { type: 'ok' }, result: json, redirect: readRedirect(visit), successes, isLost: false };
   } catch (error) {
     const status = findStatus(error) ?? findStatus((error as { response?: unknown } | null)?.response);
     const isRefused = error instanceof Refusal || (status !== undefined && status >= 400 && status < 500);
@@ -105,6 +121,13 @@ export async function send(name: string, request: RaceRequest, access: Access): 
     const bug = isProgrammingError(error) && (error as Error).cause === undefined ? error : undefined;
     return { ...toResponse(isRefused ? 'refused' : 'failed', messageOf(error), successes, isLost), bug };
   }
+}
+
+function readRedirect({ redirect }: Visit): Redirect | undefined {
+  const url = redirect && URL.parse(redirect.location, 'http://localhost');
+  if (redirect === undefined || !url) return undefined;
+  const names = [...new Set(url.searchParams.keys())].map(toRoute).sort().join('&');
+  return { route: toRoute(url.pathname) + (names && `?${names}`), isAfterWrite: redirect.isAfterWrite };
 }
 
 function toResponse(

@@ -5,8 +5,10 @@
 import { sum } from '../base/collections.ts';
 import type { SystemAccess } from '../cluster/access.ts';
 import type { Application } from '../cluster/application.ts';
+import type { IdRange } from '../external/databases/change.ts';
 import type { ChangeLog } from '../external/databases/change-log.ts';
 import type { RaceStatement } from '../history/external/races.ts';
+import { findFootprint } from './footprint.ts';
 import type { Point, Traced } from './points.ts';
 import type { RaceRequest } from './requests.ts';
 import { type Response, send } from './send.ts';
@@ -28,6 +30,8 @@ export interface Plan {
   readonly instance?: number;
   /** Where the first request is held, or where a single one loses its connection. */
   readonly point?: Point;
+  /** The ids that the sequences leave out, so that the run gets other ones than the run that it repeats. */
+  readonly skips?: readonly IdRange[];
   /** For a hold: the serial runs of the pair. */
   readonly usual?: readonly Pick<Sendings, 'sent' | 'tookMs'>[];
 }
@@ -38,7 +42,10 @@ export interface Plan {
  */
 export type Hold = 'reached' | 'missed' | 'queued';
 
-export interface Sendings extends Pick<Traced, 'sent' | 'statements'> {
+export interface Sendings extends Pick<Traced, 'sent'> {
+  readonly statements: readonly RaceStatement[];
+  /** The one that each request has gone to. */
+  readonly instances: readonly string[];
   readonly responses: readonly Response[];
   readonly hold: Hold | undefined;
   /** Of the slowest request. */
@@ -215,8 +222,8 @@ export class Sending {
   }
 
   /** Gives each statement to its request: by its instance if those differ, and otherwise by turn and connection. */
-  #describe(): Pick<Sendings, 'sent' | 'statements' | 'lateGapMs' | 'isPinned'> {
-    const { traffic, system } = this.#site;
+  #describe(): Pick<Sendings, 'sent' | 'statements' | 'instances' | 'lateGapMs' | 'isPinned'> {
+    const { traffic, system, log } = this.#site;
     const all = traffic.statements.sort((a, b) => a.atMs - b.atMs);
     const instances = this.#running.map(({ instance }) => instance);
     const isEachSeen = instances.every((instance) => all.some(({ from }) => from === instance));
@@ -236,7 +243,8 @@ export class Sending {
       const isLate = isOfWorker || atMs > endedMs;
       if (isLate) lateGapMs = Math.max(lateGapMs ?? 0, atMs - Math.max(previousMs, endedMs));
       previousMs = atMs;
-      return { ...statement, by: isOfWorker ? undefined : position, isLate };
+      const footprint = findFootprint(statement, log.sql.get(service)?.schema);
+      return { ...statement, by: isOfWorker ? undefined : position, isLate, footprint };
     });
     const statements = sent.map((statement): RaceStatement => {
       const { by, from: instance, service, text, outcome } = statement;
@@ -244,7 +252,7 @@ export class Sending {
       return { ...(by !== undefined && { by }), instance, service, text, outcome, ...(event && { event }) };
     });
     const isPinned = instances.length === 1 && !isEachSeen && sent.some(({ isLate }) => !isLate);
-    return { sent, statements, lateGapMs, isPinned };
+    return { sent, statements, instances, lateGapMs, isPinned };
   }
 
   #findEvent(statement: Sent): RaceStatement['event'] {

@@ -11,13 +11,14 @@ import type { Application } from '../cluster/application.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import { ChangeLog } from '../external/databases/change-log.ts';
 import type { DataInvariant } from '../external/invariants/invariant.ts';
+import type { RequestOutcome } from '../history/external/races.ts';
 import { Invariants, type Violation } from './invariants.ts';
 import type { Noise } from './judge/noise.ts';
 import type { Traced } from './points.ts';
 import type { Scene } from './requests.ts';
-import type { Success } from './send.ts';
+import type { Redirect, Response, Success } from './send.ts';
 import { Traffic } from './traffic.ts';
-import { type Hold, type Plan, Sending, isBreak } from './sending.ts';
+import { type Plan, Sending, type Sendings, isBreak } from './sending.ts';
 
 /** Work that begins later than this after a response, or after the work before it, goes unnoticed. */
 export const PATIENT_MS = 1500;
@@ -49,6 +50,8 @@ export class Habits {
   readonly restarts = new Set<string>();
   /** The requests that have been watched for late work. A recording has them in many starting states. */
   readonly watched = new Set<string>();
+  /** For each request that does its work: where it redirects to then, or an empty text if it does not. */
+  readonly redirects = new Map<string, string>();
   /** Whether a request has ignored the instance that it was given. */
   isPinned = false;
 }
@@ -71,12 +74,10 @@ export interface Care {
   readonly restarts?: boolean;
 }
 
-export interface Trial extends Traced {
-  /** Absent if the plan has no point. */
-  readonly hold: Hold | undefined;
-  readonly tookMs: number;
-  /** False if statements kept coming, or a transaction stayed open. */
-  readonly isSettled: boolean;
+export interface Trial
+  extends Traced, Pick<Sendings, 'hold' | 'tookMs' | 'isSettled' | 'statements' | 'instances'> {
+  /** One for each request. */
+  readonly redirects: readonly (Redirect | undefined)[];
   readonly hasCrashed: boolean;
   readonly hasTimedOut: boolean;
   readonly violations: readonly Violation[];
@@ -127,10 +128,15 @@ export class Stage {
     await this.log.close();
   }
 
+  /** Waits until no time in the data that is there now can be taken for the present. */
+  async letStateAge(): Promise<void> {
+    await this.traffic.until(() => this.#options.signal.aborted, this.#openedMs + GAP_MS - performance.now());
+  }
+
   /** Watches the application while no request runs, to tell its routine from the work of requests. */
   async watchIdle(): Promise<void> {
     const { habits, noise } = this.#options;
-    await this.traffic.until(() => this.#options.signal.aborted, this.#openedMs + GAP_MS - performance.now());
+    await this.letStateAge();
     if (this.traffic.statements.length === 0) return;
     habits.hasBackground = true;
     if (await this.traffic.settle(PATIENT_MS, PATIENT_MS)) return;
@@ -145,7 +151,7 @@ export class Stage {
       since = await this.log.mark();
       await this.staysSilent(2 * PATIENT_MS);
     }
-    for (const { service, table } of await this.log.read(since)) noise.ignore(service, table);
+    noise.learnTimers(await this.log.read(since));
   }
 
   /** Waits for the work that follows a start of the application. */
@@ -228,7 +234,10 @@ export class Stage {
       quietMs: Math.max(lagMs, isPatient ? PATIENT_MS : 0),
       settleLimitMs: SETTLE_LIMIT_MS,
     });
+    await this.log.skipIds(plan.skips ?? []);
+    const begunMs = Date.now();
     const { responses, lateGapMs, isPinned, isStuck, ...performed } = await sending.run();
+    const span = [begunMs, Date.now()] as const;
     const wrong = responses.findIndex(({ bug }) => bug !== undefined);
     if (wrong >= 0 && names.length === 1 && plan.point === undefined)
       throw new UsageError(`the request "${names[wrong]}": ${describeThrown(responses[wrong].bug)}`);
@@ -239,6 +248,7 @@ export class Stage {
     const hasCrashed = (isLost || isBreak(plan)) && (await this.#hasCrashed(isLost));
     const hasTimedOut = isLost && performed.tookMs >= TIMEOUT_SHARE * timeoutMs;
     const changes = await this.log.read(start);
+    const ids = this.log.listIds(start);
     const violated = await this.#invariants.check([
       ...this.#successes,
       ...responses.flatMap((one) => one.successes),
@@ -249,8 +259,19 @@ export class Stage {
     // A request that is still at work would spoil the next trial, and its locks would block the undo.
     if (hasCrashed || isStuck || hasTimedOut) await this.restart();
     else await this.log.undo(start);
-    const outcomes = responses.map(({ outcome }) => outcome);
-    return { requests: names, outcomes, changes, violations, hasCrashed, hasTimedOut, ...performed };
+    return {
+      requests: names,
+      outcomes: responses.map((response, at) => findOutcome(response, habits.redirects.get(names[at]))),
+      results: responses.map(({ result = '' }) => result),
+      redirects: responses.map(({ redirect }) => redirect),
+      changes,
+      ids,
+      span,
+      violations,
+      hasCrashed,
+      hasTimedOut,
+      ...performed,
+    };
   }
 
   /** @param isLikely whether to wait a moment, because the sockets of a process close before its exit is noticed */
@@ -276,4 +297,12 @@ export class Stage {
     assert(this.#scene !== undefined, 'a scene has been entered');
     return this.#scene;
   }
+}
+
+/** A form tells of an error by the page that it leads to, or by showing itself again. */
+function findOutcome({ outcome, redirect }: Response, usual: string | undefined): RequestOutcome {
+  if (outcome.type !== 'ok' || usual === undefined || usual === (redirect?.route ?? '')) return outcome;
+  const message =
+    redirect === undefined ? `it did not redirect to ${usual}` : `it redirected to ${redirect.route}`;
+  return { type: 'refused', message };
 }

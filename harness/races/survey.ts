@@ -6,9 +6,11 @@
  * A quick survey is enough for most applications. If anything in it looks wrong, a patient one follows, which waits for
  * background work. A request that still does not repeat gets instances that have just started for each of its trials.
  */
+import type { Knowledge } from './judge/comparison.ts';
 import type { Noise } from './judge/noise.ts';
 import type { Points } from './points.ts';
-import { GAP_MS, type Habits, type Stage, type Trial } from './stage.ts';
+import type { Plan } from './sending.ts';
+import { type Care, GAP_MS, type Habits, type Stage, type Trial } from './stage.ts';
 
 /** The second pass and the pause after it are together at least `GAP_MS` long. */
 const PAUSE_MIN_MS = 300;
@@ -20,12 +22,19 @@ export interface Survey {
   readonly obstacles: Map<string, string>;
 }
 
-export interface SurveyContext {
+export interface SurveyContext extends Knowledge {
   readonly stage: Stage;
   readonly habits: Habits;
-  readonly noise: Noise;
   readonly points: Points;
   readonly say: (line: string, kind: 'routine') => void;
+}
+
+interface Repetition {
+  readonly stage: Stage;
+  readonly noise: Noise;
+  /** Whether each run has instances that have just started. A number that differs even then is random. */
+  readonly isCacheRuledOut?: boolean | undefined;
+  readonly onRun?: (run: Trial) => void;
 }
 
 export const USUAL_CAUSES =
@@ -40,7 +49,7 @@ export async function surveyRequests(names: readonly string[], context: SurveyCo
   const { wasSilent } = first;
   let { runs } = first;
   const differences = first.runs.flatMap((own) => {
-    const difference = findDifference(own, noise);
+    const difference = noise.compare(own);
     return difference === undefined ? [] : `${own[0].requests[0]} does not repeat: ${difference}`;
   });
   const mayWorkLate = !wasSilent || (await hasStrayWrites(runs, stage, points));
@@ -59,8 +68,10 @@ export async function surveyRequests(names: readonly string[], context: SurveyCo
     const found = await stabilize(name, runs[at], context);
     const loss = typeof found === 'string' ? undefined : findLoss(first.runs[at][0], found, context);
     if (typeof found === 'string') survey.obstacles.set(name, found);
-    else if (loss === undefined) survey.alone.set(name, found);
-    else
+    else if (loss === undefined) {
+      survey.alone.set(name, found);
+      learnRedirect(found, runs[at], context);
+    } else
       survey.obstacles.set(
         name,
         `${name} wrote to \`${loss}\` only the very first time, even after a restart. ${USUAL_CAUSES}`,
@@ -69,8 +80,15 @@ export async function surveyRequests(names: readonly string[], context: SurveyCo
   return survey;
 }
 
+function learnRedirect(found: Trial, runs: readonly Trial[], { habits, bookkeeping }: SurveyContext): void {
+  const successes = [found, ...runs].filter(({ outcomes }) => outcomes[0].type === 'ok');
+  const routes = new Set(successes.map(({ redirects }) => redirects[0]?.route ?? ''));
+  if (routes.size === 1 && bookkeeping.hasEffect(found))
+    habits.redirects.set(found.requests[0], [...routes][0]);
+}
+
 /**
- * The second pass goes to another instance, and backwards, so that late work lands in other trials.
+ * The second pass gets other ids. It goes to another instance, and backwards, so that late work lands in other trials.
  *
  * @param slow the requests after which the first pass waits for late work
  * @param pauses whether to watch for late work after the second pass
@@ -87,7 +105,7 @@ async function runPasses(
     runs[at].push(await stage.run([names[at]], { order: [0] }, { isPatient: slow.includes(names[at]) }));
   const firstEndedMs = performance.now();
   for (const at of positions.toReversed())
-    runs[at].push(await stage.run([names[at]], { order: [0], instance: 1 }));
+    runs[at].push(await stage.run([names[at]], { order: [0], instance: 1, skips: runs[at][0].ids }));
   const pauseMs = Math.max(PAUSE_MIN_MS, GAP_MS - (performance.now() - firstEndedMs));
   const wasSilent = !pauses || (await stage.staysSilent(pauseMs));
   if (!wasSilent) await stage.undo();
@@ -112,19 +130,14 @@ async function stabilize(
       `${name} changes data, but none of its writes could be read at the proxy. ` +
       'Make the application use the addresses that it is given, without TLS'
     );
-  if (findDifference(runs, noise) === undefined) return first;
+  if (noise.compare(runs) === undefined) return first;
   const care = { restarts: true, isPatient: habits.hasBackground };
-  const restarted = [
-    await stage.run([name], { order: [0] }, care),
-    await stage.run([name], { order: [0] }, care),
-  ];
-  const needsRestart = findDifference(restarted, noise) === undefined;
-  // A number that differs even now is random, and not from a cache.
-  const difference = needsRestart ? undefined : findDifference(restarted, noise, true);
+  const restarted = await stage.run([name], { order: [0] }, care);
+  const difference = await repeat(restarted, { order: [0] }, care, { stage, noise, isCacheRuledOut: true });
   if (difference !== undefined)
     return `${name} does not repeat, even after a restart: ${difference}. ${USUAL_CAUSES}`;
-  if (findDifference([...restarted, ...runs], noise) !== undefined) habits.restarts.add(name);
-  return restarted[0];
+  if (runs.some((run) => noise.compare([restarted, run]) !== undefined)) habits.restarts.add(name);
+  return restarted;
 }
 
 /**
@@ -141,12 +154,21 @@ function findLoss(first: Trial, later: Trial, { noise, habits }: SurveyContext):
   return listTables(first).find((table) => !kept.includes(table));
 }
 
-export function findDifference(
-  [first, ...others]: readonly Trial[],
-  noise: Noise,
-  anyNumber = false,
-): string | undefined {
-  return others.map((again) => noise.compare(first, again, anyNumber)).find((found) => found !== undefined);
+/**
+ * Makes a serial run again, and learns its noise. Returns how the runs differ beyond that. A third run, with the ids of
+ * the first, is only needed to explain a difference.
+ */
+export async function repeat(
+  first: Trial,
+  plan: Plan,
+  care: Care,
+  { stage, noise, isCacheRuledOut = false, onRun }: Repetition,
+): Promise<string | undefined> {
+  const second = await stage.run(first.requests, { ...plan, skips: first.ids }, care);
+  onRun?.(second);
+  const difference = noise.compare([first, second]);
+  if (difference === undefined || (first.ids.length === 0 && !isCacheRuledOut)) return difference;
+  return noise.compare([first, second, await stage.run(first.requests, plan, care)], isCacheRuledOut);
 }
 
 /**

@@ -18,6 +18,8 @@ export class Tally {
   breaks = 0;
   /** The requests that change data when they run alone. */
   readonly writers = new Set<string>();
+  /** The tables that they change when they run serially. */
+  readonly reached = new Set<string>();
   readonly #pairs = new Map<string, Entry>();
   readonly #doubts = new Map<string, RaceDoubt>();
   readonly #notes = new Set<string>();
@@ -115,6 +117,7 @@ export class Tally {
       findings,
       doubts,
       noise,
+      reached: [...this.reached].sort(),
       notes: [...this.#notes],
     };
   }

@@ -40,6 +40,8 @@ export interface Visit {
   harmless: number;
   /** Set when the operation was recorded as having no effect. It must then send nothing more. */
   isOver?: boolean;
+  /** The last response that has redirected. */
+  redirect?: { readonly location: string; readonly isAfterWrite: boolean };
   /** If present, the visit works on copies of the users' cookies, and so leaves no trace in later visits. */
   readonly jars?: Map<UserSession, CookieJar>;
 }
@@ -209,6 +211,8 @@ class User implements UserSession {
       this.#jar.store(header, url.pathname);
       this.#learn([['cookie', header.split(';', 1)[0]]]);
     }
+    if (REDIRECTS.includes(status) && !REPEATS.includes(status))
+      visit.redirect = { location: String(headers.location ?? ''), isAfterWrite: !isRead(method) };
     if (isRead(method) || isRefusing(status) || REPEATS.includes(status)) visit.harmless++;
     return response;
   }

@@ -1,12 +1,12 @@
 /**
  * Names the cause of a race by its pattern and its table. Wrong data spreads: a voucher that is redeemed twice also
  * leaves two gifts and two lines of an audit. So each difference gives a suspect, and the table that the requests have
- * read to make their decision is preferred.
+ * read to make their decision comes first.
  */
-import type { RaceStatement } from '../../history/external/races.ts';
-import type { Observation } from '../observation.ts';
-import { isCall, isRedisKey, isSameTable, pickRow, type Mismatch, type Row, type State } from './state.ts';
-import { looksRandom } from './words.ts';
+import type { Anomaly } from '../../history/external/races.ts';
+import { type Observation, type ObservedStatement, isOk, listStatements } from '../observation.ts';
+import { reads, writes } from './bookkeeping.ts';
+import { type Mismatch, type Row, type State, isCall, isRedisKey, isSameTable, pickRow } from './state.ts';
 
 /** The remedy for each kind, from the most telling kind to the least. */
 const REMEDIES = {
@@ -39,25 +39,30 @@ const KINDS = Object.keys(REMEDIES);
 const SAMPLES_MAX = 20;
 /** Such as `7` or `INV-0007`. Two rows with one longer text have only copied the same old state. */
 const NUMBERED = /^"[\w/-]{0,20}\d"$/;
-const PEOPLE = /user|account|member|author|owner|creat/i;
 
 export interface Cause {
   readonly kind: Kind;
   readonly row: Row;
   readonly column?: string;
+  /** Other readings of the same difference, by which releases have named it. */
+  readonly formerly?: readonly Cause[];
 }
 
 export interface Evidence {
   readonly trial: Observation;
   readonly orders: readonly Observation[];
   readonly found: State;
+  /** The states of the serial orders, and of each request alone. */
+  readonly serial: readonly State[];
   readonly alone: readonly State[];
-  /** With the nearest serial order. */
-  readonly mismatches: readonly Mismatch[];
 }
 
-export function formatOrigin({ row, column }: Cause): string {
+export function formatOrigin({ row, column }: Pick<Cause, 'row' | 'column'>): string {
   return column === undefined || isRedisKey(row) || isCall(row) ? row.table : `${row.table}.${column}`;
+}
+
+export function nameCause(cause: Cause): Pick<Anomaly, 'kind' | 'origin'> {
+  return { kind: cause.kind, origin: formatOrigin(cause) };
 }
 
 export function suggestRemedy({ kind, row }: Cause): string {
@@ -65,42 +70,45 @@ export function suggestRemedy({ kind, row }: Cause): string {
   return `Change \`${row.table}\` with one atomic command (INCR, RPUSH, SET NX, GETDEL), a script, or under a lock.`;
 }
 
-/** Undefined only if there is no mismatch, and no row that both requests claim. */
-export function findCause(evidence: Evidence): Cause | undefined {
-  const { trial, orders, mismatches } = evidence;
+/** The likeliest first. Empty only if there is no mismatch, and no row that both requests claim. */
+export function listCauses(evidence: Evidence, mismatches: readonly Mismatch[]): Cause[] {
+  const { trial, orders } = evidence;
+  const isQuery = ({ footprint }: ObservedStatement): boolean => footprint.reads.length > 0;
   // A request that is refused in a serial order makes the checks that the race has got around. The last one refuses it.
-  const checks = orders.flatMap(({ outcomes, statements }) =>
-    outcomes.map(({ type }, at) => statements.filter((one) => type !== 'ok' && one.by === at && isRead(one))),
+  const checks = orders.flatMap((run) =>
+    run.outcomes.flatMap((outcome, at) => (isOk(outcome) ? [] : [listStatements(run, at).filter(isQuery)])),
   );
   const lastChecks = checks.flatMap((own) => own.slice(-1));
-  const reads = trial.statements.filter(isRead);
-  const isRefused = orders.some(({ outcomes }) => countSuccesses(outcomes) < countSuccesses(trial.outcomes));
+  const countSuccesses = ({ outcomes }: Observation): number => outcomes.filter(isOk).length;
+  const isRefused = orders.some((run) => countSuccesses(run) < countSuccesses(trial));
   const isRepeated = mismatches.some(
     ({ found, expected }) => found?.before === null && expected === undefined,
   );
   const onlyCalls = mismatches.length > 0 && mismatches.every(isCall);
   const suspects = [
     ...((isRefused || isRepeated) && !onlyCalls ? listClaims(evidence, isRefused) : []),
-    ...sample(mismatches).map((mismatch) => classify(mismatch, evidence, isRefused, checks.flat())),
+    ...joinDuplicates(sample(mismatches).map((one) => classify(one, evidence, isRefused, checks.flat()))),
   ];
   const rank = ({ kind, row }: Cause): number => {
-    const isChecked = kind === 'orphaned row' || lastChecks.some((one) => mentions(one, row));
-    const isKnown = isRedisKey(row) || reads.some((one) => mentions(one, row));
+    const isChecked =
+      kind === 'orphaned row' || (!isRedisKey(row) && lastChecks.some((one) => reads(one, row)));
+    const isKnown = isRedisKey(row) || trial.sent.some((one) => reads(one, row));
     return (isChecked ? 0 : isKnown ? 1 : 2) * KINDS.length + KINDS.indexOf(kind);
   };
   // Comments and feeds, which only follow the cause, tend to have more columns than it has.
   const width = ({ row }: Cause): number => Object.keys(row.after ?? row.before ?? {}).length;
   const byName = (a: Cause, b: Cause): number => (formatOrigin(a) < formatOrigin(b) ? -1 : 1);
-  return suspects.sort((a, b) => rank(a) - rank(b) || width(a) - width(b) || byName(a, b)).at(0);
+  return suspects.sort((a, b) => rank(a) - rank(b) || width(a) - width(b) || byName(a, b));
 }
 
 /** The rows that each request alone uses up or moves to another state. The data may look right afterwards. */
 function listClaims({ alone, found }: Evidence, isRefused: boolean): Cause[] {
   return sample(alone[0]).flatMap((row): Cause[] => {
+    if (row.before === null) return [];
     const [other, left] = [alone[1], found].map((state) =>
       state.find((each) => each.id === row.id && isSameTable(each, row)),
     );
-    if (row.before === null || other === undefined) return [];
+    if (other === undefined) return [];
     if (row.after === null || other.after === null)
       return [{ kind: row.after === other.after ? 'used twice' : 'stale check', row }];
     return [...row.cells.keys()]
@@ -117,71 +125,92 @@ function listClaims({ alone, found }: Evidence, isRefused: boolean): Cause[] {
   });
 }
 
+/** Where a row is added twice, the other rows of its table are renumbered twice too. That exceeds no limit. */
+function joinDuplicates(causes: readonly Cause[]): Cause[] {
+  const follows = (one: Cause, lead: Cause): boolean =>
+    lead.kind === 'duplicate row' && one.kind === 'limit exceeded' && isSameTable(one.row, lead.row);
+  return causes
+    .filter((one) => !causes.some((lead) => follows(one, lead)))
+    .map((lead) => ({
+      ...lead,
+      formerly: [...(lead.formerly ?? []), ...causes.filter((one) => follows(one, lead))],
+    }));
+}
+
 function classify(
   mismatch: Mismatch,
   evidence: Evidence,
   isRefused: boolean,
-  checks: readonly RaceStatement[],
+  checks: readonly ObservedStatement[],
 ): Cause {
-  const { found, expected, columns } = mismatch;
   const row = pickRow(mismatch);
-  const inTable = (state: State): Row[] => state.filter((each) => isSameTable(each, row));
-  if (isCall(row)) return { kind: expected === undefined ? 'repeated call' : 'inconsistent data', row };
-  if (found !== undefined && isOrphan(found, evidence)) return { kind: 'orphaned row', row };
-  if (row.before === null && expected === undefined) {
-    const isCounted = checks.some((one) => mentions(one, row) && /\b(?:count|sum)\s*\(/i.test(one.text));
-    if (isCounted && isRefused) return { kind: 'limit exceeded', row };
-    // No unique constraint keeps A from depending on B while B depends on A.
-    const listValues = ({ cells }: Row): string => [...cells.values()].sort().join();
-    if (
-      inTable(evidence.found).some((each) => each.text !== row.text && listValues(each) === listValues(row))
-    )
-      return { kind: 'write skew', row };
-    const isCleared = inTable(evidence.alone.flat()).some(({ after }) => after === null);
-    return { kind: isCleared ? 'phantom row' : 'duplicate row', row };
-  }
+  const isExtra = row.before === null && mismatch.expected === undefined;
+  if (isCall(row)) return { kind: isExtra ? 'repeated call' : 'inconsistent data', row };
+  const isCounted = checks.some((one) => reads(one, row) && /\b(?:count|sum) \(/.test(one.template));
+  const plain: Cause = isExtra
+    ? { kind: isCounted && isRefused ? 'limit exceeded' : classifyExtraRow(row, evidence), row }
+    : classifyValues(mismatch, evidence, isRefused);
+  if (mismatch.found === undefined || !refersToDeleted(mismatch.found, evidence)) return plain;
+  const orphan: Cause = { kind: 'orphaned row', row };
+  // Small ids are equal by chance. But no serial order leaves an orphan, and a number that goes up or down is a count.
+  const isCount = mismatch.columns.some((column) => typeof row.before?.[column] === 'number');
+  const isAlsoSerial = evidence.serial.some((state) => state.some(({ text }) => text === row.text));
+  return isAlsoSerial || isCount
+    ? { ...plain, formerly: [orphan] }
+    : { ...orphan, formerly: [plain, ...(plain.formerly ?? [])] };
+}
+
+function classifyExtraRow(row: Row, { found, alone }: Evidence): Kind {
+  const listValues = ({ cells }: Row): string => [...cells.values()].sort().join();
+  // No unique constraint keeps A from depending on B while B depends on A.
+  const isMirror = (each: Row): boolean =>
+    each.text !== row.text && isSameTable(each, row) && listValues(each) === listValues(row);
+  if (found.some(isMirror)) return 'write skew';
+  const isCleared = alone.flat().some((each) => each.after === null && isSameTable(each, row));
+  return isCleared ? 'phantom row' : 'duplicate row';
+}
+
+function classifyValues(mismatch: Mismatch, evidence: Evidence, isRefused: boolean): Cause {
+  const { found, columns } = mismatch;
+  const row = pickRow(mismatch);
   if (row.id === undefined) {
-    // Two new rows have got the same number.
-    const others = inTable(evidence.found).filter((each) => each !== found && each.before === null);
-    const isTaken = columns.some(
-      (name) =>
-        NUMBERED.test(row.cells.get(name) ?? '') &&
-        others.some(({ cells }) => cells.get(name) === row.cells.get(name)),
+    const hasSameNumber = (other: Row): boolean =>
+      columns.some(
+        (name) => NUMBERED.test(row.cells.get(name) ?? '') && other.cells.get(name) === row.cells.get(name),
+      );
+    const isTaken = evidence.found.some(
+      (each) => each !== found && each.before === null && isSameTable(each, row) && hasSameNumber(each),
     );
     return { kind: isTaken ? 'duplicate row' : 'inconsistent data', row };
   }
-  const writes = inTable(evidence.alone.flat()).filter(({ id }) => id === row.id);
+  const written = evidence.alone.flat().filter((each) => each.id === row.id && isSameTable(each, row));
   // One rule can be broken by an update and by a deletion, so write skew has no column.
-  if (writes.length < 2) return { kind: isRefused ? 'write skew' : 'inconsistent data', row };
+  if (written.length < 2) return { kind: isRefused ? 'write skew' : 'inconsistent data', row };
   if (columns.length === 0) return { kind: 'inconsistent data', row };
-  const shared = columns.filter((name) => writes.every(({ cells }) => cells.has(name)));
+  const shared = columns.filter((name) => written.every(({ cells }) => cells.has(name)));
+  // Each request has got its own columns into the row, although the other's should have stopped it.
+  if (shared.length === 0 && columns.every((name) => found?.cells.has(name)))
+    return { kind: 'stale check', row, formerly: [{ kind: 'lost update', row }] };
   const addsUp = shared.some((name) =>
-    writes.every(({ cells }) => cells.get(name) !== found?.cells.get(name)),
+    written.every(({ cells }) => cells.get(name) !== found?.cells.get(name)),
   );
   const kind = isRefused && addsUp ? 'limit exceeded' : 'lost update';
   // If several columns are saved together, it depends on the pair and the schedule which of them are lost.
   return shared.length === 1 && columns.length === 1 ? { kind, row, column: shared[0] } : { kind, row };
 }
 
-/** Whether one request has made the row refer to a row that the other has deleted. */
-function isOrphan(row: Row, { found, alone }: Evidence): boolean {
-  const refersTo = ({ table, key, before }: Row, column: string): boolean => {
-    const value = row.after?.[column];
-    if (key.length !== 1 || typeof value === 'object' || value !== before?.[key[0]]) return false;
-    // Small ids are equal by chance, so the name must fit too, as `post_id` and `author` fit `posts` and `users`.
-    const name = column.toLowerCase().replace(/_?id$/, '');
-    const isNamed =
-      table.toLowerCase().includes(name.slice(0, 4)) || (PEOPLE.test(name) && PEOPLE.test(table));
-    return name !== '' && (isNamed || looksRandom(String(value)));
-  };
+/** Whether one request has written the key of a row that only the other deletes. A foreign key would prevent that. */
+function refersToDeleted(row: Row, { found, alone }: Evidence): boolean {
+  const values = new Set([...row.cells.keys()].map((column) => row.after?.[column]));
   const writers = alone.filter((state) =>
     state.some((each) => isSameTable(each, row) && each.after !== null),
   );
-  return found.some(
-    (parent) =>
-      parent.after === null &&
-      [...row.cells.keys()].some((column) => refersTo(parent, column)) &&
-      writers.some((state) => !state.some(({ text }) => text === parent.text)),
+  return sample(found).some(
+    ({ key, before, after, text }) =>
+      after === null &&
+      key.length === 1 &&
+      values.has(before?.[key[0]]) &&
+      writers.some((state) => !state.some((each) => each.text === text)),
   );
 }
 
@@ -190,24 +219,13 @@ function sample<Item extends Row | Mismatch>(items: readonly Item[]): Item[] {
   return [...Map.groupBy(items, ({ table }) => table).values()].flatMap((all) => all.slice(0, SAMPLES_MAX));
 }
 
-function countSuccesses(outcomes: Observation['outcomes']): number {
-  return outcomes.filter(({ type }) => type === 'ok').length;
-}
-
-function isRead({ text }: RaceStatement): boolean {
-  return /\bselect\b/i.test(text);
-}
-
 /** The table at which a request has failed. One that misses its row fails after a statement that has succeeded. */
-export function findFailedTable({ trial, found, alone }: Evidence, at: number): string | undefined {
-  const own = trial.statements.filter(({ by }) => by === at);
-  const suspects = [...own.filter(({ outcome }) => outcome.startsWith('error')), ...own.toReversed()];
-  const written = [...alone[at], ...found];
-  return suspects.flatMap((one) => written.find((row) => mentions(one, row)) ?? []).at(0)?.table;
-}
-
-function mentions({ service, text }: RaceStatement, row: Row): boolean {
-  const name = row.table.slice(row.table.lastIndexOf('.') + 1).toLowerCase();
-  const tables = [...text.matchAll(/\b(?:from|join|into|update)\s+(?:"?\w+"?\.)?"?(\w+)/gi)];
-  return service === row.service && tables.some((match) => match[1].toLowerCase() === name);
+export function findFailedTable(
+  own: readonly ObservedStatement[],
+  written: readonly Row[],
+): string | undefined {
+  const tables = sample(written).filter((row) => !isRedisKey(row) && !isCall(row));
+  const suspects = [...own.filter(({ footprint }) => footprint.hasFailed), ...own.toReversed()];
+  return suspects.flatMap((one) => tables.find((row) => reads(one, row) || writes(one, row)) ?? []).at(0)
+    ?.table;
 }

@@ -1,205 +1,171 @@
 /**
- * Judges a trial by the data that it has left. Responses only give warnings: demanding that they match a serial order
- * too flags twice as many pairs, and no further harmful one.
+ * Judges two requests that ran at once. Each table is judged by itself, so that a known race in one excuses nothing in
+ * another. The tables that are right by themselves must then fit one outcome together, and the responses must fit it
+ * too (responses.ts).
  */
-import { messageTemplate } from '../../history/failure-name.ts';
-import type { Anomaly, RequestOutcome } from '../../history/external/races.ts';
-import type { Observation, SerialRuns } from '../observation.ts';
-import {
-  findCause,
-  findFailedTable,
-  formatOrigin,
-  suggestRemedy,
-  type Cause,
-  type Evidence,
-} from './cause.ts';
-import type { Noise } from './noise.ts';
-import { describeMismatch, describeOutcome, showRows, toLine } from './show.ts';
-import {
-  isRedisKey,
-  isSameState,
-  isSameTable,
-  listMismatches,
-  measureDistance,
-  pickRow,
-  type Mismatch,
-  type Row,
-  type State,
-} from './state.ts';
+import type { Anomaly } from '../../history/external/races.ts';
+import { type Observation, type SerialRuns, isOk, listStatements } from '../observation.ts';
+import { type Cause, type Evidence, findFailedTable, listCauses, nameCause, suggestRemedy } from './cause.ts';
+import { type Comparison, type Knowledge, compareWithSerial, isUsual } from './comparison.ts';
+import { HANDLE_CONFLICT, judgeErrors, judgeSuccesses } from './responses.ts';
+import { describeMismatch, describeOutcome, describePair, locate, showRows, toLines } from './show.ts';
+import { type Mismatch, isSameTable, measureDistance, nameTable, pickRow } from './state.ts';
+import { UNKNOWN } from './variation.ts';
 
-/** Data that a trial may leave, with the requests that have succeeded in leaving it. */
-interface Explanation {
-  readonly state: State;
-  readonly succeeded: readonly boolean[];
-}
-
-const HANDLE_CONFLICT =
-  'Handle the conflict: retry after a deadlock or a serialization failure, and respond to a duplicate with a 4xx.';
-const ONE_TRANSACTION =
+export const ONE_TRANSACTION =
   'Write everything in one transaction. Make a call to another service safe to repeat, or use an outbox.';
+/** A table may have several races of these kinds, each in rows or columns of its own. */
+const SEPARATE = new Set<Cause['kind']>(['lost update', 'duplicate row']);
 
-const isOk = ({ type }: RequestOutcome): boolean => type === 'ok';
-const namePair = ({ requests }: Observation): string => `${requests[0]} and ${requests[1]} at once`;
+/** The first anomaly is the likeliest cause of the others. */
+export function judgeSchedule(trial: Observation, runs: SerialRuns, knowledge: Knowledge): Anomaly[] {
+  const { evidence, comparisons } = compareWithSerial(trial, runs, knowledge);
+  const isRight = comparisons.some(({ mismatches }) => mismatches.length === 0);
+  const winner = trial.outcomes.findIndex(isOk);
+  const hasLoser = winner >= 0 && !isOk(trial.outcomes[1 - winner]) && !isUsual(evidence, 1 - winner);
+  const lost = hasLoser ? comparisons.find(({ losers }) => losers.includes(1 - winner)) : undefined;
+  if (!isRight && lost !== undefined) return toLines(reportPartialCommit(evidence, lost, 'failure'));
 
-/** Judges two requests that ran at once. */
-export function judgeSchedule(trial: Observation, serial: SerialRuns, noise: Noise): Anomaly | undefined {
-  const [found, first, second, ...orders] = noise.mask([trial, ...serial.alone, ...serial.orders]);
-  const evidence = { trial, orders: serial.orders, found, alone: [first, second], mismatches: [] };
-  const matching = listExplanations(evidence, serial, orders).filter(({ state }) =>
-    isSameState(state, found),
+  const tables = comparisons.map(({ mismatches }) => new Set(mismatches.map(nameTable)));
+  const wrong = new Set([...tables[0]].filter((table) => tables.every((each) => each.has(table))));
+  const rest = comparisons.map((one) => keepTables(one, (table) => !wrong.has(table)));
+  const fitting = rest.filter(({ mismatches }) => mismatches.length === 0);
+  const anomalies = isRight ? [] : reportWrongData(evidence, comparisons, wrong);
+  // A cause that lies in no wrong table is already about the rest.
+  if (fitting.length === 0 && wrong.size > 0 && !anomalies.some(({ table }) => isAmong(rest, table)))
+    anomalies.push(...reportWrongData(evidence, rest, new Set()));
+
+  const explaining = fitting.filter(({ succeeded }) =>
+    trial.outcomes.every((one, at) => !isOk(one) || succeeded[at]),
   );
-  if (matching.length === 0) {
-    const loser = trial.outcomes.findIndex((one, at) => !isOk(one) && !isUsual(evidence, at));
-    const isPartial = loser >= 0 && isOk(trial.outcomes[1 - loser]);
-    return toLines(isPartial ? reportPartialCommit(evidence, loser) : reportWrongData(evidence, orders));
+  if (fitting.length > 0 && explaining.length === 0) {
+    const strip = knowledge.bookkeeping.strip.bind(knowledge.bookkeeping);
+    const [found, ...alone] = [evidence.found, ...evidence.alone].map((state) =>
+      strip(state, trial.requests).filter((row) => !anomalies.some(({ table }) => table === row.table)),
+    );
+    anomalies.push(...judgeSuccesses({ ...evidence, found, alone }, anomalies.length > 0));
   }
-  if (!matching.some(({ succeeded }) => trial.outcomes.every((one, at) => !isOk(one) || succeeded[at])))
-    return toLines(reportSuccess(evidence));
-  const failed = trial.outcomes.findIndex(({ type }, at) => type === 'failed' && !isUsual(evidence, at));
-  return failed < 0 ? undefined : toLines(reportError(evidence, failed));
+  if (isRight && explaining.length > 0 && explaining.every(({ doubtful }) => doubtful.length > 0))
+    anomalies.push(...reportDoubtful(evidence, explaining));
+  return toLines([...anomalies, ...judgeErrors(evidence)]);
 }
 
-function listExplanations(evidence: Evidence, serial: SerialRuns, orders: readonly State[]): Explanation[] {
-  const { requests, outcomes } = evidence.trial;
-  const explanations = orders.flatMap((state, at) => {
-    const succeeded = serial.orders[at].outcomes.map(isOk);
-    const mirrored = requests[0] === requests[1] ? [{ state, succeeded: succeeded.toReversed() }] : [];
-    return [{ state, succeeded }, ...mirrored];
+function isAmong(comparisons: readonly Comparison[], table: string | undefined): boolean {
+  return comparisons.some(({ mismatches }) => mismatches.some((one) => one.table === table));
+}
+
+function keepTables(comparison: Comparison, isKept: (table: string) => boolean): Comparison {
+  return { ...comparison, mismatches: comparison.mismatches.filter((one) => isKept(nameTable(one))) };
+}
+
+/** Among the serial orders. */
+function findNearest(evidence: Evidence, comparisons: readonly Comparison[]): Comparison {
+  return comparisons
+    .filter(({ expected }) => evidence.serial.includes(expected))
+    .toSorted((a, b) => measureDistance(a.mismatches) - measureDistance(b.mismatches))[0];
+}
+
+/** The likeliest cause, and then each table that is wrong by itself. */
+function reportWrongData(
+  evidence: Evidence,
+  comparisons: readonly Comparison[],
+  wrong: ReadonlySet<string>,
+): Anomaly[] {
+  const nearest = findNearest(evidence, comparisons);
+  const causes = listCauses(evidence, nearest.mismatches);
+  const named = causes.filter((cause, at) => {
+    const table = nameTable(cause.row);
+    const earlier = causes.slice(0, at).filter(({ row }) => nameTable(row) === table);
+    const isOwn = nearest.mismatches.some((one) => pickRow(one) === cause.row);
+    const isSeparate = SEPARATE.has(cause.kind) && earlier.every(({ row }) => row.id !== cause.row.id);
+    return at === 0 || (wrong.has(table) && (earlier.length === 0 || (isOwn && isSeparate)));
   });
-  if (!outcomes.some(isOk)) explanations.push({ state: [], succeeded: [false, false] });
-  for (const [at, state] of evidence.alone.entries()) {
-    // Two wrong passwords must count two attempts. A request that only the race has turned away need not count one.
-    if (isOk(outcomes[1 - at]) || (!isOk(outcomes[at]) && isUsual(evidence, 1 - at))) continue;
-    explanations.push({ state, succeeded: [false, false].with(at, isOk(serial.alone[at].outcomes[0])) });
-  }
-  return explanations;
+  return named.map((cause, at) =>
+    reportCause(evidence, at === 0 ? nearest : keepTable(nearest, cause), cause),
+  );
 }
 
-/** Whether the request fails in a serial order too, or is refused there for the same reason. */
-function isUsual({ trial, orders }: Evidence, at: number): boolean {
-  const summarize = ({ type, message = '' }: RequestOutcome): string =>
-    type === 'refused' ? `${type} ${messageTemplate(message)}` : type;
-  return orders
-    .flatMap(({ outcomes }) => outcomes.filter((_, each) => trial.requests[each] === trial.requests[at]))
-    .some((outcome) => summarize(outcome) === summarize(trial.outcomes[at]));
+function keepTable(comparison: Comparison, { row }: Cause): Comparison {
+  return keepTables(comparison, (table) => table === nameTable(row));
 }
 
-function reportWrongData(evidence: Evidence, orders: readonly State[]): Anomaly {
-  const { trial, found } = evidence;
-  const [{ expected, mismatches }] = orders
-    .map((state) => ({ expected: state, mismatches: listMismatches(found, state) }))
-    .sort((a, b) => measureDistance(a.mismatches) - measureDistance(b.mismatches));
-  const cause = findCause({ ...evidence, mismatches }) as Cause;
+function reportCause(
+  { trial, found }: Evidence,
+  { expected, mismatches }: Comparison,
+  cause: Cause,
+): Anomaly {
   const shown =
     mismatches.find((each) => pickRow(each) === cause.row) ??
     mismatches.find((each) => isSameTable(each, cause.row)) ??
     mismatches[0];
-  const columns = shown.columns.filter((column) => column === cause.column).concat(shown.columns);
-  const { did, instead, verb } = describeMismatch({ ...shown, columns }, found, expected);
+  const { did, instead, verb } = describeMismatch(shown, found, expected, cause.column);
+  const formerNames = (cause.formerly ?? []).map(nameCause);
   return {
     severity: 'failure',
-    kind: cause.kind,
-    origin: formatOrigin(cause),
-    sentence: `${namePair(trial)} ${did}; one after the other, they ${verb} ${instead}`,
+    ...nameCause(cause),
+    sentence: `${describePair(trial)} ${did}; one after the other, they ${verb} ${instead}`,
     remedy: suggestRemedy(cause),
     rows: showRows([shown, ...mismatches], found, expected),
+    ...locate(shown),
+    table: cause.row.table,
+    ...(formerNames.length > 0 && { formerNames }),
   };
 }
 
-function reportPartialCommit(evidence: Evidence, loser: number): Anomaly {
-  const { trial, found } = evidence;
-  const expected = evidence.alone[1 - loser];
-  const mismatches = listMismatches(found, expected);
-  const { did, instead, verb } = describeMismatch(mismatches[0], found, expected);
+/** The data is right if these writes are only bookkeeping, which is likely. */
+function reportDoubtful(evidence: Evidence, explaining: readonly Comparison[]): Anomaly[] {
+  const comparison = explaining.find(({ losers }) => losers.length > 0) ?? explaining[0];
+  const shown = { ...comparison, mismatches: comparison.doubtful };
+  if (comparison.losers.length > 0) return reportPartialCommit(evidence, shown, 'warning');
+  const cause = { kind: 'inconsistent data', row: pickRow(shown.mismatches[0]) } as const;
+  return [{ ...reportCause(evidence, shown, cause), severity: 'warning' }];
+}
+
+function reportPartialCommit(
+  evidence: Evidence,
+  comparison: Comparison,
+  severity: Anomaly['severity'],
+): Anomaly[] {
+  const { trial, found, alone } = evidence;
+  const { expected, mismatches, losers } = comparison;
+  const [loser] = losers;
   const outcome = `${trial.requests[loser]} ${describeOutcome(trial.outcomes[loser])}`;
-  return {
-    severity: 'failure',
-    kind: 'partial commit',
-    origin: findFailedTable(evidence, loser) ?? mismatches[0].table,
-    sentence: `${namePair(trial)} ${did}, although ${outcome}; ${trial.requests[1 - loser]} alone ${verb}s ${instead}`,
-    remedy: `${ONE_TRANSACTION} ${HANDLE_CONFLICT}`,
-    rows: showRows(mismatches, found, expected),
+  const failedAt = findFailedTable(listStatements(trial, loser), [...alone[loser], ...found]);
+  const report = (own: readonly Mismatch[], at: number): Anomaly => {
+    const { did, instead, verb } = describeMismatch(own[0], found, expected);
+    const usual = losers.length === 1 ? `; ${trial.requests[1 - loser]} alone ${verb}s ${instead}` : '';
+    return {
+      severity,
+      kind: 'partial commit',
+      origin: (at === 0 && severity === 'failure' ? failedAt : undefined) ?? own[0].table,
+      sentence: `${describePair(trial)} ${did}, although ${outcome}${usual}`,
+      remedy: `${ONE_TRANSACTION} ${HANDLE_CONFLICT}`,
+      rows: showRows(at === 0 ? mismatches : own, found, expected),
+      ...locate(own[0]),
+    };
   };
+  return [...Map.groupBy(mismatches, nameTable).values()].map(report);
 }
 
-function reportSuccess(evidence: Evidence): Anomaly {
-  const { trial, found } = evidence;
-  const cause = findCause(evidence);
-  const winners = trial.requests.filter((_, at) => isOk(trial.outcomes[at]));
-  const [claim, loser] =
-    winners.length === 2 ? ['both succeeded', 'one'] : [`let ${winners[0]} succeed`, 'it'];
-  return {
-    severity: 'warning',
-    kind: 'unexplained success',
-    origin: cause === undefined ? (found.at(0)?.table ?? winners.toSorted()[0]) : formatOrigin(cause),
-    sentence: `${namePair(trial)} ${claim}, but left the data of an order in which ${loser} does not`,
-    remedy:
-      'If only one may succeed, write with a condition (UPDATE … WHERE), and refuse if that changed no row.',
-    rows: [],
-  };
-}
-
-function reportError(evidence: Evidence, at: number): Anomaly {
-  const { trial } = evidence;
-  const outcome = `${trial.requests[at]} ${describeOutcome(trial.outcomes[at])}`;
-  return {
-    severity: 'warning',
-    kind: 'concurrent error',
-    origin: findFailedTable(evidence, at) ?? trial.requests[at],
-    sentence: `with ${namePair(trial)}, ${outcome}; one after the other, it does not`,
-    remedy: HANDLE_CONFLICT,
-    rows: [],
-  };
-}
-
-/** Judges a request whose connection was broken, against a run of it alone without a fault. */
-export function judgeBreak(trial: Observation, alone: Observation, noise: Noise): Anomaly | undefined {
-  const [found, expected] = noise.mask([trial, alone]);
-  const mismatches = listMismatches(found, expected);
-  const lost = mismatches.find((each) => isMissing(each) && !expires(pickRow(each)));
-  const shown = lost ?? mismatches.at(0);
-  if (shown === undefined) return undefined;
-  const { did, instead, verb } = describeMismatch(shown, found, expected);
-  const rows = showRows([shown, ...mismatches], found, expected);
-  const request = `with a broken connection, ${trial.requests[0]}`;
-  if (isOk(trial.outcomes[0]))
-    return toLines({
-      severity: lost === undefined ? 'warning' : 'failure',
-      kind: lost === undefined ? 'other data after an error' : 'lost write',
-      origin: shown.table,
-      sentence: `${request} reported success, but ${did}; without the fault, it ${verb}s ${instead}`,
-      remedy: `Let an error in writing \`${shown.table}\` or in the COMMIT fail the request, or retry the transaction.`,
-      rows,
-    });
-  // What a request leaves beside its data, such as a record of the error, is not a part of it.
-  const extra = new Set(mismatches.filter((each) => each.expected === undefined).map(pickRow));
-  const part = found.find((row) => !extra.has(row) && !expires(row));
-  if (lost === undefined || part === undefined) return undefined;
-  const kept = describeMismatch(listMismatches([part], [])[0], found, []).did;
-  return toLines({
-    severity: 'warning',
-    kind: 'commits in parts',
-    // The tables would give each of its statements a name of its own.
-    origin: trial.requests[0],
-    sentence: `${request} stopped halfway: it ${kept}, but ${did}`,
-    remedy: ONE_TRANSACTION,
-    rows,
+/** A value that both requests write, and that cannot be compared. A race over it would go unseen. */
+export function findMaskedContest({ orders, alone }: SerialRuns, { noise }: Knowledge): string | undefined {
+  const [, ...states] = noise.mask([orders[0], ...alone]);
+  const others = new Map(states[1].map((row) => [`${nameTable(row)}\n${row.id}`, row]));
+  for (const row of states[0]) {
+    const other = row.id === undefined ? undefined : others.get(`${nameTable(row)}\n${row.id}`);
+    for (const [column, text] of other?.cells ?? [])
+      if (row.cells.has(column) && `${text}${row.cells.get(column)}`.includes(UNKNOWN))
+        return `${row.table}.${column}`;
+  }
+  const [first, second] = alone.map(({ changes }, at) => {
+    const seen = new Set(states[at].map(nameTable));
+    const written = listStatements(alone[at], 0).flatMap(({ service, footprint }) =>
+      footprint.hasMissed ? [] : footprint.writes.map((table) => ({ service, table })),
+    );
+    const hidden = written.filter((one) => noise.ignored.hasTimer(one) && !seen.has(nameTable(one)));
+    return hidden
+      .filter((one) => changes.some((change) => isSameTable(change, one)))
+      .map(({ table }) => table);
   });
-}
-
-/** Whether the run has left out a write, and not only written something else. */
-function isMissing({ found, expected, columns }: Mismatch): boolean {
-  if (found === undefined || expected === undefined) return found === undefined;
-  const isUnwritten = (column: string): boolean => (found.cells.get(column) ?? 'null') === 'null';
-  return (
-    expected.after === null || columns.some((column) => expected.cells.has(column) && isUnwritten(column))
-  );
-}
-
-function expires(row: Row): boolean {
-  return isRedisKey(row) && (row.after ?? row.before)?.['expires'] === true;
-}
-
-function toLines({ origin, sentence, remedy, ...rest }: Anomaly): Anomaly {
-  return { ...rest, origin: toLine(origin), sentence: toLine(sentence), remedy: toLine(remedy) };
+  return first.find((table) => second.includes(table) && !noise.ignored.hasTable(table));
 }

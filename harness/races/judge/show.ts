@@ -2,9 +2,11 @@
 import { isJsonObject, ownField, type Json, type JsonObject } from '../../base/json.ts';
 import { HIDDEN, hidePasswords, hideSecrets, nameField, namesSecret } from '../../base/passwords.ts';
 import { formatCount, plural, printable } from '../../base/words.ts';
-import type { RequestOutcome, RowDifference } from '../../history/external/races.ts';
+import type { Anomaly, RequestOutcome, RowDifference } from '../../history/external/races.ts';
+import type { Observation } from '../observation.ts';
 import { isCall, isRedisKey, isSameTable, pickRow, type Mismatch, type Row, type State } from './state.ts';
-import { isNumber, looksRandom, openJson, parseTime, WORD } from './words.ts';
+import { hasMask } from './variation.ts';
+import { isNumber, looksGenerated, looksRandom, openJson, parseTime, WORD } from './words.ts';
 
 const SHOWN_MAX = { tables: 6, rows: 5, inRow: 200, inSentence: 60 };
 /** A random word of this length may open a door, whatever its column is called. Its beginning tells rows apart. */
@@ -14,21 +16,51 @@ export function toLine(text: string): string {
   return printable(text).replaceAll(/[\u2028\u2029]/g, ' ');
 }
 
+/** Each on one line, and each name once. */
+export function toLines(anomalies: readonly Anomaly[]): Anomaly[] {
+  const named = Map.groupBy(anomalies, ({ kind, origin }) => `${kind}\n${origin}`);
+  return [...named.values()].map(([{ origin, sentence, remedy, ...rest }]) => ({
+    ...rest,
+    origin: toLine(origin),
+    sentence: toLine(sentence),
+    remedy: toLine(remedy),
+  }));
+}
+
+export const describePair = ({ requests }: Observation): string =>
+  `${requests[0]} and ${requests[1]} at once`;
+
+/** The table of a difference, and the narrowest entry of `ignore` that leaves it out. */
+export function locate(mismatch: Mismatch): Pick<Anomaly, 'table' | 'ignore'> {
+  const { table, columns } = mismatch;
+  const row = pickRow(mismatch);
+  const isColumn = columns.length === 1 && !isRedisKey(row) && !isCall(row);
+  return { table, ignore: toLine(isColumn ? `${table}.${columns[0]}` : table) };
+}
+
 export function describeOutcome({ type, message }: RequestOutcome): string {
   const verb = { ok: 'succeeded', refused: 'was refused', failed: 'failed' }[type];
   if (message === undefined) return verb;
   return `${verb} (${shorten(cutTokens(hidePasswords(message.split('\n', 1)[0])), SHOWN_MAX.inRow)})`;
 }
 
-/** What one run did, and what the other does instead: "left `account.balance` at 90", "80" and "leave". */
+/**
+ * What one run did, and what the other does instead: "left `account.balance` at 90", "80" and "leave".
+ *
+ * @param wanted the column to tell of, if it is among those that differ
+ */
 export function describeMismatch(
   mismatch: Mismatch,
   found: State,
   expected: State,
+  wanted?: string,
 ): { did: string; instead: string; verb: string } {
   const { table, columns } = mismatch;
   const row = pickRow(mismatch);
-  const column = columns.at(0);
+  // A time or an id that only one run has set differs too, but says less than the status beside it.
+  const isPlain = (name: string): boolean =>
+    [mismatch.found, mismatch.expected].every((side) => !hasMask(side?.cells.get(name) ?? ''));
+  const column = columns.find((name) => name === wanted) ?? columns.find(isPlain) ?? columns.at(0);
   const isNew = row.before === null;
   const isAlike = (each: Row): boolean =>
     column === undefined
@@ -48,15 +80,15 @@ export function describeMismatch(
   const sides = [mismatch.found, mismatch.expected].map(
     (side) => (hideSecrets(side?.after ?? row.before) as JsonObject | null)?.[column] ?? null,
   );
-  const { path, values } =
-    isRedisKey(row) || namesSecret(column) ? { path: [], values: sides } : narrow(sides);
+  const isSecret = namesSecret(isRedisKey(row) ? table : column);
+  const { path, values } = isSecret ? { path: [], values: sides } : narrow(sides);
   const name = path.at(-1) ?? column;
   const [value, otherValue] = values.map((own) => {
     const shown = showRow(row, { [name]: own })[name];
     const text = typeof shown === 'string' && isNumber(shown) ? shown : JSON.stringify(shown ?? null);
     return shorten(text, SHOWN_MAX.inSentence);
   });
-  const place = isRedisKey(row) && column === 'value' ? table : [table, column, ...path].join('.');
+  const place = [table, ...(isRedisKey(row) && column === 'value' ? [] : [column]), ...path].join('.');
   if (count > 1 && !isCall(row))
     return { did: `left ${some} with \`${place}\` at ${value}`, instead, verb: 'leave' };
   const did = isCall(row)
@@ -74,9 +106,7 @@ function narrow(sides: readonly Json[]): { path: string[]; values: readonly Json
   const [first, second] = sides.map(openJson);
   if (!isJsonObject(first) || !isJsonObject(second)) return { path: [], values: sides };
   const mask = (value: Json | undefined): string =>
-    JSON.stringify(value ?? null).replaceAll(WORD, (word) =>
-      looksRandom(word) || parseTime(word) !== undefined ? '' : word,
-    );
+    JSON.stringify(value ?? null).replaceAll(WORD, (word) => (looksGenerated(word) ? '' : word));
   const name = Object.keys(first).find(
     (key) => !namesSecret(key) && mask(first[key]) !== mask(ownField(second, key)),
   );

@@ -1,6 +1,7 @@
 /** The data that a run has left, with its noise masked, and how two such states differ. */
 import { addTo, sum } from '../../base/collections.ts';
 import type { Change } from '../../external/databases/change.ts';
+import { looksGenerated, splitWords } from './words.ts';
 
 export interface Row extends Change {
   /** The same in each run that writes this row. Absent if its key is generated. */
@@ -26,7 +27,23 @@ export interface Mismatch {
 /** Looking for the most similar row takes quadratic time, so only this many are looked at. */
 const CANDIDATES_MAX = 20;
 
-export function isSameTable(a: Change | Mismatch, b: Change | Mismatch): boolean {
+export type InTable = Pick<Change, 'service' | 'table'>;
+
+export const nameTable = ({ service, table }: InTable): string => `${service}\n${table}`;
+
+/** Names the row alike in all starts of an application. So all new rows have one name, and all with a token as key. */
+export function labelRow({ key, before }: Change): string {
+  if (before === null) return 'new';
+  const label = JSON.stringify(key.map((column) => before[column]));
+  return splitWords(label).some(looksGenerated) ? 'old' : label;
+}
+
+/** The first row of each table. */
+export function listTables(state: State): Row[] {
+  return [...Map.groupBy(state, nameTable).values()].map(([row]) => row);
+}
+
+export function isSameTable(a: InTable, b: InTable): boolean {
   return a.table === b.table && a.service === b.service;
 }
 
@@ -42,19 +59,26 @@ export function isRedisKey({ key, before, after }: Change): boolean {
   return key[0] === 'key' && typeof (after ?? before)?.['expires'] === 'boolean';
 }
 
+export function expires(row: Change): boolean {
+  return isRedisKey(row) && (row.after ?? row.before)?.['expires'] === true;
+}
+
 export function pickRow({ found, expected }: Pick<Mismatch, 'found' | 'expected'>): Row {
   return (found ?? expected) as Row;
 }
 
 /** Sorted by table. */
 export function listMismatches(found: State, expected: State): Mismatch[] {
+  if (isSameState(found, expected)) return [];
   const missing = new Map<string, Row[]>();
   const group = ({ service, table, id }: Row): string => JSON.stringify([service, table, id]);
   for (const row of subtract(expected, found)) addTo(missing, group(row), row);
   const mismatches = subtract(found, expected).map((row) => {
     const others = missing.get(group(row)) ?? [];
-    const distances = others.slice(0, CANDIDATES_MAX).map((other) => listColumns(row, other).length);
-    return toMismatch(row, others.splice(distances.indexOf(Math.min(...distances)), 1).at(0));
+    // From the end, because taking a row from the beginning would move all others.
+    const distances = others.slice(-CANDIDATES_MAX).map((other) => listColumns(row, other).length);
+    const nearest = others.length - distances.length + distances.indexOf(Math.min(...distances));
+    return toMismatch(row, others.splice(nearest, 1).at(0));
   });
   for (const row of [...missing.values()].flat()) mismatches.push(toMismatch(undefined, row));
   return mismatches.sort((a, b) => Number(a.table > b.table) - Number(a.table < b.table));

@@ -1,8 +1,8 @@
 /**
- * Tells by its looks whether a word of the data can be noise. Values are taken apart into words, so that masking the id
- * in "transfer 1000000012 left 90" keeps the amount.
+ * Takes values apart into words, so that masking the id in "transfer 12 left 90" keeps the amount. Looks never make a
+ * word noise. They only say what a word may be that has differed between equal runs.
  */
-import type { Json } from '../../base/json.ts';
+import { type Json, isJsonObject } from '../../base/json.ts';
 
 const CLOCK = String.raw`\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d(?::?\d\d)?)?`;
 const TIME = String.raw`\d{4}-\d\d-\d\d(?:[T ]${CLOCK})?(?![\w-])|\w{3}, \d\d \w{3} \d{4} ${CLOCK}|${CLOCK}(?![\w:])`;
@@ -22,7 +22,7 @@ export function isNumber(word: string): boolean {
 
 /** Whether the word looks like a generated id or token, or has one in it. */
 export function looksRandom(word: string): boolean {
-  return isNumber(word) ? Math.abs(Number(word)) >= 1e9 : word.length >= 6 && IRREGULAR.test(word);
+  return isNumber(word) ? /^-?\d{10}/.test(word) : word.length >= 6 && IRREGULAR.test(word);
 }
 
 /** Milliseconds since 1970, if the word is a time. */
@@ -32,6 +32,9 @@ export function parseTime(word: string): number | undefined {
   const now = Date.now();
   return UNITS_MS.map((unit) => Number(word) * unit).find((ms) => Math.abs(ms - now) < EPOCH_RANGE_MS);
 }
+
+export const isTime = (word: string): boolean => parseTime(word) !== undefined;
+export const looksGenerated = (word: string): boolean => looksRandom(word) || isTime(word);
 
 /** The object or list that a text has as JSON, and otherwise the value itself. */
 export function openJson(value: Json): Json {
@@ -43,10 +46,27 @@ export function openJson(value: Json): Json {
   }
 }
 
-/** The words at any depth, also those in the names of properties. */
-export function listWords(value: Json): string[] {
+export function splitWords(text: string): string[] {
+  return text.match(WORD) ?? [];
+}
+
+/**
+ * The value as a text in which neither the order of properties nor that of items matters, as that of rows does not.
+ *
+ * @param change gets each text and number, and each name of a property that is data, with its path in the value
+ */
+export function renderValue(value: Json, change: (text: string, path: string) => string, path = ''): string {
   const open = openJson(value);
-  if (open === null || typeof open === 'boolean') return [];
-  if (typeof open !== 'object') return String(open).match(WORD) ?? [];
-  return (Array.isArray(open) ? (open as Json[]) : Object.entries(open).flat()).flatMap(listWords);
+  if (open === null || typeof open === 'boolean') return String(open);
+  if (typeof open !== 'object') return `"${change(String(open), path)}"`;
+  if (!isJsonObject(open)) {
+    const items = open.map((item) => renderValue(item, change, `${path}[]`));
+    return `[${items.sort().join()}]`;
+  }
+  const entries = Object.entries(open).map(([name, item]) =>
+    splitWords(name).some((word) => isNumber(word) || looksGenerated(word))
+      ? `${change(name, `${path}{}`)}:${renderValue(item, change, `${path}.*`)}`
+      : `${name}:${renderValue(item, change, `${path}.${name}`)}`,
+  );
+  return `{${entries.sort().join()}}`;
 }

@@ -79,9 +79,10 @@ export async function recordRequests(options: RecordOptions): Promise<Recording>
 
   async function recordStep(send: () => Promise<Exchange>): Promise<void> {
     const start = await log.mark();
+    const begunMs = Date.now();
     const exchange = await send();
     await settle();
-    const step = reader.read(exchange, start, await log.read(start));
+    const step = reader.read(exchange, start, await log.read(start), begunMs);
     picker.add(step);
     tally.add(step);
     say(`recording: ${String(tally)}`, 'routine');

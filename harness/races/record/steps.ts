@@ -26,6 +26,8 @@ const IDS_MAX = 100_000;
 const SECRET_MIN = 6;
 const ID_FIELD = /(?:^|[_-])(?:id|uuid|slug|key|code|sku|(?:user)?name|login|handle|email)$|[a-z](?:Id|ID)$/;
 
+const NO_REQUEST = { requests: [], outcomes: [], results: [], ids: [], sent: [] };
+
 export interface Step {
   readonly index: number;
   readonly name: string;
@@ -60,13 +62,19 @@ export class StepReader {
     this.#noise = noise;
   }
 
-  read({ request, response }: Exchange, start: Position, changes: readonly Change[]): Step {
+  read(
+    { request, response }: Exchange,
+    start: Position,
+    changes: readonly Change[],
+    begunMs = Date.now(),
+  ): Step {
+    const span = [begunMs, Date.now()] as const;
     const index = this.#count++;
     const operation = findOperation(request);
     const isRead = operation ? !operation.isMutation : ['GET', 'HEAD', 'OPTIONS'].includes(request.method);
     // The judge must see an effect. It sees none in the touch of a session, or in a table that changes by itself.
     const writes = [...Map.groupBy(changes, ({ table }) => table).values()]
-      .filter((rows) => this.#noise.hasEffect({ requests: [], outcomes: [], statements: [], changes: rows }))
+      .filter((rows) => this.#noise.hasEffect({ ...NO_REQUEST, span, changes: rows }))
       .flat();
 
     const segments = request.path.split('?', 1)[0].split('/');

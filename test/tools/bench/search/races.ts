@@ -77,7 +77,7 @@ async function prepareTrial(rows: number, stack: AsyncDisposableStack): Promise<
   await stage.enter({ start: await stage.log.mark(), requests, pairs: [] });
   const pair = ['deposit', 'deposit'];
   const usual = [await stage.run(pair, { order: [0, 1] })];
-  const [point] = new Points(stage.log.sql, noise).listHolds(usual, 0);
+  const [point] = new Points(noise).listHolds(usual, 0);
   return async () => {
     const begunMs = performance.now();
     const { hold, changes } = await stage.run(pair, { order: [0, 1], point, usual });

@@ -1,0 +1,149 @@
+/**
+ * Bookkeeping is what a request writes whatever becomes of it, such as the count of a rate limiter or a line of an
+ * access log. It tells nothing about who has won a race. No name of a table says what it is for, so this goes by when
+ * a request writes there.
+ */
+import { getOrInsert } from '../../base/collections.ts';
+import { type Observation, type ObservedStatement, isOk, listStatements } from '../observation.ts';
+import type { Noise } from './noise.ts';
+import {
+  type InTable,
+  type Mismatch,
+  type Row,
+  type State,
+  expires,
+  listMismatches,
+  nameTable,
+  pickRow,
+} from './state.ts';
+
+/** Stands for rows that come or go, among the columns that are updated. */
+const ROWS = '';
+
+export class Bookkeeping {
+  readonly #noise: Noise;
+  /** As request, service, table and column. */
+  readonly #known = new Set<string>();
+
+  constructor(noise: Noise) {
+    this.#noise = noise;
+  }
+
+  /**
+   * Learns what a request writes when it is turned away in a serial run.
+   *
+   * @param alone for a pair: each of its requests alone
+   */
+  learnRefusal(run: Observation, alone: readonly Observation[] = []): void {
+    const refused = run.outcomes.findIndex(({ type }) => type === 'refused');
+    if (refused < 0) return;
+    const [found, other = []] = this.#noise.mask([run, ...alone.filter((_, at) => at !== refused)]);
+    const own = listStatements(run, refused);
+    for (const mismatch of listMismatches(found, other))
+      if (own.some((one) => writes(one, mismatch))) this.#add(run.requests[refused], mismatch);
+  }
+
+  /** Learns what a request still writes as usual after a broken connection has made it fail. */
+  learnFailure(trial: Observation, alone: Observation): void {
+    if (isOk(trial.outcomes[0])) return;
+    const broken = trial.sent.findIndex(({ isCued }) => isCued);
+    const [found, usual] = this.#noise.mask([trial, alone]).map((state) => listMismatches(state, []));
+    const tables = new Set(usual.map(nameTable));
+    // A retry writes again where the request has written before.
+    for (const mismatch of found)
+      if (tables.has(nameTable(mismatch)) && trial.sent.findIndex((one) => writes(one, mismatch)) > broken)
+        this.#add(trial.requests[0], mismatch);
+  }
+
+  /** Whether the difference lies in the bookkeeping of one of these requests. */
+  covers(mismatch: Mismatch, requests: readonly string[]): boolean {
+    const isKnown = (column: string): boolean =>
+      requests.some((request) => this.#known.has(`${request}\n${nameTable(mismatch)}\n${column}`));
+    return isCounter(pickRow(mismatch)) || listColumns(mismatch).every(isKnown);
+  }
+
+  /** The state without the bookkeeping of these requests. */
+  strip(state: State, requests: readonly string[]): State {
+    return state.filter((row) => !this.covers(listMismatches([row], [])[0], requests));
+  }
+
+  /** Whether the run has changed anything but noise and bookkeeping. */
+  hasEffect(run: Observation): boolean {
+    return this.#noise.mask([run])[0].some((row) => this.strip([row], run.requests).length > 0);
+  }
+
+  #add(request: string, mismatch: Mismatch): void {
+    for (const column of listColumns(mismatch))
+      this.#known.add(`${request}\n${nameTable(mismatch)}\n${column}`);
+  }
+}
+
+function listColumns(mismatch: Mismatch): readonly string[] {
+  return mismatch.columns.length === 0 || pickRow(mismatch).before === null ? [ROWS] : mismatch.columns;
+}
+
+/** A rate limiter counts in a key that expires. */
+function isCounter(row: Row): boolean {
+  return expires(row) && typeof row.after?.['value'] === 'number';
+}
+
+export function writes({ service, footprint }: ObservedStatement, place: InTable): boolean {
+  return service === place.service && footprint.writes.includes(place.table);
+}
+
+export function reads({ service, footprint }: ObservedStatement, place: InTable): boolean {
+  return service === place.service && footprint.reads.includes(place.table);
+}
+
+/**
+ * Whether the requests write the table only before they have read any of the data that they go on to change, and never
+ * read it. No decision of theirs is recorded there.
+ *
+ * @param changed a row of each table that they change
+ */
+export function isPrelude(place: InTable, trial: Observation, changed: readonly InTable[]): boolean {
+  if (trial.sent.some((one) => reads(one, place)) || !trial.sent.some((one) => writes(one, place)))
+    return false;
+  return trial.requests.every((_, at) => {
+    const own = listStatements(trial, at);
+    const last = own.findLastIndex((one) => writes(one, place));
+    return last < 0 || last < own.findIndex((one) => changed.some((other) => reads(one, other)));
+  });
+}
+
+/**
+ * The statements of a request that has lost a race: from its first read of the contested data to the one that has told
+ * it so. What it writes before and afterwards, it would write for any other refusal too.
+ *
+ * @param alone its statements when it runs alone
+ * @param contested a row of each table that the other request changes, and in which this one has left nothing
+ */
+export function findContest(
+  own: readonly ObservedStatement[],
+  alone: readonly ObservedStatement[],
+  contested: readonly InTable[],
+): readonly ObservedStatement[] {
+  const usual = matchStatements(own, alone).map((one) => one?.footprint);
+  const lost =
+    own.find(({ footprint }, at) => footprint.hasFailed && usual[at]?.hasFailed !== true) ??
+    own.find(({ footprint }, at) => footprint.hasMissed && usual[at]?.hasMissed === false) ??
+    own.findLast(({ footprint }, at) => usual[at] !== undefined && usual[at].reply !== footprint.reply);
+  if (lost === undefined) return own;
+  const { service, footprint } = lost;
+  const tables = [
+    ...contested,
+    ...[...footprint.reads, ...footprint.writes].map((table) => ({ service, table })),
+  ];
+  const start = own.findIndex((one) => one === lost || tables.some((table) => reads(one, table)));
+  return own.slice(start, own.indexOf(lost) + 1);
+}
+
+/** For each statement: the one of another run that has its template, and comes as often after others with it. */
+export function matchStatements<One extends ObservedStatement>(
+  own: readonly ObservedStatement[],
+  others: readonly One[],
+): (One | undefined)[] {
+  const name = ({ service, template }: ObservedStatement): string => `${service} ${template}`;
+  const left = Map.groupBy(others.toReversed(), name);
+  return own.map((one) => getOrInsert(left, name(one), () => []).pop());
+}

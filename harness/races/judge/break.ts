@@ -1,0 +1,129 @@
+/** Judges a request whose connection was broken, against a run of it alone without a fault. */
+import type { Anomaly } from '../../history/external/races.ts';
+import { type Observation, type ObservedStatement, isOk } from '../observation.ts';
+import { isPrelude, matchStatements } from './bookkeeping.ts';
+import { type Knowledge, isEmptyCache } from './comparison.ts';
+import { ONE_TRANSACTION } from './judge.ts';
+import { describeMismatch, locate, showRows, toLines } from './show.ts';
+import {
+  type Mismatch,
+  type State,
+  expires,
+  isCall,
+  isRedisKey,
+  listMismatches,
+  listTables,
+  nameTable,
+  pickRow,
+} from './state.ts';
+
+const OTHER_DATA = 'other data after an error';
+
+interface Broken {
+  readonly trial: Observation;
+  readonly alone: Observation;
+  readonly found: State;
+  readonly expected: State;
+  readonly mismatches: readonly Mismatch[];
+}
+
+export function judgeBreak(
+  trial: Observation,
+  alone: Observation,
+  { noise, bookkeeping }: Knowledge,
+): Anomaly[] {
+  const [found, expected] = noise.mask([trial, alone]);
+  const mismatches = listMismatches(found, expected).filter(
+    (one) => !isEmptyCache(one, []) && !bookkeeping.covers(one, trial.requests),
+  );
+  if (mismatches.length === 0) return [];
+  const broken = { trial, alone, found, expected, mismatches };
+  return toLines(
+    isOk(trial.outcomes[0])
+      ? judgeSuccess(broken)
+      : judgeFailure(broken, bookkeeping.strip(found, trial.requests)),
+  );
+}
+
+function judgeSuccess(broken: Broken): Anomaly[] {
+  const { trial, alone, found, expected, mismatches } = broken;
+  const cued = trial.sent.find(({ isCued }) => isCued);
+  const count = ({ sent }: Observation): number =>
+    sent.filter(({ template }) => template === cued?.template).length;
+  // After a retry, another value may only count the attempts.
+  const isSwallowed = count(trial) <= count(alone);
+  const changed = listTables(expected);
+  const isNoted = hasNotedError(broken, cued);
+  const isLost = (one: Mismatch): boolean =>
+    isMissing(one) || (isSwallowed && one.service === cued?.service && one.columns.length > 0);
+  const lost = [...Map.groupBy(mismatches.filter(isLost), nameTable).values()].filter(
+    ([one]) => !isNoted && !expires(pickRow(one)) && !isPrelude(one, alone, changed),
+  );
+  const report = (shown: Mismatch, at: number): Anomaly => {
+    const { did, instead, verb } = describeMismatch(shown, found, expected);
+    const { table } = shown;
+    return {
+      severity: lost.length === 0 ? 'warning' : 'failure',
+      kind: lost.length === 0 ? OTHER_DATA : 'lost write',
+      origin: table,
+      sentence: `${describeRequest(trial)} reported success, but ${did}; without the fault, it ${verb}s ${instead}`,
+      remedy: `Let an error in writing \`${table}\` or in the COMMIT fail the request, or retry the transaction.`,
+      rows: showRows(at === 0 ? [shown, ...mismatches] : lost[at], found, expected),
+      ...locate(shown),
+      ...(lost.length > 0 && !isMissing(shown) && { formerNames: [{ kind: OTHER_DATA, origin: table }] }),
+    };
+  };
+  return (lost.length === 0 ? [mismatches.find(isMissing) ?? mismatches[0]] : lost.map(([one]) => one)).map(
+    report,
+  );
+}
+
+/** Whether a call or a write to Redis was lost, and the request has recorded that elsewhere, as for a retry. */
+function hasNotedError({ trial, alone, mismatches }: Broken, cued: ObservedStatement | undefined): boolean {
+  const isElsewhere = ({ service }: Mismatch | ObservedStatement): boolean => service !== cued?.service;
+  const own = mismatches.filter((one) => !isElsewhere(one)).map(pickRow);
+  if (own.length === 0 || !own.every((row) => isCall(row) || isRedisKey(row))) return false;
+  // The target may ignore the table, so the statements count too.
+  const usual = matchStatements(trial.sent, alone.sent);
+  return (
+    trial.sent.some(
+      (one, at) => isElsewhere(one) && one.footprint.kind === 'write' && usual[at] === undefined,
+    ) || mismatches.some((one) => isElsewhere(one) && !isMissing(one))
+  );
+}
+
+/** @param kept what the request has left, without its bookkeeping */
+function judgeFailure({ trial, found, expected, mismatches }: Broken, kept: State): Anomaly[] {
+  const lost = mismatches.find((one) => isMissing(one) && !expires(pickRow(one)));
+  // What a request leaves beside its data, such as a record of the error, is not a part of it.
+  const extra = new Set(mismatches.filter((each) => each.expected === undefined).map(pickRow));
+  const part = kept.find((row) => !extra.has(row) && !expires(row));
+  if (lost === undefined || part === undefined) return [];
+  const [shown] = listMismatches([part], []);
+  const [did, but] = [describeMismatch(shown, found, []).did, describeMismatch(lost, found, expected).did];
+  return [
+    {
+      severity: 'warning',
+      kind: 'commits in parts',
+      // The tables would give each of its statements a name of its own.
+      origin: trial.requests[0],
+      sentence: `${describeRequest(trial)} stopped halfway: it ${did}, but ${but}`,
+      remedy: ONE_TRANSACTION,
+      rows: showRows([lost, ...mismatches], found, expected),
+      ...locate(shown),
+    },
+  ];
+}
+
+function describeRequest({ requests }: Observation): string {
+  return `with a broken connection, ${requests[0]}`;
+}
+
+/** Whether the run has left out a write, and not only written something else. */
+function isMissing({ found, expected, columns }: Mismatch): boolean {
+  if (found === undefined || expected === undefined) return found === undefined;
+  const isUnwritten = (column: string): boolean => (found.cells.get(column) ?? 'null') === 'null';
+  return (
+    expected.after === null || columns.some((column) => expected.cells.has(column) && isUnwritten(column))
+  );
+}

@@ -1,0 +1,109 @@
+/** Judges what the requests have responded, once their data has been compared (judge.ts). */
+import type { Anomaly } from '../../history/external/races.ts';
+import { type Observation, isOk, listStatements } from '../observation.ts';
+import { type Evidence, findFailedTable, formatOrigin, listCauses } from './cause.ts';
+import { isUsual, listSerialOutcomes } from './comparison.ts';
+import { describeOutcome, describePair, toLines } from './show.ts';
+import { type Row, isSameState } from './state.ts';
+import { FRESH, UNKNOWN } from './variation.ts';
+import { WORD, isNumber, isTime } from './words.ts';
+
+export const HANDLE_CONFLICT =
+  'Handle the conflict: retry after a deadlock or a serialization failure, and respond to a duplicate with a 4xx.';
+
+/**
+ * For a trial whose data is that of an order in which one of its successes is a refusal.
+ *
+ * @param evidence without bookkeeping, and without the tables that have findings already
+ * @param isExplained whether those findings can account for the successes
+ */
+export function judgeSuccesses(evidence: Evidence, isExplained: boolean): Anomaly[] {
+  const { trial, found } = evidence;
+  const winners = trial.requests.filter((_, at) => isOk(trial.outcomes[at]));
+  const cause = listCauses(evidence, []).at(0);
+  if ((isExplained && cause === undefined) || (winners.length === 2 && didTheSame(evidence))) return [];
+  const [claim, loser] =
+    winners.length === 2 ? ['both succeeded', 'one'] : [`let ${winners[0]} succeed`, 'it'];
+  const row = cause?.row ?? found.at(0);
+  const origin = row === undefined ? winners.toSorted()[0] : formatOrigin(cause ?? { row });
+  const data = row === undefined ? 'the data of' : `\`${origin}\` as after`;
+  return [
+    {
+      severity: 'failure',
+      kind: 'unexplained success',
+      origin,
+      sentence: `${describePair(trial)} ${claim}, but left ${data} an order in which ${loser} does not`,
+      remedy:
+        'If only one may succeed, write with a condition (UPDATE … WHERE), and refuse if that changed no row.',
+      rows: [],
+      ...(row && { table: row.table }),
+    },
+  ];
+}
+
+/** Two logouts are as good as one. Two requests that each take the last item, or each set a new token, are not. */
+function didTheSame({ trial, alone }: Evidence): boolean {
+  const [first, second] = trial.results.map((text) =>
+    text.replaceAll(WORD, (word) => (isTime(word) ? '' : word)),
+  );
+  const isOwnValue = ({ before, cells }: Row): boolean =>
+    [...cells].some(([column, text]) => {
+      const was = before?.[column];
+      const isAmount = typeof was !== 'object' && isNumber(String(was)) && !isTime(String(was));
+      return before !== null && (isAmount || text.includes(FRESH) || text.includes(UNKNOWN));
+    });
+  return first === second && isSameState(alone[0], alone[1]) && !alone[0].some(isOwnValue);
+}
+
+/** Warns about an error that no serial order has, also if the application passes it on as a refusal. */
+export function judgeErrors(evidence: Evidence): Anomaly[] {
+  const { trial, found, alone } = evidence;
+  return trial.outcomes.flatMap((outcome, at): Anomaly[] => {
+    const own = listStatements(trial, at);
+    const isLeaked =
+      outcome.type === 'refused' &&
+      own.some(({ footprint }) => footprint.hasFailed) &&
+      listSerialOutcomes(evidence, at).every(isOk);
+    if (!isLeaked && (outcome.type !== 'failed' || isUsual(evidence, at))) return [];
+    const table = findFailedTable(own, [...alone[at], ...found]);
+    const ending = `${trial.requests[at]} ${describeOutcome(outcome)}${isLeaked ? ' after an error of the database' : ''}`;
+    return [
+      {
+        severity: 'warning',
+        kind: isLeaked ? 'concurrent refusal' : 'concurrent error',
+        origin: table ?? trial.requests[at],
+        sentence: `with ${describePair(trial)}, ${ending}; one after the other, it ${isLeaked ? 'succeeds' : 'does not'}`,
+        remedy: isLeaked
+          ? 'The request was valid. Retry it after the error, or write with INSERT … ON CONFLICT.'
+          : HANDLE_CONFLICT,
+        rows: [],
+        ...(table !== undefined && { table }),
+      },
+    ];
+  });
+}
+
+/**
+ * Warns about a request that fails whenever it follows the other. The comparison with serial orders accepts that.
+ *
+ * @param order the positions of the requests, as they ran
+ */
+export function judgeOrder(
+  run: Observation,
+  order: readonly number[],
+  alone: readonly Observation[],
+): Anomaly[] {
+  const [first, second] = order;
+  if (run.outcomes[second].type !== 'failed' || alone[second].outcomes[0].type === 'failed') return [];
+  const name = run.requests[second];
+  return toLines([
+    {
+      severity: 'warning',
+      kind: 'serial error',
+      origin: name,
+      sentence: `after ${run.requests[first]}, ${name} ${describeOutcome(run.outcomes[second])}; alone, it does not`,
+      remedy: `Let ${name} expect the data that ${run.requests[first]} leaves, and refuse with a 4xx if it cannot go on.`,
+      rows: [],
+    },
+  ]);
+}
