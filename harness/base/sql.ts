@@ -5,11 +5,11 @@
 
 const TOKEN = new RegExp(
   [
-    String.raw`(?<comment>--.*|/\*[^]*?(?:\*/|$))`,
+    String.raw`(?<comment>--.*|/\*(?:/\*[^]*?\*/|[^])*?(?:\*/|$))`,
     String.raw`e'(?<escaped>(?:[^'\\]|\\[^]?|'')*)(?:'|$)`,
     String.raw`'(?<quoted>(?:[^']|'')*)(?:'|$)`,
     String.raw`(?<tag>\$(?:[a-z_]\w*)?\$)(?<dollars>[^]*?)(?:\k<tag>|$)`,
-    String.raw`"(?<name>[^"]*)"`,
+    String.raw`"(?<name>[^"]*(?:""[^"]*)*)"`,
     String.raw`(?<word>[\p{L}_][\p{L}\w$]*)`,
     String.raw`\$?\d+|::|\S`,
   ].join('|'),

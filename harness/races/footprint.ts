@@ -43,12 +43,11 @@ export function findFootprint(statement: Sent, schema: Schema | undefined): Foot
     schema === undefined || template === ''
       ? findReach(statement)
       : getOrInsert(findCache(schema), `${database} ${template}`, () => findSqlReach(statement, schema));
-  const isEmpty =
-    wire === 'redis' ? NO_KEYS.test(`${template.split(' ', 1)[0]} ${outcome}`) : NO_ROWS.test(outcome);
+  const [name] = template.split(' ', 1);
   return {
     ...reach,
     hasFailed: outcome.startsWith('error'),
-    hasMissed: isEmpty,
+    hasMissed: wire === 'redis' ? NO_KEYS.test(`${name} ${outcome}`) : NO_ROWS.test(outcome),
     reply: `${outcome} ${checksum}`,
   };
 }
@@ -85,13 +84,17 @@ function findSqlReach({ reading, database }: Sent, schema: Schema): Reach {
       place.name === name && place.database === database && (given ?? place.schema) === place.schema
         ? place.table
         : [],
-    ) ?? [name];
-  const listPossible = (names: readonly string[]): string[] => unique(names.flatMap((name) => resolve(name)));
+    ) ?? [name].filter(isTable);
+  const listPossible = (uses: readonly TableUse[], others: readonly string[]): string[] =>
+    unique([
+      ...uses.flatMap(([, name, given]) => resolve(name, given)),
+      ...others.flatMap((name) => resolve(name)),
+    ]);
   const listLikely = (uses: readonly TableUse[]): string[] =>
     unique(
       uses.flatMap(([, name, given]) => {
         const likely = resolve(name, given ?? 'public');
-        return isTable(name) ? (likely.length > 0 ? likely : resolve(name, given)) : [];
+        return likely.length > 0 ? likely : resolve(name, given);
       }),
     );
   const changes = tables.filter((use) => !isRead(use));
@@ -114,14 +117,12 @@ function findSqlReach({ reading, database }: Sent, schema: Schema): Reach {
   const children = Object.keys(schema.tables).filter((name) =>
     schema.tables[name].some((one) => deleted.includes(one)),
   );
-  const listUsed = (uses: readonly TableUse[]): string[] =>
-    uses.flatMap(([, name, given]) => (isTable(name) ? resolve(name, given) : []));
   const isOther = named.reads.length === 0 && !isUnclear;
   return {
     ...named,
     kind: changes.length > 0 ? 'write' : kind === 'commit' ? kind : isOther ? 'other' : 'read',
-    mayRead: isUnclear ? [ANY] : unique([...listUsed(tables), ...listPossible(parents)]),
-    mayWrite: unique([...listUsed(changes), ...listPossible(children)]),
+    mayRead: isUnclear ? [ANY] : listPossible(tables, parents),
+    mayWrite: listPossible(changes, children),
   };
 }
 

@@ -9,7 +9,7 @@ import type { SqlToken } from '../../base/sql.ts';
 import type { Action, Reading, StatementKind, TableUse } from '../../history/external/statement.ts';
 import { VALUE_MAX } from './framing.ts';
 
-/** A bulk insert must not fill the log. */
+/** Of one statement. A bulk insert must not fill the log. */
 const VALUES_MAX = 40;
 const CHANGES = byWord<Action>({
   insert: 'insert replace load',
@@ -28,7 +28,7 @@ const KINDS = byWord<StatementKind>({
 /** These end a list of tables, or of assignments. */
 const CLAUSE =
   /^(?:where|group|order|having|limit|offset|window|union|intersect|except|returning|for|conflict)$/;
-const BEFORE_TABLE = /^(?:only|lateral|into|table|tables|ignore|low_priority|high_priority|delayed|quick)$/;
+const BEFORE_TABLE = /^(?:only|lateral|into|tables?|ignore|low_priority|high_priority|delayed|quick)$/;
 const QUERY = /^(?:select|with|values)$/;
 const BEFORE_BRACKET =
   /^(?:select|from|join|on|using|where|and|or|not|in|any|exists|as|values|conflict|set)$/;
@@ -91,6 +91,15 @@ export function readSql(tokens: readonly SqlToken[], dialect: 'postgres' | 'mysq
   return { parts, reading, slots: slots.slice(0, VALUES_MAX), parameters };
 }
 
+/** Its literals come from the text that has its secrets hidden. That text may have lost a parameter, as in `pwd=?`. */
+export function withShownLiterals(read: ReadSql, shown: ReadSql): ReadSql {
+  const isLiteral = ([, , value]: Slot): boolean => typeof value === 'string';
+  return {
+    ...read,
+    slots: [...read.slots.filter((slot) => !isLiteral(slot)), ...shown.slots.filter(isLiteral)],
+  };
+}
+
 class Reader {
   readonly parts: Part[] = [];
   readonly tables: TableUse[] = [];
@@ -132,7 +141,7 @@ class Reader {
 
   /** Empty for a sign, a value, and a word that is certainly a name. */
   #keyword(offset: number): string {
-    const isName = /^["`]/.test(this.#text(offset)) || this.#text(offset - 1) === '.';
+    const isName = /^["`]/.test(this.#text(offset)) || /^(?:\.|as)$/i.test(this.#text(offset - 1));
     return isName ? '' : (this.#token(offset)?.word ?? '');
   }
 
@@ -155,9 +164,8 @@ class Reader {
     this.#at = end;
   }
 
-  #enter(): Level {
+  #enter(): void {
     this.#levels.push({ verb: '', clause: '', start: this.tables.length, aliases: [] });
-    return this.#level;
   }
 
   #readToken(): void {
@@ -177,12 +185,12 @@ class Reader {
   }
 
   #open(outer: Level): void {
-    const level = this.#enter();
+    this.#enter();
     if (outer.clause === 'values' && /^(?:,|values?)$/i.test(this.#text(-1)))
       for (const [place, item] of this.#listItems(0).entries())
         this.#addValue('picks', outer.columns?.at(place) ?? '', item);
     // Joins in brackets, or a subquery.
-    if (outer.next === 'read') Object.assign(level, { clause: 'tables', next: 'read', listed: 'read' });
+    if (outer.next === 'read') this.#listTables('read');
     outer.next = undefined;
   }
 
@@ -196,19 +204,13 @@ class Reader {
         ? this.#text(-1) === ')'
         : level.verb === '' && (isOutermost || this.#beginsInnerStatement());
     const action = CHANGES.get(keyword);
-    if (
-      keyword === 'with' &&
-      level.clause !== 'with' &&
-      (mayBegin || this.#text(-1) === '(' || level.verb === 'insert')
-    ) {
-      Object.assign(level, {
-        clause: 'with',
-        next: undefined,
-        isRecursive: this.#keyword(1) === 'recursive',
-      });
+    const mayHaveWith = mayBegin || this.#text(-1) === '(' || level.verb === 'insert';
+    if (keyword === 'with' && level.clause !== 'with' && mayHaveWith) {
+      level.isRecursive = this.#keyword(1) === 'recursive';
+      this.#beginClause('with');
       return true;
     }
-    if (keyword === 'select') Object.assign(level, { clause: '', next: undefined });
+    if (keyword === 'select') this.#beginClause('');
     else if (keyword === 'table') this.#listTables('read');
     else if (!mayBegin) return false;
     else if (keyword === 'lock') this.#listTables('lock');
@@ -216,6 +218,7 @@ class Reader {
       this.#listTables(this.#isCopyFrom() ? 'insert' : 'read');
     else if (action === undefined) return false;
     else if (keyword !== 'delete' && keyword !== 'load') this.#listTables(action);
+    // The table of these two comes only after FROM or INTO.
     else level.clause = '';
     level.verb = keyword;
     if (action !== undefined) this.#part.kind = 'write';
@@ -225,7 +228,7 @@ class Reader {
 
   /** As in `WITH moved AS (DELETE …)` and `COPY (DELETE …)`. */
   #beginsInnerStatement(): boolean {
-    return this.#text(-1) === '(' && /^(?:as|materialized|copy)$/.test(this.#keyword(-2));
+    return this.#text(-1) === '(' && /^(?:as|materialized|copy)$/i.test(this.#text(-2));
   }
 
   #isCopyFrom(): boolean {
@@ -247,12 +250,16 @@ class Reader {
     else if (before === 'then' && verb === 'merge' && CHANGES.has(keyword)) this.#addMergeAction(keyword);
     else if (keyword === 'update' && this.#keyword(-2) === 'duplicate') level.clause = 'set';
     else if (isLock) this.#lock(level.start);
-    else if (keyword === 'set' && CHANGES.has(verb)) level.clause = 'set';
+    else if (keyword === 'set' && (CHANGES.has(verb) || before === 'update')) level.clause = 'set';
     else if (/^values?$/.test(keyword) && clause !== 'set' && this.#text(1) === '(' && clause !== 'with')
-      Object.assign(level, { clause: CHANGES.has(verb) ? 'values' : '', next: undefined });
+      this.#beginClause(CHANGES.has(verb) ? 'values' : '');
     else if (CLAUSE.test(keyword) && (keyword !== 'conflict' || before === 'on')) level.clause = '';
     else return false;
     return true;
+  }
+
+  #beginClause(clause: Level['clause']): void {
+    Object.assign(this.#level, { clause, next: undefined });
   }
 
   #listTables(action: Action): void {
@@ -275,7 +282,7 @@ class Reader {
     const level = this.#level;
     const readName = (): string => {
       const text = this.#text(0);
-      return /^["`]/.test(text) ? text.slice(1, -1) : text.toLowerCase();
+      return /^["`]/.test(text) ? text.slice(1, -1).replaceAll('""', '"') : text.toLowerCase();
     };
     let schema: string | undefined;
     for (; this.#text(1) === '.' && this.#token(2)?.word !== undefined; this.#at += 2) schema = readName();

@@ -4,7 +4,7 @@
  */
 import { HIDDEN, hidePasswords, isSecret, listSecretSettings, namesSecret } from '../../../base/passwords.ts';
 import { type SqlToken, listSqlValues } from '../../../base/sql.ts';
-import { type Part, readSql } from '../sql-reader.ts';
+import { type Part, readSql, withShownLiterals } from '../sql-reader.ts';
 import { type SqlStatement, cacheByText } from '../sql-statement.ts';
 
 /** The server runs what a comment with `!` contains, so only the beginning of such a comment is left out. */
@@ -33,13 +33,14 @@ export const readCut = cacheByText((sql) => parse(sql, true));
 function parse(sql: string, isCut: boolean): Sql {
   const tokens = tokenizeMysql(sql);
   const shown = hideSecrets(sql, tokens);
-  const read = readSql(tokens, 'mysql', isCut);
-  const { slots } = shown.text === sql ? read : readSql(tokenizeMysql(shown.text), 'mysql', isCut);
-  if (!isCut) return { ...read, ...shown, slots };
+  const own = readSql(tokens, 'mysql', isCut);
+  const read =
+    shown.text === sql ? own : withShownLiterals(own, readSql(tokenizeMysql(shown.text), 'mysql', isCut));
+  if (!isCut) return { ...read, ...shown };
   const unseen: Part = { verb: UNSEEN, kind: 'write', functions: [] };
   const last = read.parts.at(-1) ?? unseen;
   const parts = [...read.parts.slice(0, -1), { ...last, functions: [...last.functions, UNSEEN] }, unseen];
-  return { ...read, ...shown, slots, parts, parameters: 0 };
+  return { ...read, ...shown, parts, parameters: 0 };
 }
 
 /** Leaves out comments. */

@@ -2,7 +2,7 @@
 import { hideInSql, hidePasswords, isSecret, namesSecret } from '../../../base/passwords.ts';
 import { listSqlValues, toOneLine, tokenizeSql } from '../../../base/sql.ts';
 import { TEXT_MAX } from '../framing.ts';
-import { readSql } from '../sql-reader.ts';
+import { readSql, withShownLiterals } from '../sql-reader.ts';
 import { type SqlStatement, cacheByText } from '../sql-statement.ts';
 import { SQL_BYTES } from './messages.ts';
 import { type Suspects, findSuspects } from './writes.ts';
@@ -41,12 +41,14 @@ function parse(sql: string, isCut: boolean): Sql {
   const tokens = tokenizeSql(sql);
   const line = toOneLine(sql);
   const text = hidePasswords(hideInSql(line));
-  const { reading, slots } = readSql(tokens, 'postgres', isCut);
+  const read = readSql(tokens, 'postgres', isCut);
+  const { reading, slots } =
+    text === line ? read : withShownLiterals(read, readSql(tokenizeSql(text), 'postgres', isCut));
   return {
     text: shortenColumns(text),
     source: sql,
     reading,
-    slots: text === line ? slots : readSql(tokenizeSql(text), 'postgres', isCut).slots,
+    slots,
     suspects: findSuspects(tokens, isCut),
     ...(values.length > 0 && { names }),
     secrets: values.flatMap(({ literal = '', names: own }) => (isSecret(own, literal) ? literal : [])),

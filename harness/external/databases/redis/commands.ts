@@ -79,11 +79,10 @@ export function readCommand({ name, words, count }: Command, shown: readonly str
   const isScript = SCRIPTS.test(name);
   const isKey = KEYS.find(([names]) => names.test(name))?.[1];
   const isUnlisted = isScript || (isKey === undefined && UNLISTED.some((names) => names.test(name)));
-  const declared = isScript
-    ? words.slice(2, 2 + Number(words[1]))
-    : words.filter((_, at) => isKey?.(at, count) ?? at === 0);
   // A script that declares no keys may have them among its other arguments.
-  const keys = isScript && declared.length === 0 ? shown.slice(2) : declared.map(hideInKey);
+  const keys = isScript
+    ? shown.slice(2, 2 + (Number(words[1]) || Infinity))
+    : shown.filter((_, at) => isKey?.(at, count) ?? at === 0);
   const isHash = name.startsWith('H') && shown.length > 1;
   return {
     kind: isRead ? 'read' : 'write',
