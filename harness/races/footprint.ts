@@ -80,10 +80,8 @@ function findSqlReach({ reading, database }: Sent, schema: Schema): Reach {
   const isRead = ([action]: TableUse): boolean => action === 'read' || action === 'lock';
   /** The connection's search path is unknown, so a name without a schema may mean any table of that name. */
   const resolve = (name: string, given?: string): string[] =>
-    schema.places?.flatMap((place) =>
-      place.name === name && place.database === database && (given ?? place.schema) === place.schema
-        ? place.table
-        : [],
+    schema.names?.flatMap((one) =>
+      one.name === name && one.database === database && (given ?? one.schema) === one.schema ? one.table : [],
     ) ?? [name].filter(isTable);
   const listPossible = (uses: readonly TableUse[], others: readonly string[]): string[] =>
     unique([

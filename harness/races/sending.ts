@@ -247,9 +247,24 @@ export class Sending {
       return { ...statement, by: isOfWorker ? undefined : position, isLate, footprint };
     });
     const statements = sent.map((statement): RaceStatement => {
-      const { by, from: instance, service, text, outcome } = statement;
+      const {
+        by,
+        from: instance,
+        service,
+        text,
+        outcome,
+        reading: { kind },
+      } = statement;
       const event = this.#findEvent(statement);
-      return { ...(by !== undefined && { by }), instance, service, text, outcome, ...(event && { event }) };
+      return {
+        ...(by !== undefined && { by }),
+        instance,
+        service,
+        text,
+        kind,
+        outcome,
+        ...(event && { event }),
+      };
     });
     const isPinned = instances.length === 1 && !isEachSeen && sent.some(({ isLate }) => !isLate);
     return { sent, statements, instances, lateGapMs, isPinned };

@@ -124,8 +124,3 @@ function identify({ service, wire, template, text }: Sent): string {
 function summarize(outcome: string): string {
   return outcome.split(':', 1)[0].replaceAll(/[1-9]\d*/g, 'n');
 }
-
-/** Whether a command of Redis, or a request to a mock, reads or may write. Undefined if it does neither. */
-export function findEffect({ reading: { kind } }: Sent): 'read' | 'write' | undefined {
-  return kind === 'read' || kind === 'write' ? kind : kind === 'commit' ? 'write' : undefined;
-}

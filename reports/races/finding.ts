@@ -13,6 +13,7 @@ const ROWS_MAX = 10;
 const VALUE_MAX = { differing: 2000, other: 60 };
 /** Shorter lists of statements are shown whole, and shorter runs within a list. */
 const UNFOLDED_MAX = { list: 16, run: 2 };
+/** For the results of releases, whose statements have no kind. */
 const WRITE = /^\s*(?:insert|update|delete|begin|start transaction|commit|rollback|multi|exec)\b/i;
 const EVENTS = {
   held: 'Held before this statement, while the other request ran',
@@ -128,10 +129,11 @@ function splitIntoRuns({ statements, rows }: ShownFinding): { isRelated: boolean
   const tables = rows.map(({ table }) => splitWords(table.slice(table.indexOf('.') + 1)));
   const runs: ReturnType<typeof splitIntoRuns> = [];
   for (const statement of statements) {
-    const { text, event, outcome, by } = statement;
+    const { text, kind, event, outcome, by } = statement;
     const words = new Set(splitWords(text));
     const namesTable = tables.some((table) => table.every((word) => words.has(word)));
-    const isRelated = namesTable || event !== undefined || outcome.startsWith('error') || WRITE.test(text);
+    const isWrite = kind === undefined ? WRITE.test(text) : kind !== 'read' && kind !== 'other';
+    const isRelated = namesTable || event !== undefined || outcome.startsWith('error') || isWrite;
     const last = runs.at(-1);
     if (last?.isRelated === isRelated && last.run[0].by === by) last.run.push(statement);
     else runs.push({ isRelated, run: [statement] });

@@ -54,7 +54,7 @@ export interface Schema {
   /** The tables that have triggers or rules of the application. A write to them may read and write any table. */
   readonly triggered: readonly string[];
   /** Where each of `tables` lies, and its name as `Change.table`. Without this, the two names are the same. */
-  readonly places?: readonly Readonly<Record<'database' | 'schema' | 'name' | 'table', string>>[];
+  readonly names?: readonly Readonly<Record<'database' | 'schema' | 'name' | 'table', string>>[];
 }
 
 /** The log of a database with tables and transactions. A *backend* is the server's id for one connection. */

@@ -107,6 +107,8 @@ class Reader {
   /** Whether a statement may write anything. */
   isOpaque = false;
   readonly #tokens: readonly SqlToken[];
+  /** For each token. Empty for a sign, a value, and a word that is certainly a name. */
+  readonly #keywords: readonly string[];
   readonly #isMysql: boolean;
   /** The position of each parameter among the statement's values. */
   readonly #parameters = new Map<SqlToken, number>();
@@ -116,6 +118,9 @@ class Reader {
 
   constructor(tokens: readonly SqlToken[], dialect: 'postgres' | 'mysql') {
     this.#tokens = tokens;
+    this.#keywords = tokens.map(({ text, word = '' }, at) =>
+      /^["`]/.test(text) || (at > 0 && /^(?:\.|as)$/i.test(tokens[at - 1].text)) ? '' : word,
+    );
     this.#isMysql = dialect === 'mysql';
     for (const token of tokens)
       if (this.#isMysql ? token.text === '?' : /^\$\d/.test(token.text))
@@ -139,10 +144,8 @@ class Reader {
     return this.#token(offset)?.text ?? '';
   }
 
-  /** Empty for a sign, a value, and a word that is certainly a name. */
   #keyword(offset: number): string {
-    const isName = /^["`]/.test(this.#text(offset)) || /^(?:\.|as)$/i.test(this.#text(offset - 1));
-    return isName ? '' : (this.#token(offset)?.word ?? '');
+    return this.#keywords[this.#at + offset] ?? '';
   }
 
   #readPart(): void {
@@ -243,7 +246,8 @@ class Reader {
     const isLock = /^(?:update|share)$/.test(keyword) && /^(?:for|key|in)$/.test(before) && verb === 'select';
     if (keyword === 'from' && before !== 'distinct' && /^(?:select|update|delete)$/.test(verb))
       this.#listTables(verb === 'delete' && clause !== 'tables' ? 'delete' : 'read');
-    else if (keyword === 'join' || (keyword === 'straight_join' && clause === 'tables')) level.next = 'read';
+    else if (keyword === 'join' || (keyword === 'straight_join' && clause === 'tables'))
+      this.#listTables('read');
     else if (keyword === 'using' && level.listed !== 'read' && /^(?:delete|merge)$/.test(verb))
       this.#listTables('read');
     else if (keyword === 'into' && (verb === 'load' || !this.#isMysql)) this.#listTables('insert');

@@ -4,6 +4,7 @@
  */
 import type { JsonObject } from '../../base/json.ts';
 import type { CodePlace } from '../code-place.ts';
+import type { StatementKind } from './statement.ts';
 
 /** The name of the workload, of its checker, and of the report's entry in the history. */
 export const RACES = 'races';
@@ -37,6 +38,8 @@ export interface RaceStatement {
   readonly service: string;
   /** Shortened, and without passwords. */
   readonly text: string;
+  /** Absent in the results of releases. */
+  readonly kind?: StatementKind;
   /** The reply in a few words: `UPDATE 1`, `error: deadlock detected`. */
   readonly outcome: string;
   /**

@@ -480,7 +480,7 @@ describe('the log of changes of PostgreSQL', () => {
       views: ['v'],
       functions: ['f'],
       triggered: ['p1', 'p'],
-      places: ['a', 'p', 'p1'].map((name) => ({
+      names: ['a', 'p', 'p1'].map((name) => ({
         database: 'postgres',
         schema: 'public',
         name,

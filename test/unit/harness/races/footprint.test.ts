@@ -16,7 +16,7 @@ const schema = {
   views: ['summary'],
   functions: ['transfer'],
   triggered: ['audited'],
-  places: [
+  names: [
     ...['post', 'reply', 'payment', 'event', 'audited'].map((name) => place(name)),
     place('event_1', 'event'),
     place('payment', 'billing.payment', 'billing'),

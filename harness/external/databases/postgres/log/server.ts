@@ -183,7 +183,7 @@ function describeSchema(byName: ReadonlyMap<string, DatabaseLog>): Schema {
     views: relations.filter(({ kind }) => kind !== 'r' && kind !== 'p').map(({ bareName }) => bareName),
     functions: databases.flatMap(({ functions }) => functions),
     triggered: [...new Set(triggered.flatMap(({ bareName, rootName }) => [bareName, rootName]))],
-    places: [...byName].flatMap(([database, log]) =>
+    names: [...byName].flatMap(([database, log]) =>
       [...log.relations.values()]
         .filter(({ kind }) => kind === 'r' || kind === 'p')
         .map(({ schema, bareName, name }) => ({
