@@ -25,7 +25,7 @@ const LAYERS = {
   'harness/platform': 'docker',
   'harness/explore': 'coverage evaluate shrink',
   'harness/history/formats': 'entries',
-  'harness/external': 'statements strace origins pods app http invariants changes',
+  'harness/external': 'http databases statements strace origins app invariants cluster pods',
   'harness/races': 'judge record',
   'harness/simulator/builtins': 'files modules',
   'harness/run': 'faults checks application phases',

@@ -71,7 +71,7 @@ export { compose, kubernetes, maelstrom, running, service } from './external/sys
 export type { App, AppProgram, AppWorker, InstanceCall, InstanceContext } from './external/app/app.ts';
 export { app } from './external/app/app.ts';
 export type { InstancePlace, UsedService } from './external/app/place.ts';
-export type { ReceivedRequest } from './external/app/http-mock.ts';
+export type { ReceivedRequest } from './external/databases/http/received.ts';
 export { httpMock } from './external/app/http-mock.ts';
 export type { MysqlOptions } from './external/databases/mysql/service.ts';
 export { mysql } from './external/databases/mysql/service.ts';

@@ -2,6 +2,8 @@
 import { dirname, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { UsageError } from '../base/errors.ts';
+import type { DatabaseAddress } from '../cluster/application.ts';
+import { findKind, lacksLog } from '../external/databases/databases.ts';
 import { isMock, placeRoles } from '../external/roles.ts';
 import type { System } from '../external/system.ts';
 import { RACES, type RaceSettings } from '../history/external/races.ts';
@@ -103,18 +105,18 @@ function findObstacle(system: System | undefined): string | undefined {
   const services = listServices(system);
   if (services.length === 0)
     return 'races needs an application, as in system: app({ uses: { db: postgres() }, … }); use splitbrain test';
-  const mysql = services.find(({ wire }) => wire === 'mysql');
-  if (mysql !== undefined)
-    return `${mysql.name}: races does not support mysql(); use postgres(), or splitbrain test`;
-  if (services.some(({ wire }) => ['postgres', 'redis', 'mock'].includes(wire))) return undefined;
+  const refused = services.find((service) => lacksLog(findKind(service)));
+  if (refused !== undefined)
+    return `${refused.name}: races does not support ${refused.wire}(); use postgres(), or splitbrain test`;
+  if (services.some((service) => findKind(service).openLog !== undefined)) return undefined;
   return 'races compares the data of postgres(), redis() and httpMock(…), and this application uses none of them';
 }
 
-function listServices(system: System | undefined): { readonly name: string; readonly wire: string }[] {
+function listServices(system: System | undefined): Omit<DatabaseAddress, 'address'>[] {
   if (system?.kind === 'compose')
     return Object.entries({ ...system.protocols }).map(([name, wire]) => ({ name, wire }));
   if (system?.kind !== 'roles') return [];
   return placeRoles(system).flatMap(({ name, spec }) =>
-    spec.protocol === undefined ? [] : { name, wire: isMock(spec) ? 'mock' : spec.protocol },
+    spec.protocol === undefined ? [] : { name, wire: spec.protocol, isMock: isMock(spec) },
   );
 }

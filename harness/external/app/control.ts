@@ -22,7 +22,7 @@ import type { NodeId } from '../../node/program.ts';
 import type { Tracer } from '../origins/tracer.ts';
 import { findReadingToSave } from '../statements/decode.ts';
 import type { StatementProxy } from '../statements/proxy.ts';
-import { readCatalog } from './catalog.ts';
+import { findKind } from '../databases/databases.ts';
 import { CONTROL, CONTROL_PORT, type InstanceInfo } from './instance-protocol.ts';
 
 const SAVE_MS = 500;
@@ -174,7 +174,10 @@ export class ApplicationControl implements Application {
   /** A server that is down, or wants a password, is asked again before the next fault. More is in doubt until then. */
   async #teach(database: NodeId): Promise<void> {
     if (this.#known.has(database)) return;
-    const catalog = await readCatalog(this.#options.locate(database), ANSWER_MS).catch(() => undefined);
+    const service = this.#options.locate(database);
+    const catalog = await findKind(service)
+      .readCatalog?.(service.address, ANSWER_MS)
+      .catch(() => undefined);
     if (catalog === undefined) return;
     await this.#options.proxy(database)('learn', catalog);
     this.#known.add(database);

@@ -11,28 +11,13 @@ import { UsageError } from '../../base/errors.ts';
 import type { Json } from '../../base/json.ts';
 import { describeValue } from '../../base/mistake.ts';
 import { UNCAUGHT } from '../../history/external/background.ts';
+import { RECEIVED_PATH, type ReceivedRequest } from '../databases/http/received.ts';
 import type { System } from '../system.ts';
 import { describeUncaught } from '../uncaught.ts';
 import { INSTANCE_PORT, formatEvent } from './instance-protocol.ts';
 
-/** Followed by a number: returns the requests from that position on. A `DELETE` forgets them. */
-export const RECEIVED_PATH = '/_splitbrain/received/';
 /** The body goes out whole and decoded, whatever the handler's response says about it. */
 const FRAMING_HEADERS = ['content-length', 'content-encoding', 'transfer-encoding'];
-
-/** A request that an `httpMock` has received. */
-export interface ReceivedRequest<Body = Json> {
-  /** Such as `POST`. */
-  readonly method: string;
-  /** Without the query, such as `/charges`. */
-  readonly path: string;
-  /** The parameters of the query. */
-  readonly query: Readonly<Record<string, string>>;
-  /** By their names in lower case. */
-  readonly headers: Readonly<Partial<Record<string, string>>>;
-  /** The value of JSON, the fields of a URL-encoded form, null if there is no body, and otherwise the text. */
-  readonly body: Body;
-}
 
 type Handler = (request: Request) => Response | Promise<Response>;
 

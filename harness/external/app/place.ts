@@ -1,6 +1,7 @@
 /** What the programs of an application are told: their own addresses and directories, and the services. */
 import { hostAndPort } from '../../cluster/access.ts';
 import type { NodeId } from '../../node/program.ts';
+import { findKind } from '../databases/databases.ts';
 import type { Place, Placement, Role } from '../system.ts';
 import { INSTANCE_PORT } from './instance-protocol.ts';
 
@@ -8,6 +9,8 @@ import { INSTANCE_PORT } from './instance-protocol.ts';
 export interface UsedService {
   /** Such as `postgres://postgres@127.0.0.1:5432/postgres` or `redis://…`. For any other service, `http://…`. */
   readonly url: string;
+  /** The same, but for PostgreSQL it begins with `postgresql://`, which SQLAlchemy demands. */
+  readonly standardUrl: string;
   /** The host of the service's first node. */
   readonly host: string;
   /** The first port of that node. */
@@ -49,14 +52,9 @@ export function describePlace({ id, listen, data, config, roles }: Placement): P
 
 export function describeService(addresses: readonly string[], wire: Role['protocol']): UsedService {
   const [first] = addresses;
-  const urls = {
-    postgres: `postgres://postgres@${first}/postgres`,
-    mysql: `mysql://root@${first}/app`,
-    redis: `redis://${first}`,
-    http: `http://${first}`,
-    bytes: `http://${first}`,
-  };
-  return { url: urls[wire ?? 'bytes'], ...hostAndPort(first), addresses };
+  const kind = findKind({ wire: wire ?? 'bytes' });
+  const url = kind.toUrl(first);
+  return { url, standardUrl: kind.toStandardUrl?.(first) ?? url, ...hostAndPort(first), addresses };
 }
 
 /** Replaces `roles` by the services. One that is named `data` or `config` hides that directory. */

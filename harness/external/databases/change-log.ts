@@ -2,9 +2,7 @@
 import { UsageError } from '../../base/errors.ts';
 import type { DatabaseAddress } from '../../cluster/application.ts';
 import type { Change, IdRange, ServiceLog, SqlLog } from './change.ts';
-import { openMockLog } from './http/log.ts';
-import { openPostgresLog } from './postgres/log/server.ts';
-import { openRedisLog } from './redis/log.ts';
+import { findKind, lacksLog } from './databases.ts';
 
 /** A moment, as a position in the log of each service. */
 export type Position = readonly number[];
@@ -53,14 +51,13 @@ export class ChangeLog {
   }
 
   async #add(service: DatabaseAddress): Promise<void> {
-    const { name, wire, isMock } = service;
-    if (wire === 'mysql') throw new UsageError(`${name}: changes to MySQL cannot be logged; use postgres()`);
-    if (wire === 'postgres') {
-      const log = await openPostgresLog(service);
-      this.sql.set(name, log);
-      this.#logs.push(log);
-    } else if (wire === 'redis') this.#logs.push(await openRedisLog(service));
-    else if (isMock === true) this.#logs.push(await openMockLog(service));
-    else this.unlogged.push(name);
+    const { name, wire } = service;
+    const kind = findKind(service);
+    if (lacksLog(kind))
+      throw new UsageError(`${name}: changes to ${wire}() cannot be logged; use postgres()`);
+    const log = await kind.openLog?.(service);
+    if (log === undefined) this.unlogged.push(name);
+    else this.#logs.push(log);
+    if (log !== undefined && 'schema' in log) this.sql.set(name, log);
   }
 }

@@ -8,7 +8,6 @@
  * An invariant proves nothing about data that never changes. So a look can also take a digest of what the invariant
  * reads: the tables in the plans of its queries, and the replies to its commands.
  */
-import { getOrInsert } from '../../base/collections.ts';
 import { UsageError, messageOf } from '../../base/errors.ts';
 import type { Json } from '../../base/json.ts';
 import { atFunction, describeThrown, describeValue, isProgrammingError } from '../../base/mistake.ts';
@@ -16,8 +15,9 @@ import { within } from '../../base/settle.ts';
 import type { DatabaseAddress } from '../../cluster/application.ts';
 import type { InvariantReads } from '../../history/external/background.ts';
 import type { Operation } from '../../history/operation.ts';
-import { PostgresSessions } from '../app/queries.ts';
-import type { Lessons, ReaderOptions } from './readers.ts';
+import { findKind } from '../databases/databases.ts';
+import { PROTOCOLS } from '../databases/protocols.ts';
+import type { ReaderOptions, Readers } from '../databases/reader.ts';
 import { type Database, Reads } from './reads.ts';
 
 type Check =
@@ -64,18 +64,19 @@ const MIXED = 'it was violated in reads of different moments, and the data kept 
 const STRINGS = /(["'`])(?:\\.|(?!\1)[^\\])*\1/g;
 const ASSERTS = /assert|\bexpect\b|\bthrow\b/i;
 
-/** Looks at one invariant again and again, and keeps its connections to PostgreSQL. */
+/** Looks at one invariant again and again, and keeps its connections where that pays. */
 export class InvariantReader {
   readonly #check: Check;
   readonly #databases: readonly DatabaseAddress[];
-  readonly #sessions = new PostgresSessions();
-  readonly #lessons = new Map<string, Lessons>();
+  /** One for each database. */
+  readonly #readers: readonly (Readers | undefined)[];
   /** Whether the function has ever asked for an address. A driver of its own may last for many looks. */
   #hasDriver = false;
 
   constructor(check: Check, databases: readonly DatabaseAddress[]) {
     this.#check = check;
     this.#databases = databases;
+    this.#readers = databases.map((database) => findKind(database).createReaders?.());
   }
 
   /** Rejects with a UsageError if the invariant is wrong. */
@@ -109,19 +110,18 @@ export class InvariantReader {
 
   /** Call after an undo, which also takes back what a mock has received. */
   forget(): void {
-    this.#lessons.clear();
+    for (const readers of this.#readers) readers?.forget?.();
   }
 
   close(): void {
-    this.#sessions.close();
+    for (const readers of this.#readers) readers?.close?.();
   }
 
-  #createReads(options: Omit<ReaderOptions, 'address' | 'lessons' | 'sessions'>): Reads {
+  #createReads(options: Omit<ReaderOptions, 'address'>): Reads {
     const reads = new Reads();
-    for (const database of this.#databases) {
-      const lessons = getOrInsert(this.#lessons, database.name, (): Lessons => ({}));
-      const own = { ...options, address: database.address, lessons, sessions: this.#sessions };
-      reads.add(database, own, () => (this.#hasDriver = true));
+    for (const [at, database] of this.#databases.entries()) {
+      const reader = this.#readers[at]?.create({ ...options, address: database.address });
+      reads.add(database, reader, () => (this.#hasDriver = true));
     }
     return reads;
   }
@@ -142,7 +142,7 @@ export class InvariantReader {
     const { readers } = reads;
     const moments = readers.reduce((sum, reader) => sum + reader.moments, 0);
     const isHeld = answer.status === 'fulfilled' && listViolations(answer.value).length === 0;
-    reads.rememberCommands();
+    reads.remember();
     // The clients wait for the first look, so a further query there would move every step of a stored simulation.
     const needsProof = phase !== 'first' || !isHeld;
     if (needsProof && (await reads.hasReplacedTable())) return REPLACED;
@@ -167,7 +167,7 @@ export class InvariantReader {
     succeeded: readonly Operation[],
   ): Promise<unknown> {
     if (typeof this.#check !== 'string') return await this.#check(databases, succeeded);
-    const first = this.#databases.find(({ wire }) => wire === 'postgres' || wire === 'mysql');
+    const first = this.#databases.find(({ wire }) => PROTOCOLS[wire].isSql);
     if (first === undefined)
       throw new UsageError(
         'an SQL query needs a postgres() or mysql() in the system; write a function instead',

@@ -6,13 +6,11 @@ import { hash } from 'node:crypto';
 import { inspect } from 'node:util';
 import { UsageError } from '../../base/errors.ts';
 import type { Json } from '../../base/json.ts';
-import type { DatabaseAddress, Wire } from '../../cluster/application.ts';
+import type { DatabaseAddress } from '../../cluster/application.ts';
 import type { InvariantReads } from '../../history/external/background.ts';
-import type { ReceivedRequest } from '../app/http-mock.ts';
 import { type UsedService, describeService } from '../app/place.ts';
-import { MockReader } from '../databases/http/reader.ts';
-import { MysqlReader } from '../databases/mysql/reader.ts';
-import { PostgresReader, type ReaderOptions, RedisReader, Unreachable } from './readers.ts';
+import type { ReceivedRequest } from '../databases/http/received.ts';
+import { type Reader, Unreachable } from '../databases/reader.ts';
 
 /** A database, as an invariant gets it. Its addresses lead past the faults between instances and databases. */
 export interface Database extends UsedService {
@@ -23,13 +21,6 @@ export interface Database extends UsedService {
   /** `httpMock`: returns the requests that it has received so far, the oldest first. */
   readonly received: <Body = Record<string, Json>>() => Promise<ReceivedRequest<Body>[]>;
 }
-
-type SqlReader = PostgresReader | MysqlReader;
-type Reader = SqlReader | RedisReader | MockReader;
-const SQL_READERS: Readonly<Partial<Record<Wire, new (options: ReaderOptions) => SqlReader>>> = {
-  postgres: PostgresReader,
-  mysql: MysqlReader,
-};
 
 /** These only change the connection, so the invariant need not wait for their results. */
 const SETTING = { query: /^\s*SET\s/i, command: /^SELECT$/i };
@@ -60,11 +51,7 @@ export class Reads {
   readonly #services: (Pick<DatabaseAddress, 'name' | 'wire'> & { reader: Reader | undefined })[] = [];
   #hasUnreadable = false;
 
-  add({ name, wire, address, isMock }: DatabaseAddress, options: ReaderOptions, onAddress: () => void): void {
-    const sqlReader = SQL_READERS[wire] && new SQL_READERS[wire](options);
-    const redis = wire === 'redis' ? new RedisReader(options) : undefined;
-    const mock = isMock === true ? new MockReader(options) : undefined;
-    const reader = sqlReader ?? redis ?? mock;
+  add({ name, wire, address }: DatabaseAddress, reader: Reader | undefined, onAddress: () => void): void {
     this.#services.push({ name, wire, reader });
     if (reader === undefined) this.#hasUnreadable = true;
     else this.readers.push(reader);
@@ -75,15 +62,15 @@ export class Reads {
       ...describeService([address], wire),
       query: (sql, values) =>
         this.#follow(
-          sqlReader?.query(sql, [...(values ?? [])]) ?? refuse('query', 'postgres() or mysql'),
+          reader?.query?.(sql, [...(values ?? [])]) ?? refuse('query', 'postgres() or mysql'),
           SETTING.query.test(sql),
         ),
       command: (command, ...words) =>
         this.#follow(
-          redis?.command([command, ...words]) ?? refuse('command', 'redis'),
+          reader?.command?.([command, ...words]) ?? refuse('command', 'redis'),
           SETTING.command.test(command),
         ),
-      received: () => this.#follow(mock?.list() ?? refuse('received', 'httpMock'), false),
+      received: () => this.#follow(reader?.list?.() ?? refuse('received', 'httpMock'), false),
     };
     this.databases[name] = new Proxy(database, {
       get(_, field: keyof Database) {
@@ -125,20 +112,18 @@ export class Reads {
     );
   }
 
-  rememberCommands(): void {
-    for (const reader of this.readers) if (reader instanceof RedisReader) reader.rememberCommands();
+  remember(): void {
+    for (const reader of this.readers) reader.remember?.();
   }
 
   async hasReplacedTable(): Promise<boolean> {
-    return (await Promise.all(this.#sqlReaders.map((reader) => reader.hasReplacedTable()))).includes(true);
+    return (await Promise.all(this.readers.flatMap((reader) => reader.hasReplacedTable?.() ?? []))).includes(
+      true,
+    );
   }
 
   async listEmptyTables(): Promise<string[]> {
-    return (await Promise.all(this.#sqlReaders.map((reader) => reader.listEmptyTables()))).flat();
-  }
-
-  get #sqlReaders(): SqlReader[] {
-    return this.readers.filter((reader) => reader instanceof PostgresReader || reader instanceof MysqlReader);
+    return (await Promise.all(this.readers.flatMap((reader) => reader.listEmptyTables?.() ?? []))).flat();
   }
 
   #follow<T>(reading: Promise<unknown>, isSetting: boolean): Promise<T> {

@@ -15,7 +15,7 @@ import { type InstanceProgram, SimInstance } from '../../simulator/application/i
 import type { Simulation } from '../../simulator/application/simulation.ts';
 import { HARNESS } from '../../simulator/application/tcp.ts';
 import { supervisor } from '../../simulator/guard/supervisor.ts';
-import { loadDriver } from '../app/queries.ts';
+import { DATABASES } from '../databases/databases.ts';
 import type { Deployment, Site } from '../deployment.ts';
 import { FIRST_STAGE, type Stage, atStage } from '../launch.ts';
 import { tracesRun } from '../origins/tracer.ts';
@@ -90,7 +90,8 @@ export class SimulatedDeployment extends NodeGroup<SimulatedNode> implements Dep
         this.members.set(id, new SimulatedNode(id, this.simulation, this.#site, create));
       }
     await this.simulation.harness.awaitReal(async () => {
-      for (const { spec } of this.#options.copy.roles) await loadDriver(spec.protocol);
+      for (const { spec } of this.#options.copy.roles)
+        await DATABASES[spec.protocol ?? 'bytes'].loadDriver?.();
       for (const { program } of this.members.values())
         if (program instanceof SimulatedServer) await program.prepare();
     });

@@ -12,19 +12,9 @@ import { Relay, type Route } from '../../cluster/links/relay.ts';
 import { type Statement, describeDelay } from '../../history/external/statement.ts';
 import type { NodeId } from '../../node/program.ts';
 import { ByteFraming, type Framing, type GetEffects } from '../databases/framing.ts';
-import { HttpFraming } from '../databases/http/framing.ts';
-import { MysqlFraming } from '../databases/mysql/framing.ts';
-import { PostgresFraming } from '../databases/postgres/framing.ts';
-import { RedisFraming } from '../databases/redis/framing.ts';
+import { PROTOCOLS } from '../databases/protocols.ts';
 import type { Steerable, Steering } from './steering.ts';
 
-export const FRAMINGS: Readonly<Record<Wire, new (getEffects?: GetEffects) => Framing>> = {
-  postgres: PostgresFraming,
-  mysql: MysqlFraming,
-  redis: RedisFraming,
-  http: HttpFraming,
-  bytes: ByteFraming,
-};
 /** The pause between a part of a reply and the end. If both arrive together, the driver may never read the part. */
 const PART_MS = 20;
 /** A connection that waits in a blocking command looks idle to a router after this long. */
@@ -82,7 +72,7 @@ export class DatabaseConnection extends Relay implements Steerable {
     this.#options = options;
     this.from = options.from;
     this.#ports = nameAccepted(inbound);
-    this.#framing = new FRAMINGS[options.wire](options.getEffects);
+    this.#framing = PROTOCOLS[options.wire].createFraming(options.getEffects);
     void this.closed.then(() => {
       this.flush();
       options.getSteering()?.forget(this);

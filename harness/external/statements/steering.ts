@@ -7,6 +7,7 @@
 import { tokenizeSql } from '../../base/sql.ts';
 import type { Cue, Position, Trace, TracedStatement, Wire } from '../../cluster/application.ts';
 import type { Statement } from '../../history/external/statement.ts';
+import { PROTOCOLS } from '../databases/protocols.ts';
 import { cacheByText } from '../databases/sql-statement.ts';
 
 /** An ORM numbers their names. */
@@ -28,7 +29,7 @@ type Sent = Pick<TracedStatement, 'reading' | 'database' | 'backend' | 'ports' |
 type Extra = Omit<TracedStatement, keyof Statement> & Pick<TracedStatement, 'reading'>;
 
 export class Steering {
-  readonly #wire: Wire;
+  readonly #isSql: boolean;
   /** The statements that are open, or have ended since the last `take`. */
   readonly #pending = new Map<Statement, Extra>();
   /** For each connection: its latest statement, and the template of its transaction's latest write. */
@@ -40,7 +41,7 @@ export class Steering {
   #count = 0;
 
   constructor(wire: Wire) {
-    this.#wire = wire;
+    this.#isSql = PROTOCOLS[wire].isSql;
   }
 
   /** Lets go of what the previous cue has held. */
@@ -53,21 +54,17 @@ export class Steering {
 
   /** Call before the statement is forwarded. Returns whether its connection must be broken. */
   begin(statement: Statement, { source, ...sent }: Sent, connection: Steerable): boolean {
-    const own =
-      this.#wire === 'postgres'
-        ? this.#findTemplate(source ?? '')
-        : (COMMAND.exec(statement.text)?.[0] ?? '');
+    const own = this.#isSql ? this.#findTemplate(source ?? '') : (COMMAND.exec(statement.text)?.[0] ?? '');
     const earlierWrite = statement.continues ? this.#latest.get(connection)?.write : undefined;
     // All commits look alike, also those of background work.
     const { kind, tables = [] } = sent.reading;
-    const template =
-      kind === 'commit' && this.#wire === 'postgres' ? `commit after ${earlierWrite ?? 'reads'}` : own;
+    const template = kind === 'commit' && this.#isSql ? `commit after ${earlierWrite ?? 'reads'}` : own;
     const cue = this.#cue;
     const isCued = cue?.template === template && ++this.#occurrences === cue.occurrence;
     const extra = { ...sent, id: ++this.#count, template, isCued, isOpen: true };
     this.#pending.set(statement, extra);
     // Redis has MULTI only for writes.
-    const isMulti = kind === 'begin' && this.#wire === 'redis';
+    const isMulti = kind === 'begin' && !this.#isSql;
     const takesLocks = kind === 'write' || isMulti || tables.some(([action]) => action === 'lock');
     this.#latest.set(connection, { id: extra.id, write: takesLocks ? own : earlierWrite });
     if (!isCued) return false;

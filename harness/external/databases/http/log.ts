@@ -6,10 +6,10 @@ import { HarnessError, messageOf } from '../../../base/errors.ts';
 import { defined } from '../../../base/json.ts';
 import { asPromise, oneAtATime } from '../../../base/settle.ts';
 import type { DatabaseAddress } from '../../../cluster/application.ts';
-import { RECEIVED_PATH, type ReceivedRequest } from '../../app/http-mock.ts';
 import { HttpClient } from '../../http/client.ts';
 import type { Change, ServiceLog } from '../change.ts';
 import { toRoute } from '../route.ts';
+import { RECEIVED_PATH, type ReceivedRequest } from './received.ts';
 
 const TIMEOUT_MS = 60_000;
 const READING_METHODS = ['GET', 'HEAD', 'OPTIONS'];

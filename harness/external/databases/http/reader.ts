@@ -1,17 +1,29 @@
 /** How an invariant reads what an `httpMock` has received. The list only grows, so a look fetches only its new end. */
 import { messageOf } from '../../../base/errors.ts';
-import { RECEIVED_PATH, type ReceivedRequest } from '../../app/http-mock.ts';
 import { HttpClient } from '../../http/client.ts';
-import { type ReaderOptions, Unreachable } from '../../invariants/readers.ts';
+import { type Reader, type ReaderOptions, type Readers, Unreachable } from '../reader.ts';
+import { RECEIVED_PATH, type ReceivedRequest } from './received.ts';
 
-export class MockReader {
+interface Lessons {
+  /** The requests that have been fetched. */
+  received?: readonly ReceivedRequest[];
+}
+
+type Options = ReaderOptions & { readonly lessons: Lessons };
+
+export function createMockReaders(): Readers {
+  let lessons: Lessons = {};
+  return { create: (options) => new MockReader({ ...options, lessons }), forget: () => (lessons = {}) };
+}
+
+class MockReader implements Reader {
   /** The number of requests, once they have been read. */
   readonly digests: string[] = [];
   readonly tables = undefined;
-  readonly #options: ReaderOptions;
+  readonly #options: Options;
   #received: Promise<readonly ReceivedRequest[]> | undefined;
 
-  constructor(options: ReaderOptions) {
+  constructor(options: Options) {
     this.#options = options;
   }
 

@@ -1,6 +1,6 @@
 /**
- * The harness's own connections to MySQL and MariaDB, like those in queries.ts. Few projects need the driver, so it is
- * not a dependency: it comes from the user's project, and only `setup`, invariants and the catalog use it.
+ * The harness's own connections to MySQL and MariaDB. Few projects need the driver, so it is not a dependency: it
+ * comes from the user's project, and only `setup`, invariants and the catalog use it.
  */
 import { once } from 'node:events';
 import { createRequire } from 'node:module';

@@ -1,5 +1,5 @@
 /**
- * How an invariant reads MySQL or MariaDB during one look. readers.ts has the other databases.
+ * How an invariant reads MySQL or MariaDB during one look.
  *
  * All queries share a read-only snapshot, but only of InnoDB's tables. The server refuses to read a table that was
  * truncated or created after the snapshot. A renamed table gives no error, so the reader detects a rename by the
@@ -11,7 +11,7 @@
 import { UsageError, messageOf } from '../../../base/errors.ts';
 import { MYSQL_DATABASE, type MysqlClient, SYSTEM_SCHEMAS, loadMysqlDriver, withMysql } from './client.ts';
 import { tokenizeMysql } from './sql.ts';
-import { type ReaderOptions, Unreachable, connect } from '../../invariants/readers.ts';
+import { type Reader, type ReaderOptions, Unreachable, connect } from '../reader.ts';
 
 /** A server that `mysql()` has not started may have its data under another name. */
 const CURRENT_DATABASE = `
@@ -47,7 +47,7 @@ interface SchemaObject {
   readonly isUntouched?: number;
 }
 
-export class MysqlReader {
+export class MysqlReader implements Reader {
   /** Of the tables that the queries name. */
   readonly digests: string[] = [];
   /** The names in the queries. Views and functions are not resolved. */
@@ -86,7 +86,6 @@ export class MysqlReader {
     await this.#send('SELECT 1');
   }
 
-  /** Call after the last query. Returns whether a table may have been replaced after the snapshot was taken. */
   async hasReplacedTable(): Promise<boolean> {
     if (this.#client === undefined) return false;
     return this.#wasReplaced || JSON.stringify(await this.#send(RENAMES)) !== this.#renames;

@@ -5,7 +5,7 @@ import { attempt } from '../../../base/attempt.ts';
 import { hostAndPort } from '../../../cluster/access.ts';
 import { findLocalUser } from '../../../platform/process/user.ts';
 import type { Placement, System } from '../../system.ts';
-import { withPostgres } from '../../app/queries.ts';
+import { withPostgres } from './client.ts';
 import { createFirstData } from './initdb-cache.ts';
 import {
   type DatabaseOptions,

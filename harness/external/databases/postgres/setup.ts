@@ -4,7 +4,7 @@
  */
 import type pg from 'pg';
 import { UsageError, messageOf } from '../../../base/errors.ts';
-import { withPostgres } from '../../app/queries.ts';
+import { withPostgres } from './client.ts';
 import { isDump, isHarmless, planStatements } from './dump.ts';
 import { type ScriptPart, splitScript } from './psql-script.ts';
 import { readSetupFile } from '../setup-file.ts';

@@ -1,7 +1,7 @@
 /** `redis`: a service that needs no further description. options.ts says what holds for all databases. */
 import { hostAndPort } from '../../../cluster/access.ts';
 import type { Placement, System } from '../../system.ts';
-import { withRedis } from '../../app/queries.ts';
+import { withRedis } from './client.ts';
 import {
   type DatabaseOptions,
   OPTIONS,

@@ -7,8 +7,8 @@ import { attempt, tryParseJson } from '../../../base/attempt.ts';
 import { type Json, type JsonObject, isJsonObject } from '../../../base/json.ts';
 import type { Wire } from '../../../cluster/application.ts';
 import { nameMessage, readRequestLine, readStatus } from '../../../simulator/application/message-names.ts';
-import { FRAMINGS } from '../../statements/connection.ts';
 import { type Framing, UNKNOWN } from '../../databases/framing.ts';
+import { PROTOCOLS } from '../../databases/protocols.ts';
 
 export interface Said {
   /** Types are counted and filtered by, so they have no values in them. */
@@ -38,9 +38,9 @@ export class Dialogue {
 
   /** @param wire undefined between two instances */
   constructor(wire: Wire | undefined) {
-    this.#framing = wire === undefined ? HTTP : new FRAMINGS[wire]();
+    this.#framing = wire === undefined ? HTTP : PROTOCOLS[wire].createFraming();
     this.#wire = wire;
-    this.#isLogin = wire === 'postgres';
+    this.#isLogin = wire !== undefined && PROTOCOLS[wire].showsLogin === true;
   }
 
   ask(bytes: Buffer): Said[] {

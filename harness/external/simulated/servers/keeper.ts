@@ -12,9 +12,10 @@ import { join } from 'node:path';
 import { attempt } from '../../../base/attempt.ts';
 import { HarnessError } from '../../../base/errors.ts';
 import { RunMarks } from '../../../platform/process/marks.ts';
+import type { Installation } from '../../databases/database.ts';
 import type { ServerProgram } from '../../system.ts';
 import { ENVIRONMENT, assertPreloadable, writeLibrary } from './library.ts';
-import { type Installation, install } from './program.ts';
+import { install } from './program.ts';
 
 const INPUTS = ['nothing', 'dial', 'bytes', 'end', 'reset', 'reap'] as const;
 const NOTES = [

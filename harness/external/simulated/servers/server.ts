@@ -14,10 +14,10 @@ import { runOnHost } from '../../../simulator/guard/host.ts';
 import type { MomentRandom } from '../../../simulator/moment-random.ts';
 import type { StreamEnd } from '../../../simulator/builtins/network/stream-end.ts';
 import { EPOCH_MS, EVENT, type World } from '../../../simulator/world.ts';
+import { DATABASES } from '../../databases/databases.ts';
 import type { ServerProgram } from '../../system.ts';
 import { Connections } from './connections.ts';
 import { type Input, Keeper, type Moment, type Note } from './keeper.ts';
-import { rewriteInfo } from './redis-info.ts';
 
 const TURN_LIMIT_MS = 30_000;
 /** Limits the turns in one event, so that processes that keep waking each other cannot freeze simulated time. */
@@ -95,7 +95,7 @@ export class SimulatedServer {
     this.#main = { pid: 0, inbox: [] };
     this.#connections = new Connections(
       (pid, inputs) => this.#act(() => this.#wake(pid, inputs)),
-      this.#options.program.kind === 'redis' ? rewriteInfo : undefined,
+      DATABASES[this.#options.program.kind].simulation.rewriteOutput,
     );
     this.#act(() => {
       this.#keeper.start(this.#readMoment());
@@ -112,7 +112,7 @@ export class SimulatedServer {
   terminate(): void {
     if (this.#state === 'down') return;
     this.#act(() => {
-      this.#keeper.signal(this.#main.pid, this.#options.program.kind === 'postgres' ? 'SIGINT' : 'SIGTERM');
+      this.#keeper.signal(this.#main.pid, DATABASES[this.#options.program.kind].simulation.stopSignal);
       this.#ready.add(this.#main);
     });
   }

@@ -6,7 +6,7 @@ import { chmodSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { choosePort } from '../../../../harness/cluster/ports.ts';
 import { postgres } from '../../../../harness/external/databases/postgres/service.ts';
-import { withPostgres } from '../../../../harness/external/app/queries.ts';
+import { withPostgres } from '../../../../harness/external/databases/postgres/client.ts';
 import { findLocalUser } from '../../../../harness/platform/process/user.ts';
 import { runApp } from '../../../fixtures/external/app/run.ts';
 import { ROOT, temporaryDirectory } from '../../../support/e2e/cli.ts';

@@ -1,8 +1,9 @@
 /** The log of changes of an `httpMock`, whose server runs in this process. */
 import assert from 'node:assert/strict';
 import http from 'node:http';
-import { RECEIVED_PATH, httpMock } from '../../../../harness/external/app/http-mock.ts';
+import { httpMock } from '../../../../harness/external/app/http-mock.ts';
 import { openMockLog } from '../../../../harness/external/databases/http/log.ts';
+import { RECEIVED_PATH } from '../../../../harness/external/databases/http/received.ts';
 
 describe('the log of changes of a mock', () => {
   let server, address, log;

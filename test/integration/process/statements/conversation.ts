@@ -5,7 +5,7 @@ import { chmodSync } from 'node:fs';
 import { connect } from 'node:net';
 import { LOOPBACK, choosePort } from '../../../../harness/cluster/ports.ts';
 import { findLocalUser } from '../../../../harness/platform/process/user.ts';
-import { readCatalog } from '../../../../harness/external/app/catalog.ts';
+import { DATABASES } from '../../../../harness/external/databases/databases.ts';
 import { temporaryDirectory } from '../../../support/e2e/cli.ts';
 import { until } from '../../../support/until.ts';
 
@@ -30,7 +30,7 @@ export async function startServer(system) {
     port,
     effects,
     async ready() {
-      const ask = () => readCatalog({ wire: system.protocol, address }, 10_000).catch(() => undefined);
+      const ask = () => DATABASES[system.protocol].readCatalog(address, 10_000).catch(() => undefined);
       const { reads, writes } = await until(ask).then(ask);
       for (const name of reads) effects.set(name, 'read');
       for (const name of writes) effects.set(name, 'write');

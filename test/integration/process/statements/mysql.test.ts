@@ -4,7 +4,7 @@ import { connect } from 'node:net';
 import { Duplex, Transform } from 'node:stream';
 import { createConnection } from 'mysql2/promise';
 import { LOOPBACK, choosePort } from '../../../../harness/cluster/ports.ts';
-import { readCatalog } from '../../../../harness/external/app/catalog.ts';
+import { DATABASES } from '../../../../harness/external/databases/databases.ts';
 import { mysql } from '../../../../harness/external/databases/mysql/service.ts';
 import { InvariantReader } from '../../../../harness/external/invariants/invariant.ts';
 import { MysqlFraming } from '../../../../harness/external/databases/mysql/framing.ts';
@@ -53,7 +53,7 @@ describe('a real MySQL', () => {
   describe('with mysql2 behind the framing', () => {
     /** Runs each call of the driver, and returns a line for each statement. */
     async function record(...calls) {
-      const { writes } = await readCatalog({ wire: 'mysql', address: server.address }, TIMEOUT_MS);
+      const { writes } = await DATABASES.mysql.readCatalog(server.address, TIMEOUT_MS);
       const framing = new MysqlFraming(() => new Map(writes.map((name) => [name, 'write'])));
       const texts = [];
       const lines = [];

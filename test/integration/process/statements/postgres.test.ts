@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
 import { postgres } from '../../../../harness/external/databases/postgres/service.ts';
-import { withPostgres } from '../../../../harness/external/app/queries.ts';
+import { withPostgres } from '../../../../harness/external/databases/postgres/client.ts';
 import { PostgresFraming } from '../../../../harness/external/databases/postgres/framing.ts';
 import { requirePrograms } from '../../../support/programs.ts';
 import { converse, judge, startServer } from './conversation.ts';

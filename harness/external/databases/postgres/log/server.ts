@@ -5,9 +5,9 @@
 import type pg from 'pg';
 import { HarnessError, UsageError, messageOf } from '../../../../base/errors.ts';
 import { oneAtATime, settleAll } from '../../../../base/settle.ts';
-import { hostAndPort } from '../../../../cluster/access.ts';
 import type { DatabaseAddress } from '../../../../cluster/application.ts';
 import type { Change, IdRange, Schema, SqlLog } from '../../change.ts';
+import { createClient, disconnect } from '../client.ts';
 import { DatabaseLog } from './database.ts';
 import { INSTALL_ORDER } from './order.ts';
 import { INSTALL_SEQUENCES } from './sequences.ts';
@@ -105,11 +105,7 @@ class ServerLog implements SqlLog {
   }
 
   close(): Promise<void> {
-    for (const client of this.#clients.splice(0)) {
-      // A paused server would never respond to an orderly end.
-      void client.end().catch(() => undefined);
-      client.connection.stream.destroy();
-    }
+    for (const client of this.#clients.splice(0)) disconnect(client);
     return Promise.resolve();
   }
 
@@ -151,12 +147,7 @@ class ServerLog implements SqlLog {
   }
 
   async #connect(name: string): Promise<DatabaseLog> {
-    const { Client } = (await import('pg')).default;
-    const login = { user: 'postgres', database: name, ssl: false, options: '-c application_name=splitbrain' };
-    const client = new Client({ ...hostAndPort(this.#service.address), ...login }).on(
-      'error',
-      () => undefined,
-    );
+    const client = await createClient(this.#service.address, name);
     this.#clients.push(client);
     await client.connect();
     await client.query(`${SESSION} SET lock_timeout = ${this.#lockTimeoutMs}`);

@@ -5,8 +5,8 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { Redis } from 'ioredis';
 import { LOOPBACK, choosePort } from '../../../../../harness/cluster/ports.ts';
-import { readCatalog } from '../../../../../harness/external/app/catalog.ts';
-import { withRedis } from '../../../../../harness/external/app/queries.ts';
+import { DATABASES } from '../../../../../harness/external/databases/databases.ts';
+import { withRedis } from '../../../../../harness/external/databases/redis/client.ts';
 import { StatementProxy } from '../../../../../harness/external/statements/proxy.ts';
 import { requirePrograms } from '../../../../support/programs.ts';
 import { until } from '../../../../support/until.ts';
@@ -127,7 +127,7 @@ describe('the proxy between instances and a database', () => {
   describe('with statements that may be reads', () => {
     const trouble = { kind: 'commit', from: ['app-1'], share: 0, delayMs: 0 };
     beforeEach(async () => {
-      proxy.learn(await readCatalog({ wire: 'redis', address: `${LOOPBACK}:${database.port}` }, 10_000));
+      proxy.learn(await DATABASES.redis.readCatalog(`${LOOPBACK}:${database.port}`, 10_000));
       proxy.forgetWrites();
     });
 

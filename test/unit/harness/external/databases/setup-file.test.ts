@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { gzipSync } from 'node:zlib';
-import { findSetupFile, readSetupFile } from '../../../../../../harness/external/databases/setup-file.ts';
-import { temporaryDirectory } from '../../../../../support/e2e/cli.ts';
+import { findSetupFile, readSetupFile } from '../../../../../harness/external/databases/setup-file.ts';
+import { temporaryDirectory } from '../../../../support/e2e/cli.ts';
 
 const define = (setup: string | URL): string | undefined => findSetupFile(setup, define);
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer } from 'node:net';
-import { PostgresSessions } from '../../../../../harness/external/app/queries.ts';
+import { PostgresSessions } from '../../../../../../harness/external/databases/postgres/client.ts';
 
 /** AuthenticationOk and ReadyForQuery. */
 const WELCOME = 'R\0\0\0\b\0\0\0\0Z\0\0\0\x05I';

@@ -1,24 +1,12 @@
-/**
- * The harness's own connections to PostgreSQL and Redis: for readiness, `setup` and invariants. They go straight to the
- * server, so no fault of the proxies touches them. The drivers are loaded on first use.
- */
-import type { Redis } from 'ioredis';
+/** The harness's own connections to PostgreSQL. They go straight to the server, past the faults of the proxies. */
 import type pg from 'pg';
-import { within } from '../../base/settle.ts';
-import { hostAndPort } from '../../cluster/access.ts';
-import type { Wire } from '../../cluster/application.ts';
+import { within } from '../../../base/settle.ts';
+import { hostAndPort } from '../../../cluster/access.ts';
 
-let postgres: Promise<typeof pg> | undefined;
-let redis: Promise<typeof Redis> | undefined;
+let driver: Promise<typeof pg> | undefined;
 
-const loadPostgres = (): Promise<typeof pg> => (postgres ??= import('pg').then((module) => module.default));
-const loadRedis = (): Promise<typeof Redis> => (redis ??= import('ioredis').then((module) => module.Redis));
-
-/** A simulation loads the driver before it begins, because its time would pass during an import. */
-export async function loadDriver(wire: Wire | undefined): Promise<void> {
-  if (wire === 'postgres') await loadPostgres();
-  if (wire === 'redis') await loadRedis();
-}
+export const loadPostgres = (): Promise<typeof pg> =>
+  (driver ??= import('pg').then((module) => module.default));
 
 /** Runs the work on a new connection, and closes that whatever happens. */
 export function withPostgres<T>(
@@ -59,39 +47,20 @@ export class PostgresSessions {
   }
 }
 
-async function createClient(address: string): Promise<pg.Client> {
+export async function createClient(address: string, database = 'postgres'): Promise<pg.Client> {
   const { Client } = await loadPostgres();
   // Without these, the driver would take them from PGUSER and similar variables, which are meant for other servers.
   const login = {
     user: 'postgres',
-    database: 'postgres',
+    database,
     ssl: false,
     options: '-c application_name=splitbrain',
   };
   return new Client({ ...hostAndPort(address), ...login }).on('error', () => undefined);
 }
 
-function disconnect(client: pg.Client): void {
+export function disconnect(client: pg.Client): void {
   // A paused server would never respond to an orderly end.
   void client.end().catch(() => undefined);
   client.connection.stream.destroy();
-}
-
-/** Like `withPostgres`. */
-export async function withRedis<T>(
-  address: string,
-  timeoutMs: number,
-  work: (client: Redis) => Promise<T>,
-): Promise<T> {
-  const Client = await loadRedis();
-  const settings = { lazyConnect: true, retryStrategy: null, enableReadyCheck: false, disconnectTimeout: 0 };
-  const client = new Client({ ...hostAndPort(address), ...settings }).on('error', () => undefined);
-  try {
-    return await within(
-      timeoutMs,
-      client.connect().then(() => work(client)),
-    );
-  } finally {
-    client.disconnect();
-  }
 }

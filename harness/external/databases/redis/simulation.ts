@@ -1,7 +1,9 @@
 /**
- * Redis's INFO tells of the real machine and its memory allocator, and clients ask for it whenever they connect. Those
- * fields get constants. All others, such as version, policy and keyspace, repeat anyway and stay true.
+ * Redis in the simulator. Its INFO tells of the real machine and its memory allocator, and clients ask for it whenever
+ * they connect. Those fields get constants. All others, such as version, policy and keyspace, repeat anyway.
  */
+import { DataDirectory } from '../../../platform/process/data-directory.ts';
+import type { ServerKind } from '../database.ts';
 
 const SECTION = /^(?:txt:)?# (?:Server|Clients|Memory|Persistence|Threads|Stats|Replication|CPU)\r\n/;
 const MEBIBYTE = 2 ** 20;
@@ -19,8 +21,26 @@ const CONSTANTS: readonly (readonly [RegExp, string | number])[] = [
   [/^(?:total_net_output|instantaneous_output|client_recent_max|reply_buffer|io_thread_\d)/, 0],
 ];
 
-/** Takes and returns what Redis has sent on one connection in one turn. */
-export function rewriteInfo(bytes: Buffer): Buffer {
+export const SIMULATION: ServerKind = {
+  stopSignal: 'SIGTERM',
+  install({ settings, initialData }, { directory, dataPath }) {
+    const all = Object.entries({
+      ...settings,
+      bind: '127.0.0.1',
+      port: 6379,
+      dir: dataPath,
+      daemonize: 'no',
+      'io-threads': 1,
+      'jemalloc-bg-thread': 'no',
+    });
+    const args = all.flatMap(([name, value]) => [`--${name}`, String(value)]);
+    const data = new DataDirectory(directory, undefined);
+    return { args, data, template: data.read(initialData) };
+  },
+  rewriteOutput: rewriteInfo,
+};
+
+function rewriteInfo(bytes: Buffer): Buffer {
   if (!bytes.includes('# ')) return bytes;
   const text = bytes.toString('latin1');
   const blob = /^([$=])(\d+)\r\n/gm;
