@@ -65,7 +65,7 @@ export const TIERS = {
         'e2e/alone/{races-doubts,verdicts}',
         'e2e/check/*',
         'e2e/commands/{claims,target-mistakes,unruly-code}',
-        'e2e/gate/{false-passes,gate,gate-base,gate-shards,races,regressions,requirements,verdicts}',
+        'e2e/gate/{false-passes,gate,gate-base,gate-shards,kept-races,races,regressions,requirements,verdicts}',
         'integration/explore/red-suite',
         'integration/process/{application/invariants,servers/replica-reads}',
         'integration/sim/{application/verdicts,assertions,claims,damage/damage,deaths,evidence,progress}',

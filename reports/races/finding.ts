@@ -32,20 +32,29 @@ export function findingCard(finding: ShownFinding): Markup {
       <p>${findingBadge(finding)} <code>${name}</code></p>
       ${others.length === 0 ? '' : markup`<p>Also shown by: ${others.map(describePair).join('; ')}.</p>`}
       ${dataFigures(finding)}
-      ${followers.length === 0 ? '' : followerList(followers)}
+      ${followers.length === 0 ? '' : followerList(finding)}
       ${statementsFigure(finding)}
       ${codeFrame(place, Infinity, `sent the statement that was ${requests.length === 1 ? 'broken off' : 'held'}`)}
       <p class="remedy"><strong>Usual remedy:</strong> ${withCode(remedy)}</p>
     </article>`;
 }
 
-function followerList(followers: readonly NamedRace[]): Markup {
+function followerList({ followers, outcomes }: ShownFinding): Markup {
+  // A follower may come from another trial than the one whose statements are shown.
+  const otherExceptions = (race: NamedRace): Child =>
+    race.outcomes.map(({ exception }) =>
+      outcomes.some((one) => one.exception === exception) ? '' : exceptionLine(exception),
+    );
   const items = followers.map(
     (race) => markup`<li><p>${findingBadge(race)} <code>${race.name}</code></p>
-      <p>${withCode(race.sentence)}</p>${dataFigures(race)}</li>`,
+      <p>${withCode(race.sentence)}${otherExceptions(race)}</p>${dataFigures(race)}</li>`,
   );
   return markup`<h4>With the same cause <span class="hint">A known failure excuses only its own name.</span></h4>
     <ul class="followers">${items}</ul>`;
+}
+
+function exceptionLine(exception: string | undefined): Child {
+  return exception && markup`<code class="exception">${cut(exception, VALUE_MAX.differing)}</code>`;
 }
 
 function dataFigures(race: NamedRace): Child {
@@ -109,7 +118,7 @@ function statementsFigure(finding: ShownFinding): Markup {
     const instance = statements.find((statement) => statement.by === by)?.instance;
     return markup`<p><strong>${label(by)}: ${request}</strong>${instance && ` on ${instance}`}
       ${OUTCOMES[type]}${message && `: ${cut(message, VALUE_MAX.differing)}`}
-      ${exception && markup`<code class="exception">${cut(exception, VALUE_MAX.differing)}</code>`}</p>`;
+      ${exceptionLine(exception)}</p>`;
   });
   const items = splitIntoRuns(finding).map(({ isRelated, run }) => {
     const shown = run.map(statementItem);

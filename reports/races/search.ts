@@ -1,4 +1,5 @@
 /** A search for races as all reports tell it, so that they agree on its order, its names and its counts. */
+import { defined } from '../../harness/base/json.ts';
 import { formatList, plural } from '../../harness/base/words.ts';
 import type { Problem } from '../../harness/history/checker.ts';
 import type { CodePlace } from '../../harness/history/code-place.ts';
@@ -77,7 +78,10 @@ export function readSearch({ plan, results, history }: RunRecord): ShownSearch |
 }
 
 function toShownFinding(group: readonly Race[], number: number): ShownFinding {
-  const [first, ...followers] = group.map((race) => ({ ...race, name: formatName(race.key) }));
+  const [first, ...followers] = group.map(({ ignore, ...race }, at): NamedRace => {
+    const isOffered = group.slice(0, at).some((earlier) => earlier.ignore === ignore);
+    return { ...race, name: formatName(race.key), ...(!isOffered && defined({ ignore })) };
+  });
   const exceptions = group.flatMap(({ requests, outcomes }) =>
     outcomes.flatMap(({ exception }, by) =>
       exception === undefined ? [] : `${requests[by]} threw ${exception}`,

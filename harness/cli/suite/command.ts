@@ -155,7 +155,7 @@ export function keepCommand(): Command {
   return new Command('keep')
     .argument('<run>', "the failed run's directory, or its repro.json")
     .option('--name <name>', 'name of the regression file (default: derived from the target and the failure)')
-    .option('--finding <name>', 'after races: keep only this finding (default: a file for each cause)')
+    .option('--finding <name>', 'after races: keep only this finding (default: each in a file of its own)')
     .option('--config <file>', 'suite configuration file (default: splitbrain.config.ts)')
     .option(
       '--budget <duration>',

@@ -10,7 +10,7 @@ import { HarnessError, UsageError, messageOf } from '../../base/errors.ts';
 import { type Json, defined } from '../../base/json.ts';
 import { hideInTexts } from '../../base/passwords.ts';
 import { quoted } from '../../base/shell.ts';
-import { fromNow } from '../../base/time.ts';
+import { fromNow, sleep } from '../../base/time.ts';
 import type { Cluster, ClusterPlan, Runtime } from '../../cluster/cluster.ts';
 import { NotStarted, startUnlessAborted } from '../../cluster/not-started.ts';
 import { CREDENTIALS, SERVICES } from '../../history/external/background.ts';
@@ -37,6 +37,8 @@ export interface RaceRun extends Pick<RunSetup, 'plan' | 'target' | 'signal'> {
 
 /** A log without a terminal gets no routine lines, so one of them stays this often. */
 const PROGRESS_MS = 60_000;
+/** After an interruption, the search has this long to report what it has. */
+const WIND_UP_MS = 2000;
 const NOTHING_TRIED = { requests: [], pairs: [], breaks: 0, noise: [], notes: [] };
 
 export async function driveRaces(run: RaceRun, cluster: Cluster, recorder: Recorder): Promise<DriveOutcome> {
@@ -67,11 +69,15 @@ export async function driveRaces(run: RaceRun, cluster: Cluster, recorder: Recor
     );
   };
   const findings: RaceFinding[] = [];
-  let clusters = 0;
+  const freshWork: Promise<unknown>[] = [];
   try {
-    const report = await searchRaces({
+    const search = searchRaces({
       cluster,
-      withFreshCluster: (work) => withFreshCluster(run, ++clusters, work),
+      withFreshCluster(work) {
+        const done = withFreshCluster(run, freshWork.length + 1, work);
+        freshWork.push(done);
+        return done;
+      },
       requests: target.requests,
       invariants: listDataInvariants(target),
       ignore: target.ignore,
@@ -89,6 +95,7 @@ export async function driveRaces(run: RaceRun, cluster: Cluster, recorder: Recor
         say(`${finding.severity === 'failure' ? 'found' : 'warning'}: ${finding.sentence}`);
       },
     });
+    const report = await unlessStuck(search, run.signal);
     const unchanged = run.signal.aborted ? [] : findUnchanged(settings, report);
     recordReport({ ...report, doubts: [...unchanged, ...report.doubts] });
   } catch (error) {
@@ -98,9 +105,22 @@ export async function driveRaces(run: RaceRun, cluster: Cluster, recorder: Recor
     throw error;
   } finally {
     stopListening?.();
+    // A search that was stuck has not waited for its fresh cluster to stop.
+    await Promise.allSettled(freshWork);
   }
   record(SERVICES, (await findServiceUse(cluster.system?.application)) ?? {});
   return { startedMs, faults: [], happened: [], problems: [], notes: cluster.notes ?? [], keyPrefix: '' };
+}
+
+/** An interruption cannot wait for a long statement, or for the target's code. Stopping the cluster ends those. */
+async function unlessStuck<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
+  const settled = new AbortController();
+  const giveUp = async (): Promise<never> => {
+    await sleep(Infinity, AbortSignal.any([signal, settled.signal]));
+    await sleep(WIND_UP_MS, settled.signal);
+    throw new HarnessError('interrupted while the search was waiting for the application');
+  };
+  return Promise.race([work, giveUp()]).finally(() => settled.abort());
 }
 
 /** The command that sends the requests runs where it first ran, wherever its run is repeated from. */
@@ -133,7 +153,7 @@ async function withFreshCluster<T>(
       throw new HarnessError(`a second cluster did not start beside the first: ${why}`, { cause: error });
     });
     await assertHealthy(cluster);
-    return await work(cluster);
+    return await unlessStuck(work(cluster), signal);
   } finally {
     await log.attempt('A fresh cluster could not be stopped', () => cluster.stop());
   }

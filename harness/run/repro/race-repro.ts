@@ -28,10 +28,9 @@ export function listFindings(history: History): Findings | undefined {
   const failing = groupRaces(entry).flatMap((group) =>
     group
       .filter(({ fails }) => fails)
-      .map(({ key, formerKeys, cause, requests, table = group[0].table }) => ({
+      .map(({ key, formerKeys, requests, table = group[0].table }) => ({
         key,
         formerKeys,
-        cause,
         requests,
         // A table that only the race writes, such as one of refunds, stays untouched once the bug is fixed.
         tables: entry.reached?.filter((reached) => reached === table),
@@ -85,14 +84,18 @@ function readData({ key: { kind, origin = '' }, requests }: KeptRace): string[] 
 }
 
 /** Why a repetition does not show whether its findings are fixed. */
-export function findUnchanged({ mustChange = [] }: RaceSettings, { reached }: RaceReport): RaceDoubt[] {
+export function findUnchanged(
+  { mustChange = [] }: RaceSettings,
+  { reached, ignored }: RaceReport,
+): RaceDoubt[] {
   const unchanged = mustChange.filter(
     (data) => reached?.some((table) => data === table || data.startsWith(`${table}.`)) === false,
   );
   if (unchanged.length === 0) return [];
+  const names = formatList(unchanged.map((data) => `\`${data}\``));
+  const orIgnored = ignored === undefined ? '' : ', or the target ignores that';
   const sentence =
-    `The requests no longer change ${formatList(unchanged.map((data) => `\`${data}\``))}, so they do not show ` +
-    'whether its race is fixed. Check that they still do their work. If the data was renamed or moved, ' +
-    "replace its name everywhere in the repro's file";
+    `The requests no longer change ${names}${orIgnored}, so the race was not tested. ` +
+    "If it was renamed, rename it in the repro's file too";
   return [{ requests: [], sentence }];
 }

@@ -4,7 +4,6 @@ import { join, relative } from 'node:path';
 import { inspect } from 'node:util';
 import { UsageError } from '../../base/errors.ts';
 import { hidePasswords } from '../../base/passwords.ts';
-import { groupByCause } from '../../history/findings/finding.ts';
 import { formatName } from '../../history/findings/key.ts';
 import { narrowToFindings, selectFindings } from '../../run/repro/race-repro.ts';
 import { isFatal, poolEvaluator } from '../../explore/evaluate/pool.ts';
@@ -41,7 +40,7 @@ type Kept = Omit<Repro, 'versions'>;
 /** The most characters of a failure in the name of a file. */
 const NAME_MAX = 100;
 
-/** Returns what to tell the user. Only a search for races gives several regressions: one for each cause. */
+/** Returns what to tell the user. Only a search for races gives several regressions: one for each finding. */
 export async function keepRegression(path: string, options: KeepOptions, watch: Watch): Promise<string> {
   const budgetMs = duration('--budget', options.budget);
   if (options.name !== undefined && !/^\w[\w.-]*$/.test(options.name))
@@ -91,7 +90,7 @@ function writeRegression(directory: string, repro: Repro, target: string, given:
   return file;
 }
 
-/** A regression for each cause. Undefined unless the run is a search for races that has some. */
+/** A regression for each finding. Undefined unless the run is a search for races that has some. */
 function splitRaces(stored: StoredRun, options: KeepOptions): Kept[] | undefined {
   const { record } = stored.scenario.races ?? {};
   if (record === true)
@@ -106,13 +105,11 @@ function splitRaces(stored: StoredRun, options: KeepOptions): Kept[] | undefined
     );
   const selected = selectFindings(stored.findings, options.finding);
   if (selected === undefined) return undefined;
-  // The regression of a cause also fails while one of its followers is left.
-  const causes = groupByCause(selected).map(([first]) => first);
-  if (causes.length > 1 && options.name !== undefined)
+  if (selected.length > 1 && options.name !== undefined)
     throw new UsageError(
-      `--name: each finding gets a file; pick one with --finding ${quoted(formatName(causes[0].key))}`,
+      `--name: each finding gets a file; pick one with --finding ${quoted(formatName(selected[0].key))}`,
     );
-  return causes.map((finding) => ({
+  return selected.map((finding) => ({
     ...narrowToFindings(stored, [finding]),
     kept: { failure: formatName(finding.key) },
   }));

@@ -71,7 +71,7 @@ export function sampleGroup(): RaceFinding[] {
       outcomes,
       cause,
     }),
-    sampleFinding({ outcomes }),
+    sampleFinding(),
   ];
 }
 
