@@ -61,7 +61,9 @@ const IN_SETTING = new RegExp(
 const IN_PAIR = /([([](["'])([\w.:-]{1,100})\2, ?\2)(?![a-z_]*\2)((?:(?!\2)[^\\]|\\.)*)(?=\2[)\]])/gi;
 /** `Key (id, token)=(1, secret) already exists`, in an error of PostgreSQL. */
 const IN_KEY = /\(([\w", ]{1,200})\)=\((.*?)\)(?= |\.?$)/gm;
-const IN_INSERT = /\binsert into .*/gi;
+/** In source code, what lies between a statement with placeholders and the list of its parameters. */
+const BEFORE_PARAMETERS = /(["'`], ?)(?=[[(])(?<=(?:\$\d|[=(,] ?\?)[^'"`]{0,200}["'`], ?)/;
+const IN_INSERT = new RegExp(String.raw`\binsert into .*?(?=${BEFORE_PARAMETERS.source}|$)`, 'gim');
 /**
  * `token: 'secret'`, `PGPASSWORD="secret"` and `PASSWORD 'secret'`, but not `Unexpected token '<'`. The quotes are
  * escaped in JSON within JSON, and the last is missing if the text was cut.
@@ -170,9 +172,8 @@ export function hidePasswords(text: string): string {
 
 /** For a line of source code, where the parameters of a statement follow it in a list. */
 export function hideInCode(line: string): string {
-  const match = /^(.*?(?:\$\d|[=(,] ?\?)[^'"`]{0,200})(["'`], ?)([[(].*)/.exec(line);
-  if (match === null) return hidePasswords(line);
-  const [, statement, comma, list] = match;
+  const [statement, comma = '', ...rest] = line.split(BEFORE_PARAMETERS);
+  const list = rest.join('');
   const parameters = namesSecret(statement)
     ? list.replaceAll(/(["'`])(?:\\.|(?!\1)[^\\])*\1/g, `$1${HIDDEN}$1`)
     : list;

@@ -14,14 +14,8 @@ import { WEIGHTS } from '../explore/weights.ts';
 import { targetInCommand } from '../run/checkout.ts';
 import { isClaimed } from '../run/checks/claims.ts';
 import { requiredParts } from '../run/checks/requirements.ts';
-import {
-  type NemesisPart,
-  ableFamilies,
-  hasLeader,
-  needsLeader,
-  parseNemesis,
-} from '../run/faults/nemesis-spec.ts';
-import { type Kind, findKind } from '../run/kind.ts';
+import { type NemesisPart, ableFamilies, needsLeader, parseNemesis } from '../run/faults/nemesis-spec.ts';
+import { type Kind, findKind, hasLeader } from '../run/kind.ts';
 import { findWorkload } from '../run/load-target.ts';
 import { rangesByWorkload } from '../run/search-options.ts';
 import { RUN_OPTIONS, type RunOptions, formatCommand } from './options.ts';
@@ -152,8 +146,8 @@ export function explainLeftOut({ space, runtime, values, kind }: PlannedSearch):
 function chooseFamilies({ testbed: { target, families }, runtime, nodes, values, kind }: Plan): Families {
   const { claims } = target;
   const { mayLoseData, search } = kind;
-  if (values.nemesis !== undefined)
-    return { parts: parseNemesis(values.nemesis, { families, runtime, nodes, target }) };
+  const environment = { families, runtime, nodes, target, hasLeader: hasLeader(target) };
+  if (values.nemesis !== undefined) return { parts: parseNemesis(values.nemesis, environment) };
   const hasNoClaims = claims.length === 0 && values.claims === undefined;
   const countClaims = (family: string): number =>
     claims.filter((claim) => isClaimed(claim, [family], values.claims)).length;
@@ -168,11 +162,11 @@ function chooseFamilies({ testbed: { target, families }, runtime, nodes, values,
     const kinds = supportedKinds(family, runtime.abilities)
       .filter((one) => !requiredAbilities(family, one).some((ability) => spares(ability, family.name)))
       .filter((one) => !isLone || !needsPeers(family, one))
-      .filter((one) => hasLeader(target) || !needsLeader(family, one));
+      .filter((one) => environment.hasLeader || !needsLeader(family, one));
     return kinds.length === 0 ? [] : [{ family, kinds }];
   });
   const usual = search?.hasDefaultFaults ? (target.nemesis ?? runtime.nemesis) : undefined;
-  const supported = usual === undefined ? able : parseNemesis(usual, { families, runtime, nodes, target });
+  const supported = usual === undefined ? able : parseNemesis(usual, environment);
   return {
     parts: supported.filter(({ family }) => countClaims(family.name) === claims.length),
     rareParts: supported.filter(

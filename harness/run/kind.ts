@@ -12,6 +12,7 @@ import { UsageError } from '../base/errors.ts';
 import type { JsonObject } from '../base/json.ts';
 import type { Routing } from '../client/worker.ts';
 import type { Runtime } from '../cluster/cluster.ts';
+import { listSettings } from '../external/operator.ts';
 import type { generateSchedule } from './faults/schedule.ts';
 import { generateStretches } from './faults/stretches.ts';
 import type { Target } from './target.ts';
@@ -145,6 +146,10 @@ export function findKind({ system }: Pick<Target, 'system'>, runtime?: Pick<Runt
   if (system === undefined) return PROGRAM;
   if (system.kind === 'maelstrom') return MAELSTROM;
   return runtime?.services === undefined ? SERVER : APPLICATION;
+}
+
+export function hasLeader(target: Pick<Target, 'system'>): boolean {
+  return findKind(target).reportsRoles === true || listSettings(target.system).some(({ leads }) => leads);
 }
 
 /** Throws a UsageError if the flag has a value, and does not apply to this kind of target. */

@@ -14,7 +14,6 @@ import {
 import { UsageError, didYouMean } from '../../base/errors.ts';
 import type { NodeId } from '../../node/program.ts';
 import { listMaintenance, listSettings } from '../../external/operator.ts';
-import { findKind } from '../kind.ts';
 import type { Target } from '../target.ts';
 
 /** A family of faults and the kinds to draw from. A kind may name the nodes to strike: `loss@leader`. */
@@ -30,6 +29,8 @@ export interface FaultEnvironment {
   readonly nodes: readonly NodeId[];
   /** If absent, the target's restrictions on faults are not checked. */
   readonly target?: Pick<Target, 'name' | 'membership' | 'system'>;
+  /** False if no node can say that it leads. */
+  readonly hasLeader?: boolean;
 }
 
 /** The family of that name. Throws a UsageError that lists the names. */
@@ -160,10 +161,6 @@ export function parseNemesis(text: string, environment: FaultEnvironment): Nemes
   return parts;
 }
 
-export function hasLeader(target: Pick<Target, 'system'>): boolean {
-  return findKind(target).reportsRoles === true || listSettings(target.system).some(({ leads }) => leads);
-}
-
 /** The nemesis would skip these faults if no node says that it leads, and their time would be lost. */
 export function needsLeader({ name }: FaultFamily, kind: string): boolean {
   return /^hunt:|leader|past-lease|split-vote/.test(`${name}:${kind}`);
@@ -176,12 +173,12 @@ function partOf(words: string, environment: FaultEnvironment): NemesisPart {
   if (text === undefined) {
     const kinds = supportedKinds(family, environment.runtime.abilities);
     requireAble(`--nemesis ${name}`, family, kinds.at(0) ?? Object.keys(family.kinds)[0], environment);
-    const { nodes, runtime, target } = environment;
+    const { nodes, runtime, hasLeader = true } = environment;
     // In the simulator, a seed keeps the faults that it has always had.
     if (runtime.simulates === true) return { family, kinds };
     const useful = kinds
       .filter((kind) => nodes.length > 1 || !needsPeers(family, kind))
-      .filter((kind) => target === undefined || hasLeader(target) || !needsLeader(family, kind));
+      .filter((kind) => hasLeader || !needsLeader(family, kind));
     // If none is left, the nemesis skips each fault and says why.
     return { family, kinds: useful.length > 0 ? useful : kinds };
   }

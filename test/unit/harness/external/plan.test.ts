@@ -9,6 +9,7 @@ import { splitbrain, temporaryDirectory } from '../../../support/e2e/cli.ts';
 
 const OPTIONS = { interval: '3s', concurrency: '2', timeLimit: '1s', operationTimeout: '1s' };
 const IMAGE = "service({ image: 'db', ports: ['client'] })";
+const WITH_LEADER = "service({ image: 'db', ports: ['client'], leads: () => true })";
 const BOTH = "service({ image: 'db', command: 'sh', ports: { client: 1 } })";
 const NODES = "nodes: { a: { client: 'a.invalid:1' } }";
 const KILL = 'faults: { kill: { do() {}, undo() {} } }';
@@ -57,7 +58,7 @@ describe('plan for an outside system', () => {
   });
 
   it('should plan no fault for a lone node that needs a second one', async () => {
-    const subject = await loadSubject(fileOf(IMAGE), {});
+    const subject = await loadSubject(fileOf(WITH_LEADER), {});
     const listKinds = (nodes) =>
       planTest(subject, { ...OPTIONS, nodes, nemesis: 'pause,scenario' }).nemesis.flatMap(
         ({ kinds }) => kinds,
@@ -65,6 +66,17 @@ describe('plan for an outside system', () => {
     for (const kind of ['past-lease', 'flapping-link', 'split-vote-storm'])
       assert.deepEqual([listKinds('1').includes(kind), listKinds('2').includes(kind)], [false, true], kind);
     assert.ok(listKinds('1').includes('rolling-restart'));
+  });
+
+  it('should plan faults of the leader only if the system can name one, or the user names them', async () => {
+    const listKinds = async (system, nemesis) => {
+      const subject = await loadSubject(fileOf(system), {});
+      return planTest(subject, { ...OPTIONS, nodes: '3', nemesis }).nemesis[0].kinds;
+    };
+    const always = ['one', 'minority', 'majority', 'all'];
+    assert.deepEqual(await listKinds(IMAGE, 'pause'), always);
+    assert.deepEqual(await listKinds(WITH_LEADER, 'pause'), [...always, 'leader', 'past-lease']);
+    assert.deepEqual(await listKinds(IMAGE, 'pause:leader'), ['leader']);
   });
 
   it('should grant a fault by target and runtime together', async () => {

@@ -102,6 +102,20 @@ describe("the framing of PostgreSQL's protocol", () => {
     ]);
   });
 
+  it('should hide the value of a secret setting, and of no other', () => {
+    const set = (...row) => [
+      extended('INSERT INTO setting VALUES ($1, $2)', ...row),
+      BOUND + done('INSERT 0 1', 'I'),
+    ];
+    assert.deepEqual(
+      converse(new PostgresFraming(), [...LOGIN, set('smtp_password', 'hunter2'), set('theme', 'dark')]),
+      [
+        'INSERT INTO setting VALUES ($1, $2) -- smtp_password, *** → INSERT 0 1 [commit]',
+        'INSERT INTO setting VALUES ($1, $2) -- theme, dark → INSERT 0 1 [commit]',
+      ],
+    );
+  });
+
   it('should give up on an encrypted connection', () => {
     assert.throws(() => converse(new PostgresFraming(), [[LOGIN[0][0], 'S']]), /encrypted/);
   });

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import type { Ability, Runtime } from '../../../../../harness/cluster/cluster.ts';
 import { UsageError } from '../../../../../harness/base/errors.ts';
-import { service } from '../../../../../harness/index.ts';
 import { parseNemesis } from '../../../../../harness/run/faults/nemesis-spec.ts';
 import { faults } from '../../../../../nemesis/index.ts';
 import { abilitiesNamed } from '../../../../support/fake-cluster.ts';
@@ -33,26 +32,6 @@ describe('parseNemesis', () => {
         ['kill', ['one', 'minority', 'majority', 'all', 'leader']],
       ],
     );
-  });
-
-  it('should let a family stand for faults of the leader only if the system can name one', () => {
-    const listKinds = (text, leads) => {
-      const system = service({ command: 'server', ports: ['http'], leads });
-      const environment = {
-        families: faults,
-        runtime: everything,
-        nodes: NODES,
-        target: { name: 'kv', system },
-      };
-      return parseNemesis(text, environment)[0].kinds;
-    };
-    const always = ['one', 'minority', 'majority', 'all'];
-    assert.deepEqual(listKinds('pause'), always);
-    assert.deepEqual(
-      listKinds('pause', () => true),
-      [...always, 'leader', 'past-lease'],
-    );
-    assert.deepEqual(listKinds('pause:leader'), ['leader']);
   });
 
   it('should return nothing for none', () => {
