@@ -45,6 +45,12 @@ interface Suspicion {
 const nameAnomaly = ({ severity, kind, origin }: Anomaly): string => [severity, kind, origin].join('\n');
 const isFailure = ({ anomaly }: Suspicion): boolean => anomaly.severity === 'failure';
 
+/** A race has stopped a request halfway, as a broken connection does. */
+function showsSameParts({ anomaly, pairs }: Suspicion, { anomaly: other }: Suspicion): boolean {
+  const isOfRequest = [...pairs.values()].some((requests) => requests.includes(other.origin));
+  return anomaly.kind === 'partial commit' && other.kind === 'commits in parts' && isOfRequest;
+}
+
 export class Findings {
   readonly #suspicions = new Map<string, Suspicion>();
   readonly #knowledge: Knowledge;
@@ -158,7 +164,8 @@ export class Findings {
     const earlier = ranked.slice(0, ranked.indexOf(suspicion));
     const cause =
       earlier.find(({ pairs }) => [...suspicion.pairs.keys()].every((pair) => pairs.has(pair))) ??
-      earlier.find(({ anomaly }) => nameAnomaly(anomaly) === suspicion.follows);
+      earlier.find(({ anomaly }) => nameAnomaly(anomaly) === suspicion.follows) ??
+      earlier.find((one) => showsSameParts(one, suspicion));
     return cause === undefined ? suspicion : this.#findCause(cause);
   }
 

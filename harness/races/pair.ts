@@ -85,7 +85,7 @@ async function attempt(
     tally.doubt(
       names,
       `${names.join(' and ')} both write \`${masked}\`, which differs between equal runs, so a race over it would ` +
-        `not show. Make it repeat in tests, or add ignore: [${JSON.stringify(masked)}] to the target`,
+        `not show. Make it repeat in tests, or add ignore: ['${masked}'] to the target`,
     );
 
   for (const [at, trial] of orders.entries())

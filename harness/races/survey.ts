@@ -48,8 +48,10 @@ export async function surveyRequests(names: readonly string[], context: SurveyCo
   const first = await runPasses(names, wasPatient ? unwatched : [], unwatched.length > 0, stage);
   const { wasSilent } = first;
   let { runs } = first;
+  const repeating = new Set<Trial[]>();
   const differences = first.runs.flatMap((own) => {
     const difference = noise.compare(own);
+    if (difference === undefined) repeating.add(own);
     return difference === undefined ? [] : `${own[0].requests[0]} does not repeat: ${difference}`;
   });
   const mayWorkLate = !wasSilent || (await hasStrayWrites(runs, stage, points));
@@ -65,7 +67,7 @@ export async function surveyRequests(names: readonly string[], context: SurveyCo
   }
   const survey: Survey = { alone: new Map(), obstacles: new Map() };
   for (const [at, name] of names.entries()) {
-    const found = await stabilize(name, runs[at], context);
+    const found = await stabilize(name, runs[at], repeating.has(runs[at]), context);
     const loss = typeof found === 'string' ? undefined : findLoss(first.runs[at][0], found, context);
     if (typeof found === 'string') survey.obstacles.set(name, found);
     else if (loss === undefined) {
@@ -117,6 +119,7 @@ async function runPasses(
 async function stabilize(
   name: string,
   runs: readonly Trial[],
+  isKnownToRepeat: boolean,
   context: SurveyContext,
 ): Promise<Trial | string> {
   const { stage, habits, noise, points } = context;
@@ -130,7 +133,7 @@ async function stabilize(
       `${name} changes data, but none of its writes could be read at the proxy. ` +
       'Make the application use the addresses that it is given, without TLS'
     );
-  if (noise.compare(runs) === undefined) return first;
+  if (isKnownToRepeat || noise.compare(runs) === undefined) return first;
   const care = { restarts: true, isPatient: habits.hasBackground };
   const restarted = await stage.run([name], { order: [0] }, care);
   const difference = await repeat(restarted, { order: [0] }, care, { stage, noise, isCacheRuledOut: true });

@@ -15,7 +15,9 @@ import {
   listMismatches,
   nameTable,
   pickRow,
+  toMismatch,
 } from './state.ts';
+import { hasMask } from './variation.ts';
 
 /** Stands for rows that come or go, among the columns that are updated. */
 const ROWS = '';
@@ -64,7 +66,7 @@ export class Bookkeeping {
 
   /** The state without the bookkeeping of these requests. */
   strip(state: State, requests: readonly string[]): State {
-    return state.filter((row) => !this.covers(listMismatches([row], [])[0], requests));
+    return state.filter((row) => !this.covers(toMismatch(row, undefined), requests));
   }
 
   /** Whether the run has changed anything but noise and bookkeeping. */
@@ -85,6 +87,17 @@ function listColumns(mismatch: Mismatch): readonly string[] {
 /** A rate limiter counts in a key that expires. */
 function isCounter(row: Row): boolean {
   return expires(row) && typeof row.after?.['value'] === 'number';
+}
+
+/** Bookkeeping adds an entry, or counts one up. It uses nothing up, and moves no amount. */
+export function isEntryOrCount({ found, expected, columns }: Mismatch): boolean {
+  if (found?.after === undefined || found.after === null) return false;
+  const { after, before, cells } = found;
+  const usual = expected === undefined ? before : expected.after;
+  return columns.every(
+    (column) =>
+      hasMask(cells.get(column) ?? '') || Number(after[column]) === Number(usual?.[column] ?? NaN) + 1,
+  );
 }
 
 export function writes({ service, footprint }: ObservedStatement, place: InTable): boolean {

@@ -3,7 +3,7 @@ import type { Anomaly } from '../../history/external/races.ts';
 import { type Observation, type ObservedStatement, isOk } from '../observation.ts';
 import { isPrelude, matchStatements } from './bookkeeping.ts';
 import { type Knowledge, isEmptyCache } from './comparison.ts';
-import { ONE_TRANSACTION } from './judge.ts';
+import { ONE_TRANSACTION } from './cause.ts';
 import { describeMismatch, locate, showRows, toLines } from './show.ts';
 import {
   type Mismatch,
@@ -15,6 +15,7 @@ import {
   listTables,
   nameTable,
   pickRow,
+  toMismatch,
 } from './state.ts';
 
 const OTHER_DATA = 'other data after an error';
@@ -99,7 +100,7 @@ function judgeFailure({ trial, found, expected, mismatches }: Broken, kept: Stat
   const extra = new Set(mismatches.filter((each) => each.expected === undefined).map(pickRow));
   const part = kept.find((row) => !extra.has(row) && !expires(row));
   if (lost === undefined || part === undefined) return [];
-  const [shown] = listMismatches([part], []);
+  const shown = toMismatch(part, undefined);
   const [did, but] = [describeMismatch(shown, found, []).did, describeMismatch(lost, found, expected).did];
   return [
     {

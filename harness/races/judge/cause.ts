@@ -3,6 +3,7 @@
  * leaves two gifts and two lines of an audit. So each difference gives a suspect, and the table that the requests have
  * read to make their decision comes first.
  */
+import { getOrInsert } from '../../base/collections.ts';
 import type { Anomaly } from '../../history/external/races.ts';
 import { type Observation, type ObservedStatement, isOk, listStatements } from '../observation.ts';
 import { reads, writes } from './bookkeeping.ts';
@@ -33,6 +34,11 @@ const REMEDIES = {
   'inconsistent data': (table) =>
     `Read and write ${table} in one transaction, and lock the rows that it depends on, or use SERIALIZABLE.`,
 } satisfies Record<string, (table: string) => string>;
+
+export const HANDLE_CONFLICT =
+  'Handle the conflict: retry after a deadlock or a serialization failure, and respond to a duplicate with a 4xx.';
+export const ONE_TRANSACTION =
+  'Write everything in one transaction. Make a call to another service safe to repeat, or use an outbox.';
 
 type Kind = keyof typeof REMEDIES;
 const KINDS = Object.keys(REMEDIES);
@@ -163,10 +169,11 @@ function classify(
 function classifyExtraRow(row: Row, { found, alone }: Evidence): Kind {
   const listValues = ({ cells }: Row): string => [...cells.values()].sort().join();
   // No unique constraint keeps A from depending on B while B depends on A.
-  const isMirror = (each: Row): boolean =>
-    each.text !== row.text && isSameTable(each, row) && listValues(each) === listValues(row);
-  if (found.some(isMirror)) return 'write skew';
-  const isCleared = alone.flat().some((each) => each.after === null && isSameTable(each, row));
+  const isMirror = (each: Row): boolean => each.text !== row.text && listValues(each) === listValues(row);
+  if (sample(found).some((each) => isSameTable(each, row) && isMirror(each))) return 'write skew';
+  const isCleared = alone.some((state) =>
+    state.some((each) => each.after === null && isSameTable(each, row)),
+  );
   return isCleared ? 'phantom row' : 'duplicate row';
 }
 
@@ -202,21 +209,26 @@ function classifyValues(mismatch: Mismatch, evidence: Evidence, isRefused: boole
 /** Whether one request has written the key of a row that only the other deletes. A foreign key would prevent that. */
 function refersToDeleted(row: Row, { found, alone }: Evidence): boolean {
   const values = new Set([...row.cells.keys()].map((column) => row.after?.[column]));
+  const deleted = sample(found).filter(
+    ({ after, key, before }) => after === null && key.length === 1 && values.has(before?.[key[0]]),
+  );
   const writers = alone.filter((state) =>
     state.some((each) => isSameTable(each, row) && each.after !== null),
   );
-  return sample(found).some(
-    ({ key, before, after, text }) =>
-      after === null &&
-      key.length === 1 &&
-      values.has(before?.[key[0]]) &&
-      writers.some((state) => !state.some((each) => each.text === text)),
-  );
+  return deleted.some(({ text }) => writers.some((state) => !state.some((each) => each.text === text)));
 }
+
+const samples = new WeakMap<object, (Row | Mismatch)[]>();
 
 /** A few of each table, since looking at one takes a pass over all rows. */
 function sample<Item extends Row | Mismatch>(items: readonly Item[]): Item[] {
-  return [...Map.groupBy(items, ({ table }) => table).values()].flatMap((all) => all.slice(0, SAMPLES_MAX));
+  const counts = new Map<string, number>();
+  return getOrInsert(samples, items, () =>
+    items.filter(({ table }) => {
+      counts.set(table, (counts.get(table) ?? 0) + 1);
+      return (counts.get(table) as number) <= SAMPLES_MAX;
+    }),
+  ) as Item[];
 }
 
 /** The table at which a request has failed. One that misses its row fails after a statement that has succeeded. */

@@ -5,7 +5,7 @@
 import { messageTemplate } from '../../history/failure-name.ts';
 import type { RequestOutcome } from '../../history/external/races.ts';
 import { type Observation, type SerialRuns, isOk, listStatements } from '../observation.ts';
-import { type Bookkeeping, findContest, isPrelude, writes } from './bookkeeping.ts';
+import { type Bookkeeping, findContest, isEntryOrCount, isPrelude, writes } from './bookkeeping.ts';
 import type { Evidence } from './cause.ts';
 import type { Noise } from './noise.ts';
 import {
@@ -65,7 +65,8 @@ export function compareWithSerial(
         (fitsAnother || writers.length > 0 || isOtherEntry(one)) && bookkeeping.covers(one, trial.requests);
       const isDoubtful =
         writers.length > 0
-          ? !writers.some(({ contest }) => contest.some((one) => writes(one, own[0])))
+          ? own.every(isEntryOrCount) &&
+            !writers.some(({ contest }) => contest.some((one) => writes(one, own[0])))
           : fitsAnother && isPrelude(own[0], trial, changed);
       return { left: own.filter((one) => !isKnown(one)), isDoubtful };
     });

@@ -5,15 +5,22 @@
  */
 import type { Anomaly } from '../../history/external/races.ts';
 import { type Observation, type SerialRuns, isOk, listStatements } from '../observation.ts';
-import { type Cause, type Evidence, findFailedTable, listCauses, nameCause, suggestRemedy } from './cause.ts';
+import {
+  type Cause,
+  type Evidence,
+  HANDLE_CONFLICT,
+  ONE_TRANSACTION,
+  findFailedTable,
+  listCauses,
+  nameCause,
+  suggestRemedy,
+} from './cause.ts';
 import { type Comparison, type Knowledge, compareWithSerial, isUsual } from './comparison.ts';
-import { HANDLE_CONFLICT, judgeErrors, judgeSuccesses } from './responses.ts';
+import { judgeErrors, judgeSuccesses } from './responses.ts';
 import { describeMismatch, describeOutcome, describePair, locate, showRows, toLines } from './show.ts';
 import { type Mismatch, isSameTable, measureDistance, nameTable, pickRow } from './state.ts';
 import { UNKNOWN } from './variation.ts';
 
-export const ONE_TRANSACTION =
-  'Write everything in one transaction. Make a call to another service safe to repeat, or use an outbox.';
 /** A table may have several races of these kinds, each in rows or columns of its own. */
 const SEPARATE = new Set<Cause['kind']>(['lost update', 'duplicate row']);
 
@@ -39,10 +46,13 @@ export function judgeSchedule(trial: Observation, runs: SerialRuns, knowledge: K
     trial.outcomes.every((one, at) => !isOk(one) || succeeded[at]),
   );
   if (fitting.length > 0 && explaining.length === 0) {
-    const strip = knowledge.bookkeeping.strip.bind(knowledge.bookkeeping);
-    const [found, ...alone] = [evidence.found, ...evidence.alone].map((state) =>
-      strip(state, trial.requests).filter((row) => !anomalies.some(({ table }) => table === row.table)),
-    );
+    const [found, ...alone] = [evidence.found, ...evidence.alone].map((state) => {
+      const own = knowledge.bookkeeping.strip(state, trial.requests);
+      // If there is nothing else, a counter is the data under test.
+      return (own.length > 0 ? own : state).filter(
+        (row) => !anomalies.some(({ table }) => table === row.table),
+      );
+    });
     anomalies.push(...judgeSuccesses({ ...evidence, found, alone }, anomalies.length > 0));
   }
   if (isRight && explaining.length > 0 && explaining.every(({ doubtful }) => doubtful.length > 0))

@@ -4,7 +4,7 @@
  * reported instead, since it shows a cache that has outlived the undo.
  */
 import { addTo, getOrInsert } from '../../base/collections.ts';
-import { type Json, canonical } from '../../base/json.ts';
+import { type Json, canonical, equal } from '../../base/json.ts';
 import type { Change } from '../../external/databases/change.ts';
 import type { Observation } from '../observation.ts';
 import { Ignored } from './ignored.ts';
@@ -80,17 +80,12 @@ export class Noise {
 
   /** The states of runs from one starting state, all without the noise of the first one's requests. */
   mask(runs: readonly Observation[]): State[] {
-    const scopes = this.#listScopes(runs[0].requests);
-    return runs.map((run) =>
-      getOrInsert(
-        getOrInsert(this.#states, run, () => new Map<string, State>()),
-        nameScope(runs[0].requests),
-        () =>
-          this.#listChanges(run)
-            .flatMap((change) => maskChange(change, run, scopes) ?? [])
-            .sort((a, b) => (a.text < b.text ? -1 : Number(a.text > b.text))),
-      ),
-    );
+    const { requests } = runs[0];
+    const scopes = this.#listScopes(requests);
+    return runs.map((run) => {
+      const states = getOrInsert(this.#states, run, () => new Map<string, State>());
+      return getOrInsert(states, nameScope(requests), () => maskRun(this.#listChanges(run), run, scopes));
+    });
   }
 
   #listScopes(requests: readonly string[]): Places[] {
@@ -110,7 +105,10 @@ export class Noise {
     const scopes = this.#listScopes(requests);
     const cells = runs.map((run) => groupCells(this.#listChanges(run)));
     for (const [cell, { change, column }] of cells[0]) {
-      const paths = cells.map((each) => groupTexts(each.get(cell)?.values ?? []));
+      const values = cells.map((each) => each.get(cell)?.values ?? []);
+      const isConstant = values.every((each) => equal(each, values[0]));
+      if (isConstant && !scopes.some((places) => places.has(cell))) continue;
+      const paths = values.map(groupTexts);
       for (const path of paths[0].keys()) {
         const samples = runs.map(({ span }, at) => ({ texts: paths[at].get(path) ?? [], span }));
         const variation = own.get(cell)?.get(path) ?? new Variation();
@@ -131,9 +129,10 @@ function groupCells(
 ): Map<string, { change: Change; column: string; values: Json[] }> {
   const cells = new Map<string, { change: Change; column: string; values: Json[] }>();
   for (const [row, alike] of Map.groupBy(changes, nameRow))
-    for (const change of alike)
-      for (const [column, value] of Object.entries(change.after ?? {}))
-        getOrInsert(cells, row + column, () => ({ change, column, values: [] })).values.push(value);
+    for (const column of new Set(alike.flatMap(({ after }) => Object.keys(after ?? {})))) {
+      const values = alike.map(({ after }) => after?.[column] ?? null);
+      cells.set(row + column, { change: alike[0], column, values });
+    }
   return cells;
 }
 
@@ -155,32 +154,57 @@ function joinUpdate(rows: Change[]): Change[] {
   return isUpdate ? [{ ...gone, after: come.after }] : rows;
 }
 
-/** Undefined if the change is nothing but noise. */
-function maskChange(change: Change, run: Observation, scopes: readonly Places[]): Row | undefined {
-  const { service, table, key, before, after } = change;
-  const row = nameRow(change);
-  const cells = new Map<string, string>();
-  for (const [column, value] of Object.entries(after ?? {})) {
-    const was = before?.[column];
-    if (was === value) continue;
-    const noisy = scopes.flatMap((places) => places.get(row + column) ?? []);
-    // A recording is read before any noise has been learned.
-    if (was !== undefined && isTouch(was, value, run.span, noisy.length > 0 || run.requests.length === 0))
-      continue;
-    const mask = (text: string, path: string): string =>
-      Variation.mask(
-        noisy.flatMap((paths) => paths.get(path) ?? []),
-        text,
-        run.span,
+function maskRun(changes: readonly Change[], run: Observation, scopes: readonly Places[]): State {
+  const rows = [...Map.groupBy(changes, nameRow)].flatMap(([row, alike]) => {
+    const masks = new Map<string, CellMask>();
+    const findMask = (column: string): CellMask =>
+      getOrInsert(masks, column, () =>
+        createMask(
+          scopes.flatMap((places) => places.get(row + column) ?? []),
+          run,
+        ),
       );
-    cells.set(column, renderValue(value, mask));
+    return alike.flatMap((change) => maskChange(change, findMask) ?? []);
+  });
+  return rows.sort((a, b) => (a.text < b.text ? -1 : Number(a.text > b.text)));
+}
+
+/** Returns undefined if the value has not changed. `before` is absent in a new row. */
+type CellMask = (value: Json, before: Json | undefined) => string | undefined;
+
+function createMask(noisy: readonly Map<string, Variation>[], { requests, span }: Observation): CellMask {
+  const byPath = new Map<string, (text: string) => string>();
+  const mask = (text: string, path: string): string =>
+    getOrInsert(byPath, path, () =>
+      Variation.createMask(
+        noisy.flatMap((paths) => paths.get(path) ?? []),
+        span,
+      ),
+    )(text);
+  // A recording is read before any noise has been learned.
+  const mayLieAhead = noisy.length > 0 || requests.length === 0;
+  return (value, before) =>
+    before === value || (before !== undefined && isTouch(before, value, span, mayLieAhead))
+      ? undefined
+      : renderValue(value, mask);
+}
+
+/** Undefined if the change is nothing but noise. */
+function maskChange(change: Change, findMask: (column: string) => CellMask): Row | undefined {
+  const { service, table, key, before, after } = change;
+  const cells = new Map<string, string>();
+  let written = after === null ? 'deleted' : '';
+  for (const column in after) {
+    const masked = findMask(column)(after[column], before?.[column]);
+    if (masked === undefined) continue;
+    cells.set(column, masked);
+    written += `\0${column}\0${masked}`;
   }
   if (before !== null && after !== null && cells.size === 0) return undefined;
   const values = key.map((column) => (before === null ? (cells.get(column) ?? '') : before[column]));
-  const isGenerated = before === null && (key.length === 0 || hasMask(canonical(values)));
+  const isGenerated = before === null && (key.length === 0 || (values as string[]).some(hasMask));
   const id = isGenerated ? undefined : canonical(key.length === 0 ? before : values);
-  const text = JSON.stringify([service, table, id, after && [...cells]]);
-  return { service, table, key, before, after, id, cells, text };
+  return { service, table, key, before, after, id, cells, text: [nameTable(change), id, written].join('\0') };
 }
 
 /**

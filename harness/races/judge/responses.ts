@@ -1,15 +1,12 @@
 /** Judges what the requests have responded, once their data has been compared (judge.ts). */
 import type { Anomaly } from '../../history/external/races.ts';
 import { type Observation, isOk, listStatements } from '../observation.ts';
-import { type Evidence, findFailedTable, formatOrigin, listCauses } from './cause.ts';
+import { type Evidence, HANDLE_CONFLICT, findFailedTable, formatOrigin, listCauses } from './cause.ts';
 import { isUsual, listSerialOutcomes } from './comparison.ts';
-import { describeOutcome, describePair, toLines } from './show.ts';
-import { type Row, isSameState } from './state.ts';
+import { describeMismatch, describeOutcome, describePair, locate, toLines } from './show.ts';
+import { type Row, isSameState, isSameTable, toMismatch } from './state.ts';
 import { FRESH, UNKNOWN } from './variation.ts';
 import { WORD, isNumber, isTime } from './words.ts';
-
-export const HANDLE_CONFLICT =
-  'Handle the conflict: retry after a deadlock or a serialization failure, and respond to a duplicate with a 4xx.';
 
 /**
  * For a trial whose data is that of an order in which one of its successes is a refusal.
@@ -21,22 +18,23 @@ export function judgeSuccesses(evidence: Evidence, isExplained: boolean): Anomal
   const { trial, found } = evidence;
   const winners = trial.requests.filter((_, at) => isOk(trial.outcomes[at]));
   const cause = listCauses(evidence, []).at(0);
-  if ((isExplained && cause === undefined) || (winners.length === 2 && didTheSame(evidence))) return [];
+  const row = cause?.row ?? (isExplained ? undefined : [...found, ...evidence.alone.flat()].at(0));
+  if (row === undefined || (winners.length === 2 && didTheSame(evidence))) return [];
   const [claim, loser] =
     winners.length === 2 ? ['both succeeded', 'one'] : [`let ${winners[0]} succeed`, 'it'];
-  const row = cause?.row ?? found.at(0);
-  const origin = row === undefined ? winners.toSorted()[0] : formatOrigin(cause ?? { row });
-  const data = row === undefined ? 'the data of' : `\`${origin}\` as after`;
+  const left = found.find((each) => each.id === row.id && isSameTable(each, row));
+  const shown = left === undefined ? toMismatch(undefined, row) : toMismatch(left, undefined);
+  const { did } = describeMismatch(shown, found, [], cause?.column);
   return [
     {
       severity: 'failure',
       kind: 'unexplained success',
-      origin,
-      sentence: `${describePair(trial)} ${claim}, but left ${data} an order in which ${loser} does not`,
+      origin: formatOrigin(cause ?? { row }),
+      sentence: `${describePair(trial)} ${claim}, but ${did}; one after the other, they do so only if ${loser} does not`,
       remedy:
         'If only one may succeed, write with a condition (UPDATE … WHERE), and refuse if that changed no row.',
       rows: [],
-      ...(row && { table: row.table }),
+      ...locate(shown),
     },
   ];
 }

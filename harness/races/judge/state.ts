@@ -93,7 +93,7 @@ function subtract(rows: State, others: State): Row[] {
   return rows.filter((row) => left.get(row.text)?.pop() === undefined);
 }
 
-function toMismatch(found: Row | undefined, expected: Row | undefined): Mismatch {
+export function toMismatch(found: Row | undefined, expected: Row | undefined): Mismatch {
   const { service, table, before } = pickRow({ found, expected });
   const exists = [found, expected].every((row) => (row === undefined ? before : row.after) !== null);
   return { service, table, found, expected, columns: exists ? listColumns(found, expected) : [] };

@@ -83,17 +83,23 @@ export class Variation {
   }
 
   /** Even without a variation the present is masked, because two runs often get the same second by chance. */
-  static mask(variations: readonly Variation[], text: string, span: Span): string {
-    const maskAt = (position: number, word: string): string | undefined => {
-      const all = variations.flatMap((one) => one.#positions.get(position) ?? []);
-      const time = position === WHOLE ? undefined : parseTime(word);
-      if (time !== undefined) return maskTime(time, span, all);
-      const votes = all.flatMap(({ agreed }) => agreed.get(word) ?? []);
-      if (votes.length > 0 && votes.every(Boolean)) return undefined;
-      return all.find(({ mask }) => mask === UNKNOWN)?.mask ?? all.find(({ mask }) => mask)?.mask;
+  static createMask(variations: readonly Variation[], span: Span): (text: string) => string {
+    const listAt = (position: number): Varying[] =>
+      variations.flatMap((one) => one.#positions.get(position) ?? []);
+    const whole = listAt(WHOLE);
+    const positions: Varying[][] = [];
+    const maskAt = (position: number, word: string): string => {
+      const all = (positions[position] ??= listAt(position));
+      const time = parseTime(word);
+      return (time === undefined ? maskWord(word, all) : maskTime(time, span, all)) ?? word;
     };
-    let position = 0;
-    return maskAt(WHOLE, text) ?? text.replaceAll(WORD, (word) => maskAt(position++, word) ?? word);
+    return (text) => {
+      let position = 0;
+      return (
+        maskWord(text, whole) ??
+        (isNumber(text) ? maskAt(0, text) : text.replaceAll(WORD, (word) => maskAt(position++, word)))
+      );
+    };
   }
 
   #learnTimes(position: number, times: readonly string[][], spans: readonly Span[]): void {
@@ -123,6 +129,12 @@ export class Variation {
 
 export function isPresent(time: number, [begunMs, endedMs]: Span): boolean {
   return time > begunMs - SECOND_MS && time < endedMs + SECOND_MS;
+}
+
+function maskWord(word: string, all: readonly Varying[]): string | undefined {
+  const votes = all.map(({ agreed }) => agreed.get(word));
+  if (votes.includes(true) && !votes.includes(false)) return undefined;
+  return (all.find(({ mask }) => mask === UNKNOWN) ?? all.find(({ mask }) => mask))?.mask;
 }
 
 function maskTime(time: number, span: Span, all: readonly Varying[]): string | undefined {

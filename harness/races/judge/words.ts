@@ -25,12 +25,19 @@ export function looksRandom(word: string): boolean {
   return isNumber(word) ? /^-?\d{10}/.test(word) : word.length >= 6 && IRREGULAR.test(word);
 }
 
+/** All rows of a large write tend to have one time. */
+let last: { readonly word: string; readonly time: number } | undefined;
+
 /** Milliseconds since 1970, if the word is a time. */
 export function parseTime(word: string): number | undefined {
-  if (WHOLE_TIME.test(word)) return Date.parse(word[2] === ':' ? `1970-01-01T${word}` : word);
-  if (word.length < 10 || !isNumber(word)) return undefined;
-  const now = Date.now();
-  return UNITS_MS.map((unit) => Number(word) * unit).find((ms) => Math.abs(ms - now) < EPOCH_RANGE_MS);
+  if (word === last?.word) return last.time;
+  if (isNumber(word)) {
+    const times = word.length < 10 ? [] : UNITS_MS.map((unit) => Number(word) * unit);
+    return times.find((ms) => Math.abs(ms - Date.now()) < EPOCH_RANGE_MS);
+  }
+  if (!WHOLE_TIME.test(word)) return undefined;
+  last = { word, time: Date.parse(word[2] === ':' ? `1970-01-01T${word}` : word) };
+  return last.time;
 }
 
 export const isTime = (word: string): boolean => parseTime(word) !== undefined;
@@ -47,7 +54,7 @@ export function openJson(value: Json): Json {
 }
 
 export function splitWords(text: string): string[] {
-  return text.match(WORD) ?? [];
+  return isNumber(text) ? [text] : (text.match(WORD) ?? []);
 }
 
 /**
