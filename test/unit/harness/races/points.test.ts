@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict';
 import { findReading } from '../../../../harness/external/statements/decode.ts';
 import { Steering } from '../../../../harness/external/statements/steering.ts';
+import { findFootprint } from '../../../../harness/races/footprint.ts';
 import { Noise } from '../../../../harness/races/judge/noise.ts';
 import { Points } from '../../../../harness/races/points.ts';
+import { NOW, run as observe } from './judge/runs.ts';
 
 const schema = {
   tables: { post: [], comment: ['post'], wallet: [], token: [], Ledger: [], audited: [] },
@@ -11,27 +13,33 @@ const schema = {
   triggered: ['audited'],
 };
 
-/** A serial run of two requests. A statement is SQL, or a command of Redis after `redis `. */
+/** A serial run of two requests. A statement is SQL, or a command of Redis after `redis `, and may end with ` => outcome`. */
 function runOf(requests, changes = []) {
   const steerings = { db: new Steering('postgres'), cache: new Steering('redis') };
   const connection = { isInTransaction: false };
   let continues = false;
   let count = 0;
   const sent = requests.flatMap((texts, by) =>
-    texts.map((source) => {
+    texts.map((line) => {
+      const [source, outcome = 'ok'] = line.split(' => ');
       const [service, wire] = source.startsWith('redis ') ? ['cache', 'redis'] : ['db', 'postgres'];
-      const statement = { text: source.replace(/^redis /, ''), outcome: 'ok', connection: 1, continues };
-      const reading = findReading(statement, wire);
-      steerings[service].begin(statement, { reading, source, port: 1, bytes: [count, ++count] }, connection);
+      const statement = { text: source.replace(/^redis /, ''), outcome, connection: 1, continues };
+      const reading = { ...findReading(statement, wire), ...(source.endsWith('…') && { isPartial: true }) };
+      steerings[service].begin(
+        statement,
+        { reading, source, backend: wire === 'redis' ? undefined : 1, bytes: [count, ++count] },
+        connection,
+      );
       steerings[service].end(statement);
       continues = source === 'BEGIN' || (continues && source !== 'COMMIT');
-      return { ...steerings[service].take().statements[0], service, wire, by, isLate: false };
+      const traced = { ...steerings[service].take().statements[0], service, wire, by, isLate: false };
+      return { ...traced, footprint: findFootprint(traced, service === 'db' ? schema : undefined) };
     }),
   );
-  return { requests: ['a', 'b'], outcomes: [{ type: 'ok' }, { type: 'ok' }], changes, statements: [], sent };
+  return { ...observe('a:ok b:ok', changes), sent };
 }
 
-const points = new Points(new Map([['db', { schema }]]), new Noise());
+const points = new Points(new Noise());
 const show = ({ template, occurrence, isInside }) =>
   `${isInside ? 'inside ' : ''}${template.split(' ', 1)[0]} ${occurrence}`;
 function listHolds(held, other, changes) {
@@ -57,6 +65,29 @@ describe('the points at which a request is held', () => {
     assert.deepEqual(points.listHolds([runOf([[read, write], [read]], deposited)], 0).map(show), [
       'update 1',
     ]);
+  });
+
+  it('should lie before a later read whose result the other request changes, and before no other read', () => {
+    const view = (post, wallet) => [`SELECT * FROM post => ${post}`, `${read} => ${wallet}`];
+    const drop = ['WITH gone AS (DELETE FROM post) DELETE FROM wallet'];
+    const changes = [...changed('post', { id: 1 }, null), ...changed('wallet', { id: 7 }, null)];
+    const list = (later) =>
+      points.listHolds([runOf([view(1, 1), drop], changes), runOf([later, drop], changes)], 0);
+    assert.deepEqual(list(view(0, 0)).map(show), ['select 1']);
+    assert.deepEqual(list(view(0, 0).slice(0, 1)).map(show), ['select 1']);
+    assert.deepEqual([list(view(0, 1)), list(view(1, 0))], [[], []]);
+  });
+
+  it('should be none in a table that the target ignores', () => {
+    const both = runOf(
+      [
+        [read, write],
+        [read, write],
+      ],
+      deposited,
+    );
+    assert.deepEqual(new Points(new Noise(['wallet'])).listHolds([both], 0), []);
+    assert.equal(new Points(new Noise(['wallet.seen'])).listHolds([both], 0).length, 1);
   });
 
   it('should not depend on the names of savepoints', () => {
@@ -110,9 +141,9 @@ describe('the points at which a request is held', () => {
   it('should leave out a table that every request only touches, but not a guard or a change', () => {
     const touch = ['SELECT * FROM token', 'UPDATE token SET used = $1'];
     const use = (before, after) => changed('token', { id: 1, used: before }, { id: 1, used: after });
-    const times = use('2026-01-01T10:00:00Z', '2026-01-01T10:00:07Z');
+    const times = use('2026-01-01T10:00:00Z', new Date(NOW).toISOString());
     const list = (changes, last) => {
-      const own = new Points(new Map([['db', { schema }]]), new Noise());
+      const own = new Points(new Noise());
       own.learnCommonUpdates([...Array(9).fill(touch), last].map((texts) => runOf([texts])));
       return own.listHolds([runOf([touch, touch], changes)], 0).map(show);
     };

@@ -1,18 +1,10 @@
 import assert from 'node:assert/strict';
 import { createRandom } from '../../../../../harness/base/random.ts';
-import { judgeBreak, judgeSchedule } from '../../../../../harness/races/judge/judge.ts';
-import { Noise } from '../../../../../harness/races/judge/noise.ts';
-import { call, insert, remove, run, setKey, update } from './runs.ts';
+import { findMaskedContest } from '../../../../../harness/races/judge/judge.ts';
 import { sized } from '../../../../support/size.ts';
+import { NOW, call, createKnowledge, insert, judgeAll, name, remove, run, setKey, update } from './runs.ts';
 
-/** Each serial run is a function, so that it can be repeated with fresh ids. */
-function judge(trial, orders, first, second = first) {
-  const noise = new Noise();
-  for (const make of [...orders, first, second]) assert.equal(noise.compare(make(), make()), undefined);
-  return judgeSchedule(trial, { orders: orders.map((make) => make()), alone: [first(), second()] }, noise);
-}
-
-const name = (anomaly) => anomaly && `${anomaly.severity}: ${anomaly.kind} [${anomaly.origin}]`;
+const judge = (...runs) => judgeAll(...runs).at(0);
 const balance = (value) => update('account', { balance: 100 }, { balance: value });
 const BOTH = 'a:ok a:ok';
 const ONE = 'a:ok a:refused';
@@ -132,10 +124,94 @@ describe('judgeSchedule', () => {
     );
   });
 
-  it('should warn about a success that the data does not explain, whichever request won', () => {
+  it('should fail a success that the data does not explain, whichever request won', () => {
     const write = () => [update('voucher', { used: false }, { used: true })];
-    assert.equal(name(judgeOnce(run(BOTH, write()), write)), 'warning: unexplained success [voucher.used]');
+    const trial = run(BOTH, write(), [], { results: ['"code 1"', '"code 2"'] });
+    assert.equal(name(judgeOnce(trial, write)), 'failure: unexplained success [voucher.used]');
     assert.equal(judgeOnce(run('a:refused a:ok', write()), write), undefined);
+  });
+
+  it('should accept two successes that have done and returned the same, unless they take an amount', () => {
+    const judgeBoth = (write) => name(judgeOnce(run(BOTH, write()), write));
+    assert.equal(
+      judgeBoth(() => [remove('login')]),
+      undefined,
+    );
+    assert.equal(
+      judgeBoth(() => [update('user', { state: 'new' }, { state: 'verified' })]),
+      undefined,
+    );
+    assert.equal(
+      judgeBoth(() => [balance(40)]),
+      'failure: unexplained success [account.balance]',
+    );
+    const reset = () => [update('user', { hash: 'old' }, { hash: `h${insert('').after.id}` })];
+    assert.equal(judgeBoth(reset), 'failure: unexplained success [user.hash]');
+  });
+
+  it('should fail two users who have both got the one seat, and name its value', () => {
+    const book = (owner) => [update('seat', { owner: null }, { owner })];
+    const orders = [() => run('a:ok b:refused', book('ann')), () => run('a:refused b:ok', book('bob'))];
+    const alone = [() => run('a:ok', book('ann')), () => run('b:ok', book('bob'))];
+    const anomaly = judge(run('a:ok b:ok', book('ann')), orders, ...alone);
+    assert.match(anomaly.sentence, /both succeeded, but left `seat.owner` at "ann"/);
+    assert.equal(judge(run('a:ok b:refused', book('ann')), orders, ...alone), undefined);
+  });
+
+  it('should warn about an error of the database that only a race turns into a refusal', () => {
+    const write = () => [insert('pref')];
+    const trial = run('a:refused a:ok', write(), [[0, 'INSERT INTO pref VALUES (1)', 'error: duplicate']]);
+    const anomaly = judge(trial, [() => run(BOTH, write())], () => run('a:ok', write()));
+    assert.equal(name(anomaly), 'warning: concurrent refusal [pref]');
+    assert.equal(judgeOnce(trial, write), undefined);
+  });
+
+  it('should give each wrong table a finding, and none to a table that is right or ignored', () => {
+    const clicks = (count) => update('stats', { clicks: 0 }, { clicks: count });
+    const list = (changes, ignore) => {
+      const alone = () => run('a:ok', [clicks(1), balance(90)]);
+      const orders = [() => run(BOTH, [clicks(2), balance(80)])];
+      return judgeAll(run(BOTH, changes), orders, alone, alone, createKnowledge(ignore)).map(
+        (one) => one.ignore,
+      );
+    };
+    assert.deepEqual(list([clicks(1), balance(90)]), ['account.balance', 'stats.clicks']);
+    assert.deepEqual(list([clicks(1), balance(80)]), ['stats.clicks']);
+    for (const entry of ['stats', 'stats.clicks', 'st*'])
+      assert.deepEqual(list([clicks(1), balance(90)], [entry]), ['account.balance']);
+  });
+
+  it('should not let a wrong table hide that two others fit different orders', () => {
+    const write = (x, y, clicks) => [
+      update('x', { by: '' }, { by: x }),
+      update('y', { by: '' }, { by: y }),
+      update('stats', { clicks: 0 }, { clicks }),
+    ];
+    const orders = ['a', 'b'].map((last) => () => run('a:ok b:ok', write(last, last, 2)));
+    const alone = ['a', 'b'].map((own) => () => run(`${own}:ok`, write(own, own, 1)));
+    const list = (...values) => judgeAll(run('a:ok b:ok', write(...values)), orders, ...alone).map(name);
+    assert.deepEqual(list('a', 'b', 1), [
+      'failure: lost update [stats.clicks]',
+      'failure: lost update [y.by]',
+    ]);
+    assert.deepEqual(list('b', 'b', 1), ['failure: lost update [stats.clicks]']);
+  });
+
+  it('should keep the names that releases gave to a duplicate with a rank, and to a stale check', () => {
+    const shelf = (place) => update('shelf', { place: 1 }, { place });
+    const milk = () => insert('shelf', { place: 1 });
+    const duplicate = judgeOnce(run(BOTH, [shelf(3), milk(), milk()]), () => [shelf(2), milk()]);
+    assert.equal(name(duplicate), 'failure: duplicate row [shelf]');
+    assert.deepEqual(duplicate.formerNames, [{ kind: 'limit exceeded', origin: 'shelf.place' }]);
+
+    const list = (after) => [update('list', { closed: null, state: 'open', size: 0 }, after)];
+    const [added, closed] = [{ size: 1 }, { closed: new Date(NOW).toISOString(), state: 'closed' }];
+    const orders = [() => run('a:ok b:ok', list(added))];
+    const alone = [() => run('a:ok', list(added)), () => run('b:ok', list(closed))];
+    const stale = judge(run('a:ok b:ok', list({ ...added, ...closed })), orders, ...alone);
+    assert.equal(name(stale), 'failure: stale check [list]');
+    assert.deepEqual(stale.formerNames, [{ kind: 'lost update', origin: 'list' }]);
+    assert.match(stale.sentence, /`list.state` at "closed"/);
   });
 
   it('should tell a duplicate from an exceeded limit', () => {
@@ -206,6 +282,28 @@ describe('judgeSchedule', () => {
     assert.equal(name(anomaly), 'failure: orphaned row [comment]');
   });
 
+  it('should not take a count for the key of a deleted row', () => {
+    const count = (posts) => update('blog', { posts: 0 }, { posts });
+    const orders = [() => run('a:ok b:ok', [remove('post')])];
+    const alone = [() => run('a:ok', [count(1)]), () => run('b:ok', [count(-1), remove('post')])];
+    assert.equal(
+      name(judge(run('a:ok b:ok', [count(1), remove('post')]), orders, ...alone)),
+      'failure: lost update [blog.posts]',
+    );
+  });
+
+  it('should accept an empty cache, but not a stale one', () => {
+    for (const expires of [true, false]) {
+      const cached = (price) =>
+        price === undefined ? [] : [setKey('price:*', 'price:1', `${price} euros`, expires)];
+      const write = (sold, price) => [insert('sale', { sold }), ...cached(price)];
+      const orders = [() => run('a:ok b:ok', write(10)), () => run('a:ok b:ok', write(12, 12))];
+      const alone = [() => run('a:ok', write(10, 10)), () => run('b:ok')];
+      assert.equal(judge(run('a:ok b:ok', write(12)), orders, ...alone), undefined);
+      assert.equal(judge(run('a:ok b:ok', write(10, 10)), orders, ...alone).table, 'price:*');
+    }
+  });
+
   it('should give a lost update in Redis a remedy of Redis', () => {
     const cart = (...items) => [setKey('cart:*', 'cart:7', JSON.stringify(items))];
     const anomaly = judge(run(BOTH, cart('tea')), [() => run(BOTH, cart('tea', 'tea'))], () =>
@@ -236,7 +334,7 @@ describe('judgeSchedule', () => {
     for (let seed = 0; seed < sized({ quick: 20, full: 100 }); seed++) {
       const random = createRandom(seed);
       const token = () => `7f${Array.from({ length: 30 }, () => random.int(16).toString(16)).join('')}`;
-      const time = () => new Date(1e12 + random.int(1e6)).toISOString();
+      const time = () => new Date(NOW + random.int(1000)).toISOString();
       const plan = Array.from({ length: 1 + random.int(6) }, (_, id) => ({
         id,
         shape: random.int(4),
@@ -259,37 +357,34 @@ describe('judgeSchedule', () => {
   });
 });
 
-describe('judgeBreak', () => {
-  const cached = setKey('cache:*', 'cache:1', 'x', true);
-  const all = () => [balance(90), insert('payment'), cached];
-  function judgeBroken(outcome, changes) {
-    const noise = new Noise();
-    noise.compare(run('pay:ok', all()), run('pay:ok', all()));
-    return judgeBreak(run(`pay:${outcome}`, changes), run('pay:ok', all()), noise);
-  }
+describe('findMaskedContest', () => {
+  const charge = (request, id, amount) =>
+    run(`${request}:ok`, [
+      { ...balance(amount), before: { id, balance: 100 }, after: { id, balance: amount } },
+    ]);
 
-  it('should accept all or nothing', () => {
-    assert.equal(judgeBroken('ok', all()), undefined);
-    assert.equal(judgeBroken('failed', all()), undefined);
-    assert.equal(judgeBroken('failed', []), undefined);
+  it('should name a value that both requests write and that does not repeat, but not one in another row', () => {
+    const knowledge = createKnowledge();
     assert.equal(
-      judgeBroken('failed', [cached, setKey('lock', 'lock', '1', true), insert('error')]),
+      knowledge.noise.compare([charge('rent', 2, 99.5), charge('rent', 2, 99.3)], true),
       undefined,
     );
+    const find = (id) => {
+      const alone = [charge('rent', 2, 99.1), charge('pay', id, 90)];
+      return findMaskedContest({ orders: [run('rent:ok pay:ok')], alone }, knowledge);
+    };
+    assert.equal(find(2), 'account.balance');
+    assert.equal(find(1), undefined);
   });
 
-  it('should fail a success whose row or update is missing', () => {
-    assert.equal(name(judgeBroken('ok', [balance(90), cached])), 'failure: lost write [payment]');
-    assert.equal(name(judgeBroken('ok', [insert('payment'), cached])), 'failure: lost write [account]');
-  });
-
-  it('should only warn about a success with other data, or without a key that expires', () => {
-    for (const changes of [all().slice(0, 2), [...all(), insert('payment')], all().with(0, balance(80))])
-      assert.equal(judgeBroken('ok', changes).severity, 'warning');
-  });
-
-  it('should warn about a request that commits in parts, under one name', () => {
-    for (const part of [balance(90), insert('payment')])
-      assert.equal(name(judgeBroken('failed', [part])), 'warning: commits in parts [pay]');
+  it('should name a column that both requests share with a timer, but not another one of its table', () => {
+    const knowledge = createKnowledge();
+    knowledge.noise.learnTimers([update('account', { balance: 100 }, { balance: 101 })]);
+    const find = (change) => {
+      const alone = run('pay:ok', [change], [[0, 'UPDATE account SET x = 1']]);
+      return findMaskedContest({ orders: [run('pay:ok pay:ok')], alone: [alone, alone] }, knowledge);
+    };
+    assert.equal(find(balance(90)), 'account');
+    assert.equal(find(update('account', { points: 0 }, { points: 1 })), undefined);
   });
 });

@@ -1,107 +1,166 @@
 import assert from 'node:assert/strict';
 import { createRandom } from '../../../../../harness/base/random.ts';
 import { Noise } from '../../../../../harness/races/judge/noise.ts';
-import { insert, nextId, run, setKey, update } from './runs.ts';
+import { isSameState } from '../../../../../harness/races/judge/state.ts';
+import { NOW, insert, nextId, run, setKey, update } from './runs.ts';
 
 const alone = (...changes) => run('pay:ok', changes);
 const write = (value) => alone(insert('note', { value }));
 const edit = (before, value) => alone(update('note', { value: before }, { value }));
+const compare = (noise, first, again, isCacheRuledOut) => noise.compare([first, again], isCacheRuledOut);
+const isAlike = (noise, ...runs) => isSameState(...noise.mask(runs));
+const at = (offsetMs) => new Date(NOW + offsetMs).toISOString();
 const TOKENS = ['k3J9xQ2mZ8pL', 'Zq81LmN0a7Rt', 'p0Wd7Yh2Kc5V', 'B6nT4sX9eG1u'];
 
 describe('Noise', () => {
   it('should learn ids, tokens and times, and name their columns', () => {
     const noise = new Noise();
-    const [first, again] = [0, 1].map((at) =>
-      alone(insert('login', { token: TOKENS[at], at: `2020-01-01T10:00:0${at}Z`, name: 'ann' })),
+    const [first, again] = [0, 1].map((n) =>
+      alone(insert('login', { token: TOKENS[n], at: at(n), name: 'ann' })),
     );
-    assert.equal(noise.compare(first, again), undefined);
+    assert.equal(compare(noise, first, again), undefined);
     assert.deepEqual(noise.columns, ['login.at', 'login.id', 'login.token']);
   });
 
   it('should report a cached balance, and learn it only when told that any number may be noise', () => {
     const noise = new Noise();
     const said = 'it left `note.value` at 9000, and then 8000';
-    assert.equal(noise.compare(edit(10_000, 9000), edit(10_000, 8000)), said);
-    assert.equal(noise.compare(edit(10_000, 9000), edit(10_000, 8000)), said);
-    assert.equal(noise.compare(edit(10_000, 9000), edit(10_000, 8000), true), undefined);
-    assert.equal(noise.compare(edit(10_000, 9000), edit(10_000, 7000)), undefined);
+    assert.equal(compare(noise, edit(10_000, 9000), edit(10_000, 8000)), said);
+    assert.equal(compare(noise, edit(10_000, 9000), edit(10_000, 8000)), said);
+    assert.equal(compare(noise, edit(10_000, 9000), edit(10_000, 8000), true), undefined);
+    assert.equal(compare(noise, edit(10_000, 9000), edit(10_000, 7000)), undefined);
     assert.ok(noise.hasEffect(edit(10_000, 7000)));
   });
 
   it('should learn a short code only when told that a cache is ruled out', () => {
-    assert.match(new Noise().compare(edit('', 'bfed'), edit('', '1a02')), /"bfed", and then "1a02"/);
-    assert.equal(new Noise().compare(edit('', 'bfed'), edit('', '1a02'), true), undefined);
+    assert.match(compare(new Noise(), edit('', 'bfed'), edit('', '1a02')), /"bfed", and then "1a02"/);
+    assert.equal(compare(new Noise(), edit('', 'bfed'), edit('', '1a02'), true), undefined);
   });
 
   it('should never learn a status, an outcome or a number of rows', () => {
-    const compare = (first, again) => new Noise().compare(first, again, true);
+    const differ = (first, again) => compare(new Noise(), first, again, true);
     assert.equal(
-      compare(write('active'), write('closed')),
+      differ(write('active'), write('closed')),
       'it left `note.value` at "active", and then "closed"',
     );
-    assert.equal(compare(alone(), run('pay:refused:paid')), 'pay succeeded, and then was refused (paid)');
-    assert.equal(compare(alone(insert('payment')), alone()), 'it left 1 row in `payment`, and then none');
+    assert.equal(differ(alone(), run('pay:refused:paid')), 'pay succeeded, and then was refused (paid)');
+    assert.equal(differ(alone(insert('payment')), alone()), 'it left 1 row in `payment`, and then none');
   });
 
-  it('should keep nulls, booleans, amounts and old values in a noisy place', () => {
+  it('should keep nulls, booleans and amounts in a noisy place', () => {
     const noise = new Noise();
-    assert.equal(noise.compare(write(TOKENS[0]), write(TOKENS[1])), undefined);
-    assert.equal(noise.compare(write(TOKENS[2]), write(TOKENS[3])), undefined);
-    for (const other of [null, true, 'none']) assert.ok(noise.compare(write(TOKENS[0]), write(other)));
-    assert.ok(noise.compare(write(`${TOKENS[0]} left 90`), write(`${TOKENS[1]} left 80`)));
-    const moved = (value) =>
-      alone(insert('note', { value }), update('user', { token: TOKENS[0] }, { token: null }));
-    assert.ok(noise.compare(moved(TOKENS[0]), moved(TOKENS[1])));
-    assert.ok(noise.compare(edit(TOKENS[0], TOKENS[1]), alone()));
+    assert.equal(compare(noise, write(TOKENS[0]), write(TOKENS[1])), undefined);
+    assert.equal(compare(noise, write(TOKENS[2]), write(TOKENS[3])), undefined);
+    for (const other of [null, true]) assert.ok(compare(noise, write(TOKENS[0]), write(other)));
+    assert.ok(compare(noise, write(`${TOKENS[0]} left 90`), write(`${TOKENS[1]} left 80`)));
+    assert.ok(compare(noise, edit(TOKENS[0], TOKENS[1]), alone()));
   });
 
-  it('should keep an id that both runs have, since it is from the starting state', () => {
+  it('should keep an id that equal runs agree on, since it is from the starting state', () => {
     const [ann, bob] = [nextId(), nextId()];
-    const logIn = (...users) => alone(...[...users, nextId()].map((user) => insert('login', { user })));
-    assert.equal(new Noise().compare(logIn(ann, ann, bob), logIn(ann, bob, ann)), undefined);
-    assert.ok(new Noise().compare(logIn(ann, ann, bob), logIn(ann, bob, bob)));
+    const logIn = (user) => alone(...[user, nextId()].map((each) => insert('login', { user: each })));
+    const noise = new Noise();
+    assert.equal(compare(noise, logIn(ann), logIn(ann)), undefined);
+    assert.ok(isAlike(noise, logIn(ann), logIn(ann)));
+    assert.ok(!isAlike(noise, logIn(ann), logIn(bob)));
+  });
+
+  it('should mask a small number only if it follows the ids of a sequence', () => {
+    const order = (id, number, ids = [{}]) => ({ ...write(`order ${id} is number ${number}`), ids });
+    const noise = new Noise();
+    assert.equal(noise.compare([order(3, 3), order(4, 3), order(3, 3)]), undefined);
+    assert.ok(isAlike(noise, order(3, 3), order(5, 3)));
+    assert.ok(!isAlike(noise, order(3, 3), order(3, 4)));
+    assert.ok(new Noise().compare([order(3, 3), order(3, 3), order(4, 3)]));
+    assert.ok(new Noise().compare([order(3, 3, []), order(4, 3, []), order(3, 3, [])]));
+  });
+
+  it('should apply noise only to its request, row and column', () => {
+    const set = (request, id, values) =>
+      run(`${request}:ok`, [update('wallet', { id, balance: 0, points: 0 }, values)]);
+    const noise = new Noise();
+    assert.equal(
+      compare(noise, set('rent', 2, { balance: 1 }), set('rent', 2, { balance: 2 }), true),
+      undefined,
+    );
+    const isMasked = (request, id, column) =>
+      isAlike(noise, set(request, id, { [column]: 7 }), set(request, id, { [column]: 8 }));
+    assert.ok(isMasked('rent', 2, 'balance'));
+    assert.deepEqual(
+      [isMasked('pay', 2, 'balance'), isMasked('rent', 1, 'balance'), isMasked('rent', 2, 'points')],
+      [false, false, false],
+    );
+  });
+
+  it('should learn a name that is new each time, but not a status that changes once', () => {
+    assert.equal(new Noise().compare(['calm owl', 'bold fox', 'shy elk'].map(write)), undefined);
+    assert.ok(new Noise().compare(['open', 'closed', 'closed'].map(write), true));
+    assert.ok(new Noise().compare(['a', 'a b', 'a b c'].map((list) => edit('', list))));
   });
 
   it('should look into JSON in a text, its random names, and keys of Redis', () => {
-    const store = (at, items) =>
-      alone(
-        setKey('cart:*', `cart:${TOKENS[at]}`, JSON.stringify({ [TOKENS[at]]: { items, id: nextId() } })),
-      );
-    assert.equal(new Noise().compare(store(0, 1), store(1, 1)), undefined);
-    assert.ok(new Noise().compare(store(0, 1), store(1, 2)));
+    const store = (n, items) =>
+      alone(setKey('cart:*', `cart:${TOKENS[n]}`, JSON.stringify({ [TOKENS[n]]: { items, id: nextId() } })));
+    assert.equal(compare(new Noise(), store(0, 1), store(1, 1)), undefined);
+    assert.ok(compare(new Noise(), store(0, 1), store(1, 2)));
   });
 
-  it('should mask times that were equal by chance, and see no effect in a touch', () => {
-    const seconds = Math.floor(Date.now() / 1000);
-    for (const [before, after] of [
-      [seconds, seconds + 2],
-      ['2020-01-01', '2020-01-02'],
-      ['2020-01-01T10:00:00+00:00', '2020-01-01T10:00:07+00:00'],
-      ['{"seen":"2020-01-01 10:00:00"}', '{"seen":"2020-01-01 10:00:01"}'],
+  it('should mask the present without having learned it, and see no effect in a touch', () => {
+    const seconds = Math.floor(NOW / 1000);
+    for (const [before, first, second] of [
+      [seconds - 9, seconds, seconds + 1],
+      [at(-9000), at(1), at(7)],
+      [`{"seen":"${at(-9000)}"}`, `{"seen":"${at(1)}"}`, `{"seen":"${at(7)}"}`],
     ]) {
       const noise = new Noise();
-      noise.compare(write(before), write(before));
-      const [found, expected] = noise.mask([write(before), write(after)]);
-      assert.equal(found[0].text, expected[0].text);
-      assert.equal(noise.hasEffect(edit(before, after)), false);
-      assert.equal(noise.hasEffect(edit(null, after)), true);
+      assert.ok(isAlike(noise, edit(null, first), edit(null, second)));
+      assert.equal(noise.hasEffect(edit(before, first)), false);
+      assert.equal(noise.hasEffect(edit(null, first)), true);
     }
   });
 
-  it('should keep a time that was extended or moved back', () => {
-    const extend = (month) => edit('2020-03-01T10:00:00Z', `2020-0${month}-01T10:00:00Z`);
-    assert.equal(new Noise().compare(extend(4), extend(4)), undefined);
-    assert.ok(new Noise().compare(extend(4), extend(5)));
+  it('should compare any other time', () => {
+    assert.ok(!isAlike(new Noise(), write('2031-05-05T09:30:00'), write('2031-05-05T10:00:00')));
     assert.ok(new Noise().hasEffect(edit('2020-03-01T10:00:00Z', '2020-01-01T10:00:07Z')));
     assert.ok(new Noise().hasEffect(edit('10:00:00', '10:30:00')));
   });
 
-  it('should leave out an ignored table of one service', () => {
+  it('should compare how far ahead an expiry lies, unless that is random', () => {
+    const expire = (days, lateMs) => write(at(days * 86_400_000 + lateMs));
     const noise = new Noise();
-    noise.ignore('db', 'heartbeat');
-    assert.equal(noise.hasEffect(alone(insert('heartbeat'))), false);
-    assert.equal(noise.hasEffect(alone({ ...insert('heartbeat'), service: 'other' })), true);
-    assert.deepEqual(noise.columns, ['heartbeat.*']);
+    assert.equal(compare(noise, expire(30, 1), expire(30, 2)), undefined);
+    assert.ok(isAlike(noise, expire(30, 3), expire(30, 4)));
+    assert.ok(!isAlike(noise, expire(30, 3), expire(60, 4)));
+    assert.equal(compare(noise, expire(30, 1), expire(31, 2)), undefined);
+    assert.ok(isAlike(noise, expire(30, 3), expire(60, 4)));
+  });
+
+  it('should leave out the rows and columns of a timer, and no others of their tables', () => {
+    const noise = new Noise();
+    const beat = (id, values) => update('node', { id, beats: 1, owner: 'ann' }, values);
+    noise.learnTimers([insert('event', { kind: 'tick 1' }), beat(1, { beats: 2 })]);
+    const listEffects = (...changes) => changes.map((change) => noise.hasEffect(alone(change)));
+    assert.deepEqual(listEffects(insert('event', { kind: 'tick 2' }), beat(1, { beats: 3 })), [false, false]);
+    const others = [insert('event', { kind: 'sale' }), beat(1, { owner: 'bob' }), beat(2, { beats: 3 })];
+    assert.deepEqual(listEffects(...others), [true, true, true]);
+    assert.deepEqual(noise.columns, ['node.beats', 'some rows of event']);
+  });
+
+  it('should leave out what the target ignores, and know the entries that match nothing', () => {
+    const noise = new Noise(['rate:ann', 'log', 'users.seen', 'a(b']);
+    const user = (values) => update('users', { seen: 'a', name: 'a' }, values);
+    const listEffects = (...changes) => changes.map((change) => noise.hasEffect(alone(change)));
+    assert.deepEqual(listEffects(setKey('rate:*', 'rate:ann', 1), insert('log'), user({ seen: 'b' })), [
+      false,
+      false,
+      false,
+    ]);
+    assert.deepEqual(listEffects(setKey('rate:*', 'rate:bob', 1), insert('login'), user({ name: 'b' })), [
+      true,
+      true,
+      true,
+    ]);
+    assert.deepEqual(noise.ignored.unused, ['a(b']);
   });
 
   it('should mask random tokens of the usual alphabets and lengths', () => {
@@ -115,7 +174,7 @@ describe('Noise', () => {
         for (let round = 0; round < 50; round++) {
           const [first, again] = [token(), token()];
           assert.equal(
-            noise.compare(write(`see ${first}`), write(`see ${again}`)),
+            compare(noise, write(`see ${first}`), write(`see ${again}`)),
             undefined,
             `${first} ${again}`,
           );

@@ -170,12 +170,12 @@ describe('the scenes of a recording', () => {
 
   it('leave out requests that only touch a session, or that ran beside a heartbeat', () => {
     const shift = (table, from, to) => update(table, { id: 1, at: from }, { at: to });
-    const [then, now, nextWeek] = ['01T10:00:00', '01T10:00:07', '08T10:00:00'].map(
-      (end) => `2026-01-${end}Z`,
+    const [then, now, nextWeek] = [-7000, 0, 7 * 86_400_000].map((ms) =>
+      new Date(Date.now() + ms).toISOString(),
     );
     const touch = shift('session', then, now);
     const noise = new Noise();
-    noise.ignore('db', 'heartbeat');
+    noise.learnTimers([insert('heartbeat', {})]);
     const exchanges = [
       ['GET /page', { writes: [touch, insert('heartbeat', {})] }],
       ['POST /search', { writes: [touch] }],
