@@ -7,6 +7,7 @@ import type { Cue } from '../cluster/application.ts';
 import { ANY } from './footprint.ts';
 import { matchStatements } from './judge/bookkeeping.ts';
 import type { Noise } from './judge/noise.ts';
+import { listTables } from './judge/state.ts';
 import type { Observation, ObservedStatement } from './observation.ts';
 import type { Sent } from './traffic.ts';
 
@@ -63,13 +64,13 @@ export class Points {
     const before = writing.filter((step) => step !== own[first] || step.statement.wire === 'redis');
     const single = writing.filter(isAutocommit);
     const inside = single.filter((step) => before.length === 0 || decides(step));
-    const reading = this.#listChangedReads(orders, held, own, written).filter((step) => step !== own[first]);
+    const reading = this.#listChangedReads(orders, held, own, written);
     return [...toPoints(before, false), ...toPoints(inside, true), ...toPoints(reading, false)];
   }
 
   /**
    * The reads that get another result when the other request has run first. Of those that the request does not get as
-   * far as then, the first of each table stands for all.
+   * far as then, the first of each table stands for all. After its last write, only a row that comes or goes counts.
    */
   #listChangedReads(
     orders: readonly Traced[],
@@ -78,24 +79,30 @@ export class Points {
     written: string[],
   ): Step[] {
     const [run, by] = orders.length === 1 ? [orders[0], 1 - held] : [orders[1], held];
-    const changed = [...new Set(orders.flatMap((each) => this.#noise.mask([each])[0].map(nameChanged)))];
-    const tables = changed.filter((table) => overlap([table], written));
+    const changed = new Set(
+      orders.flatMap((each) => listTables(this.#noise.mask([each])[0]).map(nameChanged)),
+    );
+    const tables = [...changed].filter((table) => overlap([table], written));
     const later = matchStatements(
       own.map(({ statement }) => statement),
       run.sent.filter((one) => one.by === by),
     );
+    const lastWrite = own.findLastIndex(({ writes }) => writes.length > 0);
     const seen = new Set<string>();
-    let hasConflict = false;
-    return own.filter(({ statement: { footprint }, reads, writes }, at) => {
-      const isNew =
-        later[at] === undefined && reads.some((table) => overlap([table], tables) && !seen.has(table));
-      if (later[at] === undefined) for (const table of reads) seen.add(table);
-      const differs = later[at] !== undefined && later[at].footprint.reply !== footprint.reply;
-      const isChanged = footprint.kind === 'read' && overlap(reads, tables) && (isNew || differs);
-      const isWorthHolding = isChanged && hasConflict;
-      hasConflict ||= isChanged || overlap(writes, written);
-      return isWorthHolding;
-    });
+    const isChanged = ({ statement, reads }: Step, at: number): boolean => {
+      const other = later[at];
+      if (statement.footprint.kind !== 'read' || !overlap(reads, tables)) return false;
+      if (other === undefined) return reads.filter((table) => !seen.has(table) && seen.add(table)).length > 0;
+      if (at < lastWrite) return other.footprint.reply !== statement.footprint.reply;
+      return other.outcome.split(':', 1)[0] !== statement.outcome.split(':', 1)[0];
+    };
+    // Until the request has met the other's data, a hold is a serial order.
+    const first = own.findIndex(
+      ({ statement, reads, writes }, at) =>
+        overlap(writes, written) ||
+        (overlap(reads, tables) && later[at]?.footprint.reply !== statement.footprint.reply),
+    );
+    return first < 0 ? [] : own.filter((step, at) => at > first && isChanged(step, at));
   }
 
   /** A response cannot tell of work that comes after it. */

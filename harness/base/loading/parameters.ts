@@ -18,6 +18,8 @@ declare const SPLITBRAIN_PARAM: string | undefined;
 
 const ASSIGNMENT = /^([A-Za-z_][\w-]*)=(.*)$/s;
 const SEPARATOR = /,(?=[A-Za-z_][\w-]*=)/;
+/** Releases have accepted all other names, so their targets must still load. Reports hide such a value. */
+const NEVER_ACCEPTED = /passw(or)?d|secret|token(?!s)|api[-_]?key/i;
 
 /** The declared names, by the key of a module's instance. */
 const declared = new Map<string, readonly string[]>();
@@ -65,7 +67,7 @@ function checkDeclaration(name: string, value: unknown): void {
   if (ASSIGNMENT.exec(`${name}=`)?.[1] !== name)
     throw new UsageError(`parameters: "${name}": expected a name of letters, digits, "_" and "-"`);
   // The command line can replace a text with any other.
-  if (isSecret(name, typeof value === 'string' ? 'any' : String(value)))
+  if (NEVER_ACCEPTED.test(name) && isSecret(name, typeof value === 'string' ? 'any' : String(value)))
     throw new UsageError(
       `parameters: "${name}" looks like a secret, and parameters are stored in reports; use an environment variable`,
     );

@@ -1,4 +1,5 @@
 /** Judges what the requests have responded, once their data has been compared (judge.ts). */
+import type { Json } from '../../base/json.ts';
 import type { Anomaly } from '../../history/external/races.ts';
 import { type Observation, isOk, listStatements } from '../observation.ts';
 import { type Evidence, HANDLE_CONFLICT, findFailedTable, formatOrigin, listCauses } from './cause.ts';
@@ -19,7 +20,7 @@ export function judgeSuccesses(evidence: Evidence, isExplained: boolean): Anomal
   const winners = trial.requests.filter((_, at) => isOk(trial.outcomes[at]));
   const cause = listCauses(evidence, []).at(0);
   const row = cause?.row ?? (isExplained ? undefined : [...found, ...evidence.alone.flat()].at(0));
-  if (row === undefined || (winners.length === 2 && didTheSame(evidence))) return [];
+  if (row === undefined || (winners.length === 2 && didTheSame(evidence, row))) return [];
   const [claim, loser] =
     winners.length === 2 ? ['both succeeded', 'one'] : [`let ${winners[0]} succeed`, 'it'];
   const left = found.find((each) => each.id === row.id && isSameTable(each, row));
@@ -39,18 +40,21 @@ export function judgeSuccesses(evidence: Evidence, isExplained: boolean): Anomal
   ];
 }
 
-/** Two logouts are as good as one. Two requests that each take the last item, or each set a new token, are not. */
-function didTheSame({ trial, alone }: Evidence): boolean {
+/**
+ * Two logouts are as good as one. Two requests that each take the last item, or each set a new token, are not.
+ *
+ * @param claimed the row that decides. An amount elsewhere only follows it, as the number of a post's comments does.
+ */
+function didTheSame({ trial, alone }: Evidence, claimed: Row): boolean {
   const [first, second] = trial.results.map((text) =>
     text.replaceAll(WORD, (word) => (isTime(word) ? '' : word)),
   );
-  const isOwnValue = ({ before, cells }: Row): boolean =>
-    [...cells].some(([column, text]) => {
-      const was = before?.[column];
-      const isAmount = typeof was !== 'object' && isNumber(String(was)) && !isTime(String(was));
-      return before !== null && (isAmount || text.includes(FRESH) || text.includes(UNKNOWN));
-    });
-  return first === second && isSameState(alone[0], alone[1]) && !alone[0].some(isOwnValue);
+  const isAmount = (value: Json | undefined): boolean =>
+    typeof value !== 'object' && isNumber(String(value)) && !isTime(String(value));
+  const takesAmount = [...claimed.cells.keys()].some((column) => isAmount(claimed.before?.[column]));
+  const setsToken = ({ before, cells }: Row): boolean =>
+    before !== null && [...cells.values()].some((text) => text.includes(FRESH) || text.includes(UNKNOWN));
+  return first === second && isSameState(alone[0], alone[1]) && !takesAmount && !alone[0].some(setsToken);
 }
 
 /** Warns about an error that no serial order has, also if the application passes it on as a refusal. */

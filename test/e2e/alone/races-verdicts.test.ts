@@ -80,6 +80,6 @@ describe('the verdicts of a search for races', () => {
     );
     const passing = await searchRaces(TARGET, ['--param=ignores=access_log', '--only=edit,edit', '--strict']);
     assert.equal(passing.code, 0, passing.output);
-    assert.match(passing.output, /Ignored +access_log/);
+    assert.match(passing.output, /Ignored .*: access_log/);
   });
 });

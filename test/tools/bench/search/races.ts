@@ -1,21 +1,34 @@
-/** `splitbrain races`: a whole search of Better Auth, and what a large table adds to a trial. */
+/** `splitbrain races`: whole searches beside those of a release, and what large tables and large writes cost. */
 import assert from 'node:assert/strict';
+import { symlinkSync } from 'node:fs';
+import { dirname, join, relative } from 'node:path';
 import { placeRoles } from '../../../../harness/external/roles.ts';
 import { loadRaceSubject } from '../../../../harness/plan/races.ts';
 import { Noise } from '../../../../harness/races/judge/noise.ts';
 import { Points } from '../../../../harness/races/points.ts';
 import { prepareRequests } from '../../../../harness/races/send.ts';
 import { Habits, Stage } from '../../../../harness/races/stage.ts';
-import { BETTER_AUTH, TEN_RACES, listPairs, searchRaces } from '../../../fixtures/external/races/search.ts';
+import {
+  BETTER_AUTH,
+  GITEA,
+  TEN_RACES,
+  listPairs,
+  searchRaces,
+} from '../../../fixtures/external/races/search.ts';
+import { ROOT, temporaryDirectory } from '../../../support/e2e/cli.ts';
+import { isInstalled } from '../../../support/programs.ts';
 import { type Benchmark, type Measurement, medianOf } from '../benchmark.ts';
+import { unpackRelease } from '../simulator/version.ts';
 
-const GOAL = { searchMs: 120_000, findMs: 20_000, ratio: 2 };
+const RELEASE = '5d2d113';
+const GOAL = { findMs: 20_000, ofRelease: 1.3, ratio: 2 };
+const IMPORTED_ROWS = [25_000, 100_000];
 const ROWS = { small: 10, large: 1_000_000 };
 const TRIALS = 100;
 const TIMEOUT_MS = 60_000;
 
 /** Both times begin with the command. */
-async function searchBetterAuth(): Promise<Measurement[]> {
+async function timeSearch(target: string, flags: readonly string[] = [], root = ROOT) {
   const begunMs = performance.now();
   let printed = '';
   let foundMs: number | undefined;
@@ -23,27 +36,63 @@ async function searchBetterAuth(): Promise<Measurement[]> {
     printed += text;
     if (printed.includes('found: ')) foundMs ??= performance.now() - begunMs;
   };
-  const report = await searchRaces(BETTER_AUTH, [], { started: (child) => child.stderr?.on('data', watch) });
-  const ms = performance.now() - begunMs;
-  const { requests, pairs, doubts } = report;
-  const schedules = pairs.reduce((sum, pair) => sum + pair.schedules, 0);
-  return [
-    {
-      name: `${requests.length} requests`,
-      operations: pairs.length,
+  const started = (child) => child.stderr?.on('data', watch);
+  const report = await searchRaces(join(root, relative(ROOT, target)), flags, { root, started });
+  return { report, foundMs, ms: performance.now() - begunMs };
+}
+
+/** Each pair that fails with the release must still fail. */
+async function compareWithRelease(target: string, pair: string, findGoalMs?: number): Promise<Measurement[]> {
+  const scratch = temporaryDirectory();
+  try {
+    const release = unpackRelease(RELEASE, scratch.path);
+    symlinkSync(join(ROOT, 'test/libraries/node_modules'), join(release, 'test/libraries/node_modules'));
+    // The first run of each version migrates, and fills the caches.
+    for (const root of [release, ROOT]) await timeSearch(target, [`--only=${pair}`], root);
+    const before = await timeSearch(target, [], release);
+    const { report, foundMs, ms } = await timeSearch(target);
+    const { requests, pairs, doubts } = report;
+    const failed = listPairs(report, 'failed');
+    const lost = listPairs(before.report, 'failed').filter((one) => !failed.includes(one));
+    const schedules = pairs.reduce((sum, each) => sum + each.schedules, 0);
+    const share = `${(ms / before.ms).toFixed(2)} of ${RELEASE}`;
+    return [
+      {
+        name: `${requests.length} requests`,
+        operations: pairs.length,
+        ms,
+        goalMs: GOAL.ofRelease * before.ms,
+        outcome: `${share}; ${schedules} schedules, ${failed.length} of ${pairs.length} pairs failed`,
+        wrong: lost.length > 0 ? `${lost.join(' ')} no longer failed` : doubts.at(0)?.sentence,
+      },
+      {
+        name: 'until the first finding',
+        operations: 1,
+        ms: foundMs ?? ms,
+        goalMs: findGoalMs,
+        wrong: foundMs === undefined ? 'nothing was found' : undefined,
+      },
+    ];
+  } finally {
+    scratch.remove();
+  }
+}
+
+async function compareImports(): Promise<Measurement[]> {
+  const measurements: Measurement[] = [];
+  for (const rows of IMPORTED_ROWS) {
+    const { report, ms } = await timeSearch(join(dirname(TEN_RACES), 'import.ts'), [`--param=rows=${rows}`]);
+    const small = measurements.at(0);
+    measurements.push({
+      name: `a search whose request adds ${rows} rows`,
+      operations: rows,
       ms,
-      goalMs: GOAL.searchMs,
-      outcome: `${schedules} schedules, ${listPairs(report, 'failed').length} of ${pairs.length} pairs failed`,
-      wrong: doubts.at(0)?.sentence,
-    },
-    {
-      name: 'until the first finding',
-      operations: 1,
-      ms: foundMs ?? ms,
-      goalMs: GOAL.findMs,
-      wrong: foundMs === undefined ? 'nothing was found' : undefined,
-    },
-  ];
+      goalMs: small && (small.ms * rows) / small.operations,
+      outcome: small && `${(ms / small.ms).toFixed(1)} times as long`,
+      wrong: report.code === 0 ? undefined : report.output,
+    });
+  }
+  return measurements;
 }
 
 /** Starts the application. The returned function times one trial of its lost update, with the read and the undo. */
@@ -107,6 +156,9 @@ async function compareTables(): Promise<Measurement[]> {
 }
 
 export const races: readonly Benchmark[] = [
-  { name: 'races-better-auth', run: searchBetterAuth },
+  { name: 'races-better-auth', run: () => compareWithRelease(BETTER_AUTH, 'rename,rename', GOAL.findMs) },
+  // conda-forge has Gitea.
+  { name: 'races-gitea', run: () => (isInstalled('gitea') ? compareWithRelease(GITEA, 'star,follow') : []) },
+  { name: 'races-large-write', run: compareImports },
   { name: 'races-large-table', run: compareTables },
 ];

@@ -145,6 +145,10 @@ describe('judgeSchedule', () => {
       judgeBoth(() => [balance(40)]),
       'failure: unexplained success [account.balance]',
     );
+    assert.equal(
+      judgeBoth(() => [remove('comment'), update('post', { comments: 1 }, { comments: 0 })]),
+      undefined,
+    );
     const reset = () => [update('user', { hash: 'old' }, { hash: `h${insert('').after.id}` })];
     assert.equal(judgeBoth(reset), 'failure: unexplained success [user.hash]');
   });
