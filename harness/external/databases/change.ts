@@ -4,6 +4,12 @@
  */
 import type { JsonObject } from '../../base/json.ts';
 
+/**
+ * What the catalogue says about a column. `generated`: its default is a sequence or is random. `reference`: it has a
+ * foreign key. `amount`: its type has decimals, so it holds no id.
+ */
+export type ColumnRoles = Readonly<Partial<Record<string, 'generated' | 'reference' | 'amount'>>>;
+
 /** The net effect on one row. A row that ends as it began has none. */
 export interface Change {
   /** The name in the application's `uses`. */
@@ -15,6 +21,7 @@ export interface Change {
   readonly table: string;
   /** The columns that identify a row. Without any, an update is a deletion and an insertion. */
   readonly key: readonly string[];
+  readonly roles?: ColumnRoles | undefined;
   /** Null for an insertion. */
   readonly before: JsonObject | null;
   /** Null for a deletion. */

@@ -113,7 +113,11 @@ export class Noise {
         const samples = runs.map(({ span }, at) => ({ texts: paths[at].get(path) ?? [], span }));
         const variation = own.get(cell)?.get(path) ?? new Variation();
         const known = scopes.flatMap((places) => places.get(cell)?.get(path) ?? []);
-        variation.learn(samples, { isCacheRuledOut, hasOtherIds, isNew: change.before === null }, known);
+        variation.learn(
+          samples,
+          { isCacheRuledOut, hasOtherIds, isNew: change.before === null, role: change.roles?.[column] },
+          known,
+        );
         if (variation.isEmpty) continue;
         getOrInsert(own, cell, () => new Map<string, Variation>()).set(path, variation);
         this.#columns.add(`${change.table}.${column}`);
@@ -191,7 +195,7 @@ function createMask(noisy: readonly Map<string, Variation>[], { requests, span }
 
 /** Undefined if the change is nothing but noise. */
 function maskChange(change: Change, findMask: (column: string) => CellMask): Row | undefined {
-  const { service, table, key, before, after } = change;
+  const { service, table, key, roles, before, after } = change;
   const cells = new Map<string, string>();
   let written = after === null ? 'deleted' : '';
   for (const column in after) {
@@ -204,7 +208,17 @@ function maskChange(change: Change, findMask: (column: string) => CellMask): Row
   const values = key.map((column) => (before === null ? (cells.get(column) ?? '') : before[column]));
   const isGenerated = before === null && (key.length === 0 || (values as string[]).some(hasMask));
   const id = isGenerated ? undefined : canonical(key.length === 0 ? before : values);
-  return { service, table, key, before, after, id, cells, text: [nameTable(change), id, written].join('\0') };
+  return {
+    service,
+    table,
+    key,
+    roles,
+    before,
+    after,
+    id,
+    cells,
+    text: [nameTable(change), id, written].join('\0'),
+  };
 }
 
 /**

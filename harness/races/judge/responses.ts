@@ -51,7 +51,9 @@ function didTheSame({ trial, alone }: Evidence, claimed: Row): boolean {
   );
   const isAmount = (value: Json | undefined): boolean =>
     typeof value !== 'object' && isNumber(String(value)) && !isTime(String(value));
-  const takesAmount = [...claimed.cells.keys()].some((column) => isAmount(claimed.before?.[column]));
+  const takesAmount = [...claimed.cells.keys()].some(
+    (column) => claimed.roles?.[column] !== 'reference' && isAmount(claimed.before?.[column]),
+  );
   const setsToken = ({ before, cells }: Row): boolean =>
     before !== null && [...cells.values()].some((text) => text.includes(FRESH) || text.includes(UNKNOWN));
   return first === second && isSameState(alone[0], alone[1]) && !takesAmount && !alone[0].some(setsToken);

@@ -4,6 +4,7 @@
  * and a time keeps its distance from the present.
  */
 import { getOrInsert } from '../../base/collections.ts';
+import type { ColumnRoles } from '../../external/databases/change.ts';
 import type { Observation } from '../observation.ts';
 import { WORD, isNumber, isTime, looksRandom, parseTime, splitWords } from './words.ts';
 
@@ -36,6 +37,7 @@ export interface Circumstances {
   readonly hasOtherIds: boolean;
   /** Whether the place lies in rows that the runs have added. */
   readonly isNew: boolean;
+  readonly role: ColumnRoles[string];
 }
 
 interface Varying {
@@ -173,11 +175,14 @@ function findAgreement(runs: readonly (readonly string[])[]): Map<string, boolea
 function explain(
   differing: readonly string[],
   runs: readonly string[][],
-  { isCacheRuledOut, hasOtherIds }: Circumstances,
+  { isCacheRuledOut, hasOtherIds, isNew, role }: Circumstances,
 ): Varying['mask'] {
   if (differing.length === 0 || runs.some(({ length }) => length !== runs[0].length)) return undefined;
   const followsIds = hasOtherIds && [...findAgreement([runs[0], runs[2]]).values()].every(Boolean);
-  if (followsIds || differing.some(looksRandom)) return FRESH;
+  // A long number may be an id that the application has made, but not where it replaces a balance.
+  const mayBeId = role === 'reference' || (isNew && role !== 'amount');
+  const isToken = (word: string): boolean => looksRandom(word) && (mayBeId || !isNumber(word));
+  if (followsIds || (role === 'generated' && isNew) || differing.some(isToken)) return FRESH;
   return isCacheRuledOut && differing.some((word) => /\d/.test(word)) ? UNKNOWN : undefined;
 }
 

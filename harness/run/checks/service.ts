@@ -25,8 +25,8 @@ const SUCCESSES_ENOUGH = 100;
 const SUCCESSES_FEW = 10;
 /** A rate limit or a missing login stops a request before it reaches the data. */
 const NOT_ADMITTED = /^status (?:40[17]|429)\b|rate.?limit|too many requests|throttl/i;
-/** A bad request, or a conflict for which the application has no status of its own. */
-const NO_CONFLICT = /^status 4(?!09|12|23)\d\d\b/;
+/** These statuses say that the data has refused the request. */
+const CONFLICT = /^status 4(?:09|12|23)\b/;
 
 export interface ServiceRequest {
   readonly plan: Pick<
@@ -85,7 +85,7 @@ function describeExcessiveRefusals({ history, mayFail = [] }: ServiceRequest): s
     const lastSuccess = own.findLastIndex(isOk);
     const reasons = own.flatMap((entry, at) => {
       const reason = isRefusal(entry) && typeof entry.error === 'string' ? entry.error : '';
-      const isUnexplained = hasFewSuccesses && at < lastSuccess && NO_CONFLICT.test(reason);
+      const isUnexplained = hasFewSuccesses && at < lastSuccess && reason !== '' && !CONFLICT.test(reason);
       return isUnexplained || NOT_ADMITTED.test(reason) ? reason : [];
     });
     if (reasons.length <= TURNED_AWAY_MAX * Math.max(1, successes)) continue;

@@ -24,7 +24,7 @@ const application = fc.record({
 });
 
 const search = (description) =>
-  searchRaces(TARGET, [], { env: { APPLICATION: JSON.stringify(description) } });
+  searchRaces(TARGET, [`--param=description=${Buffer.from(JSON.stringify(description)).toString('hex')}`]);
 
 describe('races in generated applications with bookkeeping', () => {
   before(function () {

@@ -88,12 +88,28 @@ describe('the log of changes of PostgreSQL', () => {
     await app(`BEGIN; DELETE FROM t; ROLLBACK;
       UPDATE t SET v = 'x' WHERE id < 3; UPDATE t SET v = 'b' WHERE id = 2; UPDATE t SET id = 4 WHERE id = 3;
       INSERT INTO t VALUES (5); DELETE FROM t WHERE id = 5`);
-    const common = { service: 'db', table: 't', key: ['id'] };
+    const common = { service: 'db', table: 't', key: ['id'], roles: {} };
     assert.deepEqual(await log.read(position), [
       { ...common, before: { id: 1, v: 'a' }, after: { id: 1, v: 'x' } },
       { ...common, before: { id: 3, v: 'c' }, after: null },
       { ...common, before: null, after: { id: 4, v: 'c' } },
     ]);
+  });
+
+  it('should tell which columns are generated, refer to a row, or hold an amount', async () => {
+    const log = await open(`CREATE TABLE t (
+      id serial PRIMARY KEY, other int GENERATED ALWAYS AS IDENTITY, code int DEFAULT random() * 1000,
+      parent int REFERENCES t, price numeric(8, 2), size int DEFAULT abs(-1), added timestamptz DEFAULT now())`);
+    const position = await log.mark();
+    await app('INSERT INTO t DEFAULT VALUES');
+    const [{ roles }] = await log.read(position);
+    assert.deepEqual(roles, {
+      id: 'generated',
+      other: 'generated',
+      code: 'generated',
+      parent: 'reference',
+      price: 'amount',
+    });
   });
 
   it('should undo to many positions in descending order, with duplicate rows', async () => {

@@ -103,8 +103,14 @@ export class DatabaseLog {
 
   async read(since: number, qualify: (table: string) => string): Promise<Change[]> {
     const effects = [];
-    for (const [{ name, key }, entries] of this.#listEntries(since))
-      effects.push({ service: this.#service, table: qualify(name), key, ...(await sumEffect(entries)) });
+    for (const [{ name, key, roles }, entries] of this.#listEntries(since))
+      effects.push({
+        service: this.#service,
+        table: qualify(name),
+        key,
+        roles,
+        ...(await sumEffect(entries)),
+      });
     return listChanges(effects);
   }
 

@@ -2,6 +2,7 @@
  * The SQL of PostgreSQL's log. Triggers add each row that appears or disappears to a queue, which the harness empties.
  * The application only inserts there, and the queue has no index, so transactions neither wait nor conflict over it.
  */
+import type { ColumnRoles } from '../../change.ts';
 import { LIMITS } from '../../../../base/limits.ts';
 import { LAST_VALUES } from './sequences.ts';
 
@@ -118,6 +119,7 @@ export interface Relation {
   /** As `Change.table`. */
   readonly name: string;
   readonly key: string[];
+  readonly roles: ColumnRoles;
   /** Quoted, and without the generated ones. */
   readonly columns: string[];
   /** The bare names of its ancestors, and of the tables that its foreign keys refer to. */
@@ -136,6 +138,14 @@ export const RELATIONS = `
       SELECT conkey FROM pg_constraint WHERE conrelid = c.oid AND contype IN ('p', 'u')
         AND NOT EXISTS (SELECT FROM pg_attribute WHERE attrelid = c.oid AND attnum = ANY (conkey) AND NOT attnotnull)
       ORDER BY contype, conname LIMIT 1)::int2[]) ORDER BY attname) AS key,
+    (SELECT coalesce(json_strip_nulls(json_object_agg(attname, CASE
+      WHEN attidentity <> '' OR EXISTS (
+        SELECT FROM pg_attrdef, regexp_matches(adbin::text, ':funcid ([0-9]+)', 'g') called, pg_proc p
+        WHERE adrelid = c.oid AND adnum = attnum AND p.oid = called[1]::oid AND provolatile = 'v') THEN 'generated'
+      WHEN EXISTS (SELECT FROM pg_constraint WHERE conrelid = c.oid AND contype = 'f' AND attnum = ANY (conkey))
+        THEN 'reference'
+      WHEN atttypid = ANY ('{numeric,real,double precision,money}'::regtype[]) THEN 'amount' END)), '{}')
+      FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped) AS roles,
     ARRAY(SELECT quote_ident(attname) FROM pg_attribute
       WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped AND attgenerated = '' ORDER BY attnum) AS columns,
     ARRAY(SELECT relname::text FROM pg_class WHERE oid <> c.oid AND oid = ANY (root.oid || ARRAY(

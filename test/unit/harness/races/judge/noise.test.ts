@@ -75,6 +75,20 @@ describe('Noise', () => {
     assert.ok(new Noise().compare([order(3, 3, []), order(4, 3, []), order(3, 3, [])]));
   });
 
+  it('should take from the catalogue that a default is random, and that a long number is an amount', () => {
+    const learn = (role, make, values) =>
+      new Noise().compare(
+        values.map((value) => alone({ ...make(value).changes[0], roles: { value: role } })),
+      );
+    assert.equal(learn('generated', write, [17, 42]), undefined);
+    assert.ok(learn(undefined, write, [17, 42]));
+    const pay = (value) => edit(5e10, value);
+    assert.ok(learn('amount', write, [4e10, 3e10]));
+    assert.equal(learn(undefined, write, [4e10, 3e10]), undefined);
+    assert.ok(learn(undefined, pay, [4e10, 3e10]));
+    assert.equal(learn('reference', pay, [4e10, 3e10]), undefined);
+  });
+
   it('should apply noise only to its request, row and column', () => {
     const set = (request, id, values) =>
       run(`${request}:ok`, [update('wallet', { id, balance: 0, points: 0 }, values)]);

@@ -38,10 +38,11 @@ describe('judgeService', () => {
   });
 
   it('should doubt bad requests between a few successes, but not a shop that is sold out', () => {
-    assert.match(findDoubt({ error: 'status 400: no such item' }), /3 of 314/);
+    for (const error of ['status 400: no such item', 'slow down'])
+      assert.match(findDoubt({ error }), /3 of 314/);
     assert.equal(findDoubt({ error: 'status 400: sold out', succeeds: atFirst }), undefined);
   });
 
-  for (const error of ['status 409: locked', 'status 412: stale version', 'the lock is held'])
+  for (const error of ['status 409: locked', 'status 412: stale version'])
     it(`should accept the conflict "${error}"`, () => assert.equal(findDoubt({ error }), undefined));
 });
