@@ -129,18 +129,27 @@ export function isPrelude(place: InTable, trial: Observation, changed: readonly 
  * it so. What it writes before and afterwards, it would write for any other refusal too.
  *
  * @param alone its statements when it runs alone
- * @param contested a row of each table that the other request changes, and in which this one has left nothing
+ * @param contested a row of each table that either request changes, but for caches and what this one has left
  */
 export function findContest(
   own: readonly ObservedStatement[],
   alone: readonly ObservedStatement[],
   contested: readonly InTable[],
 ): readonly ObservedStatement[] {
-  const usual = matchStatements(own, alone).map((one) => one?.footprint);
+  const matches = matchStatements(own, alone);
+  const isContested = (one: ObservedStatement): boolean => contested.some((table) => writes(one, table));
+  // A reply that comes only after the request has left out its work has not stopped it.
+  const sent = new Set(matches);
+  const omitted = alone.findLastIndex((one) => !sent.has(one) && isContested(one));
+  const earlier = new Set<ObservedStatement | undefined>(omitted < 0 ? alone : alone.slice(0, omitted));
   const lost =
-    own.find(({ footprint }, at) => footprint.hasFailed && usual[at]?.hasFailed !== true) ??
-    own.find(({ footprint }, at) => footprint.hasMissed && usual[at]?.hasMissed === false) ??
-    own.findLast(({ footprint }, at) => usual[at] !== undefined && usual[at].reply !== footprint.reply);
+    own.find((one, at) => one.footprint.hasFailed && matches[at]?.footprint.hasFailed !== true) ??
+    own.find(
+      (one, at) => one.footprint.hasMissed && matches[at]?.footprint.hasMissed === false && isContested(one),
+    ) ??
+    own.findLast(
+      (one, at) => earlier.has(matches[at]) && matches[at]?.footprint.reply !== one.footprint.reply,
+    );
   if (lost === undefined) return own;
   const { service, footprint } = lost;
   const tables = [

@@ -47,13 +47,13 @@ export function compareWithSerial(
     all: listMismatches(found, outcome.expected).filter((one) => !isEmptyCache(one, serial)),
   }));
   const differing = outcomes.map(({ all }) => new Set(all.map(nameTable)));
-  const changed = listTables(found);
+  const changed = listTables(found).filter((row) => !expires(row));
 
   const comparisons = outcomes.map(({ all, ...outcome }, index): Comparison => {
     const contests = outcome.losers.map((at) => {
-      const contested = listTables(evidence.alone[1 - at]).filter(
-        (one) => !differing[index].has(nameTable(one)),
-      );
+      const contested = evidence.alone
+        .flatMap(listTables)
+        .filter((one) => !expires(one) && !differing[index].has(nameTable(one)));
       const own = listStatements(trial, at);
       return { own, contest: findContest(own, listStatements(runs.alone[at], 0), contested) };
     });

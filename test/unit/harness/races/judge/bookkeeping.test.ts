@@ -31,6 +31,28 @@ describe('the bookkeeping of a request', () => {
     assert.deepEqual(judgeLoser([READ, LOG, CHECK], lines), ['failure: partial commit [cart]']);
   });
 
+  it('should end its contest at a lock that it has not got, whatever replies differ later', () => {
+    const LOCK = 'SELECT pg_try_advisory_lock(1)';
+    const judge = (...texts) => {
+      const alone = () =>
+        run(
+          'a:ok',
+          [cart(1), ...lines(1)],
+          [...texts, READ, CHECK, LOG].map((text) => [0, text, '1']),
+        );
+      const trial = run(
+        'a:refused a:ok',
+        [cart(1), ...lines(2)],
+        [...texts, LOG].map((text) => [0, text, text === READ ? '1' : '2']),
+      );
+      return judgeAll(trial, [() => run('a:ok a:ok', [cart(2), ...lines(2)])], alone).map(
+        ({ severity }) => severity,
+      );
+    };
+    assert.deepEqual(judge(LOCK), ['warning']);
+    assert.deepEqual(judge(READ, LOG, LOCK), ['failure']);
+  });
+
   it('should be a count, but neither an amount nor a row that is used up', () => {
     const texts = ['SELECT * FROM tally', 'UPDATE tally SET n = 1', READ, CHECK];
     const judge = (write) => judgeLoser(texts, write).map((found) => found.split(':')[0]);
