@@ -113,6 +113,21 @@ export class Points {
     );
   }
 
+  /** The last statement for each service that comes before the point, and writes nothing. */
+  listReadsBefore(alone: Traced, { service, template, occurrence }: Point): Point[] {
+    const steps = this.#listSteps(alone, 0);
+    const end = steps.findIndex(
+      (step) =>
+        step.statement.service === service &&
+        step.statement.template === template &&
+        step.occurrence === occurrence,
+    );
+    const reads = steps
+      .slice(0, end)
+      .filter(({ writes, statement }) => writes.length === 0 && statement.template !== '');
+    return toPoints([...new Map(reads.map((step) => [step.statement.service, step])).values()], false);
+  }
+
   /** Whether any statement of the run may have written. */
   hasWrite({ sent }: Traced): boolean {
     return sent.some((statement) => statement.footprint.mayWrite.length > 0);

@@ -3,6 +3,7 @@ import type { Case } from './findings.ts';
 import { matchStatements } from './judge/bookkeeping.ts';
 import { type ObservedStatement, isOk, listStatements } from './observation.ts';
 import { type PairContext, judge, runToPoint, tryPair } from './pair.ts';
+import type { Point } from './points.ts';
 import type { Scene } from './requests.ts';
 import type { Selection } from './selection.ts';
 import type { Trial } from './stage.ts';
@@ -115,20 +116,29 @@ export class SceneSearch {
   }
 
   async #tryBreaks(name: string): Promise<void> {
-    const { stage, points, bookkeeping, tally } = this.#context;
+    const { points, findings, tally } = this.#context;
     const alone = this.#survey.alone.get(name);
-    const cases: Case[] = [];
-    if (alone?.outcomes[0].type === 'ok')
-      for (const point of points.listBreaks(alone)) {
-        const plan = { ...ALONE, point };
-        const trial = await runToPoint([name], plan, {}, stage);
-        if (trial.hold !== 'reached') continue;
-        tally.breaks++;
-        bookkeeping.learnFailure(trial, alone);
-        cases.push({ plan, care: {}, trial, orders: [], alone: [alone] });
+    if (alone?.outcomes[0].type === 'ok') {
+      const cases: Case[] = [];
+      for (const point of points.listBreaks(alone)) cases.push(await this.#break(alone, point));
+      tally.breaks += cases.filter(({ trial }) => trial.hold === 'reached').length;
+      for (const found of cases) {
+        const { plan, trial } = found;
+        // A write whose loss the request accepts may be bookkeeping. It shows that by still coming after a failure.
+        if (plan.point !== undefined && isOk(trial.outcomes[0]) && findings.isNew(found))
+          for (const point of points.listReadsBefore(alone, plan.point)) await this.#break(alone, point);
+        await judge(found, this.#context);
       }
-    for (const found of cases) await judge(found, this.#context);
+    }
     tally.finishBreaks();
+  }
+
+  async #break(alone: Trial, point: Point): Promise<Case> {
+    const { stage, bookkeeping } = this.#context;
+    const plan = { ...ALONE, point };
+    const trial = await runToPoint(alone.requests, plan, {}, stage);
+    if (trial.hold === 'reached') bookkeeping.learnFailure(trial, alone);
+    return { plan, care: {}, trial, orders: [], alone: [alone] };
   }
 
   /** Gives each request that has never succeeded a restart, in case a cache refuses it. Returns those that it helps. */

@@ -90,6 +90,10 @@ function reportWrongData(
     const isSeparate = SEPARATE.has(cause.kind) && earlier.every(({ row }) => row.id !== cause.row.id);
     return at === 0 || (wrong.has(table) && (earlier.length === 0 || (isOwn && isSeparate)));
   });
+  // Releases have missed some orphans, and have named those races by the next cause.
+  const next = causes.find(({ kind }) => kind !== 'orphaned row');
+  if (next !== undefined && !named.includes(next))
+    named[0] = { ...named[0], formerly: [...(named[0].formerly ?? []), next] };
   return named.map((cause, at) =>
     reportCause(evidence, at === 0 ? nearest : keepTable(nearest, cause), cause),
   );
