@@ -14,7 +14,6 @@ import { fromNow, sleep } from '../../base/time.ts';
 import type { Cluster, ClusterPlan, Runtime } from '../../cluster/cluster.ts';
 import { NotStarted, startUnlessAborted } from '../../cluster/not-started.ts';
 import { CREDENTIALS, SERVICES } from '../../history/external/background.ts';
-import { groupRaces } from '../../history/external/race-entry.ts';
 import { RACES, type RaceFinding, type RaceReport, type RaceSettings } from '../../history/external/races.ts';
 import type { Recorder } from '../../history/recorder.ts';
 import { findSecretsOfRun } from '../../store/secrets.ts';
@@ -91,7 +90,7 @@ export async function driveRaces(run: RaceRun, cluster: Cluster, recorder: Recor
       onFinding(finding) {
         findings.push(finding);
         // One that follows from a finding which was told already can wait for the report.
-        if (!groupRaces({ findings }).some(([{ sentence }]) => sentence === finding.sentence)) return;
+        if (finding.cause !== undefined) return;
         say(`${finding.severity === 'failure' ? 'found' : 'warning'}: ${finding.sentence}`);
       },
     });
