@@ -3,7 +3,7 @@
  * compared with nothing, so the pair is tried again with more care.
  */
 import { type Case, type Findings, listOrders } from './findings.ts';
-import { findMaskedContest } from './judge/judge.ts';
+import { findMaskedContest } from './judge/masked.ts';
 import type { Plan } from './sending.ts';
 import type { Care, Stage, Trial } from './stage.ts';
 import { type SurveyContext, USUAL_CAUSES, repeat } from './survey.ts';
@@ -80,7 +80,7 @@ async function attempt(
     if (difference !== undefined) return difference;
     bookkeeping.learnRefusal(orders[at], alone);
   }
-  const masked = plans.length > 0 ? findMaskedContest({ orders, alone }, context) : undefined;
+  const masked = plans.length > 0 ? findMaskedContest({ orders, alone }, noise) : undefined;
   if (masked !== undefined)
     tally.doubt(
       names,

@@ -12,7 +12,9 @@ import {
   type Row,
   type State,
   expires,
+  isSameTable,
   listMismatches,
+  listTables,
   nameTable,
   pickRow,
   toMismatch,
@@ -41,20 +43,19 @@ export class Bookkeeping {
     if (refused < 0) return;
     const [found, other = []] = this.#noise.mask([run, ...alone.filter((_, at) => at !== refused)]);
     const own = listStatements(run, refused);
-    for (const mismatch of listMismatches(found, other))
-      if (own.some((one) => writes(one, mismatch))) this.#add(run.requests[refused], mismatch);
+    for (const mismatches of Map.groupBy(listMismatches(found, other), nameTable).values())
+      if (own.some((one) => writes(one, mismatches[0]))) this.#add(run.requests[refused], mismatches);
   }
 
-  /** Learns what a request still writes as usual after a broken connection has made it fail. */
+  /** Learns what a request still adds or counts as usual after a broken connection has made it fail. */
   learnFailure(trial: Observation, alone: Observation): void {
     if (isOk(trial.outcomes[0])) return;
     const broken = trial.sent.findIndex(({ isCued }) => isCued);
-    const [found, usual] = this.#noise.mask([trial, alone]).map((state) => listMismatches(state, []));
-    const tables = new Set(usual.map(nameTable));
+    const [found, usual] = this.#noise.mask([trial, alone]);
     // A retry writes again where the request has written before.
-    for (const mismatch of found)
-      if (tables.has(nameTable(mismatch)) && trial.sent.findIndex((one) => writes(one, mismatch)) > broken)
-        this.#add(trial.requests[0], mismatch);
+    const later = listTables(usual).filter((table) => trial.sent.findIndex((one) => writes(one, table)) > broken);
+    const rows = found.filter((row) => later.some((table) => isSameTable(row, table)));
+    this.#add(trial.requests[0], listMismatches(rows, []).filter(isEntryOrCount));
   }
 
   /** Whether the difference lies in the bookkeeping of one of these requests. */
@@ -74,9 +75,9 @@ export class Bookkeeping {
     return this.#noise.mask([run])[0].some((row) => this.strip([row], run.requests).length > 0);
   }
 
-  #add(request: string, mismatch: Mismatch): void {
-    for (const column of listColumns(mismatch))
-      this.#known.add(`${request}\n${nameTable(mismatch)}\n${column}`);
+  #add(request: string, mismatches: readonly Mismatch[]): void {
+    for (const mismatch of mismatches)
+      for (const column of listColumns(mismatch)) this.#known.add(`${request}\n${nameTable(mismatch)}\n${column}`);
   }
 }
 

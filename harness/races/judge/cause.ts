@@ -7,7 +7,7 @@ import { getOrInsert } from '../../base/collections.ts';
 import type { Anomaly } from '../../history/external/races.ts';
 import { type Observation, type ObservedStatement, isOk, listStatements } from '../observation.ts';
 import { reads, writes } from './bookkeeping.ts';
-import { type Mismatch, type Row, type State, isCall, isRedisKey, isSameTable, pickRow } from './state.ts';
+import { type Mismatch, type Row, type State, findRow, isCall, isRedisKey, isSameTable, pickRow } from './state.ts';
 
 /** The remedy for each kind, from the most telling kind to the least. */
 const REMEDIES = {
@@ -111,9 +111,7 @@ export function listCauses(evidence: Evidence, mismatches: readonly Mismatch[]):
 function listClaims({ alone, found }: Evidence, isRefused: boolean): Cause[] {
   return sample(alone[0]).flatMap((row): Cause[] => {
     if (row.before === null) return [];
-    const [other, left] = [alone[1], found].map((state) =>
-      state.find((each) => each.id === row.id && isSameTable(each, row)),
-    );
+    const [other, left] = [alone[1], found].map((state) => findRow(state, row));
     if (other === undefined) return [];
     if (row.after === null || other.after === null)
       return [{ kind: row.after === other.after ? 'used twice' : 'stale check', row }];
@@ -190,7 +188,7 @@ function classifyValues(mismatch: Mismatch, evidence: Evidence, isRefused: boole
     );
     return { kind: isTaken ? 'duplicate row' : 'inconsistent data', row };
   }
-  const written = evidence.alone.flat().filter((each) => each.id === row.id && isSameTable(each, row));
+  const written = evidence.alone.flatMap((state) => findRow(state, row) ?? []);
   // One rule can be broken by an update and by a deletion, so write skew has no column.
   if (written.length < 2) return { kind: isRefused ? 'write skew' : 'inconsistent data', row };
   if (columns.length === 0) return { kind: 'inconsistent data', row };

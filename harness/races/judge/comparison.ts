@@ -10,8 +10,10 @@ import type { Evidence } from './cause.ts';
 import type { Noise } from './noise.ts';
 import {
   type Mismatch,
+  type Row,
   type State,
   expires,
+  findRow,
   isRedisKey,
   listMismatches,
   listTables,
@@ -117,12 +119,9 @@ export function listSerialOutcomes({ trial, orders }: Evidence, at: number): Req
 /** A cache may always be empty. A key is a cache if it expires, or if a serial order does without it. */
 export function isEmptyCache(mismatch: Mismatch, serial: readonly State[]): boolean {
   const row = pickRow(mismatch);
-  const isLeft = (own: typeof mismatch.found): boolean =>
-    (own === undefined ? row.before : own.after) !== null;
+  const isLeft = (own: Row | undefined): boolean => (own === undefined ? row.before : own.after) !== null;
   if (!isRedisKey(row) || isLeft(mismatch.found)) return false;
-  const findIn = (state: State): typeof mismatch.found =>
-    state.find((each) => each.id === row.id && each.table === row.table);
-  return expires(row) || (row.id !== undefined && serial.some((state) => !isLeft(findIn(state))));
+  return expires(row) || (row.id !== undefined && serial.some((state) => !isLeft(findRow(state, row))));
 }
 
 /** A log tells how each request has ended, so its new rows differ when the outcomes do. */

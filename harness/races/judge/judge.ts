@@ -19,7 +19,6 @@ import { type Comparison, type Knowledge, compareWithSerial, isUsual } from './c
 import { judgeErrors, judgeSuccesses } from './responses.ts';
 import { describeMismatch, describeOutcome, describePair, locate, showRows, toLines } from './show.ts';
 import { type Mismatch, isSameTable, measureDistance, nameTable, pickRow } from './state.ts';
-import { UNKNOWN } from './variation.ts';
 
 /** A table may have several races of these kinds, each in rows or columns of its own. */
 const SEPARATE = new Set<Cause['kind']>(['lost update', 'duplicate row']);
@@ -87,7 +86,9 @@ function reportWrongData(
     const table = nameTable(cause.row);
     const earlier = causes.slice(0, at).filter(({ row }) => nameTable(row) === table);
     const isOwn = nearest.mismatches.some((one) => pickRow(one) === cause.row);
-    const isSeparate = SEPARATE.has(cause.kind) && earlier.every(({ row }) => row.id !== cause.row.id);
+    const isElsewhere = ({ row, column }: Cause): boolean =>
+      row.id !== cause.row.id || (column !== undefined && column !== cause.column);
+    const isSeparate = SEPARATE.has(cause.kind) && earlier.every(isElsewhere);
     return at === 0 || (wrong.has(table) && (earlier.length === 0 || (isOwn && isSeparate)));
   });
   // Releases have missed some orphans, and have named those races by the next cause.
@@ -159,27 +160,4 @@ function reportPartialCommit(
     };
   };
   return [...Map.groupBy(mismatches, nameTable).values()].map(report);
-}
-
-/** A value that both requests write, and that cannot be compared. A race over it would go unseen. */
-export function findMaskedContest({ orders, alone }: SerialRuns, { noise }: Knowledge): string | undefined {
-  const [, ...states] = noise.mask([orders[0], ...alone]);
-  const others = new Map(states[1].map((row) => [`${nameTable(row)}\n${row.id}`, row]));
-  for (const row of states[0]) {
-    const other = row.id === undefined ? undefined : others.get(`${nameTable(row)}\n${row.id}`);
-    for (const [column, text] of other?.cells ?? [])
-      if (row.cells.has(column) && `${text}${row.cells.get(column)}`.includes(UNKNOWN))
-        return `${row.table}.${column}`;
-  }
-  const [first, second] = alone.map(({ changes }, at) => {
-    const seen = new Set(states[at].map(nameTable));
-    const written = listStatements(alone[at], 0).flatMap(({ service, footprint }) =>
-      footprint.hasMissed ? [] : footprint.writes.map((table) => ({ service, table })),
-    );
-    const hidden = written.filter((one) => noise.ignored.hasTimer(one) && !seen.has(nameTable(one)));
-    return hidden
-      .filter((one) => changes.some((change) => isSameTable(change, one)))
-      .map(({ table }) => table);
-  });
-  return first.find((table) => second.includes(table) && !noise.ignored.hasTable(table));
 }

@@ -1,5 +1,5 @@
 /** The data that a run has left, with its noise masked, and how two such states differ. */
-import { addTo, sum } from '../../base/collections.ts';
+import { addTo, getOrInsert, sum } from '../../base/collections.ts';
 import type { Change } from '../../external/databases/change.ts';
 import { looksGenerated, splitWords } from './words.ts';
 
@@ -39,8 +39,17 @@ export function labelRow({ key, before }: Change): string {
 }
 
 /** The first row of each table. */
-export function listTables(state: State): Row[] {
-  return [...Map.groupBy(state, nameTable).values()].map(([row]) => row);
+export function listTables<One extends InTable>(rows: readonly One[]): One[] {
+  return [...Map.groupBy(rows, nameTable).values()].map(([row]) => row);
+}
+
+const indexes = new WeakMap<State, Map<string, Row>>();
+
+/** The same row as another run has left it. A row whose key is generated has no counterpart. */
+export function findRow(state: State, row: Row): Row | undefined {
+  const identify = (one: Row): string => `${nameTable(one)}\n${one.id}`;
+  if (row.id === undefined) return undefined;
+  return getOrInsert(indexes, state, () => new Map(state.map((one) => [identify(one), one]))).get(identify(row));
 }
 
 export function isSameTable(a: InTable, b: InTable): boolean {

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { createRandom } from '../../../../../harness/base/random.ts';
-import { findMaskedContest } from '../../../../../harness/races/judge/judge.ts';
 import { sized } from '../../../../support/size.ts';
 import { NOW, call, createKnowledge, insert, judgeAll, name, remove, run, setKey, update } from './runs.ts';
 
@@ -185,6 +184,13 @@ describe('judgeSchedule', () => {
       assert.deepEqual(list([clicks(1), balance(90)], [entry]), ['account.balance']);
   });
 
+  it('should not let a claim of one column cover a lost update of another', () => {
+    const write = (total) => [update('order', { status: 'open', total: 0 }, { status: 'paid', total })];
+    const list = (total) => judgeAll(run(BOTH, write(total)), [() => run(ONE, write(20))], () => run('a:ok', write(10)));
+    assert.deepEqual(list(10).map(name), ['failure: stale check [order.status]', 'failure: lost update [order.total]']);
+    assert.deepEqual(list(20).map(name), ['failure: unexplained success [order.status]']);
+  });
+
   it('should not let a wrong table hide that two others fit different orders', () => {
     const write = (x, y, clicks) => [
       update('x', { by: '' }, { by: x }),
@@ -358,37 +364,5 @@ describe('judgeSchedule', () => {
       for (const damaged of [rest, [{ ...first, n: 5 }, ...rest], [{ ...first, id: 99 }, ...plan]])
         assert.equal(verdict(damaged), 'failure', `seed ${seed}`);
     }
-  });
-});
-
-describe('findMaskedContest', () => {
-  const charge = (request, id, amount) =>
-    run(`${request}:ok`, [
-      { ...balance(amount), before: { id, balance: 100 }, after: { id, balance: amount } },
-    ]);
-
-  it('should name a value that both requests write and that does not repeat, but not one in another row', () => {
-    const knowledge = createKnowledge();
-    assert.equal(
-      knowledge.noise.compare([charge('rent', 2, 99.5), charge('rent', 2, 99.3)], true),
-      undefined,
-    );
-    const find = (id) => {
-      const alone = [charge('rent', 2, 99.1), charge('pay', id, 90)];
-      return findMaskedContest({ orders: [run('rent:ok pay:ok')], alone }, knowledge);
-    };
-    assert.equal(find(2), 'account.balance');
-    assert.equal(find(1), undefined);
-  });
-
-  it('should name a column that both requests share with a timer, but not another one of its table', () => {
-    const knowledge = createKnowledge();
-    knowledge.noise.learnTimers([update('account', { balance: 100 }, { balance: 101 })]);
-    const find = (change) => {
-      const alone = run('pay:ok', [change], [[0, 'UPDATE account SET x = 1']]);
-      return findMaskedContest({ orders: [run('pay:ok pay:ok')], alone: [alone, alone] }, knowledge);
-    };
-    assert.equal(find(balance(90)), 'account');
-    assert.equal(find(update('account', { points: 0 }, { points: 1 })), undefined);
   });
 });
