@@ -53,7 +53,9 @@ export class Bookkeeping {
     const broken = trial.sent.findIndex(({ isCued }) => isCued);
     const [found, usual] = this.#noise.mask([trial, alone]);
     // A retry writes again where the request has written before.
-    const later = listTables(usual).filter((table) => trial.sent.findIndex((one) => writes(one, table)) > broken);
+    const later = listTables(usual).filter(
+      (table) => trial.sent.findIndex((one) => writes(one, table)) > broken,
+    );
     const rows = found.filter((row) => later.some((table) => isSameTable(row, table)));
     this.#add(trial.requests[0], listMismatches(rows, []).filter(isEntryOrCount));
   }
@@ -77,7 +79,8 @@ export class Bookkeeping {
 
   #add(request: string, mismatches: readonly Mismatch[]): void {
     for (const mismatch of mismatches)
-      for (const column of listColumns(mismatch)) this.#known.add(`${request}\n${nameTable(mismatch)}\n${column}`);
+      for (const column of listColumns(mismatch))
+        this.#known.add(`${request}\n${nameTable(mismatch)}\n${column}`);
   }
 }
 

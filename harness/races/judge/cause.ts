@@ -7,7 +7,16 @@ import { getOrInsert } from '../../base/collections.ts';
 import type { Anomaly } from '../../history/external/races.ts';
 import { type Observation, type ObservedStatement, isOk, listStatements } from '../observation.ts';
 import { reads, writes } from './bookkeeping.ts';
-import { type Mismatch, type Row, type State, findRow, isCall, isRedisKey, isSameTable, pickRow } from './state.ts';
+import {
+  type Mismatch,
+  type Row,
+  type State,
+  findRow,
+  isCall,
+  isRedisKey,
+  isSameTable,
+  pickRow,
+} from './state.ts';
 
 /** The remedy for each kind, from the most telling kind to the least. */
 const REMEDIES = {

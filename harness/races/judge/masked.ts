@@ -21,6 +21,8 @@ function listTakenForTimer(run: Observation, state: State, { ignored }: Noise): 
   const seen = new Set(state.map(nameTable));
   const own = listStatements(run, 0).filter(({ footprint }) => !footprint.hasMissed);
   return listTables(run.changes)
-    .filter((change) => ignored.hasTimer(change) && !ignored.hasTable(change.table) && !seen.has(nameTable(change)))
+    .filter(
+      (change) => ignored.hasTimer(change) && !ignored.hasTable(change.table) && !seen.has(nameTable(change)),
+    )
     .flatMap((change) => (own.some((one) => writes(one, change)) ? change.table : []));
 }

@@ -49,7 +49,9 @@ const indexes = new WeakMap<State, Map<string, Row>>();
 export function findRow(state: State, row: Row): Row | undefined {
   const identify = (one: Row): string => `${nameTable(one)}\n${one.id}`;
   if (row.id === undefined) return undefined;
-  return getOrInsert(indexes, state, () => new Map(state.map((one) => [identify(one), one]))).get(identify(row));
+  return getOrInsert(indexes, state, () => new Map(state.map((one) => [identify(one), one]))).get(
+    identify(row),
+  );
 }
 
 export function isSameTable(a: InTable, b: InTable): boolean {

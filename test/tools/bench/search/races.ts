@@ -1,6 +1,6 @@
 /** `splitbrain races`: whole searches beside those of a release, and what large tables and large writes cost. */
 import assert from 'node:assert/strict';
-import { symlinkSync } from 'node:fs';
+import { chmodSync, symlinkSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { placeRoles } from '../../../../harness/external/roles.ts';
 import { loadRaceSubject } from '../../../../harness/plan/races.ts';
@@ -45,6 +45,8 @@ async function timeSearch(target: string, flags: readonly string[] = [], root = 
 async function compareWithRelease(target: string, pair: string, findGoalMs?: number): Promise<Measurement[]> {
   const scratch = temporaryDirectory();
   try {
+    // Gitea runs as another user.
+    chmodSync(scratch.path, 0o755);
     const release = unpackRelease(RELEASE, scratch.path);
     symlinkSync(join(ROOT, 'test/libraries/node_modules'), join(release, 'test/libraries/node_modules'));
     // The first run of each version migrates, and fills the caches.

@@ -186,8 +186,12 @@ describe('judgeSchedule', () => {
 
   it('should not let a claim of one column cover a lost update of another', () => {
     const write = (total) => [update('order', { status: 'open', total: 0 }, { status: 'paid', total })];
-    const list = (total) => judgeAll(run(BOTH, write(total)), [() => run(ONE, write(20))], () => run('a:ok', write(10)));
-    assert.deepEqual(list(10).map(name), ['failure: stale check [order.status]', 'failure: lost update [order.total]']);
+    const list = (total) =>
+      judgeAll(run(BOTH, write(total)), [() => run(ONE, write(20))], () => run('a:ok', write(10)));
+    assert.deepEqual(list(10).map(name), [
+      'failure: stale check [order.status]',
+      'failure: lost update [order.total]',
+    ]);
     assert.deepEqual(list(20).map(name), ['failure: unexplained success [order.status]']);
   });
 
