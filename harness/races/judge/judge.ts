@@ -82,15 +82,15 @@ function reportWrongData(
 ): Anomaly[] {
   const nearest = findNearest(evidence, comparisons);
   const causes = listCauses(evidence, nearest.mismatches);
-  const named = causes.filter((cause, at) => {
-    const table = nameTable(cause.row);
-    const earlier = causes.slice(0, at).filter(({ row }) => nameTable(row) === table);
+  const named = causes.slice(0, 1);
+  for (const cause of causes.slice(1).filter(({ row }) => wrong.has(nameTable(row)))) {
+    const earlier = named.filter(({ row }) => isSameTable(row, cause.row));
     const isOwn = nearest.mismatches.some((one) => pickRow(one) === cause.row);
     const isElsewhere = ({ row, column }: Cause): boolean =>
       row.id !== cause.row.id || (column !== undefined && column !== cause.column);
-    const isSeparate = SEPARATE.has(cause.kind) && earlier.every(isElsewhere);
-    return at === 0 || (wrong.has(table) && (earlier.length === 0 || (isOwn && isSeparate)));
-  });
+    if (earlier.length === 0 || (isOwn && SEPARATE.has(cause.kind) && earlier.every(isElsewhere)))
+      named.push(cause);
+  }
   // Releases have missed some orphans, and have named those races by the next cause.
   const next = causes.find(({ kind }) => kind !== 'orphaned row');
   if (next !== undefined && !named.includes(next))

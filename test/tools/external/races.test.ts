@@ -22,7 +22,7 @@ describe('races in real applications', () => {
 
   it('should fail as many pairs of Better Auth 1.7.30 as the track record says', async function () {
     requireLibraries(this);
-    await assertFailedPairs(10, BETTER_AUTH);
+    await assertFailedPairs(13, BETTER_AUTH);
   });
 
   it('should fail as many pairs of Gitea 1.25.5 as the track record says', async function () {

@@ -80,6 +80,24 @@ async function compareWithRelease(target: string, pair: string, findGoalMs?: num
   }
 }
 
+/** A failure must be printed in the first half of the search. */
+async function findEarly(application: string, pair: string): Promise<Measurement[]> {
+  const target = join(dirname(GITEA), '..', application, 'races.ts');
+  await timeSearch(target, [`--only=${pair}`]);
+  const { report, foundMs, ms } = await timeSearch(target);
+  const failed = `${listPairs(report, 'failed').length} of ${report.pairs.length} pairs failed`;
+  return [
+    {
+      name: 'until the first failure',
+      operations: 1,
+      ms: foundMs ?? ms,
+      goalMs: ms / 2,
+      outcome: `of ${Math.round(ms / 1000)} s; ${failed}`,
+      wrong: report.doubts.at(0)?.sentence,
+    },
+  ];
+}
+
 async function compareImports(): Promise<Measurement[]> {
   const measurements: Measurement[] = [];
   for (const rows of IMPORTED_ROWS) {
@@ -159,8 +177,13 @@ async function compareTables(): Promise<Measurement[]> {
 
 export const races: readonly Benchmark[] = [
   { name: 'races-better-auth', run: () => compareWithRelease(BETTER_AUTH, 'rename,rename', GOAL.findMs) },
-  // conda-forge has Gitea.
+  // conda-forge has Gitea and MLflow.
   { name: 'races-gitea', run: () => (isInstalled('gitea') ? compareWithRelease(GITEA, 'star,follow') : []) },
+  { name: 'races-mlflow', run: () => (isInstalled('mlflow') ? findEarly('mlflow', 'tag,tag') : []) },
+  {
+    name: 'races-redmine',
+    run: () => ('REDMINE_ROOT' in process.env ? findEarly('redmine', 'logTime,project') : []),
+  },
   { name: 'races-large-write', run: compareImports },
   { name: 'races-large-table', run: compareTables },
 ];
