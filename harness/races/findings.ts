@@ -76,8 +76,9 @@ export class Findings {
     });
   }
 
-  hasPending(severity?: Anomaly['severity']): boolean {
-    return this.#listPending(severity).length > 0;
+  /** The anomalies that wait to be repeated. */
+  listUnconfirmed(severity?: Anomaly['severity']): Anomaly[] {
+    return this.#listPending(severity).map(({ anomaly }) => anomaly);
   }
 
   /** Whether the case shows an anomaly that no case has shown before. */

@@ -5,7 +5,7 @@
  */
 import type { Cue } from '../cluster/application.ts';
 import { ANY } from './footprint.ts';
-import { matchStatements } from './judge/bookkeeping.ts';
+import { matchStatements, reads as readsFrom } from './judge/bookkeeping.ts';
 import type { Noise } from './judge/noise.ts';
 import { listTables } from './judge/state.ts';
 import type { Observation, ObservedStatement } from './observation.ts';
@@ -103,6 +103,14 @@ export class Points {
         (overlap(reads, tables) && later[at]?.footprint.reply !== statement.footprint.reply),
     );
     return first < 0 ? [] : own.filter((step, at) => at > first && isChanged(step, at));
+  }
+
+  /** Whether one of two requests, as they run alone, changes a table that the other reads. */
+  sharesData(alone: readonly Traced[]): boolean {
+    const changed = alone.map((run) => listTables(this.#noise.mask([run])[0]));
+    return alone.some(({ sent }, at) =>
+      sent.some((one) => changed[1 - at].some((table) => readsFrom(one, table))),
+    );
   }
 
   /** A response cannot tell of work that comes after it. */

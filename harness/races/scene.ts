@@ -43,8 +43,13 @@ export class SceneSearch {
     for (const [name, obstacle] of obstacles) if (this.#isRequired(name)) tally.doubt([name], obstacle);
     for (const trial of alone.values()) this.#noteAlone(trial);
     points.learnCommonUpdates([...alone.values()]);
-    // Most races are between a request and its own repetition.
-    const sorted = pairs.toSorted((a, b) => Number(b[0] === b[1]) - Number(a[0] === a[1]));
+    // Most races are between a request and its own repetition, and nearly all begin with a read of what the other writes.
+    const rank = (pair: readonly string[]): number => {
+      const runs = pair.flatMap((name) => alone.get(name) ?? []);
+      return runs.length === 2 && points.sharesData(runs) ? Number(pair[0] !== pair[1]) : 2;
+    };
+    const ranks = new Map(pairs.map((pair) => [pair, rank(pair)]));
+    const sorted = pairs.toSorted((a, b) => Number(ranks.get(a)) - Number(ranks.get(b)));
     for (const pair of sorted) {
       await this.#tryPair(pair);
       await afterStep();

@@ -216,7 +216,7 @@ class Search {
         }
         // A restart in the middle of a scene could end the sessions that it needs.
         const isDue = this.#startsBeside && performance.now() > this.#confirmAfterMs;
-        if (isDue && this.#findings.hasPending('failure')) await this.#confirm(stage);
+        if (isDue && this.#findings.listUnconfirmed('failure').length > 0) await this.#confirm(stage);
       },
     };
     say('running each request alone', 'routine');
@@ -235,7 +235,11 @@ class Search {
 
   async #confirm(stage: Stage): Promise<void> {
     const { say } = this.#search;
-    if (!this.#findings.hasPending()) return;
+    const pending = this.#findings.listUnconfirmed();
+    if (pending.length === 0) return;
+    // A fresh start may take longer than all trials so far.
+    const failure = pending.find(({ severity }) => severity === 'failure');
+    if (failure !== undefined && this.#confirmAfterMs === 0) say(`suspected: ${failure.sentence}`);
     const begunMs = performance.now();
     say(`repeating a finding after a fresh start; ${this.#tally.progress}`, 'routine');
     this.#isConfirming = true;

@@ -31,14 +31,16 @@ const TIMEOUT_MS = 60_000;
 async function timeSearch(target: string, flags: readonly string[] = [], root = ROOT) {
   const begunMs = performance.now();
   let printed = '';
+  let suspectedMs: number | undefined;
   let foundMs: number | undefined;
   const watch = (text: string): void => {
     printed += text;
+    if (printed.includes('suspected: ')) suspectedMs ??= performance.now() - begunMs;
     if (printed.includes('found: ')) foundMs ??= performance.now() - begunMs;
   };
   const started = (child) => child.stderr?.on('data', watch);
   const report = await searchRaces(join(root, relative(ROOT, target)), flags, { root, started });
-  return { report, foundMs, ms: performance.now() - begunMs };
+  return { report, suspectedMs, foundMs, ms: performance.now() - begunMs };
 }
 
 /** Each pair that fails with the release must still fail. */
@@ -80,20 +82,29 @@ async function compareWithRelease(target: string, pair: string, findGoalMs?: num
   }
 }
 
-/** A failure must be printed in the first half of the search. */
+/** A failure must be printed in the first half of the time, and confirmed in the first half of the pairs. */
 async function findEarly(application: string, pair: string): Promise<Measurement[]> {
   const target = join(dirname(GITEA), '..', application, 'races.ts');
   await timeSearch(target, [`--only=${pair}`]);
-  const { report, foundMs, ms } = await timeSearch(target);
-  const failed = `${listPairs(report, 'failed').length} of ${report.pairs.length} pairs failed`;
+  const { report, suspectedMs, foundMs, ms } = await timeSearch(target);
+  const { pairs, doubts, output } = report;
+  const beforeFound = output.slice(0, output.indexOf('found: '));
+  const tried = Number([...beforeFound.matchAll(/(\d+) of \d+ pairs/g)].at(-1)?.[1]);
   return [
     {
-      name: 'until the first failure',
+      name: 'until a failure is printed',
+      operations: 1,
+      ms: suspectedMs ?? ms,
+      goalMs: ms / 2,
+      outcome: `of ${Math.round(ms / 1000)} s; ${listPairs(report, 'failed').length} of ${pairs.length} pairs failed`,
+      wrong: doubts.at(0)?.sentence,
+    },
+    {
+      name: 'until it is confirmed',
       operations: 1,
       ms: foundMs ?? ms,
-      goalMs: ms / 2,
-      outcome: `of ${Math.round(ms / 1000)} s; ${failed}`,
-      wrong: report.doubts.at(0)?.sentence,
+      outcome: `after ${tried} of ${pairs.length} pairs`,
+      wrong: tried < pairs.length / 2 ? undefined : 'it came in the second half',
     },
   ];
 }
