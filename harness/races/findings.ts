@@ -155,7 +155,7 @@ export class Findings {
     );
   }
 
-  /** A finding follows from an earlier or a graver one that has all its pairs, or that has always come with it. */
+  /** A finding follows from the one that has led its first trial, or from an earlier or graver one with its pairs. */
   #findCause(suspicion: Suspicion): Suspicion {
     const weigh = (one: Suspicion): number => (isFailure(one) ? 0 : 2) + Number(one.follows !== undefined);
     const confirmed = [...this.#suspicions.values()].filter(
@@ -163,9 +163,15 @@ export class Findings {
     );
     const ranked = confirmed.toSorted((a, b) => weigh(a) - weigh(b));
     const earlier = ranked.slice(0, ranked.indexOf(suspicion));
+    const { follows, pairs } = suspicion;
+    // A race in a common table, such as a list of watchers, shows in the pairs of other races too.
+    const mayHaveMore = follows !== undefined || !isFailure(suspicion);
+    const hasItsPairs = (one: Suspicion): boolean =>
+      (mayHaveMore || one.pairs.size === pairs.size) &&
+      [...pairs.keys()].every((pair) => one.pairs.has(pair));
     const cause =
-      earlier.find(({ pairs }) => [...suspicion.pairs.keys()].every((pair) => pairs.has(pair))) ??
-      earlier.find(({ anomaly }) => nameAnomaly(anomaly) === suspicion.follows) ??
+      earlier.find(({ anomaly }) => nameAnomaly(anomaly) === follows) ??
+      earlier.find(hasItsPairs) ??
       earlier.find((one) => showsSameParts(one, suspicion));
     return cause === undefined ? suspicion : this.#findCause(cause);
   }

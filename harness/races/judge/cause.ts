@@ -59,6 +59,8 @@ export interface Cause {
   readonly kind: Kind;
   readonly row: Row;
   readonly column?: string;
+  /** Whether a request reads the table before a serial order refuses it. */
+  readonly isChecked?: boolean;
   /** Other readings of the same difference, by which releases have named it. */
   readonly formerly?: readonly Cause[];
 }
@@ -105,15 +107,17 @@ export function listCauses(evidence: Evidence, mismatches: readonly Mismatch[]):
     ...joinDuplicates(sample(mismatches).map((one) => classify(one, evidence, isRefused, checks.flat()))),
   ];
   const rank = ({ kind, row }: Cause): number => {
-    const isChecked =
+    const isDecisive =
       kind === 'orphaned row' || (!isRedisKey(row) && lastChecks.some((one) => reads(one, row)));
     const isKnown = isRedisKey(row) || trial.sent.some((one) => reads(one, row));
-    return (isChecked ? 0 : isKnown ? 1 : 2) * KINDS.length + KINDS.indexOf(kind);
+    return (isDecisive ? 0 : isKnown ? 1 : 2) * KINDS.length + KINDS.indexOf(kind);
   };
   // Comments and feeds, which only follow the cause, tend to have more columns than it has.
   const width = ({ row }: Cause): number => Object.keys(row.after ?? row.before ?? {}).length;
   const byName = (a: Cause, b: Cause): number => (formatOrigin(a) < formatOrigin(b) ? -1 : 1);
-  return suspects.sort((a, b) => rank(a) - rank(b) || width(a) - width(b) || byName(a, b));
+  return suspects
+    .sort((a, b) => rank(a) - rank(b) || width(a) - width(b) || byName(a, b))
+    .map((cause) => ({ ...cause, isChecked: checks.flat().some((one) => reads(one, cause.row)) }));
 }
 
 /** The rows that each request alone uses up or moves to another state. The data may look right afterwards. */

@@ -95,8 +95,13 @@ function reportWrongData(
   const next = causes.find(({ kind }) => kind !== 'orphaned row');
   if (next !== undefined && !named.includes(next))
     named[0] = { ...named[0], formerly: [...(named[0].formerly ?? []), next] };
+  named.sort((a, b) => Number(b.isChecked) - Number(a.isChecked));
   return named.map((cause, at) =>
-    reportCause(evidence, at === 0 ? nearest : keepTable(nearest, cause), cause),
+    reportCause(
+      evidence,
+      at === 0 || !wrong.has(nameTable(cause.row)) ? nearest : keepTable(nearest, cause),
+      cause,
+    ),
   );
 }
 
