@@ -7,6 +7,7 @@ import { getOrInsert } from '../base/collections.ts';
 import { withOrigins } from '../external/origins/tracer.ts';
 import type { Anomaly, RaceDoubt, RaceFinding } from '../history/external/races.ts';
 import { withExceptions } from './exception.ts';
+import { type Sighting, findCause, isFailure, nameAnomaly } from './grouping.ts';
 import { describeViolation } from './invariants.ts';
 import { judgeBreak } from './judge/break.ts';
 import type { Knowledge } from './judge/comparison.ts';
@@ -30,25 +31,11 @@ export interface Case {
   readonly alone: readonly Trial[];
 }
 
-interface Suspicion {
-  readonly anomaly: Anomaly;
-  /** The lists of requests that have shown it. */
-  readonly pairs: Map<string, readonly string[]>;
+interface Suspicion extends Sighting {
   /** Those that have not been repeated yet. */
   cases: Case[];
-  /** The name of the anomaly that it has followed from. Absent once it has been the cause in a trial. */
-  follows: string | undefined;
   finding?: Omit<RaceFinding, 'pairs'>;
   hasFailedToRepeat?: boolean;
-}
-
-const nameAnomaly = ({ severity, kind, origin }: Anomaly): string => [severity, kind, origin].join('\n');
-const isFailure = ({ anomaly }: Suspicion): boolean => anomaly.severity === 'failure';
-
-/** A race has stopped a request halfway, as a broken connection does. */
-function showsSameParts({ anomaly, pairs }: Suspicion, { anomaly: other }: Suspicion): boolean {
-  const isOfRequest = [...pairs.values()].some((requests) => requests.includes(other.origin));
-  return anomaly.kind === 'partial commit' && other.kind === 'commits in parts' && isOfRequest;
 }
 
 export class Findings {
@@ -148,32 +135,14 @@ export class Findings {
 
   #toFinding(suspicion: Suspicion): RaceFinding | undefined {
     const { finding, pairs } = suspicion;
-    const { kind, origin } = this.#findCause(suspicion).anomaly;
+    const confirmed = [...this.#suspicions.values()].filter(
+      (one) => one.finding !== undefined || one === suspicion,
+    );
+    const { kind, origin } = findCause(suspicion, confirmed).anomaly;
     const isCause = kind === finding?.kind && origin === finding.origin;
     return (
       finding && { ...finding, pairs: [...pairs.values()], ...(!isCause && { cause: { kind, origin } }) }
     );
-  }
-
-  /** A finding follows from the one that has led its first trial, or from an earlier or graver one with its pairs. */
-  #findCause(suspicion: Suspicion): Suspicion {
-    const weigh = (one: Suspicion): number => (isFailure(one) ? 0 : 2) + Number(one.follows !== undefined);
-    const confirmed = [...this.#suspicions.values()].filter(
-      (one) => one.finding !== undefined || one === suspicion,
-    );
-    const ranked = confirmed.toSorted((a, b) => weigh(a) - weigh(b));
-    const earlier = ranked.slice(0, ranked.indexOf(suspicion));
-    const { follows, pairs } = suspicion;
-    // A race in a common table, such as a list of watchers, shows in the pairs of other races too.
-    const mayHaveMore = follows !== undefined || !isFailure(suspicion);
-    const hasItsPairs = (one: Suspicion): boolean =>
-      (mayHaveMore || one.pairs.size === pairs.size) &&
-      [...pairs.keys()].every((pair) => one.pairs.has(pair));
-    const cause =
-      earlier.find(({ anomaly }) => nameAnomaly(anomaly) === follows) ??
-      earlier.find(hasItsPairs) ??
-      earlier.find((one) => showsSameParts(one, suspicion));
-    return cause === undefined ? suspicion : this.#findCause(cause);
   }
 
   /** What was learned after an anomaly may explain it, or give it another name. */

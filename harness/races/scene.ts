@@ -43,7 +43,7 @@ export class SceneSearch {
     for (const [name, obstacle] of obstacles) if (this.#isRequired(name)) tally.doubt([name], obstacle);
     for (const trial of alone.values()) this.#noteAlone(trial);
     points.learnCommonUpdates([...alone.values()]);
-    // Most races are between a request and its own repetition, and nearly all begin with a read of what the other writes.
+    // Nearly all races begin with a read of what the other writes, and most are of a request with itself.
     const rank = (pair: readonly string[]): number => {
       const runs = pair.flatMap((name) => alone.get(name) ?? []);
       return runs.length === 2 && points.sharesData(runs) ? Number(pair[0] !== pair[1]) : 2;
@@ -86,17 +86,13 @@ export class SceneSearch {
       if (isOk(trial.outcomes[at]) && !isRemembered && !this.#hasBounced(trial, at))
         this.#succeeded.add(name);
       // A counter that turns a request away is the data under test.
-      if (
-        trial.outcomes[at].type === 'refused' &&
-        trial.requests.length === 2 &&
-        alone &&
-        isOk(alone.outcomes[0])
-      )
-        if (noise.hasEffect(trial)) tally.writers.add(trial.requests[1 - at]);
+      const isTurnedAway = trial.outcomes[at].type === 'refused' && alone?.outcomes[0].type === 'ok';
+      if (isTurnedAway && trial.requests.length === 2 && noise.hasEffect(trial))
+        tally.writers.add(trial.requests[1 - at]);
     }
   }
 
-  /** Whether a form has only redirected, as to a login, and has written no more than it does when it changes nothing. */
+  /** Whether a form has only redirected, as to a login, and has written nothing but its bookkeeping. */
   #hasBounced(trial: Trial, at: number): boolean {
     const alone = this.#survey.alone.get(trial.requests[at]);
     if (trial.redirects[at]?.isAfterWrite !== true || alone === undefined) return false;

@@ -1,6 +1,6 @@
 /** The changes that the judge does not see: those that the target's `ignore` names, and those of timers. */
 import { getOrInsert } from '../../base/collections.ts';
-import { type JsonObject, canonical, equal } from '../../base/json.ts';
+import { canonical, equal } from '../../base/json.ts';
 import type { Change } from '../../external/databases/change.ts';
 import { type InTable, isRedisKey, labelRow, nameTable } from './state.ts';
 import { WORD, looksRandom } from './words.ts';
@@ -75,7 +75,7 @@ export class Ignored {
       );
       if (hidden.length === 0) return change;
       const kept = Object.fromEntries(hidden.map((column) => [column, before?.[column] ?? null]));
-      return { ...change, after: { ...after, ...kept } as JsonObject };
+      return { ...change, after: { ...after, ...kept } };
     });
   }
 

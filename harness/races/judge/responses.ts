@@ -31,7 +31,7 @@ export function judgeSuccesses(evidence: Evidence, isExplained: boolean): Anomal
       severity: 'failure',
       kind: 'unexplained success',
       origin: formatOrigin(cause ?? { row }),
-      sentence: `${describePair(trial)} ${claim}, but ${did}; one after the other, they do so only if ${loser} does not`,
+      sentence: `${describePair(trial)} ${claim}, but ${did}, as they do only in an order in which ${loser} does not`,
       remedy:
         'If only one may succeed, write with a condition (UPDATE … WHERE), and refuse if that changed no row.',
       rows: [],
@@ -70,13 +70,15 @@ export function judgeErrors(evidence: Evidence): Anomaly[] {
       listSerialOutcomes(evidence, at).every(isOk);
     if (!isLeaked && (outcome.type !== 'failed' || isUsual(evidence, at))) return [];
     const table = findFailedTable(own, [...alone[at], ...found]);
-    const ending = `${trial.requests[at]} ${describeOutcome(outcome)}${isLeaked ? ' after an error of the database' : ''}`;
+    const ending = `with ${describePair(trial)}, ${trial.requests[at]} ${describeOutcome(outcome)}`;
     return [
       {
         severity: 'warning',
         kind: isLeaked ? 'concurrent refusal' : 'concurrent error',
         origin: table ?? trial.requests[at],
-        sentence: `with ${describePair(trial)}, ${ending}; one after the other, it ${isLeaked ? 'succeeds' : 'does not'}`,
+        sentence: isLeaked
+          ? `${ending} after an error of the database; one after the other, it succeeds`
+          : `${ending}; one after the other, it does not`,
         remedy: isLeaked
           ? 'The request was valid. Retry it after the error, or write with INSERT … ON CONFLICT.'
           : HANDLE_CONFLICT,
@@ -106,7 +108,7 @@ export function judgeOrder(
       kind: 'serial error',
       origin: name,
       sentence: `after ${run.requests[first]}, ${name} ${describeOutcome(run.outcomes[second])}; alone, it does not`,
-      remedy: `Let ${name} expect the data that ${run.requests[first]} leaves, and refuse with a 4xx if it cannot go on.`,
+      remedy: `Let ${name} expect the data that ${run.requests[first]} leaves, and refuse with a 4xx if need be.`,
       rows: [],
     },
   ]);

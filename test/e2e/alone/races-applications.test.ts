@@ -28,10 +28,10 @@ const RACES = {
 
 const only = (...pairs: string[]): string[] => pairs.map((pair) => `--only=${pair}`);
 
-/** A line for each finding, with all pairs that have shown it. */
+/** A line for each cause, with all pairs that have shown it. */
 function listFindings({ findings }: Searched, severity: 'failure' | 'warning'): string[] {
   return findings
-    .filter((finding) => finding.severity === severity)
+    .filter((finding) => finding.severity === severity && finding.cause === undefined)
     .map(({ kind, origin, pairs }) => `${pairs.join(' ')}: ${kind} [${origin}]`)
     .sort();
 }

@@ -13,7 +13,7 @@ const schema = {
   triggered: ['audited'],
 };
 
-/** A serial run of two requests. A statement is SQL, or a command of Redis after `redis `, and may end with ` => outcome`. */
+/** A serial run. A statement is SQL, or a command of Redis after `redis `, and may end with ` => outcome`. */
 function runOf(requests, changes = []) {
   const steerings = { db: new Steering('postgres'), cache: new Steering('redis') };
   const connection = { isInTransaction: false };
