@@ -20,7 +20,11 @@ export const isFailure = ({ anomaly }: Sighting): boolean => anomaly.severity ==
  * @param all in the order in which they came, with this one
  */
 export function findCause(sighting: Sighting, all: readonly Sighting[]): Sighting {
-  const weigh = (one: Sighting): number => (isFailure(one) ? 0 : 2) + Number(one.follows !== undefined);
+  // Wrong data tells more about a race than a response does.
+  const weigh = (one: Sighting): number =>
+    (isFailure(one) ? 0 : 4) +
+    (one.follows === undefined ? 0 : 2) +
+    Number(one.anomaly.kind === 'unexplained success');
   const ranked = all.toSorted((a, b) => weigh(a) - weigh(b));
   const earlier = ranked.slice(0, ranked.indexOf(sighting));
   const cause =

@@ -2,7 +2,14 @@
 import type { Json } from '../../base/json.ts';
 import type { Anomaly } from '../../history/external/races.ts';
 import { type Observation, isOk, listStatements } from '../observation.ts';
-import { type Evidence, HANDLE_CONFLICT, findFailedTable, formatOrigin, listCauses } from './cause.ts';
+import {
+  type Evidence,
+  HANDLE_CONFLICT,
+  findFailedTable,
+  formatOrigin,
+  listCauses,
+  nameCause,
+} from './cause.ts';
 import { isUsual, listSerialOutcomes } from './comparison.ts';
 import { describeMismatch, describeOutcome, describePair, locate, toLines } from './show.ts';
 import { type Row, isSameState, isSameTable, toMismatch } from './state.ts';
@@ -36,6 +43,8 @@ export function judgeSuccesses(evidence: Evidence, isExplained: boolean): Anomal
         'If only one may succeed, write with a condition (UPDATE … WHERE), and refuse if that changed no row.',
       rows: [],
       ...locate(shown),
+      // Other schedules of the same race spoil the data, and releases have failed only those.
+      ...(cause && { formerNames: [nameCause(cause)] }),
     },
   ];
 }

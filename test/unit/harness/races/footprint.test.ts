@@ -3,7 +3,7 @@ import { HttpFraming } from '../../../../harness/external/databases/http/framing
 import { PostgresFraming } from '../../../../harness/external/databases/postgres/framing.ts';
 import { RedisFraming } from '../../../../harness/external/databases/redis/framing.ts';
 import { ANY, findFootprint } from '../../../../harness/races/footprint.ts';
-import { extended, message, redisCommand, startup, values } from '../../../support/wire.ts';
+import { extended, message, redisCommand, startup, values } from '../external/databases/wire.ts';
 
 const place = (name, table = name, schema = 'public', database = 'postgres') => ({
   database,

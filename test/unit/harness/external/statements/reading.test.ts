@@ -10,7 +10,7 @@ import { RedisFraming } from '../../../../../harness/external/databases/redis/fr
 import { readSql } from '../../../../../harness/external/databases/sql-reader.ts';
 import { addValues, toFramed } from '../../../../../harness/external/databases/sql-statement.ts';
 import { findReading, findReadingToSave } from '../../../../../harness/external/statements/decode.ts';
-import { extended, redisCommand, startup } from '../../../../support/wire.ts';
+import { extended, redisCommand, startup } from '../databases/wire.ts';
 
 const readFixture = (path) => readFileSync(new URL(`../../../../fixtures/${path}`, import.meta.url), 'utf8');
 /** What Knex, Sequelize, TypeORM, Kysely and Drizzle have sent to a server. */
