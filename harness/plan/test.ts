@@ -9,7 +9,6 @@ import { type NemesisPart, parseNemesis, sparesWanted } from '../run/faults/neme
 import { partsOf, readSchedule } from '../run/faults/schedule-file.ts';
 import { type GivenFault, assertFaultCountWithinLimit, scheduleFor } from '../run/faults/schedule.ts';
 import { findLongestFaultMs } from '../run/faults/stretches.ts';
-import { hasLeader } from '../run/kind.ts';
 import type { RequestedFaults, Scenario } from '../run/repro/scenario.ts';
 import { parseSettings } from '../simulator/options.ts';
 import { DEFAULT_NEMESIS, type RunOptions, formatCommand } from './options.ts';
@@ -96,7 +95,7 @@ export function withRequiredFaults(test: PlannedTest, requires?: readonly string
 }
 
 function planFaults({ testbed: { target, families }, runtime, nodes, values }: Plan): PlannedFaults {
-  const environment = { target, families, runtime, nodes, hasLeader: hasLeader(target) };
+  const environment = { target, families, runtime, nodes };
   const { schedule: scheduleFile, interval: intervalMs, timeLimit: timeLimitMs } = values;
   if (scheduleFile === undefined) {
     const text = values.nemesis ?? target.nemesis ?? runtime.nemesis ?? DEFAULT_NEMESIS;

@@ -29,7 +29,7 @@ export interface FaultEnvironment {
   readonly nodes: readonly NodeId[];
   /** If absent, the target's restrictions on faults are not checked. */
   readonly target?: Pick<Target, 'name' | 'membership' | 'system'>;
-  /** False if no node can say that it leads. */
+  /** False if no node can say that it leads. A search sets it, because each of its runs has only one kind. */
   readonly hasLeader?: boolean;
 }
 
