@@ -74,8 +74,8 @@ describe('the scenarios of 200 seeds', () => {
   const RECORDED = [
     ['a node program in the simulator', 'raft', { runtime: 'sim' }, 'b77b06a35c87'],
     ['a node program on processes', 'raft', { runtime: 'process' }, '611d717dab21'],
-    ['a server', TALLY, { runtime: 'process' }, '4fd7269da84c'],
-    ['an application', ...COMPOSED, '5861fa70ffff'],
+    ['a server', TALLY, { runtime: 'process' }, '66e9dce56e88'],
+    ['an application', ...COMPOSED, '40e4d220feb0'],
   ];
 
   for (const [what, target, choice, recorded] of RECORDED)
