@@ -109,8 +109,7 @@ export function listCauses(evidence: Evidence, mismatches: readonly Mismatch[]):
   const rank = ({ kind, row }: Cause): number => {
     const isDecisive =
       kind === 'orphaned row' || (!isRedisKey(row) && lastChecks.some((one) => reads(one, row)));
-    const isKnown = isRedisKey(row) || trial.sent.some((one) => reads(one, row));
-    return (isDecisive ? 0 : isKnown ? 1 : 2) * KINDS.length + KINDS.indexOf(kind);
+    return (isDecisive ? 0 : KINDS.length) + KINDS.indexOf(kind);
   };
   // Comments and feeds, which only follow the cause, tend to have more columns than it has.
   const width = ({ row }: Cause): number => Object.keys(row.after ?? row.before ?? {}).length;

@@ -24,9 +24,6 @@ export interface Mismatch {
   readonly columns: readonly string[];
 }
 
-/** Looking for the most similar row takes quadratic time, so only this many are looked at. */
-const CANDIDATES_MAX = 20;
-
 export type InTable = Pick<Change, 'service' | 'table'>;
 
 export const nameTable = ({ service, table }: InTable): string => `${service}\n${table}`;
@@ -84,13 +81,7 @@ export function listMismatches(found: State, expected: State): Mismatch[] {
   const missing = new Map<string, Row[]>();
   const group = ({ service, table, id }: Row): string => JSON.stringify([service, table, id]);
   for (const row of subtract(expected, found)) addTo(missing, group(row), row);
-  const mismatches = subtract(found, expected).map((row) => {
-    const others = missing.get(group(row)) ?? [];
-    // From the end, because taking a row from the beginning would move all others.
-    const distances = others.slice(-CANDIDATES_MAX).map((other) => listColumns(row, other).length);
-    const nearest = others.length - distances.length + distances.indexOf(Math.min(...distances));
-    return toMismatch(row, others.splice(nearest, 1).at(0));
-  });
+  const mismatches = subtract(found, expected).map((row) => toMismatch(row, missing.get(group(row))?.pop()));
   for (const row of [...missing.values()].flat()) mismatches.push(toMismatch(undefined, row));
   return mismatches.sort((a, b) => Number(a.table > b.table) - Number(a.table < b.table));
 }

@@ -67,6 +67,14 @@ describe('judgeBreak', () => {
     ]);
   });
 
+  it('should take another status for a record of a lost call, but not a value that is missing', () => {
+    const write = () => [insert('orders', { charge: 'paid' }), call('POST /charges', '')];
+    const judge = (charge) =>
+      judgeLast(write, ['POST /charges'], ['ok', [insert('orders', { charge })], ['!POST /charges']]);
+    assert.deepEqual(judge('due'), ['warning: other data after an error [POST /charges]']);
+    assert.deepEqual(judge(null), ['failure: lost write [POST /charges]', 'failure: lost write [orders]']);
+  });
+
   it('should accept a lost line of a log that the request also writes when it fails', () => {
     const [pay, log] = ['UPDATE account SET balance = 90', 'INSERT INTO log VALUES (1)'];
     const judge = (...trials) =>

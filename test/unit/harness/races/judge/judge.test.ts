@@ -262,6 +262,25 @@ describe('judgeSchedule', () => {
     assert.equal(name(anomaly), 'failure: used twice [voucher]');
   });
 
+  it('should blame that row also if the second request does nothing instead of being refused', () => {
+    const write = () => [remove('voucher'), insert('gift')];
+    const list = (changes) =>
+      judgeAll(run(BOTH, changes), [() => run(BOTH, write())], () => run('a:ok', write())).map(name);
+    assert.deepEqual(list([...write(), insert('gift')]), [
+      'failure: used twice [voucher]',
+      'failure: duplicate row [gift]',
+    ]);
+    assert.deepEqual(list(write()), []);
+  });
+
+  it('should let either copy of a request be the one that is refused', () => {
+    const write = (attempts) => [balance(40), update('user', { attempts: 0 }, { attempts })];
+    const judgeWith = (outcomes) =>
+      judge(run(outcomes, write(2)), [() => run(ONE, write(2))], () => run('a:ok', write(1)));
+    assert.equal(judgeWith('a:refused a:ok'), undefined);
+    assert.equal(judgeWith(BOTH).severity, 'failure');
+  });
+
   it('should name a repeated call', () => {
     const write = () => [call('POST /charges', { amount: 30 })];
     const anomaly = judgeOnce(run(BOTH, [...write(), ...write()]), write);

@@ -123,6 +123,8 @@ describe('Noise', () => {
     const seconds = Math.floor(NOW / 1000);
     for (const [before, first, second] of [
       [seconds - 9, seconds, seconds + 1],
+      [(NOW - 9000) * 1000, NOW * 1000, (NOW + 1) * 1000],
+      [`${NOW - 9000}000000`, `${NOW}000000`, `${NOW + 1}000000`],
       [at(-9000), at(1), at(7)],
       [`{"seen":"${at(-9000)}"}`, `{"seen":"${at(1)}"}`, `{"seen":"${at(7)}"}`],
     ]) {
@@ -131,6 +133,11 @@ describe('Noise', () => {
       assert.equal(noise.hasEffect(edit(before, first)), false);
       assert.equal(noise.hasEffect(edit(null, first)), true);
     }
+  });
+
+  it('should compare the items of a list, but not their order', () => {
+    assert.ok(isAlike(new Noise(), edit([], ['a', 'b']), edit([], ['b', 'a'])));
+    assert.ok(!isAlike(new Noise(), edit([], ['a', 'b']), edit([], ['b', 'b'])));
   });
 
   it('should compare any other time', () => {
