@@ -151,7 +151,7 @@ export class SceneSearch {
       if (this.#succeeded.has(name) || (await this.#succeedsAfterAnother(name))) {
         if (outcomes[0].type === 'ok' && !tally.writers.has(name))
           tally.note(
-            `${name} succeeded without changing any data but bookkeeping. If it should write, look at its response.`,
+            `${name} succeeded without changing any data. If it should write, look at its response.`,
           );
         if (outcomes[0].type !== 'ok')
           tally.note(

@@ -4,6 +4,7 @@
  */
 import { sleep } from '../base/time.ts';
 import type { Application, TracedStatement, Wire } from '../cluster/application.ts';
+import { PROTOCOLS } from '../external/databases/protocols.ts';
 
 const POLL_MS = 2;
 /** Long waits need no precision. */
@@ -105,7 +106,7 @@ export class Traffic {
   /** A poll that finds work has another outcome than one that finds none. */
   #isRoutine(statement: Sent): boolean {
     const { wire, template, outcome, isOpen } = statement;
-    if (wire === 'postgres' && EMPTY_SQL.test(template)) return true;
+    if (PROTOCOLS[wire].isSql && EMPTY_SQL.test(template)) return true;
     if (wire === 'redis' && /^(?:PING|INFO)/.test(template)) return true;
     if (wire === 'redis' && BLOCKING.test(template)) return isOpen || outcome === 'nil';
     if (this.#routine.size === 0) return false;
@@ -115,7 +116,7 @@ export class Traffic {
 
 /** Beside SQL, a template says too little. So this has the script, or the key or path without its ids. */
 function identify({ service, wire, template, text }: Sent): string {
-  if (wire === 'postgres') return `${service} ${template}`;
+  if (PROTOCOLS[wire].isSql) return `${service} ${template}`;
   const head = text.split(' ', 2).join(' ');
   return `${service} ${head.startsWith('EVALSHA') ? head : head.replaceAll(/[\w-]*\d[\w-]*/g, '*')}`;
 }

@@ -38,7 +38,7 @@ export function judgeSuccesses(evidence: Evidence, isExplained: boolean): Anomal
       severity: 'failure',
       kind: 'unexplained success',
       origin: formatOrigin(cause ?? { row }),
-      sentence: `${describePair(trial)} ${claim}, but ${did}, as they do only in an order in which ${loser} does not`,
+      sentence: `${describePair(trial)} ${claim}, and ${did}; in the order that does so, ${loser} does not succeed`,
       remedy:
         'If only one may succeed, write with a condition (UPDATE … WHERE), and refuse if that changed no row.',
       rows: [],

@@ -157,7 +157,7 @@ describe('judgeSchedule', () => {
     const orders = [() => run('a:ok b:refused', book('ann')), () => run('a:refused b:ok', book('bob'))];
     const alone = [() => run('a:ok', book('ann')), () => run('b:ok', book('bob'))];
     const anomaly = judge(run('a:ok b:ok', book('ann')), orders, ...alone);
-    assert.match(anomaly.sentence, /both succeeded, but left `seat.owner` at "ann"/);
+    assert.match(anomaly.sentence, /both succeeded, and left `seat.owner` at "ann"/);
     assert.deepEqual(anomaly.formerNames, [{ kind: 'used twice', origin: 'seat.owner' }]);
     assert.equal(judge(run('a:ok b:refused', book('ann')), orders, ...alone), undefined);
   });
