@@ -73,7 +73,7 @@ async function attempt(
     stage,
     noise,
     isCacheRuledOut: care.isPatient,
-    onRun: (run: Trial) => later.push(run),
+    onRepeated: (run: Trial) => later.push(run),
   };
   for (const [at, plan] of plans.length > 0 ? serial.entries() : []) {
     const difference = await repeat(orders[at], plan, care, repetition);

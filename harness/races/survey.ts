@@ -34,7 +34,8 @@ interface Repetition {
   readonly noise: Noise;
   /** Whether each run has instances that have just started. A number that differs even then is random. */
   readonly isCacheRuledOut?: boolean | undefined;
-  readonly onRun?: (run: Trial) => void;
+  /** Gets the run that has repeated the first, if one does. */
+  readonly onRepeated?: (run: Trial) => void;
 }
 
 export const USUAL_CAUSES =
@@ -165,13 +166,17 @@ export async function repeat(
   first: Trial,
   plan: Plan,
   care: Care,
-  { stage, noise, isCacheRuledOut = false, onRun }: Repetition,
+  { stage, noise, isCacheRuledOut = false, onRepeated }: Repetition,
 ): Promise<string | undefined> {
   const second = await stage.run(first.requests, { ...plan, skips: first.ids }, care);
-  onRun?.(second);
   const difference = noise.compare([first, second]);
+  if (difference === undefined) onRepeated?.(second);
   if (difference === undefined || (first.ids.length === 0 && !isCacheRuledOut)) return difference;
-  return noise.compare([first, second, await stage.run(first.requests, plan, care)], isCacheRuledOut);
+  const third = await stage.run(first.requests, plan, care);
+  onRepeated?.(third);
+  const left = noise.compare([first, second, third], isCacheRuledOut);
+  // A request may name the id that the one before it gets.
+  return left === undefined || first.ids.length === 0 ? left : noise.compare([first, third]) && left;
 }
 
 /**
