@@ -31,7 +31,7 @@ describe('races --record', () => {
     assert.equal(code, 1, stdout + stderr);
     const { findings, doubts } = readEntry('races');
     assert.deepEqual(doubts, []);
-    const failures = findings.filter(({ severity }) => severity === 'failure');
+    const failures = findings.filter(({ severity, cause }) => severity === 'failure' && cause === undefined);
     return failures.map(({ origin }) => origin.split(/[.:]/)[0]).sort();
   }
 
