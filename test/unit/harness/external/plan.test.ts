@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { loadSubject } from '../../../../harness/plan/plan.ts';
+import { planSearch } from '../../../../harness/plan/search.ts';
 import { planTest } from '../../../../harness/plan/test.ts';
 import { launchOf } from '../../../../harness/external/launch.ts';
 import { splitbrain, temporaryDirectory } from '../../../support/e2e/cli.ts';
@@ -68,10 +69,10 @@ describe('plan for an outside system', () => {
     assert.ok(listKinds('1').includes('rolling-restart'));
   });
 
-  it('should plan faults of the leader only if the system can name one, or the user names them', async () => {
+  it('should search faults of the leader only if the system can name one, or the user names them', async () => {
     const listKinds = async (system, nemesis) => {
       const subject = await loadSubject(fileOf(system), {});
-      return planTest(subject, { ...OPTIONS, nodes: '3', nemesis }).nemesis[0].kinds;
+      return planSearch(subject, { nodes: '3', nemesis }).space.parts[0].kinds;
     };
     const always = ['one', 'minority', 'majority', 'all'];
     assert.deepEqual(await listKinds(IMAGE, 'pause'), always);
