@@ -9,7 +9,7 @@ import { INSTANCE_PORT } from './instance-protocol.ts';
 export interface UsedService {
   /** Such as `postgres://postgres@127.0.0.1:5432/postgres` or `redis://…`. For any other service, `http://…`. */
   readonly url: string;
-  /** The same, but for PostgreSQL it begins with `postgresql://`, which SQLAlchemy demands. */
+  /** Like `url`, except that PostgreSQL's begins with `postgresql://`, which SQLAlchemy requires. */
   readonly standardUrl: string;
   /** The host of the service's first node. */
   readonly host: string;

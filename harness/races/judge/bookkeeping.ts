@@ -132,8 +132,8 @@ export function isPrelude(place: InTable, trial: Observation, changed: readonly 
  * The statements of a request that has lost a race: from its first read of the contested data to the one that has told
  * it so. What it writes before and afterwards, it would write for any other refusal too.
  *
- * @param alone its statements when it runs alone
- * @param contested a row of each table that either request changes, but for caches and what this one has left
+ * @param alone the loser's statements when it runs alone
+ * @param contested the tables that either request changes, except caches and those in which the loser has left data
  */
 export function findContest(
   own: readonly ObservedStatement[],

@@ -1,4 +1,4 @@
-/** A pair cannot be judged if noise covers the very value that its requests contest. A race over it would go unseen. */
+/** Finds a value that both requests of a pair write and that noise masks. A race over it would go unseen. */
 import { type Observation, type SerialRuns, listStatements } from '../observation.ts';
 import { writes } from './bookkeeping.ts';
 import type { Noise } from './noise.ts';

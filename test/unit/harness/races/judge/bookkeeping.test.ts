@@ -8,7 +8,7 @@ const CHECK = 'UPDATE cart SET version = 1';
 /**
  * Both requests succeed one after the other. At once, the first loses a version check.
  *
- * @param write makes what else so many requests leave
+ * @param write returns the changes beside the cart that a given number of requests make
  */
 function judgeLoser(texts, write) {
   const send = (by, outcome) => texts.map((text) => [by, text, text === CHECK ? outcome : 'ok']);
