@@ -26,7 +26,7 @@ const LAYERS = {
   'harness/explore': 'coverage evaluate shrink',
   'harness/history': 'findings',
   'harness/history/formats': 'entries',
-  'harness/external': 'http databases statements strace origins app invariants cluster pods',
+  'harness/external': 'http databases statements strace origins app invariants cluster pods compose',
   'harness/races': 'judge record',
   'harness/simulator/builtins': 'files modules',
   'harness/run': 'faults checks application phases repro',

@@ -32,7 +32,7 @@ const GROUPS: Readonly<Record<string, Record<string, Entry>>> = {
       load: async () => (await import('./init.ts')).initCommand(),
     },
     races: {
-      usage: '[options] <target>',
+      usage: '[options] [target]',
       description: "find an application's race conditions, without writing invariants",
       load: async () => (await import('./races.ts')).racesCommand(),
     },

@@ -11,7 +11,7 @@ import { groupOptions, listCommandsFirst } from './common/help.ts';
 const EXAMPLES = `
 Examples:
   splitbrain demo                                       see how it works: a correct Raft passes, a broken one is caught
-  splitbrain races ./shop.ts                            find the race conditions of your application
+  splitbrain races -- npm test                          find the race conditions of your application, from its tests
   splitbrain test raft --nemesis partition,kill,pause   test five Raft nodes in containers under these faults
   splitbrain test ./my-target.ts --runtime process      test your own target, without Docker
   splitbrain suite                                      run all tests in splitbrain.config.ts

@@ -1,7 +1,9 @@
 /** `splitbrain races`: finds the races of an application. plan/races.ts plans the run, which is made like a test's. */
+import { existsSync } from 'node:fs';
 import { Command } from 'commander';
 import { UsageError } from '../base/errors.ts';
 import { defined } from '../base/json.ts';
+import { quoted } from '../base/shell.ts';
 import type { RaceSettings } from '../history/external/races.ts';
 import { DEFAULT_RACES_BUDGET, loadRaceSubject, planRaces } from '../plan/races.ts';
 import { duration } from '../plan/values.ts';
@@ -15,30 +17,43 @@ import { type TestOptions, runAndPrint } from './test.ts';
 interface RacesOptions extends TestOptions {
   readonly budget: string;
   readonly record?: string | true;
+  readonly tests?: string;
+  readonly migrate?: string;
   readonly only?: readonly string[];
   readonly shard?: string;
   readonly strict?: boolean;
 }
 
+const PROJECT = './package.json';
+
 const EXAMPLES = `
 Examples:
+  splitbrain races -- npm test                              race the requests inside this project's tests
+  splitbrain races --migrate 'npm run migrate' -- npm test  create the tables first
   splitbrain races ./shop.ts                                race every pair of the target's requests
-  splitbrain races ./shop.ts --record 'npm run test:e2e'    race the requests that your tests send to $BASE_URL
+  splitbrain races ./shop.ts --record 'npm run test:e2e'    race the requests that tests send to a separate server
   splitbrain races ./shop.ts --record                       race what you do in a browser, until you press Enter
   splitbrain races ./shop.ts --only pay,cancel              only this pair
   splitbrain races ./shop.ts --strict --shard 1/4           a quarter of the pairs; warnings fail too
 
 Two requests that run at once must leave the data as one of their serial orders does. The search holds one request
-before each of its writes while the other runs. It also breaks each request's connections to the databases.
+before each of its writes while the other runs. Except inside tests, it also breaks each request's connections.
 
 Exit codes: 0 pass, 1 fail, 2 unknown, 254 bad usage or configuration, 255 the harness failed.`;
 
 export function racesCommand(): Command {
   return addRunOptions(new Command('races'))
-    .argument('<target>', 'the path of a target file whose system is an app(…)')
+    .usage('[options] [target] [-- <tests>]')
+    .argument(
+      '[target]',
+      `the path of a target file whose system is an app(…) (default with tests: ${PROJECT})`,
+    )
+    .allowExcessArguments()
+    .option('--tests <command>', 'race the requests inside these tests; the same as a command after --')
+    .option('--migrate <command>', 'with tests: a shell command that prepares the empty database')
     .option(
       '--record [command]',
-      'race the requests that this shell command sends to $BASE_URL; without a command, those that you send',
+      'race the requests that this shell command sends to $SPLITBRAIN_URL; without a command, those that you send',
     )
     .option('--budget <duration>', 'time limit for the whole command', DEFAULT_RACES_BUDGET)
     .option(
@@ -53,8 +68,9 @@ export function racesCommand(): Command {
     .option('--json', 'print the result as one line of JSON')
     .addOption(verboseOption())
     .addHelpText('after', EXAMPLES)
-    .action(async (target: string, options: RacesOptions) => {
-      const races = parseSettings(options);
+    .action(async (_first: unknown, options: RacesOptions, command: Command) => {
+      const { target, tests } = parseArguments(command, options);
+      const races = parseSettings({ ...options, ...defined({ tests }) });
       const planned = planRaces(await loadRaceSubject(target, options, races), options, races);
       const test = adaptToSuite(planned);
       // `performance.now()` counts from the start of the process.
@@ -62,13 +78,46 @@ export function racesCommand(): Command {
     });
 }
 
-function parseSettings({ budget, record, only, shard, strict }: RacesOptions): RaceSettings {
-  if (record !== true && record?.trim() === '')
-    throw new UsageError("--record: expected a command, such as 'npm run test:e2e', got an empty one");
+/** Commander joins the words on both sides of `--`. */
+function parseArguments(
+  { args, parent }: Command,
+  options: RacesOptions,
+): { target: string; tests: string | undefined } {
+  const { rawArgs } = parent as Command & { rawArgs: string[] };
+  const words = rawArgs.includes('--') ? rawArgs.slice(rawArgs.indexOf('--') + 1) : [];
+  const targets = args.slice(0, args.length - words.length);
+  // `races -- ./shop.ts` names a target, as it does for every other command.
+  if (args.length === 1 && /^\S+\.[cm]?[jt]s$/.test(args[0]))
+    return { target: args[0], tests: options.tests };
+  if (targets.length > 1)
+    throw new UsageError(
+      `expected one target, got ${targets.join(' ')}; the command of tests follows --, as in: races -- npm test`,
+    );
+  if (words.length > 0 && options.tests !== undefined)
+    throw new UsageError('--tests: a command follows -- too; give only one');
+  const tests = words.length > 1 ? words.map(quoted).join(' ') : (words.at(0) ?? options.tests);
+  if (targets.length > 0) return { target: targets[0], tests };
+  if (tests === undefined)
+    throw new UsageError('expected a target or tests, as in: races ./shop.ts, or: races -- npm test');
+  if (!existsSync(PROJECT))
+    throw new UsageError(
+      "there is no package.json here; run this in your project's directory, or name a target",
+    );
+  return { target: PROJECT, tests };
+}
+
+function parseSettings({ budget, record, tests, migrate, only, shard, strict }: RacesOptions): RaceSettings {
+  for (const [flag, command, example] of [
+    ['--record', record, 'npm run test:e2e'],
+    ['--tests', tests, 'npm test'],
+    ['--migrate', migrate, 'npm run migrate'],
+  ] as const)
+    if (command !== true && command?.trim() === '')
+      throw new UsageError(`${flag}: expected a command, such as '${example}', got an empty one`);
   const part = shard === undefined ? undefined : parseShard(shard);
   return {
     budgetMs: duration('--budget', budget),
-    ...defined({ record, only: only?.map(parsePair), part, strict }),
+    ...defined({ record, tests, migrate, only: only?.map(parsePair), part, strict }),
   };
 }
 

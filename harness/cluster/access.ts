@@ -201,6 +201,12 @@ export interface SystemUsers extends Pick<Access, 'session'> {
   mark(): () => void;
 }
 
+export interface InstanceSettings {
+  readonly env: Readonly<Record<string, string>>;
+  /** All the addresses at which it reaches the cluster. */
+  readonly addresses: readonly string[];
+}
+
 /** The part of a cluster that clients of an outside system use (external/client.ts). */
 export interface SystemAccess {
   /** The nodes over which clients are spread. */
@@ -223,6 +229,11 @@ export interface SystemAccess {
   readonly tracer?: object | undefined;
   /** The databases that invariants can query. */
   databases?(): readonly DatabaseAddress[];
+  /**
+   * What an application's first instance is told. With an address, it is what one would be told that listens there, and
+   * reaches the services without their proxies.
+   */
+  describeInstance?(address?: string): InstanceSettings;
   /** Passes on what the nodes report, beginning with any earlier events, until the returned function is called. */
   listen?(listener: (event: BackgroundEvent) => void): () => void;
   /** Runs `close` before the cluster stops. */

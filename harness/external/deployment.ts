@@ -13,6 +13,7 @@ import type { Stage } from './launch.ts';
 import type { Tracer } from './origins/tracer.ts';
 import type { OutputLog } from './output-log.ts';
 import type { StatementProxy } from './statements/proxy.ts';
+import type { Placement } from './system.ts';
 
 export interface AllAddresses extends NodeAddresses {
   /** Further addresses that lead to the node: the ports of the host that a compose file advertises. */
@@ -71,6 +72,8 @@ export interface Deployment
   reinstall?(node: NodeId, stage: Stage): Promise<void>;
   /** The proxy in front of a database of an application. It is open before any program starts. */
   statements?(database: NodeId): Remote<StatementProxy>;
+  /** What the functions of the node's role get. Only for a program of this machine. */
+  placement?(node: NodeId): Placement;
   /** Available once the first program starts. The addresses never change. */
   addresses(node: NodeId): AllAddresses;
   /** Whether the program itself, and not a proxy, listens on its first port. True if it runs and has no port. */

@@ -87,9 +87,9 @@ export function isMock({ main, protocol }: Behaviour): boolean {
   return main !== undefined && protocol !== undefined;
 }
 
-/** Mocks and migrations are not nodes, so no fault of nodes or links affects them. */
+/** Mocks, migrations and tests are not nodes, so no fault of nodes or links affects them. */
 export function isBystander(role: Behaviour): boolean {
-  return isMock(role) || role.runs === 'once';
+  return isMock(role) || role.runs === 'once' || role.runs === 'tests';
 }
 
 export function listNodes(roles: readonly PlacedRole[], isWanted: (role: Behaviour) => boolean): NodeId[] {
@@ -109,7 +109,7 @@ export function splitApplication(roles: readonly PlacedRole[]): ApplicationNodes
     services: listNodes(roles, (role) => role.protocol !== undefined),
     callers: listNodes(roles, (role) => role.protocol === undefined),
   };
-  const isOfApp = roles.some(({ spec }) => spec.runs === 'instance');
+  const isOfApp = roles.some(({ spec }) => spec.runs === 'instance' || spec.runs === 'tests');
   return isOfApp || (nodes.services.length > 0 && nodes.instances.length > 0) ? nodes : undefined;
 }
 

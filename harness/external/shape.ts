@@ -128,7 +128,7 @@ const ROLE = only({
   after: LIST.optional(),
   clients: z.boolean().optional(),
   start: FUNCTION.optional(),
-  runs: z.enum(['instance', 'background', 'once']).optional(),
+  runs: z.enum(['instance', 'background', 'once', 'tests']).optional(),
 }).refine(({ image, command, start }) => (image ?? command ?? start) !== undefined, NO_PROGRAM);
 
 const ROLES = only({

@@ -184,9 +184,9 @@ export interface Role extends Service {
   start?(this: void, context: never): unknown;
   /**
    * Internal: the part of an `app`. An `instance` serves clients. A worker runs in the `background`, and need not
-   * listen. A migration runs `once`, and must succeed.
+   * listen. A migration runs `once`, and must succeed. The user's `tests` are started by a search for races.
    */
-  readonly runs?: 'instance' | 'background' | 'once';
+  readonly runs?: 'instance' | 'background' | 'once' | 'tests';
   /** Internal: a directory of this machine, with which `data` begins. It replaces `setup`. */
   readonly initialData?: string;
 }

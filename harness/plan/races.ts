@@ -11,7 +11,7 @@ import { targetInCommand } from '../run/checkout.ts';
 import type { Scenario } from '../run/repro/scenario.ts';
 import { type Target, findSystem } from '../run/target.ts';
 import { parseSettings } from '../simulator/options.ts';
-import { resolveRuntime } from '../stock/registry.ts';
+import { assertHasProgram, resolveRuntime } from '../stock/registry.ts';
 import { findTestbed } from '../stock/testbed.ts';
 import { type RunOptions, formatCommand } from './options.ts';
 import { type Subject, createPlan } from './plan.ts';
@@ -29,7 +29,7 @@ export async function loadRaceSubject(
 ): Promise<Subject> {
   const testbed = await findTestbed(reference, options.param);
   assertCanRace(testbed.target, options, races);
-  const runtime = await resolveRuntime(testbed.target, testbed.modules.targetModule, options);
+  const runtime = await resolveRuntime(testbed.target, testbed.modules.targetModule, { ...options, races });
   return { reference, testbed, runtime };
 }
 
@@ -42,7 +42,7 @@ export function planRaces(subject: Subject, given: RunOptions, races: RaceSettin
   const { variant, param, operationTimeout, seed = RACES } = given;
   assertCanRace(testbed.target, { runtime: runtime.name, variant }, races);
   const plan = createPlan(subject, { variant, param, operationTimeout, seed, workload: RACES }, 'races');
-  const { record, only, part, strict, budgetMs } = races;
+  const { record, tests, migrate, only, part, strict, budgetMs } = races;
   const home = dirname(fileURLToPath(testbed.modules.targetModule));
   const createScenario = (own: string): Scenario => ({
     ...plan.fixed,
@@ -55,7 +55,7 @@ export function planRaces(subject: Subject, given: RunOptions, races: RaceSettin
     settings: parseSettings({}),
     faults: [],
     races,
-    ...(typeof record === 'string' && { recordedIn: relative(home, process.cwd()) || '.' }),
+    ...(typeof (tests ?? record) === 'string' && { recordedIn: relative(home, process.cwd()) || '.' }),
   });
   const options = { variant, param, operationTimeout, runtime: runtime.name };
   const command = formatCommand('races', [targetInCommand(reference)], options, {
@@ -64,9 +64,12 @@ export function planRaces(subject: Subject, given: RunOptions, races: RaceSettin
     only: only?.map((names) => names.join(',')),
     shard: part && `${part.index}/${part.count}`,
     record,
+    migrate,
+    tests,
   });
-  // A few chosen requests need not use every service. The shards must, but only together.
-  const requirements = only === undefined ? (runtime.services ?? []).map((name) => `service ${name}`) : [];
+  // A few chosen requests need not use every service, and tests may mock one. The shards must, but only together.
+  const requirements =
+    (only ?? tests) === undefined ? (runtime.services ?? []).map((name) => `service ${name}`) : [];
   const requested = {
     nemesis: 'none',
     intervalMs: 0,
@@ -79,7 +82,7 @@ export function planRaces(subject: Subject, given: RunOptions, races: RaceSettin
 export function assertCanRace(
   target: Target,
   { runtime, variant, json }: Flags,
-  { record }: RaceSettings,
+  { record, tests, migrate }: RaceSettings,
 ): void {
   const obstacle = findObstacle(findSystem(target, variant));
   if (obstacle !== undefined) throw new UsageError(`${target.name}: ${obstacle}`);
@@ -89,6 +92,18 @@ export function assertCanRace(
     throw new UsageError(`${target.name}: workloads: races needs the name "${RACES}"; rename that workload`);
   if (record === true && json === true)
     throw new UsageError('--json: it would hide the address that you send your requests to; omit it');
+  if (tests !== undefined) {
+    if (record !== undefined)
+      throw new UsageError(
+        '--record: it is for tests of a separate server, and --tests for tests that run the application themselves; give only one',
+      );
+    if (runtime !== undefined && runtime !== 'process')
+      throw new UsageError('--runtime: tests run as local processes; omit this option');
+    return;
+  }
+  if (migrate !== undefined)
+    throw new UsageError("--migrate: it needs --tests; otherwise set migrate in the target's app(…)");
+  assertHasProgram(target, variant);
   if (target.requests === undefined && record === undefined)
     throw new UsageError(
       `${target.name} has no requests to race; add requests({ session }) { … } to the target, ` +

@@ -13,9 +13,10 @@ import { judgeBreak } from './judge/break.ts';
 import type { Knowledge } from './judge/comparison.ts';
 import { judgeSchedule } from './judge/judge.ts';
 import { judgeOrder } from './judge/responses.ts';
+import type { Scene } from './requests.ts';
 import { type Plan, isBreak } from './sending.ts';
-import type { Care, Stage, Trial } from './stage.ts';
-import { USUAL_CAUSES, repeat } from './survey.ts';
+import { type Care, type Stage, type Trial, USUAL_CAUSES } from './stage.ts';
+import { repeat } from './survey.ts';
 import { namePair } from './tally.ts';
 
 /** Once a held request is released, both run freely, so a schedule need not end alike each time. */
@@ -36,6 +37,8 @@ interface Suspicion extends Sighting {
   cases: Case[];
   finding?: Omit<RaceFinding, 'pairs'>;
   hasFailedToRepeat?: boolean;
+  /** Whether the search has left its starting state. The noise of another state must not explain it away. */
+  isFinal?: boolean;
 }
 
 export class Findings {
@@ -89,20 +92,43 @@ export class Findings {
     }
   }
 
-  /** Repeats the pending anomalies. The stage has just started, in the state in which they were found. */
-  async confirm(stage: Stage): Promise<void> {
-    const pending = this.#listPending();
+  /** Call before the search goes on to another starting state while anomalies are pending. */
+  postpone(): void {
+    for (const suspicion of this.#listPending()) suspicion.isFinal = true;
+  }
+
+  /** For each pending anomaly, the tests that have shown it. */
+  listSources(): NonNullable<Scene['source']>[][] {
+    return this.#listPending().map(({ cases }) => cases.flatMap(({ trial }) => trial.source ?? []));
+  }
+
+  /** Repeats the pending anomalies of a scene. The stage has just started, and has entered that scene. */
+  async confirm(stage: Stage, { source, requests }: Scene): Promise<void> {
+    const isOwn = ({ trial }: Case): boolean =>
+      trial.source?.id === source?.id && trial.requests.every((name) => name in requests);
+    const pending = this.#listPending().filter(({ cases }) => cases.some(isOwn));
     for (const group of [pending.filter(isFailure), pending.filter((one) => !isFailure(one))])
       for (let round = 0; round < TRIES; round++) {
         const repeated = new Set<Case>();
         for (const { finding, cases } of group) {
-          const found = cases[round % cases.length];
+          const own = cases.filter(isOwn);
+          const found = own[round % own.length];
           if (finding === undefined && !repeated.has(found)) await this.#repeat(found, stage);
           repeated.add(found);
         }
       }
     this.#listPending();
-    for (const suspicion of pending) Object.assign(suspicion, { cases: [], hasFailedToRepeat: true });
+    for (const suspicion of pending)
+      Object.assign(suspicion, {
+        cases: suspicion.cases.filter((one) => !isOwn(one)),
+        hasFailedToRepeat: true,
+      });
+  }
+
+  /** Call if no fresh start has come to the states of the pending anomalies again. */
+  giveUp(): void {
+    for (const suspicion of this.#listPending())
+      Object.assign(suspicion, { cases: [], hasFailedToRepeat: true });
   }
 
   /** The trial comes first, so that nothing that its serial runs leave behind can cause it. */
@@ -112,7 +138,7 @@ export class Findings {
       stage.cluster,
       () => withOrigins(stage.cluster, () => stage.run(requests, plan, care)),
       ([{ instances, outcomes }]) =>
-        isBreak(plan) ? [] : instances.filter((_, at) => outcomes[at].type === 'failed'),
+        isBreak(plan) || stage.isInTests ? [] : instances.filter((_, at) => outcomes[at].type === 'failed'),
     );
     const serial = await runSerially(requests, care, stage, this.#knowledge);
     if (serial === undefined) return;
@@ -128,7 +154,13 @@ export class Findings {
     for (const anomaly of this.#judge({ plan, care, trial, ...serial })) {
       const suspicion = this.#suspicions.get(nameAnomaly(anomaly));
       if (suspicion === undefined || suspicion.finding !== undefined) continue;
-      suspicion.finding = { ...anomaly, requests, outcomes, statements };
+      suspicion.finding = {
+        ...anomaly,
+        requests,
+        outcomes,
+        statements,
+        ...(trial.source && { test: trial.source.test }),
+      };
       this.#onFinding(this.#toFinding(suspicion) as RaceFinding);
     }
   }
@@ -149,7 +181,9 @@ export class Findings {
   #listPending(severity?: Anomaly['severity']): Suspicion[] {
     const isPending = ({ anomaly, finding, cases }: Suspicion): boolean =>
       finding === undefined && cases.length > 0 && anomaly.severity === (severity ?? anomaly.severity);
-    for (const [name, { cases }] of [...this.#suspicions].filter(([, one]) => isPending(one))) {
+    for (const [name, { cases }] of [...this.#suspicions].filter(
+      ([, one]) => isPending(one) && !one.isFinal,
+    )) {
       if (cases.some((found) => this.#judge(found).map(nameAnomaly).includes(name))) continue;
       this.#suspicions.delete(name);
       for (const found of cases) this.add(found);

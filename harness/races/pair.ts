@@ -6,7 +6,7 @@ import { type Case, type Findings, listOrders } from './findings.ts';
 import { findMaskedContest } from './judge/masked.ts';
 import type { Plan } from './sending.ts';
 import type { Care, Stage, Trial } from './stage.ts';
-import { type SurveyContext, USUAL_CAUSES, repeat } from './survey.ts';
+import { type SurveyContext, repeat } from './survey.ts';
 import type { Tally } from './tally.ts';
 
 /** The second is cheap, and enough if one stray write of a timer has spoilt the first. */
@@ -42,8 +42,8 @@ export async function tryPair(pair: Pair, context: PairContext): Promise<readonl
     if (typeof result !== 'string') return result;
     difference = result;
   }
-  const lead = `${pair.names.join(' and ')} do not repeat one after the other, even after a restart`;
-  context.tally.doubt(pair.names, `${lead}: ${difference}. ${USUAL_CAUSES}`);
+  const lead = `${pair.names.join(' and ')} do not repeat one after the other`;
+  context.tally.doubt(pair.names, context.stage.explainUnrepeated(lead, difference));
   return [];
 }
 
@@ -65,9 +65,7 @@ async function attempt(
     return [];
   }
 
-  const plans = planSchedules(orders, context);
-  const trials: Trial[] = [];
-  for (const plan of plans) trials.push(await runToPoint(names, plan, care, stage));
+  const { plans, trials } = await runSchedules(orders, care, context);
   const later: Trial[] = [];
   const repetition = {
     stage,
@@ -94,7 +92,6 @@ async function attempt(
     await judge({ plan: plans[at], care, trial, orders, alone }, context);
   tally.finish(names, trials.filter(({ hold }) => hold === 'reached').length);
   // Not every miss leaves a gap. A cleanup may come only now and then, and a statement that may write need not.
-  const identify = ({ order, point }: Plan): string => JSON.stringify([order, point]);
   const lasting = planSchedules(later, context).flatMap((plan) =>
     plan.point?.isInside ? [] : identify(plan),
   );
@@ -106,6 +103,41 @@ async function attempt(
       tally.doubt(names, `${names.join(' and ')} ${OBSTACLES[hold]}`);
   return orders;
 }
+
+/**
+ * Tests have no second instance for requests that share a connection. There, the first is also held before its earlier
+ * statements. The second queues behind it, and from then on the two take turns on that connection.
+ */
+async function runSchedules(
+  orders: readonly Trial[],
+  care: Care,
+  context: PairContext,
+): Promise<{ plans: Plan[]; trials: Trial[] }> {
+  const { stage, points, tally } = context;
+  const names = orders[0].requests;
+  const plans = planSchedules(orders, context);
+  const trials: Trial[] = [];
+  for (const [at, plan] of plans.entries()) {
+    const trial = await runToPoint(names, plan, care, stage);
+    const { order, point } = plan;
+    if (!stage.isInTests || trial.hold !== 'queued' || point === undefined) {
+      trials.push(trial);
+      continue;
+    }
+    tally.note(
+      'Some requests share one connection or a mutex, so they were raced only in the orders that this allows.',
+    );
+    trials.push({ ...trial, hold: 'reached' });
+    plans[at] = { ...plan, mayQueue: true };
+    const earlier = points
+      .listEarlier(orders[order[0]], order[0], point)
+      .map((one) => ({ ...plans[at], point: one }));
+    plans.push(...earlier.filter((one) => !plans.map(identify).includes(identify(one))));
+  }
+  return { plans, trials };
+}
+
+const identify = ({ order, point }: Plan): string => JSON.stringify([order, point]);
 
 function planSchedules(orders: readonly Trial[], { points }: PairContext): Plan[] {
   return orders.flatMap((_, first) =>

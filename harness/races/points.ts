@@ -122,18 +122,31 @@ export class Points {
   }
 
   /** The last statement for each service that comes before the point, and writes nothing. */
-  listReadsBefore(alone: Traced, { service, template, occurrence }: Point): Point[] {
-    const steps = this.#listSteps(alone, 0);
+  listReadsBefore(alone: Traced, point: Point): Point[] {
+    const reads = this.#listStepsBefore(alone, 0, point).filter(
+      ({ writes, statement }) => writes.length === 0 && statement.template !== '',
+    );
+    return toPoints([...new Map(reads.map((step) => [step.statement.service, step])).values()], false);
+  }
+
+  /** The statements that the request sends to the point's service before the point. */
+  listEarlier(run: Traced, by: number, point: Point): Point[] {
+    const steps = this.#listStepsBefore(run, by, point);
+    return toPoints(
+      steps.filter(({ statement, reads }) => statement.service === point.service && reads.length > 0),
+      false,
+    );
+  }
+
+  #listStepsBefore(run: Traced, by: number, { service, template, occurrence }: Point): Step[] {
+    const steps = this.#listSteps(run, by);
     const end = steps.findIndex(
       (step) =>
         step.statement.service === service &&
         step.statement.template === template &&
         step.occurrence === occurrence,
     );
-    const reads = steps
-      .slice(0, end)
-      .filter(({ writes, statement }) => writes.length === 0 && statement.template !== '');
-    return toPoints([...new Map(reads.map((step) => [step.statement.service, step])).values()], false);
+    return steps.slice(0, end);
   }
 
   /** Whether any statement of the run may have written. */

@@ -2,6 +2,7 @@
 import type { Json } from '../base/json.ts';
 import type { Access } from '../cluster/access.ts';
 import type { Position } from '../external/databases/change-log.ts';
+import type { TestName } from '../history/external/races.ts';
 
 /**
  * One request. It succeeds by returning, is refused by a `Refusal` or a status from 400 to 499, and otherwise has
@@ -35,4 +36,6 @@ export interface Scene {
    * succeed here.
    */
   readonly recorded?: string;
+  /** Present if its findings are repeated in another run of the tests, where the same state has the same id. */
+  readonly source?: { readonly id: string; readonly test: TestName };
 }

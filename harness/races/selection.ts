@@ -1,6 +1,7 @@
 /** Applies `--only` and `--shard` to the pairs of each starting state. */
 import { UsageError, didYouMean } from '../base/errors.ts';
 import { fnv1a } from '../base/fnv.ts';
+import { toRoute } from '../external/databases/route.ts';
 import type { RaceSettings } from '../history/external/races.ts';
 import type { Scene } from './requests.ts';
 import { namePair } from './tally.ts';
@@ -13,25 +14,39 @@ export interface Selection {
   readonly breaks: readonly string[];
 }
 
-/** Leaves out the states from which nothing is tried. Throws a UsageError if `only` names an unknown request. */
-export function selectTrials(scenes: readonly Scene[], { only, part, record }: RaceSettings): Selection[] {
-  const known = [...new Set(scenes.flatMap(({ requests }) => Object.keys(requests)))];
-  const unknown = only?.flat().find((name) => !known.includes(name));
+export function selectTrials(scene: Scene, settings: RaceSettings): Selection {
+  const names = scene.recorded === undefined ? Object.keys(scene.requests) : [scene.recorded];
+  return {
+    scene,
+    pairs: scene.pairs.filter((pair) => isSelected(pair, settings)),
+    // A broken connection may crash the process, which would be that of the tests.
+    breaks: names.filter((name) => settings.tests === undefined && isSelected([name], settings)),
+  };
+}
+
+function isSelected(requests: readonly string[], { only, part }: RaceSettings): boolean {
+  return (
+    only?.some((given) => isNamed(requests, given)) !== false &&
+    // By a hash of the names, because the recordings of two shards need not agree in anything else.
+    (part === undefined || (fnv1a(namePair(requests)) >>> 8) % part.count === part.index - 1)
+  );
+}
+
+/** Regressions may have `:id` for any part of a route that is not plain words, as in `POST /api/sendOTP`. */
+export function isNamed(requests: readonly string[], given: readonly string[]): boolean {
+  const former = requests.map((name) => name.replace(/(?<=[A-Z] )\/\S*/, toRoute));
+  if (requests[0] !== requests[1] && former[0] === former[1]) former[1] = `another ${former[1]}`;
+  return [requests, former].map(namePair).includes(namePair(given));
+}
+
+/** Throws a UsageError if `only` names another request than these. */
+export function assertKnown(known: readonly string[], { only, record, tests }: RaceSettings): void {
+  const isKnown = (given: string): boolean =>
+    known.some((name) => isNamed([name], [given]) || isNamed([`another ${name}`], [given]));
+  const unknown = only?.flat().find((name) => !isKnown(name));
   if (unknown !== undefined && known.length > 0)
     throw new UsageError(
-      `the ${record === undefined ? 'target' : 'recording'} has no request "${unknown}"` +
+      `the ${(record ?? tests) === undefined ? 'target' : 'recording'} has no request "${unknown}"` +
         `${didYouMean(unknown, known)}; it has ${known.join(', ')}`,
     );
-  const wanted = only && new Set(only.map(namePair));
-  // By a hash of the names, because the recordings of two shards need not agree in anything else.
-  const isSelected = (requests: readonly string[]): boolean =>
-    wanted?.has(namePair(requests)) !== false &&
-    (part === undefined || (fnv1a(namePair(requests)) >>> 8) % part.count === part.index - 1);
-  const unbroken = new Set(known);
-  return scenes.flatMap((scene) => {
-    const names = scene.recorded === undefined ? Object.keys(scene.requests) : [scene.recorded];
-    const breaks = names.filter((name) => isSelected([name]) && unbroken.delete(name));
-    const pairs = scene.pairs.filter(isSelected);
-    return pairs.length + breaks.length === 0 ? [] : { scene, pairs, breaks };
-  });
 }

@@ -32,6 +32,8 @@ export interface Plan {
   readonly point?: Point;
   /** The ids that the sequences leave out, so that the run gets other ones than the run that it repeats. */
   readonly skips?: readonly IdRange[];
+  /** Whether the hold counts even if the second request has to wait for the connection. */
+  readonly mayQueue?: boolean;
   /** For a hold: the serial runs of the pair. */
   readonly usual?: readonly Pick<Sendings, 'sent' | 'tookMs'>[];
 }
@@ -193,7 +195,7 @@ export class Sending {
     // A pool of one queues inside the instance. Only a transaction gives the first request a right to its connection.
     const hasSent = second.endedMs !== undefined || traffic.statements.some(({ turn }) => turn === position);
     const isKeptOut = isShared && !hasSent && traffic.cued?.continues === false;
-    return isQueued() || isKeptOut ? 'queued' : 'reached';
+    return (isQueued() || isKeptOut) && this.#plan.mayQueue !== true ? 'queued' : 'reached';
   }
 
   /** Whether the request has ended, with all its late work. */

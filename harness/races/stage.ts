@@ -12,6 +12,7 @@ import type { Cluster } from '../cluster/cluster.ts';
 import { ChangeLog } from '../external/databases/change-log.ts';
 import type { DataInvariant } from '../external/invariants/invariant.ts';
 import type { RequestOutcome } from '../history/external/races.ts';
+import type { Reading } from '../history/external/statement.ts';
 import { Invariants, type Violation } from './invariants.ts';
 import type { Noise } from './judge/noise.ts';
 import type { Traced } from './points.ts';
@@ -33,6 +34,10 @@ const LAG_MIN_MS = 25;
 const LEAK_TRIES = 3;
 /** A request's deadline is set a moment before it begins. */
 const TIMEOUT_SHARE = 0.9;
+
+export const USUAL_CAUSES =
+  'The usual causes are background work, and files or other stores that splitbrain cannot take back';
+const CAUSES_IN_TESTS = 'The usual causes are a cache, a rate limit, and a mock that responds only once';
 
 /** What the search has learned about the application. It holds for all its starts. */
 export class Habits {
@@ -62,6 +67,8 @@ export interface StageOptions {
   readonly signal: AbortSignal;
   readonly habits: Habits;
   readonly noise: Noise;
+  /** Whether the application runs inside the user's tests. It then has one process, which cannot be restarted. */
+  readonly isInTests?: boolean;
   /** Called before each trial. Throws to end the search. */
   readonly checkTime: () => void;
 }
@@ -78,6 +85,7 @@ export interface Trial
   extends Traced, Pick<Sendings, 'hold' | 'tookMs' | 'isSettled' | 'statements' | 'instances'> {
   /** One for each request. */
   readonly redirects: readonly (Redirect | undefined)[];
+  readonly source: Scene['source'];
   readonly hasCrashed: boolean;
   readonly hasTimedOut: boolean;
   readonly violations: readonly Violation[];
@@ -120,7 +128,22 @@ export class Stage {
   static async open(cluster: Cluster, options: StageOptions): Promise<Stage> {
     await cluster.system?.application?.steer();
     const openedMs = performance.now();
-    return new Stage(cluster, await ChangeLog.open(cluster.system?.databases?.() ?? []), openedMs, options);
+    const log = await ChangeLog.open(cluster.system?.databases?.() ?? [], {
+      hasShortNames: options.isInTests === true,
+    });
+    return new Stage(cluster, log, openedMs, options);
+  }
+
+  get isInTests(): boolean {
+    return this.#options.isInTests === true;
+  }
+
+  /** Says that something does not repeat, with the usual causes. */
+  explainUnrepeated(lead: string, difference = ''): string {
+    const how = difference && `: ${difference}`;
+    return this.isInTests
+      ? `${lead}${how}. ${CAUSES_IN_TESTS}`
+      : `${lead}, even after a restart${how}. ${USUAL_CAUSES}`;
   }
 
   async close(): Promise<void> {
@@ -169,10 +192,12 @@ export class Stage {
     return this.traffic.statements.length === 0;
   }
 
-  /** Waits for the work of requests that were sent outside a trial. */
-  async settle(quietMs: number, limitMs = SETTLE_LIMIT_MS): Promise<void> {
+  /** Waits for the work of requests that were sent outside a trial, and returns what their statements say. */
+  async settle(quietMs: number, limitMs = SETTLE_LIMIT_MS): Promise<Reading[]> {
     await this.traffic.settle(quietMs, limitMs);
+    const { statements } = this.traffic;
     this.traffic.clear();
+    return statements.map(({ reading }) => reading);
   }
 
   /** Takes the data to the scene's starting state. Returns the invariants that are violated there. */
@@ -188,7 +213,7 @@ export class Stage {
     return this.log.undo(this.#currentScene.start);
   }
 
-  /** Empties the memory of the instances. */
+  /** Empties the memory of the instances. Inside tests, it can only end their transactions. */
   async restart(): Promise<void> {
     if (this.#isFresh) return;
     const { cluster, log } = this;
@@ -196,6 +221,8 @@ export class Stage {
     const { instances } = this.application;
     const { start } = this.#currentScene;
     await settleAll(instances.map((instance) => cluster.kill(instance)));
+    if (this.isInTests && this.traffic.hasUncommitted)
+      await this.application.resetConnections(this.system.entries[0]);
     await log.undo(start);
     await settleAll(instances.map((instance) => cluster.restart(instance)));
     const trouble = await cluster.awaitReady?.(signal);
@@ -222,7 +249,7 @@ export class Stage {
 
   async #runOnce(names: readonly string[], plan: Plan, care: Care): Promise<Trial> {
     const { habits, timeoutMs, checkTime } = this.#options;
-    const { start, requests } = this.#currentScene;
+    const { start, requests, source } = this.#currentScene;
     checkTime();
     if (care.restarts === true || names.some((name) => habits.restarts.has(name))) await this.restart();
     this.#isFresh = false;
@@ -261,6 +288,7 @@ export class Stage {
     else await this.log.undo(start);
     return {
       requests: names,
+      source,
       outcomes: responses.map((response, at) => findOutcome(response, habits.redirects.get(names[at]))),
       results: responses.map(({ result = '' }) => result),
       redirects: responses.map(({ redirect }) => redirect),

@@ -38,9 +38,6 @@ interface Repetition {
   readonly onRepeated?: (run: Trial) => void;
 }
 
-export const USUAL_CAUSES =
-  'The usual causes are background work, and files or other stores that splitbrain cannot take back';
-
 export async function surveyRequests(names: readonly string[], context: SurveyContext): Promise<Survey> {
   const { stage, habits, noise, points, say } = context;
   const wasPatient = habits.hasBackground;
@@ -77,7 +74,7 @@ export async function surveyRequests(names: readonly string[], context: SurveyCo
     } else
       survey.obstacles.set(
         name,
-        `${name} wrote to \`${loss}\` only the very first time, even after a restart. ${USUAL_CAUSES}`,
+        stage.explainUnrepeated(`${name} wrote to \`${loss}\` only the very first time`),
       );
   }
   return survey;
@@ -138,8 +135,7 @@ async function stabilize(
   const care = { restarts: true, isPatient: habits.hasBackground };
   const restarted = await stage.run([name], { order: [0] }, care);
   const difference = await repeat(restarted, { order: [0] }, care, { stage, noise, isCacheRuledOut: true });
-  if (difference !== undefined)
-    return `${name} does not repeat, even after a restart: ${difference}. ${USUAL_CAUSES}`;
+  if (difference !== undefined) return stage.explainUnrepeated(`${name} does not repeat`, difference);
   if (runs.some((run) => noise.compare([restarted, run]) !== undefined)) habits.restarts.add(name);
   return restarted;
 }

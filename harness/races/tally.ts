@@ -14,6 +14,10 @@ interface Entry {
 
 export const namePair = (requests: readonly string[]): string => JSON.stringify(requests.toSorted());
 
+export function concerns({ requests }: RaceDoubt, pair: Pair): boolean {
+  return requests.length === 1 ? pair.includes(requests[0]) : namePair(requests) === namePair(pair);
+}
+
 export class Tally {
   breaks = 0;
   /** The requests that change data when they run alone. */
@@ -32,6 +36,10 @@ export class Tally {
     const schedules = entries.reduce((sum, entry) => sum + entry.schedules, 0);
     const breaks = this.breaks === 0 ? '' : `, ${plural(this.breaks, 'broken connection')}`;
     return `${finished} of ${plural(entries.length, 'pair')}, ${plural(schedules, 'schedule')}${breaks}`;
+  }
+
+  get hasDoubts(): boolean {
+    return this.#doubts.size > 0;
   }
 
   get isEmpty(): boolean {
@@ -68,8 +76,20 @@ export class Tally {
     if (entry !== undefined && --entry.planned === 0) this.#pairs.delete(namePair(pair));
   }
 
-  has(requests: readonly string[]): boolean {
-    return requests.length === 1 ? this.#requests.has(requests[0]) : this.#pairs.has(namePair(requests));
+  /** The pairs, and each request by itself. */
+  get planned(): (readonly string[])[] {
+    return [
+      ...[...this.#requests].map((name) => [name]),
+      ...[...this.#pairs.values()].map(({ requests }) => requests),
+    ];
+  }
+
+  /** Takes over all but the pairs and the doubts of another tally. */
+  addFacts(other: Tally): void {
+    this.breaks += other.breaks;
+    for (const name of other.writers) this.writers.add(name);
+    for (const table of other.reached) this.reached.add(table);
+    for (const note of other.#notes) this.note(note);
   }
 
   /** @param sentence without its full stop */
@@ -85,6 +105,7 @@ export class Tally {
   describeRest(): string {
     const left = [...this.#pairs.values()].filter(({ planned, finished }) => finished < planned);
     if (this.isEmpty) return 'nothing tried';
+    if (left.length + this.#breaksLeft === 0) return 'the requests of later tests untried';
     if (left.length === 0) return `the broken connections of ${plural(this.#breaksLeft, 'request')} untried`;
     return `${plural(left.length, 'pair')} untried, such as ${left[0].requests.join(' and ')}`;
   }
@@ -99,9 +120,7 @@ export class Tally {
       const isThis = (other: readonly string[]): boolean => namePair(other) === namePair(requests);
       const own = findings.filter(({ pairs }) => pairs.some(isThis));
       if (own.some(({ severity }) => severity === 'failure')) return 'failed';
-      const isDoubted = ({ requests: named }: RaceDoubt): boolean =>
-        named.length === 1 ? requests.includes(named[0]) : isThis(named);
-      if (finished < planned || doubts.some(isDoubted)) return 'unknown';
+      if (finished < planned || doubts.some((doubt) => concerns(doubt, requests))) return 'unknown';
       if (own.length > 0) return 'warned';
       return schedules === 0 ? 'independent' : 'passed';
     };

@@ -47,6 +47,10 @@ export class Traffic {
     return [...this.#sent.values()].filter((one) => !this.#isRoutine(one));
   }
 
+  get hasUncommitted(): boolean {
+    return this.#uncommitted.length > 0;
+  }
+
   get cued(): Sent | undefined {
     return [...this.#sent.values()].find(({ isCued }) => isCued);
   }

@@ -6,7 +6,7 @@
  * message to a thread, a function cannot be sent.
  */
 import { existsSync } from 'node:fs';
-import { resolve } from 'node:path';
+import { basename, dirname, resolve } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { z } from 'zod';
 import { importUserModule, requireUserModule, whyNotLoaded } from '../base/loading/loader.ts';
@@ -14,6 +14,7 @@ import { isSplitbrainFile } from '../base/loading/entry-points.ts';
 import { loadWithParameters, readParam, realPath, withParam } from '../base/loading/parameters.ts';
 import { LIMITS, atMost } from '../base/limits.ts';
 import { UsageError, didYouMean, ParamError } from '../base/errors.ts';
+import { asPromise } from '../base/settle.ts';
 import { isOfPackage, pathOf } from '../base/stack.ts';
 import type { Checker } from '../history/checker.ts';
 import { RACES } from '../history/external/races.ts';
@@ -30,11 +31,12 @@ import {
   type Target,
   type Variant,
   type Workload,
+  completeExternal,
 } from './target.ts';
 
 /** Whether a reference to a target or model is the path of a module rather than a registered name. */
 export function isPath(name: string): boolean {
-  return /[/\\]|\.[cm]?[jt]s$/.test(name);
+  return /[/\\]|\.[cm]?[jt]s$|^package\.json$/.test(name);
 }
 
 /** Commands and stored runs of earlier releases name the examples of real servers by their old folder. */
@@ -65,6 +67,12 @@ export function targetModuleOf(reference: string, registered: Readonly<Record<st
  * it exports none, or when the values do not fit.
  */
 export async function loadTarget(url: string): Promise<Target> {
+  if (basename(pathOf(url)) === 'package.json') {
+    const { describeProject } = await import('../external/project/project.ts');
+    return loadWithParameters(url, () =>
+      asPromise(() => completeExternal({ ...describeProject(dirname(pathOf(url))), workloads: [] })),
+    );
+  }
   const module = await loadWithParameters(url, () =>
     importUserModule(url).catch((error: unknown) => {
       // A wrong value is the fault of the option, and not of the file.

@@ -421,7 +421,7 @@ export function defineTarget<
   return (target.system === undefined ? given : completeExternal(given as OutsideTarget)) as DefinedTarget;
 }
 
-function completeExternal(target: OutsideTarget): ExternalTarget {
+export function completeExternal(target: OutsideTarget): ExternalTarget {
   const variants = Object.entries(target.variants ?? {}).map(
     ([name, variant]) => [name, withClient(variant, target)] as const,
   );

@@ -1,10 +1,13 @@
 /** All targets, faults, runtimes and reports by name. */
+import { dirname } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import type { Runtime } from '../cluster/cluster.ts';
 import { dockerRuntime } from '../programs/docker/runtime.ts';
 import { processRuntime } from '../programs/process/runtime.ts';
 import { simRuntime } from '../simulator/runtime.ts';
 import { UsageError, didYouMean } from '../base/errors.ts';
 import { runtimeNames, runtimeOfSystem } from '../external/runtimes.ts';
+import type { RaceSettings } from '../history/external/races.ts';
 import { type Target, findSystem } from '../run/target.ts';
 
 export { faults } from '../../nemesis/index.ts';
@@ -33,6 +36,12 @@ export function canSimulate(target: Target): boolean {
   return listRuntimeNames(target).includes(simRuntime.name);
 }
 
+interface RuntimeChoice {
+  readonly runtime?: string | undefined;
+  readonly variant?: string | undefined;
+  readonly races?: RaceSettings | undefined;
+}
+
 /**
  * The runtime for this target. For an external system, it has only the abilities that the system supports too.
  * `usual` is the default for a node program. An external system has its own.
@@ -40,11 +49,25 @@ export function canSimulate(target: Target): boolean {
 export async function resolveRuntime(
   target: Target,
   targetModule: string,
-  { runtime, variant = '' }: { readonly runtime?: string | undefined; readonly variant?: string | undefined },
+  { runtime, variant = '', races }: RuntimeChoice,
   usual = dockerRuntime.name,
 ): Promise<Runtime> {
   const system = findSystem(target, variant);
-  return system === undefined
-    ? findRuntime(runtime ?? usual)
-    : runtimeOfSystem(system, targetModule, runtime, variant);
+  if (system === undefined) return findRuntime(runtime ?? usual);
+  if (races?.tests !== undefined) {
+    const { adaptToTests } = await import('../external/project/tests-system.ts');
+    const adapted = adaptToTests(system, dirname(fileURLToPath(targetModule)), races.migrate);
+    return runtimeOfSystem(adapted, targetModule, 'process', variant);
+  }
+  assertHasProgram(target, variant);
+  return runtimeOfSystem(system, targetModule, runtime, variant);
+}
+
+export function assertHasProgram(target: Target, variant?: string): void {
+  const system = findSystem(target, variant);
+  if (system?.kind === 'roles' && Object.values(system.roles).some(({ runs }) => runs === 'tests'))
+    throw new UsageError(
+      `${target.name}: app: expected either a start function, or a command or an image with their args. ` +
+        'Or race the requests inside its tests, with splitbrain races <target> -- npm test',
+    );
 }

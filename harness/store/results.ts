@@ -79,7 +79,7 @@ export interface RunFields {
   readonly startTrouble?: StartTrouble;
   /** Present if the run is a search for races. It then has no clients and no faults. */
   readonly races?: RaceSettings;
-  /** The directory in which the command of `races.record` runs, relative to that of the target's file. */
+  /** The directory in which the command of `races.record` or `races.tests` runs, from that of the target's file. */
   readonly recordedIn?: string;
 }
 

@@ -94,6 +94,8 @@ export const relatedNamesShape = z.object({
 const racesShape = z.strictObject({
   budgetMs: z.number().positive(),
   record: z.union([z.string().min(1), z.literal(true)]).exactOptional(),
+  tests: z.string().min(1).exactOptional(),
+  migrate: z.string().min(1).exactOptional(),
   only: z.array(z.array(z.string()).min(1).max(2)).min(1).exactOptional(),
   part: z
     .strictObject({ index: z.int().min(1), count: z.int().min(1) })

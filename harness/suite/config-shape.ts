@@ -62,6 +62,8 @@ function optional<Field extends string>(
 const RACE_OPTIONS = only(
   optional<keyof RaceOptions>({
     record: kind("the command that sends the requests, such as 'npm run test:e2e'", isText),
+    tests: kind("the command of the tests, such as 'npm test'", isText),
+    migrate: kind("a command, such as 'npm run migrate'", isText),
     strict: single(FLAG),
     budget: single(DURATION),
   }),

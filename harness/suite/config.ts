@@ -12,6 +12,10 @@ type Duration = string;
 export interface RaceOptions {
   /** A shell command whose requests are recorded and raced. It runs in the configuration's directory. */
   readonly record?: string;
+  /** The shell command of tests that run the application themselves. The target can then be `./package.json`. */
+  readonly tests?: string;
+  /** With `tests`: a shell command that prepares the empty database. It runs in the target's directory. */
+  readonly migrate?: string;
   /** Whether warnings fail the entry. */
   readonly strict?: boolean;
   /** Real time for the search, in each shard. The suite's budget limits it too. */

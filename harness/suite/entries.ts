@@ -53,6 +53,8 @@ function wordsOf(entry: Readonly<Record<string, unknown>>, fields: readonly stri
 }
 
 function describeRaces(races: true | RaceOptions): string {
-  const { strict = false, record }: RaceOptions = races === true ? {} : races;
-  return `races${strict ? ' strict' : ''}${record === undefined ? '' : ` record=${record}`}`;
+  const { strict = false, record, tests }: RaceOptions = races === true ? {} : races;
+  return ['races', strict && 'strict', record && `record=${record}`, tests && `tests=${tests}`]
+    .filter(Boolean)
+    .join(' ');
 }

@@ -7,7 +7,14 @@ import { codeFrame } from '../html/code-frame.ts';
 import { markup, scrolling, type Child, type Markup } from '../html/markup.ts';
 import { badge, verdictClass } from '../html/sections.ts';
 import { cut } from '../words.ts';
-import { IF_BOOKKEEPING, type NamedRace, type ShownFinding, describePair, formatIgnore } from './search.ts';
+import {
+  IF_BOOKKEEPING,
+  type NamedRace,
+  type ShownFinding,
+  describePair,
+  describeTest,
+  formatIgnore,
+} from './search.ts';
 
 const ROWS_MAX = 10;
 const VALUE_MAX = { differing: 2000, other: 60 };
@@ -30,6 +37,7 @@ export function findingCard(finding: ShownFinding): Markup {
     <article class="problem ${verdictClass(fails ? false : 'unknown')}" id="finding-${number}">
       <h3>${number}. ${withCode(sentence)}</h3>
       <p>${findingBadge(finding)} <code>${name}</code></p>
+      ${describeTest(finding).map((line) => markup`<p>${line}</p>`)}
       ${others.length === 0 ? '' : markup`<p>Also shown by: ${others.map(describePair).join('; ')}.</p>`}
       ${dataFigures(finding)}
       ${followers.length === 0 ? '' : followerList(finding)}

@@ -18,8 +18,8 @@ import { RACES_STYLE } from './style.ts';
 const HEADLINE_MAX = 400;
 const RULE = `Two requests that run at once must leave the data as they would one after the other, in either order,
   and succeed only as they do in that order. A schedule holds one request before a statement while the other runs.
-  Each request also runs alone, with its connection broken at each write and commit. Each finding has occurred again
-  after a fresh start.`;
+  Each finding has occurred again after a fresh start.`;
+const BREAKS = 'Each request also runs alone, with its connection broken at each write and commit.';
 const NOISE =
   'These columns differ between equal serial runs, so a race that shows only in them is not found.';
 const IGNORED = "The target's ignore names this data, so a race that shows only in it is not found.";
@@ -73,6 +73,7 @@ function firstScreen(record: RunRecord, { findings, found, tried }: ShownSearch)
   const { word, meaning, exitCode } = verdictWords(results.valid);
   const hasFailures = findings.some(({ fails }) => fails);
   const headline = hasFailures || results.valid === true ? `${targetWords(plan)}: ${found}` : results.summary;
+  const rule = plan.races?.tests === undefined ? `${RULE} ${BREAKS}` : RULE;
   const index = findings.map(
     (finding) =>
       markup`<li>${findingBadge(finding)} <a href="#finding-${finding.number}">${withCode(finding.sentence)}</a></li>`,
@@ -85,6 +86,6 @@ function firstScreen(record: RunRecord, { findings, found, tried }: ShownSearch)
           ${capitalized(setupWords(plan, results))}. Exit code ${exitCode}.</p>
       </div>
       ${index.length === 0 ? '' : markup`<ol class="index">${index}</ol>`}
-      <div class="answers"><div><h2>How it judges</h2><p>${RULE}</p></div>${repeatAnswer(record)}</div>
+      <div class="answers"><div><h2>How it judges</h2><p>${rule}</p></div>${repeatAnswer(record)}</div>
     </div>`;
 }

@@ -4,7 +4,7 @@ import { formatList, plural } from '../../harness/base/words.ts';
 import type { Problem } from '../../harness/history/checker.ts';
 import type { CodePlace } from '../../harness/history/code-place.ts';
 import { type Race, findRaceEntry, groupRaces } from '../../harness/history/external/race-entry.ts';
-import { RACES, type RaceReport } from '../../harness/history/external/races.ts';
+import { RACES, type RaceReport, formatTest } from '../../harness/history/external/races.ts';
 import { formatName } from '../../harness/history/findings/key.ts';
 import type { RunRecord } from '../../harness/store/reporter.ts';
 import { groupProblems } from '../story.ts';
@@ -110,6 +110,7 @@ export function listRemarks(finding: ShownFinding): string[] {
   const offer = (race: Race): string[] =>
     race.ignore === undefined ? [] : [`${IF_BOOKKEEPING} ${formatIgnore(race)}`];
   return [
+    ...describeTest(finding),
     ...finding.exceptions,
     ...offer(finding),
     ...finding.followers.flatMap((race) => [
@@ -117,6 +118,11 @@ export function listRemarks(finding: ShownFinding): string[] {
       ...offer(race),
     ]),
   ];
+}
+
+export function describeTest({ test }: Race): string[] {
+  const name = test && formatTest(test);
+  return name ? [`Test: ${name}`] : [];
 }
 
 export function labelFollower({ fails }: Race): string {

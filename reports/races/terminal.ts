@@ -8,6 +8,7 @@ import {
   type NamedRace,
   type ShownFinding,
   type ShownSearch,
+  describeTest,
   formatIgnore,
   labelFollower,
 } from './search.ts';
@@ -55,7 +56,7 @@ function findingLines(finding: ShownFinding, room: number): Item {
   const story = [
     ...wrap(sentence, room - 2, 3),
     ...rest,
-    ...exceptions.flatMap((one) => wrap(one, room - 2, 2)),
+    ...[...describeTest(finding), ...exceptions].flatMap((one) => wrap(one, room - 2, 2)),
   ];
   const told = (race: NamedRace): string[] => [title(race), ...indent(wrap(race.sentence, room - 4, 2))];
   const counted = followers.length === 0 ? [] : [`${plural(followers.length, 'more name')} in the report`];

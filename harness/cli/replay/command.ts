@@ -23,7 +23,7 @@ processes, only the operations and the faults are repeated, in the simulator unl
 messages and delays were not recorded. Real runtimes ignore the simulator's settings (loss, delays, slow disks), and a
 fault at the leader looks up the leader again. A repro.json that was shrunk on real clusters is repeated there.
 
-After "races", one pair of requests of each finding is tried again. The command of --record runs again for that.
+After "races", one pair of requests of each finding is tried again. Tests that sent the requests run again for that.
 
 Exit codes: 0 all runs passed, so the violation was not reproduced, 1 a run failed, 2 no run failed but one is
             unknown, 254 bad usage or configuration, 255 the harness failed.`;

@@ -70,6 +70,7 @@ export async function replay(path: string, options: ReplayOptions, realTimes: nu
   const runtime = await resolveRuntime(testbed.target, testbed.modules.targetModule, {
     runtime: options.runtime ?? defaultReplayRuntime(stored, testbed),
     variant,
+    races,
   });
   if (!runtime.simulates) refuseSimulatorFlags(options, testbed.target);
   else if (!findKind(testbed.target).prefersSimulator) assertRuntimeSupports(stored, testbed, runtime);

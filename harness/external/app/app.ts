@@ -9,7 +9,7 @@ import { CONTROL_PORT, INSTANCE_PORT } from './instance-protocol.ts';
 import { type InstancePlace, type Wires, describePlace, withServices } from './place.ts';
 
 const ROLE = 'app';
-const MIGRATION = 'migrate';
+export const MIGRATION = 'migrate';
 const INSTANCES = 2;
 /** A service cannot have one of these names, because `start` or `env` gets something else by it. */
 const RESERVED = [ROLE, 'id', 'host', 'port', 'ran', 'step'];
@@ -69,7 +69,10 @@ export interface AppWorker<Names extends string = string> extends AppProgram<Nam
   readonly instances?: number;
 }
 
-/** Options of `app`. Give it either `start`, or a `command` or an `image`. */
+/**
+ * Options of `app`. Give it either `start`, or a `command` or an `image`. Without them, only
+ * `splitbrain races -- <tests>` can use it.
+ */
 export interface App<Names extends string = string> extends Pick<
   Role,
   | 'command'
@@ -152,6 +155,7 @@ function describeRoles(options: App): System<typeof INSTANCE_PORT> {
     after,
     clients: true,
     runs: 'instance',
+    ...((start ?? shared.command ?? shared.image) === undefined && { command: 'sh', runs: 'tests' }),
   };
   const background = Object.entries(workers).map(([name, { instances: count = 1, ...program }]) => {
     const role: Role = { ...describeProgram(program, shared, wires), count, after, runs: 'background' };
@@ -187,10 +191,8 @@ function describeMigration(migrate: NonNullable<App['migrate']>, shared: Shared,
   const { supervised: _supervised, ...own } = shared;
   const job = { after: Object.keys(wires), runs: 'once' } as const;
   if (typeof migrate === 'object') return { ...describeProgram(migrate, own, wires), ...job };
-  if (typeof migrate === 'string') {
-    const program = { command: 'sh', args: ['-ec', `${LOCAL_PROGRAMS}\n${migrate}`] };
-    return { ...describeProgram(program, own, wires), ...job };
-  }
+  if (typeof migrate === 'string')
+    return { ...describeProgram(describeShellCommand(migrate), own, wires), ...job };
   // The function needs Node and the target's packages, which the application's image may lack.
   const program = { command: 'node', image: { debian: [] } };
   return {
@@ -202,6 +204,10 @@ function describeMigration(migrate: NonNullable<App['migrate']>, shared: Shared,
       process.exit(0);
     },
   };
+}
+
+export function describeShellCommand(script: string): { command: string; args: string[] } {
+  return { command: 'sh', args: ['-ec', `${LOCAL_PROGRAMS}\n${script}`] };
 }
 
 function toRole(name: string, system: System | undefined): Role {
@@ -221,7 +227,10 @@ function assertOptions(options: Partial<App>): void {
   const { uses = {}, start, command, image, args, migrate, workers = {} } = options;
   if (Object(uses) !== uses || Array.isArray(uses) || typeof Reflect.get(uses, 'kind') === 'string')
     throw new UsageError('app: uses: expected the databases by name, such as { db: postgres() }');
-  if (start === undefined ? (command ?? image) === undefined : (command ?? args) !== undefined)
+  const mayBeForTests = args === undefined && Object.keys(uses).length > 0;
+  if (
+    start === undefined ? (command ?? image) === undefined && !mayBeForTests : (command ?? args) !== undefined
+  )
     throw new UsageError('app: expected either a start function, or a command or an image with their args');
   const assertProgram = (field: string, program: unknown, known: readonly string[]): void => {
     const { command: own, args: ownArgs, image: ownImage, env } = Object(program) as AppProgram;

@@ -5,7 +5,7 @@
  */
 import { once } from 'node:events';
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { buffer } from 'node:stream/consumers';
+import { buffer, json as readJson } from 'node:stream/consumers';
 import { tryParseJson } from '../../base/attempt.ts';
 import { UsageError } from '../../base/errors.ts';
 import type { Json } from '../../base/json.ts';
@@ -61,6 +61,8 @@ async function respond(
   const { method = 'GET', url: target = '/' } = incoming;
   if (target.startsWith(RECEIVED_PATH)) {
     const position = Number(target.slice(RECEIVED_PATH.length));
+    if (method === 'POST')
+      for (const call of (await readJson(incoming)) as ReceivedRequest[]) received.push(call);
     outgoing.end(JSON.stringify(method === 'DELETE' ? received.splice(position) : received.slice(position)));
     return;
   }

@@ -1,14 +1,16 @@
 /** How the user's functions and clients reach the nodes of a cluster: addresses, HTTP helpers, sessions and state. */
 import { within } from '../../base/settle.ts';
-import { type Access, NeverSent, type NodeAccess } from '../../cluster/access.ts';
+import { type Access, type InstanceSettings, NeverSent, type NodeAccess } from '../../cluster/access.ts';
 import type { BackgroundEvent } from '../../history/external/background.ts';
 import type { NodeId } from '../../node/program.ts';
+import { INSTANCE_PORT } from '../app/instance-protocol.ts';
 import type { ClientProxies } from '../client-proxies.ts';
 import type { Deployment } from '../deployment.ts';
 import { HttpClient } from '../http/client.ts';
 import { Users, duringVisit } from '../http/users.ts';
-import { strictly } from '../launch.ts';
-import type { SystemSpec } from '../roles.ts';
+import { launchOf, strictly } from '../launch.ts';
+import { type SystemSpec, findRole, listPeers } from '../roles.ts';
+import type { Role } from '../system.ts';
 
 export const READY_MS = 60_000;
 
@@ -64,6 +66,25 @@ export class ClusterAccess {
     const own = nodes.find(({ id }) => id === node) ?? accessOf(node);
     // Every operation comes here, and V8 is slow to add fields after a spread.
     return { nodes, timeoutMs, session: this.users.session, state: this.#state, ...own };
+  }
+
+  describeInstance(address?: string): InstanceSettings {
+    const { spec, deployment } = this.#options;
+    const [node] = this.entries;
+    const { env, runs } = { ...findRole(spec.roles, node)?.spec } as Partial<Role>;
+    if (env === undefined || runs === undefined) return { env: {}, addresses: [] };
+    const own = deployment.placement?.(node);
+    const direct = {
+      ...listPeers(spec.roles, node, (peer) => deployment.addresses(peer).reach),
+      data: own?.data ?? '',
+      config: own?.config ?? '',
+      listen: { [INSTANCE_PORT]: address ?? '' },
+    };
+    const placement = address === undefined ? (own ?? direct) : direct;
+    const addresses = Object.values(placement.roles)
+      .flat()
+      .flatMap(({ reach }) => Object.values(reach));
+    return { env: launchOf({ env, ports: [] }, placement).env, addresses };
   }
 
   /** Calls one of the user's functions, if there is one. */

@@ -284,6 +284,7 @@ export class OutsideCluster implements Cluster {
       operator: this.#operator,
       tracer: this.#deployment.tracer,
       databases: () => this.#listDatabases(),
+      describeInstance: (address) => this.#access.describeInstance(address),
       listen: (listener) => this.#output.listen(listener),
       onStop: (close) => this.#beforeStop.push(close),
     };

@@ -29,7 +29,8 @@ export class StartOrder {
     this.#prepare = prepare;
     const own = alone === undefined ? undefined : findRole(system.roles, alone);
     const left = system.roles.filter(
-      (role) => role === own || role.spec.after?.includes(own?.name ?? '') === true,
+      (role) =>
+        role === own || role.spec.runs === 'tests' || role.spec.after?.includes(own?.name ?? '') === true,
     );
     this.#leftOut = left.flatMap(({ nodes }) => nodes).filter((node) => node !== alone);
   }

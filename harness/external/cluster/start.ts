@@ -72,7 +72,8 @@ export class ClusterStart {
 
   /** The nodes that must be ready. */
   get serving(): NodeId[] {
-    return [...new Set([...this.#parts.plan.nodes, ...this.#parts.access.entries])];
+    const { plan, access } = this.#parts;
+    return [...new Set([...plan.nodes, ...access.entries])].filter((node) => this.#order.starts(node));
   }
 
   get usesFaketime(): boolean {

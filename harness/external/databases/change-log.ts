@@ -1,7 +1,7 @@
 /** The log of changes of a whole application: one log for each of its services (change.ts), moved together. */
 import { UsageError } from '../../base/errors.ts';
 import type { DatabaseAddress } from '../../cluster/application.ts';
-import type { Change, IdRange, ServiceLog, SqlLog } from './change.ts';
+import type { Change, IdRange, LogOptions, ServiceLog, SqlLog } from './change.ts';
 import { findKind, lacksLog } from './databases.ts';
 
 /** A moment, as a position in the log of each service. */
@@ -15,10 +15,10 @@ export class ChangeLog {
   readonly #logs: ServiceLog[] = [];
 
   /** The log changes the databases, so splitbrain must have started them itself. */
-  static async open(services: readonly DatabaseAddress[]): Promise<ChangeLog> {
+  static async open(services: readonly DatabaseAddress[], options?: LogOptions): Promise<ChangeLog> {
     const log = new ChangeLog();
     try {
-      for (const service of services) await log.#add(service);
+      for (const service of services) await log.#add(service, options);
     } catch (error) {
       await log.close();
       throw error;
@@ -38,6 +38,19 @@ export class ChangeLog {
     await Promise.all(this.#logs.map((log, at) => log.undo(to[at])));
   }
 
+  /** Returns a function that brings back the present data, after undos that have reached no further than `since`. */
+  async prepareRedo(since: Position): Promise<() => Promise<void>> {
+    const redos = await Promise.all(this.#logs.map((log, at) => log.prepareRedo(since[at])));
+    return async () => {
+      await this.undo(since);
+      await Promise.all(redos.map((redo) => redo()));
+    };
+  }
+
+  findBarrier(position: Position): string | undefined {
+    return this.#logs.map((log, at) => log.findBarrier?.(position[at])).find(Boolean);
+  }
+
   listIds(since: Position): IdRange[] {
     return this.#logs.flatMap((log, at) => log.listIds?.(since[at]) ?? []);
   }
@@ -50,12 +63,12 @@ export class ChangeLog {
     await Promise.allSettled(this.#logs.map((log) => log.close()));
   }
 
-  async #add(service: DatabaseAddress): Promise<void> {
+  async #add(service: DatabaseAddress, options?: LogOptions): Promise<void> {
     const { name, wire } = service;
     const kind = findKind(service);
     if (lacksLog(kind))
       throw new UsageError(`${name}: changes to ${wire}() cannot be logged; use postgres()`);
-    const log = await kind.openLog?.(service);
+    const log = await kind.openLog?.(service, options);
     if (log === undefined) this.unlogged.push(name);
     else this.#logs.push(log);
     if (log !== undefined && 'schema' in log) this.sql.set(name, log);

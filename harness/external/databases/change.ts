@@ -36,6 +36,11 @@ export interface IdRange {
   readonly last: number;
 }
 
+export interface LogOptions {
+  /** Leaves databases and generated schemas out of the names of tables, because tests name those anew in each run. */
+  readonly hasShortNames?: boolean;
+}
+
 export interface ServiceLog {
   /** The present position. Call it only while nothing writes. */
   mark(): Promise<number>;
@@ -43,6 +48,10 @@ export interface ServiceLog {
   read(since: number): Promise<Change[]>;
   /** Takes data and sequences back to the position. That and earlier positions stay valid, and later ones do not. */
   undo(to: number): Promise<void>;
+  /** Returns a function that brings back the present data after an undo to the position. Call it once, and then mark. */
+  prepareRedo(since: number): Promise<() => Promise<void>>;
+  /** What keeps an undo from reaching the position, as of the last `mark`: `ran DROP TABLE public.guest`. */
+  findBarrier?(position: number): string | undefined;
   /** What the sequences have handed out or skipped since the position, as of the last `read`. */
   listIds?(since: number): IdRange[];
   /** Makes the sequences go on after these values, as they would after a rollback. The next undo ends that. */
@@ -67,6 +76,8 @@ export interface Schema {
 /** The log of a database with tables and transactions. A *backend* is the server's id for one connection. */
 export interface SqlLog extends ServiceLog {
   readonly schema: Schema;
+  /** Leaves the databases that the statement names, so that it can drop or copy them. The next `mark` returns. */
+  release(statement: string): Promise<void>;
   /** Whether one of these backends waits for a lock. */
   isBlocked(backends: readonly number[]): Promise<boolean>;
   /** Makes the backend wait after its next write, before it can commit, until the returned function is called. */

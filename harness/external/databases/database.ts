@@ -6,7 +6,7 @@
 import type { Catalog, DatabaseAddress } from '../../cluster/application.ts';
 import type { DataDirectory, Snapshot } from '../../platform/process/data-directory.ts';
 import type { ServerProgram } from '../system.ts';
-import type { ServiceLog, SqlLog } from './change.ts';
+import type { LogOptions, ServiceLog, SqlLog } from './change.ts';
 import type { Readers } from './reader.ts';
 
 export interface DatabaseKind {
@@ -21,7 +21,7 @@ export interface DatabaseKind {
   /** For the invariants. */
   createReaders?(): Readers;
   /** For `races`, and for the restores between the runs of a shrinking. */
-  openLog?(service: DatabaseAddress): Promise<ServiceLog | SqlLog>;
+  openLog?(service: DatabaseAddress, options?: LogOptions): Promise<ServiceLog | SqlLog>;
   readonly simulation?: ServerKind;
 }
 

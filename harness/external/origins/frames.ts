@@ -3,7 +3,7 @@
  * there are the source maps of code that a loader has compiled in memory.
  */
 import { readFileSync } from 'node:fs';
-import Module, { SourceMap, type SourceMapPayload, findSourceMap } from 'node:module';
+import Module, { SourceMap, type SourceMapPayload, createRequire, findSourceMap } from 'node:module';
 import { isAbsolute } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { getOrInsert } from '../../base/collections.ts';
@@ -21,6 +21,21 @@ const PLUMBING = [
 ];
 
 const maps = new Map<string, { readonly map: SourceMap; readonly url: URL } | undefined>();
+
+/** By script: the address of its source map, as V8 has read it from the code that really runs. */
+const addresses = new Map<string, string>();
+
+/** Test runners compile in memory, past Node's own loader. Only the debugger knows the maps of such scripts. */
+export function learnSourceMaps(): void {
+  const { Session } = createRequire(process.execPath)('node:inspector') as typeof import('node:inspector');
+  const session = new Session();
+  session.connect();
+  session.on('Debugger.scriptParsed', ({ params: { url, sourceMapURL } }) => {
+    if (sourceMapURL && !isOfPackage({ file: url })) addresses.set(pathOf(url), sourceMapURL);
+  });
+  session.post('Debugger.enable');
+  session.disconnect();
+}
 
 /** V8 leaves the frames as they are until somebody reads them, which happens for few promises. */
 export function captureStack(): Error {
@@ -107,11 +122,13 @@ function loadMap(script: string, file: string): { map: SourceMap; url: URL } | u
   if (known) return { map: known, url };
   // Node's own way to run TypeScript keeps the lines. Loaders such as ts-node do not.
   if (
+    !addresses.has(file) &&
     /\.[cm]?tsx?$/.test(file) &&
     (!process.features.typescript || '.ts' in Reflect.get(Module, '_extensions'))
   )
     throw new Error(`${file} has no source map`);
-  const address = /^\/\/# sourceMappingURL=(\S+)\s*$(?![^])/m.exec(readFileSync(file, 'utf8'))?.[1];
+  const address =
+    addresses.get(file) ?? /^\/\/# sourceMappingURL=(\S+)\s*$(?![^])/m.exec(readFileSync(file, 'utf8'))?.[1];
   if (address === undefined) return undefined;
   const inline = /^data:.*?base64,(.*)/.exec(address)?.[1];
   const mapUrl = inline === undefined ? new URL(address, url) : url;

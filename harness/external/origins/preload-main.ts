@@ -1,50 +1,7 @@
-/**
- * Every Node process of an instance loads this before its own code. It sends its notes to the harness (tracer.ts) in
- * each turn of the event loop, so a kill loses few. That connection does not keep the process alive.
- */
-import { connect } from 'node:net';
+/** Every Node process of an instance loads this before its own code. */
 import { isMainThread } from 'node:worker_threads';
-import { Recorder } from './recorder.ts';
+import { type TracerSettings, connectToTracer } from './client.ts';
 
-declare const SETTINGS: { readonly port: number; readonly secret: string; readonly isTracing: boolean };
+declare const SETTINGS: TracerSettings;
 
-/** A few tenths of a second. A trial of `races` is short, and gets all. */
-const STACKS = 10_000;
-
-if (isMainThread) {
-  const harness = connect({ port: SETTINGS.port, host: '127.0.0.1', noDelay: true }).unref();
-  // The application may fake its timers.
-  const { setImmediate } = globalThis;
-  let recorder: Recorder | undefined;
-  let isSending = false;
-  const send = (line: string): void => {
-    isSending = true;
-    harness.write(`${line}\n`);
-    isSending = false;
-  };
-  const flush = (): void => recorder && send(JSON.stringify(recorder.take()));
-  const obey = (command: string): void => {
-    flush();
-    if (command === 'begin')
-      recorder ??= new Recorder({
-        stacks: SETTINGS.isTracing ? STACKS : Infinity,
-        isInside: () => !isSending,
-        noted: () => setImmediate(flush),
-        outside: (run) => run(),
-      });
-    if (command !== 'end') return;
-    recorder?.stop();
-    recorder = undefined;
-  };
-  harness.on('error', () => undefined).on('close', () => obey('end'));
-  send(SETTINGS.secret);
-  harness.on('data', (chunk) => {
-    for (const command of String(chunk).trim().split('\n')) {
-      obey(command);
-      send('');
-    }
-  });
-  if (SETTINGS.isTracing) obey('begin');
-  // An uncaught error ends the turn early.
-  process.on('exit', flush);
-}
+if (isMainThread) connectToTracer(SETTINGS);

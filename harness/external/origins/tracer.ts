@@ -9,6 +9,7 @@ import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { tryParseJson } from '../../base/attempt.ts';
+import { getOrInsert } from '../../base/collections.ts';
 import { moduleBeside } from '../../base/module-url.ts';
 import { within } from '../../base/settle.ts';
 import type { Cluster, ClusterPlan } from '../../cluster/cluster.ts';
@@ -17,6 +18,7 @@ import type { CodePlace } from '../../history/code-place.ts';
 import type { Statement } from '../../history/external/statement.ts';
 import { placeAt, withoutPasswords } from '../../platform/read-place.ts';
 import type { Launch } from '../launch.ts';
+import type { TracerSettings } from './client.ts';
 import { PRELOAD_FILE } from './frames.ts';
 import { Origins } from './origins.ts';
 import type { Notes } from './recorder.ts';
@@ -62,13 +64,18 @@ export async function withOrigins<T>(
   ];
 }
 
-let script: Promise<string> | undefined;
+const scripts = new Map<string, Promise<string>>();
 
-async function buildScript(): Promise<string> {
+/** A module with its imports, as one script for `--require`. */
+export function bundlePreload(main: string): Promise<string> {
+  return getOrInsert(scripts, main, () => buildScript(main));
+}
+
+async function buildScript(main: string): Promise<string> {
   const { build } = await import('esbuild');
   const { outputFiles } = await build({
-    entryPoints: [MAIN],
-    absWorkingDir: dirname(MAIN),
+    entryPoints: [main],
+    absWorkingDir: dirname(main),
     bundle: true,
     write: false,
     platform: 'node',
@@ -98,8 +105,13 @@ export class ProcessTracer implements Tracer {
     this.#tracesRun = tracesRun;
   }
 
+  get settings(): TracerSettings {
+    const { port } = this.#server.address() as AddressInfo;
+    return { port, secret: this.#secret, isTracing: this.#tracesRun };
+  }
+
   async open(): Promise<void> {
-    this.#script = await (script ??= buildScript());
+    this.#script = await bundlePreload(MAIN);
     await once(this.#server.listen(0, '127.0.0.1'), 'listening');
     if (this.#tracesRun) this.#stopFollowing = this.origins.followClients();
   }
@@ -109,8 +121,7 @@ export class ProcessTracer implements Tracer {
     // With these flags, Node would refuse to load the script, or to let it capture stacks.
     if (/--((experimental-)?permission|frozen-intrinsics)\b/.test([own, launch.args].join(' ')))
       return launch;
-    const { port } = this.#server.address() as AddressInfo;
-    const settings = JSON.stringify({ port, secret: this.#secret, isTracing: this.#tracesRun });
+    const settings = JSON.stringify(this.settings);
     return {
       ...launch,
       env: {

@@ -131,6 +131,10 @@ export class ProcessDeployment extends NodeGroup<Member> implements Deployment {
     return requireNode(this.#addresses, node);
   }
 
+  placement(node: NodeId): Placement {
+    return requireNode(this.#placed, node).placement;
+  }
+
   async isListening(node: NodeId): Promise<boolean> {
     return this.member(node).isListening();
   }

@@ -20,13 +20,13 @@ export const LISTENING = '0A';
 export const LOOPBACK_IN_PROC = /^(?:(?:0{16}FFFF0000)?.{6}7F|0{24}01000000):/;
 const LOOPBACK_IN_LSOF = /^(?:127\.|\[::(?:ffff:)?127\.|\[::1\])/;
 
-/** The sockets that listen, or are connected to loopback. Never rejects: what cannot be read is left out. */
-export async function socketsOf(pids: readonly number[]): Promise<HeldSocket[]> {
+/** The sockets that listen, or are connected to loopback or `anywhere`. Never rejects: what cannot be read is left out. */
+export async function socketsOf(pids: readonly number[], anywhere = false): Promise<HeldSocket[]> {
   if (pids.length === 0) return [];
-  return HAS_PROC ? socketsByProc(pids) : socketsByLsof(pids);
+  return HAS_PROC ? socketsByProc(pids, anywhere) : socketsByLsof(pids, anywhere);
 }
 
-function socketsByProc(pids: readonly number[]): HeldSocket[] {
+function socketsByProc(pids: readonly number[], anywhere: boolean): HeldSocket[] {
   const holders = new Map(pids.flatMap((pid) => listOpenFiles(pid).map((file) => [file, pid] as const)));
   // Each read returns one page. Asynchronous reads would each wait for all busy clients, which adds up to seconds.
   const tables = ['tcp', 'tcp6'].map((name) => tryReadFile(`/proc/net/${name}`));
@@ -36,7 +36,8 @@ function socketsByProc(pids: readonly number[]): HeldSocket[] {
     .flatMap((line): HeldSocket[] => {
       const [, local, remote, state, , , , , , inode] = line.trim().split(/ +/, 10);
       const pid = holders.get(`socket:[${inode}]`);
-      if (pid === undefined || (state !== LISTENING && !LOOPBACK_IN_PROC.test(remote))) return [];
+      if (pid === undefined || (state !== LISTENING && !anywhere && !LOOPBACK_IN_PROC.test(remote)))
+        return [];
       return [{ pid, port: parsePort(local), peerPort: state === LISTENING ? undefined : parsePort(remote) }];
     });
 }
@@ -51,7 +52,7 @@ function listOpenFiles(pid: number): string[] {
   return names.flatMap((name) => attempt(() => readlinkSync(`/proc/${pid}/fd/${name}`)) ?? []);
 }
 
-export async function socketsByLsof(pids: readonly number[]): Promise<HeldSocket[]> {
+export async function socketsByLsof(pids: readonly number[], anywhere = false): Promise<HeldSocket[]> {
   const args = ['-nP', '-w', '-a', '-iTCP', '-p', pids.join(','), '-Fpn'];
   // `lsof` also fails if one of the processes has no socket, so only its output counts.
   const text = await new Promise<string>((resolve) => {
@@ -60,7 +61,7 @@ export async function socketsByLsof(pids: readonly number[]): Promise<HeldSocket
   return text.split(/^p/m).flatMap((part) =>
     [...part.matchAll(/^n\S+?:(\d+)(?:->(\S+):(\d+))?$/gm)].flatMap((match): HeldSocket[] => {
       const host = match.at(2);
-      if (host !== undefined && !LOOPBACK_IN_LSOF.test(host)) return [];
+      if (host !== undefined && !anywhere && !LOOPBACK_IN_LSOF.test(host)) return [];
       const peerPort = host === undefined ? undefined : Number(match[3]);
       return [{ pid: Number.parseInt(part, 10), port: Number(match[1]), peerPort }];
     }),

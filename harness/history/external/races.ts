@@ -13,6 +13,10 @@ export interface RaceSettings {
   readonly budgetMs: number;
   /** Present if the requests are recorded: the shell command that sends them, or `true` if a person does. */
   readonly record?: string | true;
+  /** Present if the application runs inside the tests that send the requests: their shell command. */
+  readonly tests?: string;
+  /** With `tests`: a shell command in place of the target's `migrate`. */
+  readonly migrate?: string;
   /** Only these pairs are tried. A list with one name stands for the broken connections of that request. */
   readonly only?: readonly (readonly string[])[];
   /** Only this part of the pairs is tried. `index` begins at 1. */
@@ -84,6 +88,16 @@ export interface Anomaly {
   readonly formerNames?: readonly Pick<Anomaly, 'kind' | 'origin'>[];
 }
 
+export interface TestName {
+  /** Relative to the directory of the command. */
+  readonly file: string;
+  /** With the titles of its suites. Empty for requests outside a test. */
+  readonly title: string;
+}
+
+/** `orders.test.js > payments > pays once`. */
+export const formatTest = ({ file, title }: TestName): string => [file, title].filter(Boolean).join(' > ');
+
 /** An anomaly that has occurred again after a fresh start. Its name is `races: <kind> [<origin>]`. */
 export interface RaceFinding extends Anomaly {
   /** The requests of the trial that is shown: two, or one whose connection was broken. */
@@ -91,6 +105,8 @@ export interface RaceFinding extends Anomaly {
   readonly outcomes: readonly RequestOutcome[];
   /** In the order in which they reached the services. */
   readonly statements: readonly RaceStatement[];
+  /** The user's test that has sent the requests. */
+  readonly test?: TestName;
   /** All pairs, or single requests, that have shown it. */
   readonly pairs: readonly (readonly string[])[];
   /** Present if it only follows from that other finding. Reports show it there, but it needs an excuse of its own. */

@@ -1,5 +1,5 @@
 /**
- * The proxy behind BASE_URL. A request has an exact place in the log of changes only if nothing else runs, so requests
+ * The proxy behind SPLITBRAIN_URL. A request has an exact place in the log of changes only if nothing else runs, so requests
  * take turns. The client gets its response after the turn, because a test may write to the database at once.
  *
  * A request that does not end, or that waits for another one, loses its turn and goes on beside the others.
@@ -32,7 +32,11 @@ export interface SentRequest {
 export interface Exchange {
   readonly request: SentRequest;
   /** Absent if the turn ended first, or a body is too large. */
-  readonly response?: HttpResponse;
+  readonly response?: HttpResponse | undefined;
+  /** Sends a copy. Without it, copies go to an instance. */
+  readonly resend?: () => Promise<HttpResponse>;
+  /** How long after the response its timers run, if that is known. */
+  readonly lateMs?: number;
 }
 
 export interface ProxyOptions {

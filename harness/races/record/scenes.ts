@@ -8,7 +8,6 @@
 import { Refusal } from '../../node/program.ts';
 import type { RaceRequest, Scene } from '../requests.ts';
 import { findGraphqlError, findOperation } from './contents.ts';
-import type { SentRequest } from './proxy.ts';
 import type { Step } from './steps.ts';
 
 /** On each side. Parallel tests put their requests between those of one test. */
@@ -26,6 +25,13 @@ interface Occurrence {
   readonly score: number;
 }
 
+export interface RecordedScene extends Scene {
+  /** That of the recorded request. */
+  readonly step: Step;
+  /** For each pair: how much suggests a race. */
+  readonly scores: readonly number[];
+}
+
 export class ScenePicker {
   /** Whether a pair was left out because there were too many. */
   isFull = false;
@@ -34,6 +40,12 @@ export class ScenePicker {
   readonly #occurrences = new Map<string, Occurrence[]>();
   /** By the name of a request: the tables of its latest write. A refused request shows none itself. */
   readonly #tables = new Map<string, readonly string[]>();
+  readonly #isOneTest: boolean;
+
+  /** @param isOneTest whether all steps belong together, so that any table in their statements relates them closely */
+  constructor(isOneTest = false) {
+    this.#isOneTest = isOneTest;
+  }
 
   add(step: Step): void {
     if (!step.mayWrite || (step.outcome !== 'ok' && step.outcome !== 'refused')) return;
@@ -44,7 +56,7 @@ export class ScenePicker {
   }
 
   /** The latest first. Call it once. */
-  finish(port: string): Scene[] {
+  finish(port: string): RecordedScene[] {
     for (let at = Math.max(0, this.#window.length - WINDOW); at < this.#window.length; at++) this.#pair(at);
     const byStep = Map.groupBy([...this.#occurrences.values()].flat(), ({ recorded }) => recorded);
     return [...byStep]
@@ -52,7 +64,7 @@ export class ScenePicker {
       .map(([recorded, occurrences]) => {
         const others = occurrences.map(({ other }) => other);
         const requests = [recorded, ...others].map(
-          (step) => [nameBeside(recorded, step), toRaceRequest(step.request, port)] as const,
+          (step) => [nameBeside(recorded, step), toRaceRequest(step, port)] as const,
         );
         const pairs = others.map((other) => namePair(recorded, other));
         return {
@@ -60,6 +72,8 @@ export class ScenePicker {
           recorded: recorded.name,
           requests: Object.fromEntries(requests),
           pairs,
+          step: recorded,
+          scores: occurrences.map(({ score }) => score),
         };
       });
   }
@@ -91,7 +105,8 @@ export class ScenePicker {
     const sharesUser = recorded.user !== '' && recorded.user === other.user;
     const sharesTable =
       this.#tables.get(other.name)?.some((table) => recorded.tables.includes(table)) === true;
-    const shared = 4 * Number(sharesId) + 2 * Number(sharesTable) + Number(sharesUser);
+    const tableScore = this.#isOneTest && usesWrites(other, recorded) ? 3 : 2 * Number(sharesTable);
+    const shared = 4 * Number(sharesId) + tableScore + Number(sharesUser);
     if (shared === 0) return 0;
     // A later request has not had its effect yet, so it is more likely to succeed. An earlier refusal will repeat.
     const isRefused = other.outcome === 'refused';
@@ -117,6 +132,11 @@ export class ScenePicker {
   }
 }
 
+function usesWrites({ uses }: Step, writer: Step): boolean {
+  const written = new Set(writer.uses.flatMap(([action, table]) => (action === 'read' ? [] : table)));
+  return uses.some(([, table]) => written.has(table));
+}
+
 function keepFirsts<T>(items: readonly T[], toKey: (item: T) => string): T[] {
   return [...Map.groupBy(items, toKey).values()].map(([first]) => first);
 }
@@ -137,10 +157,10 @@ function namePair(recorded: Step, other: Step): [string, string] {
   return [recorded.name, nameBeside(recorded, other)].sort() as [string, string];
 }
 
-function toRaceRequest(request: SentRequest, port: string): RaceRequest {
+function toRaceRequest({ request, resend }: Step, port: string): RaceRequest {
   const isGraphql = findOperation(request) !== undefined;
   return async (instance) => {
-    const response = await instance.request(port, request.path, request);
+    const response = await (resend?.() ?? instance.request(port, request.path, request));
     const error = isGraphql ? findGraphqlError(response) : undefined;
     if (error !== undefined) throw new Refusal(error);
     return response;

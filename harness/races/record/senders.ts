@@ -7,10 +7,38 @@ import { createInterface } from 'node:readline';
 import { UsageError } from '../../base/errors.ts';
 import { settledWithin } from '../../base/settle.ts';
 import { markOf } from '../../platform/owner.ts';
-import { TAG_VARIABLE, killGroup, newTag, send } from '../../platform/process/group.ts';
+import {
+  type Group,
+  TAG_VARIABLE,
+  killGroup,
+  membersOf,
+  newTag,
+  send,
+} from '../../platform/process/group.ts';
 
 /** Lets a test runner remove its temporary files. */
 const GRACE_MS = 2000;
+
+/** The exit codes of a shell whose command is not executable, or not found. */
+export const CANNOT_RUN: readonly unknown[] = [126, 127];
+
+export function describeExit(exit: number | string): string {
+  return typeof exit === 'number' ? `failed with exit code ${exit}` : `was ended by ${exit}`;
+}
+
+export const listSearchPath = (path = process.env['PATH']): string =>
+  [resolve('node_modules/.bin'), path].join(delimiter);
+
+/** Keeps all processes of a command from running during the work. */
+export async function whilePaused(group: Group | undefined, work: () => Promise<void>): Promise<void> {
+  const members = group === undefined ? [] : membersOf(group);
+  for (const { pid } of members) send(pid, 'SIGSTOP');
+  try {
+    await work();
+  } finally {
+    for (const { pid } of members) send(pid, 'SIGCONT');
+  }
+}
 
 /** Returns the exit code, or the name of the signal. Nothing that the command has started outlives it. */
 export async function runSender(
@@ -18,15 +46,15 @@ export async function runSender(
   variables: Readonly<Record<string, string>>,
   outputFile: string,
   signal: AbortSignal,
+  onStart?: (group: Group) => void,
 ): Promise<number | string> {
   const output = openSync(outputFile, 'w');
   // Playwright starts its browser in a process group of its own, which only the tag finds.
   const { tag, descriptor } = newTag();
-  const PATH = [resolve('node_modules/.bin'), process.env['PATH']].join(delimiter);
   const child = spawn(command, {
     shell: true,
     detached: true,
-    env: { ...process.env, PATH, ...variables, [TAG_VARIABLE]: tag },
+    env: { ...process.env, PATH: listSearchPath(), ...variables, [TAG_VARIABLE]: tag },
     stdio: ['ignore', output, output, descriptor],
   });
   for (const each of [output, descriptor]) closeSync(each);
@@ -34,6 +62,7 @@ export async function runSender(
   const { pid } = child;
   if (pid !== undefined) {
     const leader = markOf(pid);
+    onStart?.({ leader, tag });
     await once(child, 'exit', { signal }).catch(() => {
       send(-pid, 'SIGTERM');
       return settledWithin(exited, GRACE_MS);

@@ -10,6 +10,7 @@ import type { Position } from '../../external/databases/change-log.ts';
 import type { Change } from '../../external/databases/change.ts';
 import { toRoute } from '../../external/databases/route.ts';
 import { listCredentials } from '../../external/http/users.ts';
+import type { Reading, TableUse } from '../../history/external/statement.ts';
 import type { Noise } from '../judge/noise.ts';
 import {
   type Field,
@@ -25,10 +26,17 @@ const IDS_MAX = 100_000;
 /** A shorter secret is hidden only under its name, because it would match too much. */
 const SECRET_MIN = 6;
 const ID_FIELD = /(?:^|[_-])(?:id|uuid|slug|key|code|sku|(?:user)?name|login|handle|email)$|[a-z](?:Id|ID)$/;
+/** Without `name` and `key`, by which permissions and settings are looked up. Those are often named like routes. */
+const KEY_COLUMN = /(?:id|slug|code|sku|username|login|handle|email)$/;
+/** Such as `sendOTP`, `getURLById`, `sha256`, `3ds` and `v1beta2`. */
+const IDENTIFIER = new RegExp(
+  String.raw`^(?![a-f\d]{4,}$)(?:v?\d(?=[a-z]))?(?:[A-Z]?[a-z]{2,20}|[A-Z]{2,5}|$)` +
+    String.raw`(?:\d?[A-Z]{0,5}(?:[A-Z][a-z]{2,15}|By|Id|In|Up|To|Of)){0,5}(?:\d?[A-Z]{2,5}s?|[A-Z]?\d{1,3})?$`,
+);
 
 const NO_REQUEST = { requests: [], outcomes: [], results: [], ids: [], sent: [] };
 
-export interface Step {
+export interface Step extends Pick<Exchange, 'resend' | 'lateMs'> {
   readonly index: number;
   readonly name: string;
   readonly request: SentRequest;
@@ -41,6 +49,8 @@ export interface Step {
   readonly tables: readonly string[];
   /** What it has written, without the values. */
   readonly effect: string;
+  /** What its statements name. Unlike its changes, these also tell about a request that was refused. */
+  readonly uses: readonly TableUse[];
   /** The ids in its path and its fields. */
   readonly sentIds: readonly string[];
   /** Those, and the ids in the rows that it has written. */
@@ -52,21 +62,23 @@ export interface Step {
 }
 
 export class StepReader {
-  readonly secrets = new Set<string>();
+  readonly secrets: Set<string>;
   /** Each id, with the index of the step for which the application has made it up, or -1. */
   readonly #ids = new Map<string, number>();
   readonly #noise: Noise;
   #count = 0;
 
-  constructor(noise: Noise) {
+  constructor(noise: Noise, secrets = new Set<string>()) {
+    this.secrets = secrets;
     this.#noise = noise;
   }
 
   read(
-    { request, response }: Exchange,
+    { request, response, ...rest }: Exchange,
     start: Position,
     changes: readonly Change[],
     begunMs = Date.now(),
+    readings: readonly Reading[] = [],
   ): Step {
     const span = [begunMs, Date.now()] as const;
     const index = this.#count++;
@@ -87,20 +99,23 @@ export class StepReader {
     for (const field of fields) this.#learnSecret(field);
     if (response !== undefined) this.#learnFromResponse(response);
     const written = writes.flatMap((change) => this.#learnFromRow(change, index, sent));
+    this.#learnFromLookups(readings, segments.map(decode));
     const sentIds = values.filter((value) => this.#ids.has(value));
 
     const route = segments.map((each) => (this.#isId(decode(each)) ? ':id' : each)).join('/');
     const isRefused =
       operation !== undefined && response !== undefined && findGraphqlError(response) !== undefined;
     return {
+      ...rest,
       index,
-      name: [request.method, toRoute(route), operation?.name].filter(Boolean).join(' '),
+      name: [request.method, route, operation?.name].filter(Boolean).join(' '),
       request,
       start,
       outcome: isRefused ? 'refused' : classify(response),
       mayWrite: !isRead || writes.length > 0,
       tables: [...new Set(writes.map(({ service, table }) => `${service} ${table}`))],
       effect: [...new Set(writes.map(describeEffect))].sort().join(),
+      uses: readings.flatMap(({ tables = [] }) => tables),
       sentIds,
       ids: new Set([...sentIds, ...written]),
       user: credentials.join(),
@@ -109,7 +124,15 @@ export class StepReader {
   }
 
   #isId(value: string): boolean {
-    return this.#ids.has(value) || this.secrets.has(value);
+    return this.#ids.has(value) || this.secrets.has(value) || !mayBeName(value);
+  }
+
+  /** Rows that the tests have inserted themselves show only when a request looks for them. */
+  #learnFromLookups(readings: readonly Reading[], segments: readonly string[]): void {
+    const lookups = readings.filter(({ tables = [] }) => tables.every(([action]) => action !== 'insert'));
+    for (const [column, values] of lookups.flatMap(({ picks }) => Object.entries({ ...picks })))
+      for (const value of values)
+        if (segments.includes(value) && KEY_COLUMN.test(column)) this.#learnId(value, -1);
   }
 
   #learnFromResponse(response: HttpResponse): void {
@@ -145,6 +168,11 @@ export class StepReader {
     if (isOne) this.secrets.add(value);
     return isOne;
   }
+}
+
+/** A token that the application only hashes, or the id of a missing row, is in no data. Nobody would write it as a name. */
+function mayBeName(segment: string): boolean {
+  return toRoute(segment) === segment || segment.split(/[-_.:,$]/).every((part) => IDENTIFIER.test(part));
 }
 
 function classify(response: HttpResponse | undefined): Step['outcome'] {

@@ -124,15 +124,17 @@ async function unlessStuck<T>(work: Promise<T>, signal: AbortSignal): Promise<T>
 
 /** The command that sends the requests runs where it first ran, wherever its run is repeated from. */
 function withRecordingDirectory({ settings, plan, targetModule }: RaceRun): RaceSettings {
-  if (typeof settings.record !== 'string' || plan.recordedIn === undefined) return settings;
+  const field = settings.tests === undefined ? 'record' : 'tests';
+  const command = settings[field];
+  if (typeof command !== 'string' || plan.recordedIn === undefined) return settings;
   const directory = resolve(dirname(fileURLToPath(targetModule)), plan.recordedIn);
   if (directory === process.cwd()) return settings;
   if (!existsSync(directory))
     throw new UsageError(
-      `recordedIn: there is no directory ${directory} to run "${settings.record}" in; ` +
+      `recordedIn: there is no directory ${directory} to run "${command}" in; ` +
         "set this field to that directory's path from the target's file",
     );
-  return { ...settings, record: `cd ${quoted(directory)}; ${settings.record}` };
+  return { ...settings, [field]: `cd ${quoted(directory)}; ${command}` };
 }
 
 async function withFreshCluster<T>(

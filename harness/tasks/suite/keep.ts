@@ -3,6 +3,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { inspect } from 'node:util';
 import { UsageError } from '../../base/errors.ts';
+import { defined } from '../../base/json.ts';
 import { hidePasswords } from '../../base/passwords.ts';
 import { formatName } from '../../history/findings/key.ts';
 import { narrowToFindings, selectFindings } from '../../run/repro/race-repro.ts';
@@ -66,10 +67,12 @@ function formatReplay(file: string, { runtime }: Kept): string {
 
 /** The smallest configuration whose suite runs the regression. */
 function suggestConfig({ scenario: { target, races }, runtime = 'sim' }: Kept): string {
-  const { record } = races ?? {};
+  const { record, tests, migrate } = races ?? {};
   const test = {
     target: isPath(target) ? `./${relative('', target)}` : target,
-    ...(races === undefined ? { runtime } : { races: record === undefined || { record } }),
+    ...(races === undefined
+      ? { runtime }
+      : { races: (record ?? tests) === undefined || defined({ record, tests, migrate }) }),
   };
   return [
     '`npx splitbrain suite` runs all regressions, once there is a splitbrain.config.ts such as:',
@@ -92,17 +95,18 @@ function writeRegression(directory: string, repro: Repro, target: string, given:
 
 /** A regression for each finding. Undefined unless the run is a search for races that has some. */
 function splitRaces(stored: StoredRun, options: KeepOptions): Kept[] | undefined {
-  const { record } = stored.scenario.races ?? {};
+  const { record, tests, migrate } = stored.scenario.races ?? {};
   if (record === true)
     throw new UsageError(
       "a suite cannot repeat the requests that a person has sent; write them into the target's requests, or into " +
         "a test for --record '<command>', and keep that run",
     );
-  if (record !== undefined && hidePasswords(record) !== record)
-    throw new UsageError(
-      'the command of --record has a secret, which the regression would publish; ' +
-        'put the secret into the environment, and keep a run of the command without it',
-    );
+  for (const [flag, command] of Object.entries({ record, tests, migrate }))
+    if (command !== undefined && hidePasswords(command) !== command)
+      throw new UsageError(
+        `the command of --${flag} has a secret, which the regression would publish; ` +
+          'put the secret into the environment, and keep a run of the command without it',
+      );
   const selected = selectFindings(stored.findings, options.finding);
   if (selected === undefined) return undefined;
   if (selected.length > 1 && options.name !== undefined)

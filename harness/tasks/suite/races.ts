@@ -58,7 +58,7 @@ export async function planRaceEntry(
   const { testbed, runtime, requirements, command, createScenario } = planRaces(subject, options, settings);
   const kind = entry.expect === 'caught' ? 'caught' : 'test';
   // Two recordings may differ, and a pair could then be in no part. A variant needs only one finding, in any part.
-  const parts = settings.record !== undefined || kind === 'caught' ? 1 : shards;
+  const parts = (settings.record ?? settings.tests) !== undefined || kind === 'caught' ? 1 : shards;
   return {
     about: {
       ...describeTarget(target, testbed, entry.variant),
@@ -76,11 +76,11 @@ export async function planRaceEntry(
     runMs: SEARCH_MS / parts,
     createScenario: (part) => ({ ...createScenario(part), races: { ...settings, part: parseShard(part) } }),
     words(shard, leftMs) {
-      const { strict, record, budgetMs } = limitBudget(settings, leftMs);
+      const { strict, record, tests, migrate, budgetMs } = limitBudget(settings, leftMs);
       return [
         'races',
         target,
-        ...toArguments({ ...options, strict, record, shard, budget: `${budgetMs}ms` }),
+        ...toArguments({ ...options, strict, record, tests, migrate, shard, budget: `${budgetMs}ms` }),
       ];
     },
   };
@@ -97,13 +97,17 @@ function refuseOtherFields(test: SuiteTest): void {
 }
 
 function toSettings(
-  { record, strict, budget = DEFAULT_RACES_BUDGET }: RaceOptions,
+  { record, tests, migrate, strict, budget = DEFAULT_RACES_BUDGET }: RaceOptions,
   home: string,
 ): RaceSettings {
   // The way is relative, so that it also holds in a checkout of the base commit, and in a regression.
   const way = relative('', home);
-  const command = record === undefined || way === '' ? record : `cd ${quoted(`./${way}`)} || exit; ${record}`;
-  return { budgetMs: duration('--budget', budget), ...defined({ record: command, strict }) };
+  const move = (command: string | undefined): string | undefined =>
+    command === undefined || way === '' ? command : `cd ${quoted(`./${way}`)} || exit; ${command}`;
+  return {
+    budgetMs: duration('--budget', budget),
+    ...defined({ record: move(record), tests: move(tests), migrate, strict }),
+  };
 }
 
 function limitBudget(races: RaceSettings, leftMs = Infinity): RaceSettings {

@@ -51,7 +51,7 @@ export async function planRegression(file: string, name: string): Promise<Planne
   // The suite's present list of known failures replaces the one with which the failure was found.
   const { known: _known, ...scenario } = requireChanges(stored.scenario, stored.findings);
   const testbed = await loadStoredTestbed(stored);
-  const choice = { runtime: stored.runtime, variant: scenario.variant };
+  const choice = { runtime: stored.runtime, variant: scenario.variant, races: scenario.races };
   const { name: runtime } = await resolveRuntime(testbed.target, testbed.modules.targetModule, choice, 'sim');
   const isSimulated = runtime === 'sim';
   const words = ['replay', relative('', file), ...(isSimulated ? [] : ['--runtime', runtime])];

@@ -23,11 +23,11 @@ export function openMockLog({ name, address }: DatabaseAddress): Promise<Service
   /** Those of the calls with an idempotency key. A provider carries out only the first, whatever the bodies. */
   const identities = new Set<string | undefined>();
 
-  async function send(method: string, position: number): Promise<ReceivedRequest[]> {
+  async function send(method: string, position: number, body = ''): Promise<ReceivedRequest[]> {
     try {
       const { request } = client.to(() => ({ address, dial: address }), performance.now() + TIMEOUT_MS);
       return JSON.parse(
-        (await request('', `${RECEIVED_PATH}${position}`, { method })).text,
+        (await request('', `${RECEIVED_PATH}${position}`, { method, body })).text,
       ) as ReceivedRequest[];
     } catch (error) {
       throw new HarnessError(`${name}: could not log the mock's calls: ${messageOf(error)}`, {
@@ -63,6 +63,12 @@ export function openMockLog({ name, address }: DatabaseAddress): Promise<Service
         await send('DELETE', to);
         for (const { identity } of effects.splice(to)) identities.delete(identity);
       }),
+    async prepareRedo(since) {
+      const calls = await inTurn(() => send('GET', since));
+      return async () => {
+        await inTurn(() => send('POST', since, JSON.stringify(calls)));
+      };
+    },
     close: () => asPromise(() => client.close()),
   });
 }

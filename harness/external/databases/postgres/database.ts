@@ -20,6 +20,6 @@ export const POSTGRES: DatabaseKind & { readonly simulation: ServerKind } = {
     return { reads: rows.map(({ name }) => name), writes: [] };
   },
   createReaders: createPostgresReaders,
-  openLog: async (service) => (await import('./log/server.ts')).openPostgresLog(service),
+  openLog: async (service, options) => (await import('./log/server.ts')).openPostgresLog(service, options),
   simulation: SIMULATION,
 };

@@ -33,6 +33,10 @@ const identify = ({ database, name }: Place): string => `${database} ${name}`;
 const isAlive = (key: StoredKey | undefined, time: number): key is StoredKey =>
   key !== undefined && key.expiresAt > time;
 
+/** The key with as much time to live as it had then. */
+const renew = (key: StoredKey | undefined, then: number, now: number): StoredKey | undefined =>
+  isAlive(key, then) ? { ...key, expiresAt: key.expiresAt + now - then } : undefined;
+
 export async function openRedisLog({ name, address }: DatabaseAddress): Promise<ServiceLog> {
   const { Redis: Client } = await import('ioredis');
   const settings = {
@@ -121,12 +125,12 @@ class RedisLog implements ServiceLog {
       for (const key of this.#expiring)
         if (key.expiresAt < now + RENEW_WITHIN_MS)
           getOrInsert(targets, identify(key), () => ({ ...key, before: key, after: key }));
-      const renewed = [...targets.values()].map(({ database, name, before }): Entry => {
-        const after = isAlive(before, time)
-          ? { ...before, expiresAt: before.expiresAt + now - time }
-          : undefined;
-        return { database, name, before, after };
-      });
+      const renewed = [...targets.values()].map(({ database, name, before }): Entry => ({
+        database,
+        name,
+        before,
+        after: renew(before, time, now),
+      }));
       await this.#write(renewed, now);
       this.#positions.length = to + 1;
       this.#entries.length = entries;
@@ -136,6 +140,24 @@ class RedisLog implements ServiceLog {
         if (entry.before !== undefined && entry.before.expiresAt < Infinity)
           this.#entries.push({ ...entry, after: entry.before });
       }
+    });
+  }
+
+  prepareRedo(since: number): Promise<() => Promise<void>> {
+    return this.#attempt('read changes', async () => {
+      await this.#catchUp();
+      const time = performance.now();
+      const entries = [...this.#sumEntries(since).values()];
+      return () =>
+        this.#attempt('redo changes', async () => {
+          const now = performance.now();
+          const renewed = entries.map((entry) => ({ ...entry, after: renew(entry.after, time, now) }));
+          await this.#write(renewed, now);
+          for (const entry of renewed) {
+            this.#store(entry, entry.after);
+            this.#entries.push(entry);
+          }
+        });
     });
   }
 

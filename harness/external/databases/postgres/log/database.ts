@@ -6,7 +6,7 @@ import { LIMITS } from '../../../../base/limits.ts';
 import { oneAtATime } from '../../../../base/settle.ts';
 import { formatCount } from '../../../../base/words.ts';
 import type { Change } from '../../change.ts';
-import { type Entry, listChanges, sumEffect } from './rows.ts';
+import { type Entry, invert, listChanges, sumEffect } from './rows.ts';
 import * as sequences from './sequences.ts';
 import { SHAPES, type Shape, type Shapes, listAltered } from './shapes.ts';
 import * as sql from './sql.ts';
@@ -33,7 +33,7 @@ export class DatabaseLog {
   /** The rows that each `drain` has found. */
   readonly #batches: { readonly position: number; readonly entries: readonly Entry[] }[] = [];
   /** The last thing that cannot be undone. */
-  #barrier = { position: -1, reason: '' };
+  #barrier = { position: -1, deed: '', rest: '' };
   /** As of the last `attach`. */
   #shapes: Shapes = new Map();
   /** The sequences at each position. */
@@ -78,10 +78,12 @@ export class DatabaseLog {
     if (commands.length > 0) await this.#noteCommands(commands);
     const excess = rows.find(({ kind }) => kind === 'excess');
     if (excess !== undefined) {
-      const reason =
-        `changed ${formatCount(Number(excess.text))} rows, most of them in ${this.#findTable(excess.relation).name}, ` +
-        `but at most ${LIMITS.changes.words} can be undone; let the request work on less data, or leave it out`;
-      this.#barrier = { position, reason };
+      const { name } = this.#findTable(excess.relation);
+      this.#barrier = {
+        position,
+        deed: `changed ${formatCount(Number(excess.text))} rows, most of them in ${name}`,
+        rest: `but at most ${LIMITS.changes.words} can be undone; let the request work on less data, or leave it out`,
+      };
     }
     return entries.length + commands.length > 0 || excess !== undefined;
   }
@@ -115,16 +117,21 @@ export class DatabaseLog {
   }
 
   async undo(to: number): Promise<void> {
+    await this.#revert(() => this.#listEntries(to), to);
+    this.#batches.length = this.#findBatch(to);
+  }
+
+  /** Takes the entries back, and the sequences to the position. */
+  async #revert(list: () => Map<Table, Entry[]>, to: number): Promise<void> {
     let scans = false;
     for (let attempt = 1; ; attempt++) {
-      const entries = this.#listEntries(to);
+      const entries = list();
       try {
         await this.#undoer.revert(
           entries,
           sequences.writeRestore(this.#findMark(to), this.#lastValues),
           scans,
         );
-        this.#batches.length = this.#findBatch(to);
         return;
       } catch (error) {
         const { code } = error as Partial<pg.DatabaseError>;
@@ -137,6 +144,22 @@ export class DatabaseLog {
     }
   }
 
+  /** Call after a `mark` of the present. */
+  async prepareRedo(since: number, present: number): Promise<() => Promise<void>> {
+    const batches = this.#batches.slice(this.#findBatch(since));
+    const inverse = new Map<Table, Entry[]>();
+    for (const [table, entries] of this.#listEntries(since))
+      inverse.set(table, invert(await sumEffect(entries)));
+    return async () => {
+      await this.#revert(() => inverse, present);
+      for (const batch of batches) this.#batches.push(batch);
+    };
+  }
+
+  findBarrier(position: number): string | undefined {
+    return this.#barrier.position >= position ? this.#barrier.deed : undefined;
+  }
+
   async #readShapes(): Promise<Shapes> {
     return new Map((await this.query<Shape>(SHAPES)).map((shape) => [shape.oid, shape]));
   }
@@ -147,15 +170,14 @@ export class DatabaseLog {
     const altered = [...listAltered(this.#shapes, await this.#readShapes()), ...rewritten];
     if (altered.length === 0) return;
     const { text } = commands.findLast(({ relation }) => altered.includes(relation)) ?? commands[0];
-    const reason =
-      `ran ${text}, which cannot be undone; ` +
-      'create and alter tables in a migration, or leave out the request that does it';
-    this.#barrier = { position: this.#position, reason };
+    const rest =
+      'which cannot be undone; create and alter tables in a migration, or leave out the request that does it';
+    this.#barrier = { position: this.#position, deed: `ran ${text}`, rest };
   }
 
   #listEntries(since: number): Map<Table, Entry[]> {
     if (this.#barrier.position >= since)
-      throw new UsageError(`${this.#service}: the application ${this.#barrier.reason}`);
+      throw new UsageError(`${this.#service}: the application ${this.#barrier.deed}, ${this.#barrier.rest}`);
     const entries = this.#batches.slice(this.#findBatch(since)).flatMap((batch) => batch.entries);
     const tables = Map.groupBy(entries, ({ relation }) => relation);
     return new Map([...tables].map(([oid, own]) => [this.#findTable(oid), own]));

@@ -52,6 +52,15 @@ export async function sumEffect(
   return effect;
 }
 
+/** The entries whose undo has this effect. Their places put the added rows after all others, in their own order. */
+export function invert({ added, removed }: Effect): Entry[] {
+  const moveToEnd = (place: string): string => place.replace(/\d+/, (page) => String(Number(page) + 2 ** 31));
+  return [
+    ...removed.map((entry): Entry => ({ ...entry, kind: 'added' })),
+    ...added.map((entry): Entry => ({ ...entry, kind: 'removed', place: moveToEnd(entry.place) })),
+  ];
+}
+
 /** A removed and an added row with one key are an update, also in two partitions. */
 export async function listChanges(
   effects: readonly (Effect & Omit<Change, 'before' | 'after'>)[],

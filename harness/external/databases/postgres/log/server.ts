@@ -4,9 +4,10 @@
  */
 import type pg from 'pg';
 import { HarnessError, UsageError, messageOf } from '../../../../base/errors.ts';
-import { oneAtATime, settleAll } from '../../../../base/settle.ts';
+import { asPromise, oneAtATime, settleAll } from '../../../../base/settle.ts';
 import type { DatabaseAddress } from '../../../../cluster/application.ts';
-import type { Change, IdRange, Schema, SqlLog } from '../../change.ts';
+import type { Change, IdRange, LogOptions, Schema, SqlLog } from '../../change.ts';
+import { toKeyPattern } from '../../route.ts';
 import { createClient, disconnect } from '../client.ts';
 import { DatabaseLog } from './database.ts';
 import { INSTALL_ORDER } from './order.ts';
@@ -18,8 +19,11 @@ const IS_BLOCKED = `
   SELECT FROM unnest($1::int[]) pid WHERE pg_blocking_pids(pid) || pg_safe_snapshot_blocking_pids(pid) <> '{}'`;
 
 /** `lockTimeoutMs` is how long the log waits for a transaction of the application. */
-export async function openPostgresLog(service: DatabaseAddress, lockTimeoutMs = 10_000): Promise<SqlLog> {
-  const log = new ServerLog(service, lockTimeoutMs);
+export async function openPostgresLog(
+  service: DatabaseAddress,
+  { lockTimeoutMs = 10_000, hasShortNames = false }: LogOptions & { readonly lockTimeoutMs?: number } = {},
+): Promise<SqlLog> {
+  const log = new ServerLog(service, lockTimeoutMs, hasShortNames ? shorten : qualify);
   try {
     await log.mark();
   } catch (error) {
@@ -30,17 +34,19 @@ export async function openPostgresLog(service: DatabaseAddress, lockTimeoutMs = 
 }
 
 class ServerLog implements SqlLog {
-  schema: Schema = describeSchema(new Map());
+  schema: Schema = describeSchema(new Map(), qualify);
   readonly #service: DatabaseAddress;
   readonly #lockTimeoutMs: number;
-  readonly #clients: pg.Client[] = [];
+  readonly #qualify: typeof qualify;
+  readonly #clients = new Map<string, pg.Client>();
   readonly #databases = new Map<string, DatabaseLog>();
   readonly #inTurn = oneAtATime();
-  /** The database that was found last, and the first position at which it was logged. */
-  #newest = { name: MAIN_DATABASE, position: 0 };
+  /** The last change to the list of databases, and the first position after it. */
+  #barrier = { deed: '', position: 0 };
   #position = 0;
 
-  constructor(service: DatabaseAddress, lockTimeoutMs: number) {
+  constructor(service: DatabaseAddress, lockTimeoutMs: number, name: typeof qualify) {
+    this.#qualify = name;
     this.#service = service;
     this.#lockTimeoutMs = lockTimeoutMs;
   }
@@ -56,7 +62,7 @@ class ServerLog implements SqlLog {
   read(since: number): Promise<Change[]> {
     return this.#update('read changes', since, async () => {
       const reads = [...this.#databases].map(([name, database]) =>
-        database.read(since, (table) => qualify(name, table)),
+        database.read(since, (table) => this.#qualify(name, table)),
       );
       return (await Promise.all(reads)).flat();
     });
@@ -66,6 +72,28 @@ class ServerLog implements SqlLog {
     return this.#update('undo changes', to, async () => {
       await settleAll([...this.#databases.values()].map((log) => log.undo(to)));
     });
+  }
+
+  async prepareRedo(since: number): Promise<() => Promise<void>> {
+    const present = await this.mark();
+    const redos = await this.#update('read changes', since, () =>
+      Promise.all([...this.#databases.values()].map((log) => log.prepareRedo(since, present))),
+    );
+    return () => this.#update('redo changes', since, () => settleAll(redos.map((redo) => redo())));
+  }
+
+  findBarrier(position: number): string | undefined {
+    if (position < this.#barrier.position) return this.#barrier.deed;
+    return [...this.#databases.values()].map((log) => log.findBarrier(position)).find(Boolean);
+  }
+
+  release(statement: string): Promise<void> {
+    const words = statement.toLowerCase().split(/[\s";=]+/);
+    return this.#inTurn(() =>
+      asPromise(() => {
+        for (const name of this.#databases.keys()) if (words.includes(name.toLowerCase())) this.#leave(name);
+      }),
+    );
   }
 
   listIds(since: number): IdRange[] {
@@ -105,7 +133,8 @@ class ServerLog implements SqlLog {
   }
 
   close(): Promise<void> {
-    for (const client of this.#clients.splice(0)) disconnect(client);
+    for (const client of this.#clients.values()) disconnect(client);
+    this.#clients.clear();
     return Promise.resolve();
   }
 
@@ -114,9 +143,9 @@ class ServerLog implements SqlLog {
     const { name } = this.#service;
     return this.#inTurn(async () => {
       await this.#catchUp();
-      if (position >= this.#newest.position) return work();
+      if (position >= this.#barrier.position) return work();
       throw new UsageError(
-        `${name}: the application created the database ${this.#newest.name}, which cannot be undone; ` +
+        `${name}: the application ${this.#barrier.deed}, which cannot be undone; ` +
           'create it in a migration, or leave out the request that does it',
       );
     }).catch((error: unknown) => {
@@ -132,23 +161,32 @@ class ServerLog implements SqlLog {
 
   async #catchUp(): Promise<void> {
     const position = this.#position;
+    // Tests end all connections to a database before they drop it.
+    for (const [name, { connection }] of this.#clients) if (!connection.stream.writable) this.#leave(name);
     const main = this.#databases.get(MAIN_DATABASE) ?? (await this.#connect(MAIN_DATABASE));
     await Promise.all([...this.#databases.values()].map((database) => database.drain(position)));
     for (const name of main.databaseNames) {
       if (this.#databases.has(name)) continue;
       await this.#connect(name);
-      this.#newest = { name, position: position + 1 };
+      this.#barrier = { deed: `created the database ${name}`, position: position + 1 };
     }
     const databases = [...this.#databases.values()];
     for (const database of databases.filter(({ isStale }) => isStale)) {
       await database.attach();
-      this.schema = describeSchema(this.#databases);
+      this.schema = describeSchema(this.#databases, this.#qualify);
     }
+  }
+
+  #leave(name: string): void {
+    disconnect(this.#clients.get(name) as pg.Client);
+    this.#clients.delete(name);
+    this.#databases.delete(name);
+    this.#barrier = { deed: `dropped or closed the database ${name}`, position: this.#position + 1 };
   }
 
   async #connect(name: string): Promise<DatabaseLog> {
     const client = await createClient(this.#service.address, name);
-    this.#clients.push(client);
+    this.#clients.set(name, client);
     await client.connect();
     await client.query(`${SESSION} SET lock_timeout = ${this.#lockTimeoutMs}`);
     await client.query([INSTALL, INSTALL_SEQUENCES, INSTALL_ORDER].join(';'));
@@ -161,7 +199,10 @@ class ServerLog implements SqlLog {
 const qualify = (database: string, name: string): string =>
   database === MAIN_DATABASE ? name : `${database}.${name}`;
 
-function describeSchema(byName: ReadonlyMap<string, DatabaseLog>): Schema {
+const shorten = (_database: string, name: string): string =>
+  name.replace(/^[^.]+\./, (schema) => (toKeyPattern(schema) === schema ? schema : ''));
+
+function describeSchema(byName: ReadonlyMap<string, DatabaseLog>, toTable: typeof qualify): Schema {
   const databases = [...byName.values()];
   const relations = databases.flatMap((database) => [...database.relations.values()]);
   const tables = new Map<string, string[]>();
@@ -181,7 +222,7 @@ function describeSchema(byName: ReadonlyMap<string, DatabaseLog>): Schema {
           database,
           schema,
           name: bareName,
-          table: qualify(database, name),
+          table: toTable(database, name),
         })),
     ),
   };

@@ -4,7 +4,7 @@
  */
 import { existsSync, realpathSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { readText, refuseAt } from '../../external/compose/text-file.ts';
+import { readText, refuseAt } from '../compose/text-file.ts';
 
 export interface Variable {
   readonly name: string;
@@ -42,7 +42,7 @@ export function findExampleFile(project: string): string | undefined {
 
 /** Throws a UsageError that names the file. */
 export function readProjectFile(project: string, name: string): string {
-  return readText(join(project, name), refuseAt('init'));
+  return readText(join(project, name), refuseAt(name));
 }
 
 export function parseVariables(text: string): Variable[] {

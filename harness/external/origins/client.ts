@@ -1,0 +1,53 @@
+/**
+ * The end of the tracing that lies inside a Node process. It sends its notes to the harness (tracer.ts) in
+ * each turn of the event loop, so a kill loses few. That connection does not keep the process alive.
+ */
+import { connect } from 'node:net';
+import { Recorder } from './recorder.ts';
+
+export interface TracerSettings {
+  readonly port: number;
+  readonly secret: string;
+  readonly isTracing: boolean;
+}
+
+/** A few tenths of a second. A trial of `races` is short, and gets all. */
+const STACKS = 10_000;
+// The application may fake its timers.
+const { setImmediate } = globalThis;
+
+export function connectToTracer(settings: TracerSettings): void {
+  const harness = connect({ port: settings.port, host: '127.0.0.1', noDelay: true }).unref();
+  let recorder: Recorder | undefined;
+  let isSending = false;
+  const send = (line: string): void => {
+    isSending = true;
+    harness.write(`${line}\n`);
+    isSending = false;
+  };
+  const flush = (): void => recorder && send(JSON.stringify(recorder.take()));
+  const obey = (command: string): void => {
+    flush();
+    if (command === 'begin')
+      recorder ??= new Recorder({
+        stacks: settings.isTracing ? STACKS : Infinity,
+        isInside: () => !isSending,
+        noted: () => setImmediate(flush),
+        outside: (run) => run(),
+      });
+    if (command !== 'end') return;
+    recorder?.stop();
+    recorder = undefined;
+  };
+  harness.on('error', () => undefined).on('close', () => obey('end'));
+  send(settings.secret);
+  harness.on('data', (chunk) => {
+    for (const command of String(chunk).trim().split('\n')) {
+      obey(command);
+      send('');
+    }
+  });
+  if (settings.isTracing) obey('begin');
+  // An uncaught error ends the turn early.
+  process.on('exit', flush);
+}
