@@ -95,7 +95,7 @@ export function assertCanRace(
   if (tests !== undefined) {
     if (record !== undefined)
       throw new UsageError(
-        '--record: it is for tests of a separate server, and --tests for tests that run the application themselves; give only one',
+        '--record: it is for tests of a separate server, and --tests for all others; give only one',
       );
     if (runtime !== undefined && runtime !== 'process')
       throw new UsageError('--runtime: tests run as local processes; omit this option');

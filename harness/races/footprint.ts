@@ -34,15 +34,17 @@ export interface Footprint {
 
 type Reach = Omit<Footprint, 'hasFailed' | 'hasMissed' | 'reply'>;
 
-/** By database and template. */
+/** By database, template and tables. */
 const known = new WeakMap<Schema, Map<string, Reach>>();
 
 export function findFootprint(statement: Sent, schema: Schema | undefined): Footprint {
-  const { wire, database, template, outcome, checksum = 0 } = statement;
+  const { wire, database, template, reading, outcome, checksum = 0 } = statement;
   const reach =
     schema === undefined || template === ''
       ? findReach(statement)
-      : getOrInsert(findCache(schema), `${database} ${template}`, () => findSqlReach(statement, schema));
+      : getOrInsert(findCache(schema), `${database} ${template} ${reading.tables?.join()}`, () =>
+          findSqlReach(statement, schema),
+        );
   const [name] = template.split(' ', 1);
   return {
     ...reach,

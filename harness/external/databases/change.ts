@@ -48,7 +48,7 @@ export interface ServiceLog {
   read(since: number): Promise<Change[]>;
   /** Takes data and sequences back to the position. That and earlier positions stay valid, and later ones do not. */
   undo(to: number): Promise<void>;
-  /** Returns a function that brings back the present data after an undo to the position. Call it once, and then mark. */
+  /** Returns a function that brings back the present data after an undo to the position. Call it once. */
   prepareRedo(since: number): Promise<() => Promise<void>>;
   /** What keeps an undo from reaching the position, as of the last `mark`: `ran DROP TABLE public.guest`. */
   findBarrier?(position: number): string | undefined;

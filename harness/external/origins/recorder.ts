@@ -16,6 +16,7 @@ import { captureStack, findFrames, isForConnection } from './frames.ts';
 import { type Progress, StackSampler } from './sampler.ts';
 import { nameDialled } from '../../cluster/links/connection-name.ts';
 import { followReceivedRequests, followSentRequests, whenConnected } from './requests.ts';
+import { wrapMethod } from './wrap-method.ts';
 
 /** The position of what happens when a connection ends. */
 export const END = Number.MAX_SAFE_INTEGER;
@@ -132,8 +133,8 @@ export class Recorder {
         () => (options.isInside() ? this.#findContext().cause : undefined),
         (request, cause) => cause === undefined || this.#requests.push([request, cause]),
       ),
-      wrapMethod('write', (socket, write) => this.#noteWrite(socket, write)),
-      wrapMethod('emit', (socket, emit, event) => this.#noteEvent(socket, emit, event)),
+      wrapMethod(Socket.prototype, 'write', (socket, _, write) => this.#noteWrite(socket, write)),
+      wrapMethod(Socket.prototype, 'emit', (socket, [event], emit) => this.#noteEvent(socket, emit, event)),
     ];
   }
 
@@ -270,22 +271,4 @@ function createContext(cause: Cause, connection?: Connection): Context {
 
 function findPosition({ socket, hasEnded }: Connection): number {
   return hasEnded === true || socket.destroyed ? END : socket.bytesRead;
-}
-
-/** Returns a function that restores the method. */
-function wrapMethod(
-  name: 'write' | 'emit',
-  around: (socket: Socket, proceed: () => unknown, first: unknown) => unknown,
-): () => void {
-  const own = Reflect.getOwnPropertyDescriptor(Socket.prototype, name);
-  const inherited = Reflect.getPrototypeOf(Socket.prototype) as object;
-  Reflect.set(Socket.prototype, name, function (this: Socket, ...args: unknown[]) {
-    // The application may replace the inherited method later, as node:domain does.
-    const original = (own?.value ?? Reflect.get(inherited, name)) as (...given: unknown[]) => unknown;
-    return around(this, () => original.apply(this, args), args[0]);
-  });
-  return () => {
-    if (own) Reflect.defineProperty(Socket.prototype, name, own);
-    else Reflect.deleteProperty(Socket.prototype, name);
-  };
 }

@@ -20,7 +20,7 @@ export const LISTENING = '0A';
 export const LOOPBACK_IN_PROC = /^(?:(?:0{16}FFFF0000)?.{6}7F|0{24}01000000):/;
 const LOOPBACK_IN_LSOF = /^(?:127\.|\[::(?:ffff:)?127\.|\[::1\])/;
 
-/** The sockets that listen, or are connected to loopback or `anywhere`. Never rejects: what cannot be read is left out. */
+/** The sockets that listen, or are connected to loopback or `anywhere`. What cannot be read is left out. */
 export async function socketsOf(pids: readonly number[], anywhere = false): Promise<HeldSocket[]> {
   if (pids.length === 0) return [];
   return HAS_PROC ? socketsByProc(pids, anywhere) : socketsByLsof(pids, anywhere);

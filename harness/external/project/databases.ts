@@ -1,4 +1,4 @@
-/** Finds a project's databases, and the variables that lead to them, from its dependencies and its example of `.env`. */
+/** Finds a project's databases and their variables, from its dependencies and its example of `.env`. */
 import type { Variable } from './variables.ts';
 
 export type Database = 'postgres' | 'mysql' | 'redis';

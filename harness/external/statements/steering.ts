@@ -12,6 +12,8 @@ import { cacheByText } from '../databases/sql-statement.ts';
 
 /** An ORM numbers their names. */
 const SAVEPOINT = /^(savepoint|release|rollback to) [^;]*/;
+/** Tests may name their schema anew in each run, and some ORMs write it before each table. */
+const GENERATED_SCHEMA = /(?<= )(?=\S{8})[^\s\d]*\d\S*(?= \. )/g;
 /** A command of Redis with the first part of its key, or the method of an HTTP request. The rest may be random. */
 const COMMAND = /^\S+(?: [a-z]+:)?/i;
 
@@ -98,5 +100,6 @@ function toTemplate(sql: string): string {
   return tokenizeSql(sql)
     .map(({ text, word, literal }) => word ?? (literal !== undefined || /^\$?\d/.test(text) ? '?' : text))
     .join(' ')
-    .replace(SAVEPOINT, '$1');
+    .replace(SAVEPOINT, '$1')
+    .replaceAll(GENERATED_SCHEMA, '?');
 }

@@ -1,4 +1,5 @@
 /** Says why a run of the tests is not enough for a pass, and what to do about it. */
+import { quoted } from '../../base/shell.ts';
 import { formatList } from '../../base/words.ts';
 import type { RaceSettings } from '../../history/external/races.ts';
 import { explainNoWrites } from '../record/recorder.ts';
@@ -16,16 +17,17 @@ const NO_REQUEST =
   "No request reached a server of node:http or Fastify's inject in the tests. Name a command that runs API tests, " +
   'and keeps NODE_OPTIONS. For tests of a separate server, use --record';
 
-export function explainRun(result: RunResult, { migrate }: RaceSettings): string[] {
-  const { exit, outputFile, recorder, foreign, variables, wasLoaded, hasRaced, missingTable } = result;
-  if (foreign !== undefined) return [explainForeign(foreign, variables, hasRaced)];
+export function explainRun(result: RunResult, { migrate, tests = '' }: RaceSettings): string[] {
+  const { exit, outputFile, recorder, foreign, wasLoaded, hasRaced, missingTable } = result;
+  if (foreign !== undefined) return [explainForeign(foreign, result, tests)];
   if (exit !== 0) {
     const when = hasRaced ? 'in every run' : 'with no copy sent';
     const remedy = migrate === undefined ? "; create the tables with --migrate '<command>'" : '';
     const hint =
       missingTable === undefined || recorder.writes > 0 ? '' : `PostgreSQL said: ${missingTable}${remedy}. `;
     return [
-      `The tests' command ${describeExit(exit)} ${when}, so requests may be missing. ${hint}Its output is in ${outputFile}`,
+      `The tests' command ${describeExit(exit)} ${when}, so requests may be missing. ` +
+        `${hint}Its output is in ${outputFile}`,
     ];
   }
   if (!wasLoaded) return [NOT_LOADED];
@@ -35,8 +37,8 @@ export function explainRun(result: RunResult, { migrate }: RaceSettings): string
 
 function explainForeign(
   { kind, address, variables }: Foreign,
-  given: readonly string[],
-  hasRaced: boolean,
+  { variables: given, hasRaced }: RunResult,
+  command: string,
 ): string {
   const copies = hasRaced ? 'no further copies' : 'no copies';
   const lead = `The tests connect to ${kind} at ${address}, which splitbrain has not started, so it sent ${copies}.`;
@@ -49,5 +51,6 @@ function explainForeign(
   const name = variables.at(0);
   if (name === undefined) return `${lead} No variable has that address; make them read ${url}`;
   const port = kind === 'Redis' ? '${REDIS_URL##*:}' : '$PGPORT';
-  return `${lead} Set ${name}, as in: -- '${name}=${/port/i.test(name) ? port : `$${url}`} npm test'`;
+  const value = /port/i.test(name) ? port : `$${url}`;
+  return `${lead} Set ${name}, as in: -- ${quoted(`${name}=${value} ${command}`)}`;
 }

@@ -1,6 +1,6 @@
 /**
- * The proxy behind SPLITBRAIN_URL. A request has an exact place in the log of changes only if nothing else runs, so requests
- * take turns. The client gets its response after the turn, because a test may write to the database at once.
+ * The proxy behind SPLITBRAIN_URL. A request has an exact place in the log of changes only if nothing else runs, so
+ * requests take turns. The client gets its response after the turn, because a test may write to the database at once.
  *
  * A request that does not end, or that waits for another one, loses its turn and goes on beside the others.
  */

@@ -170,7 +170,7 @@ export class StepReader {
   }
 }
 
-/** A token that the application only hashes, or the id of a missing row, is in no data. Nobody would write it as a name. */
+/** No data has a token that is only hashed, or the id of a missing row. Only their looks tell them from names. */
 function mayBeName(segment: string): boolean {
   return toRoute(segment) === segment || segment.split(/[-_.:,$]/).every((part) => IDENTIFIER.test(part));
 }

@@ -1,7 +1,7 @@
 /** How an `httpMock` (app/http-mock.ts) tells the harness what it has received. */
 import type { Json } from '../../../base/json.ts';
 
-/** Followed by a number: returns the requests from that position on. A `DELETE` forgets them, and a `POST` adds some. */
+/** Followed by a number: returns the requests from that position on. `DELETE` forgets them, and `POST` adds some. */
 export const RECEIVED_PATH = '/_splitbrain/received/';
 
 /** A request that an `httpMock` has received. */

@@ -8,7 +8,8 @@ import net, { type AddressInfo } from 'node:net';
 import type { HttpResponse } from '../../../cluster/access.ts';
 import type { SentRequest } from '../../record/proxy.ts';
 import type { ProcessCalls } from '../protocol.ts';
-import { type Copy, context, runInContext, wrapMethod } from './context.ts';
+import { wrapMethod } from '../../../external/origins/wrap-method.ts';
+import { type Copy, context, runInContext } from './context.ts';
 
 // Mocks such as nock replace these later.
 const { createServer, request } = http;

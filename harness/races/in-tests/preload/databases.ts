@@ -2,7 +2,7 @@
 import type { Socket } from 'node:net';
 import { attempt } from '../../../base/attempt.ts';
 import { type Settings, addEvent } from '../protocol.ts';
-import { wrapMethod } from './context.ts';
+import { wrapMethod } from '../../../external/origins/wrap-method.ts';
 import { type Destination, formatDestination } from './guard.ts';
 
 /** `greeting` matches the first bytes of a client, in hexadecimal: a login or a request for TLS, and any command. */

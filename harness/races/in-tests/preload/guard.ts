@@ -1,5 +1,5 @@
 /**
- * Keeps copies of requests from reaching anything but splitbrain's services, and the servers that the tests have started
+ * Keeps copies of requests from reaching anything but splitbrain's services and the servers that the tests have started
  * themselves. Another port on loopback may be a tunnel or a real mail server. The guard holds in all processes during a
  * race, and afterwards for whatever a copy has left to do. It lies below all clients, so mocks such as nock still work.
  */
@@ -9,7 +9,8 @@ import http2 from 'node:http2';
 import { syncBuiltinESMExports } from 'node:module';
 import { Server, Socket } from 'node:net';
 import { type Settings, addEvent, isRacing, listEvents } from '../protocol.ts';
-import { context, wrapMethod } from './context.ts';
+import { wrapMethod } from '../../../external/origins/wrap-method.ts';
+import { context } from './context.ts';
 
 // Tests may fake their timers.
 const { setImmediate } = globalThis;

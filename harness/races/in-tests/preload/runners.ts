@@ -12,7 +12,7 @@ import { join } from 'node:path';
 import { isMainThread } from 'node:worker_threads';
 import { attempt } from '../../../base/attempt.ts';
 import { type HarnessCalls, type Settings, addEvent, listEvents } from '../protocol.ts';
-import { wrapMethod } from './context.ts';
+import { wrapMethod } from '../../../external/origins/wrap-method.ts';
 import { tests } from './databases.ts';
 
 /** The modules that the runners load find this script by it. */
@@ -262,7 +262,7 @@ function createMochaHooks(runner: Runner): Record<string, MochaHook> {
 }
 
 interface NodeTest extends Named {
-  createHook?(name: string, hook: () => void): unknown;
+  createHook?(name: string, hook: () => void, options: object): unknown;
 }
 
 /** Each test is an AsyncResource, which calls the test's function with its context. Its hooks get the same context. */
@@ -274,7 +274,7 @@ function patchNodeTest(runner: Runner, main: string): void {
     if (test.createHook === undefined || test.constructor.name !== 'Test' || !test.parent) return run();
     running.set(ctx, test);
     // Without any hook, `runHook` would not be called.
-    test.createHook('after', () => undefined);
+    test.createHook('after', () => undefined, { hookType: 'after', parent: test });
     if (isPatched) return run();
     isPatched = true;
     void runner.enterFile(main);

@@ -7,7 +7,8 @@ import { channel } from 'node:diagnostics_channel';
 import http, { type IncomingMessage, type RequestListener, type ServerResponse } from 'node:http';
 import https from 'node:https';
 import { type Head, type Served, type Settings, isRacing } from '../protocol.ts';
-import { context, runInContext, wrapMethod } from './context.ts';
+import { wrapMethod } from '../../../external/origins/wrap-method.ts';
+import { context, runInContext } from './context.ts';
 import { type Copies, seen } from './copies.ts';
 import { Tap } from './tap.ts';
 

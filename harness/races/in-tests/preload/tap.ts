@@ -4,7 +4,7 @@ import { Socket } from 'node:net';
 import { brotliDecompressSync, unzipSync } from 'node:zlib';
 import { attempt } from '../../../base/attempt.ts';
 import type { HttpResponse } from '../../../cluster/access.ts';
-import { wrapMethod } from './context.ts';
+import { wrapMethod } from '../../../external/origins/wrap-method.ts';
 
 // Tests may fake their timers.
 const { setImmediate } = globalThis;
@@ -83,7 +83,7 @@ export class Tap {
     for (const step of this.#onRelease.splice(0)) step();
   }
 
-  /** The application must see its response as sent, so the wait lies below it: in the socket, or in `inject`'s events. */
+  /** The application must see its response as sent, so the socket waits, or the events of `inject` do. */
   #withhold(outgoing: ServerResponse): void {
     if (this.#isReleased) return;
     const { socket } = outgoing;

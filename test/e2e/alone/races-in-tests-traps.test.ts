@@ -1,0 +1,122 @@
+/** `races -- <tests>` on tests that make races hard, or that reach servers which are not theirs. */
+import assert from 'node:assert/strict';
+import { createSocket } from 'node:dgram';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import http2 from 'node:http2';
+import { listenOnLoopback } from '../../../harness/cluster/ports.ts';
+import { listPairs, searchRaces } from '../../fixtures/external/races/search.ts';
+import { copyProject } from '../../support/e2e/in-tests.ts';
+import { requireLibraries } from '../../support/libraries.ts';
+import { requirePrograms } from '../../support/programs.ts';
+
+describe('races inside difficult tests', () => {
+  let project, servers, ports, received;
+  before(function () {
+    requirePrograms(this, 'pg_createcluster', 'curl');
+    requireLibraries(this);
+  });
+  beforeEach(async () => {
+    project = copyProject('traps');
+    received = [];
+    const respond = ({ url }, response) => response.end(String(received.push(url)));
+    const plain = createServer({ keepAliveTimeout: 0 }, respond).on(
+      'clientError',
+      ({ rawPacket }, socket) => {
+        if (rawPacket !== undefined) received.push('login');
+        socket.destroy();
+      },
+    );
+    const datagrams = createSocket('udp4', (message) => received.push(String(message)));
+    servers = [plain, http2.createServer(respond), datagrams];
+    await once(datagrams.bind(0, '127.0.0.1'), 'listening');
+    ports = {
+      OUTSIDE_PORT: await listenOnLoopback(plain),
+      OUTSIDE_HTTP2_PORT: await listenOnLoopback(servers[1]),
+      OUTSIDE_UDP_PORT: datagrams.address().port,
+    };
+  });
+  afterEach(() => {
+    for (const server of servers) server.close();
+    project.remove();
+  });
+
+  async function search(command, code, env = {}) {
+    const found = await searchRaces('./package.json', ['--', command], { cwd: project.path, env });
+    assert.equal(found.code, code, found.output);
+    return { ...found, doubted: found.doubts.map(({ sentence }) => sentence).join('\n') };
+  }
+
+  it('should race before a test drops its table or closes its pool, and race work on a timer', async () => {
+    const { findings, doubts } = await search('node traps.js dropped closed late', 1);
+    const named = findings.map(({ kind, origin, test }) => `${kind} [${origin}] in ${test.title}`);
+    assert.deepEqual(
+      named.sort(),
+      ['closed', 'dropped', 'late'].map((name) => `duplicate row [${name}] in ${name}`),
+    );
+    assert.deepEqual(doubts, []);
+  });
+
+  it('should pass although copies call a stub, throw an uncaught error, and fail a later test', async () => {
+    const found = await search('node traps.js stub uncaught counted count', 0);
+    assert.deepEqual(listPairs(found, 'passed'), ['POST /stub,POST /stub', 'POST /counted,POST /counted']);
+    assert.deepEqual(
+      found.findings.map(({ kind }) => kind),
+      ['concurrent error'],
+    );
+    assert.match(found.output, /again, because copies may have made them fail/);
+  });
+
+  it('should not pass tests that fail by themselves', async () => {
+    assert.match((await search('node traps.js plain failing', 2)).doubted, /exit code 1 with no copy sent/);
+  });
+
+  it('should list each route that it cannot race, with the reason', async () => {
+    const { doubted, ...found } = await search('node traps.js plain transaction oneShot schema', 2);
+    assert.deepEqual(listPairs(found, 'passed'), ['POST /plain,POST /plain']);
+    assert.match(doubted, /^POST \/transaction was not raced: its writes stay in an open transaction/m);
+    assert.match(doubted, /^POST \/one_shot was not raced: its copy did not write to `one_shot`/m);
+    assert.match(doubted, /^POST \/schema was not raced: it ran CREATE TABLE public.tenant/m);
+  });
+
+  it('should say that no hook of a runner took effect, and race all the same', async () => {
+    const { notes } = await search('node traps.js closed', 1, { NO_RUNNER: '1' });
+    assert.match(notes.join(), /No hook into Jest, Vitest, Mocha or node:test took effect/);
+  });
+
+  it('should not pass tests that send nothing, or that do not load the script', async () => {
+    assert.match((await search('node traps.js', 2)).doubted, /^No request reached a server/);
+    const command = `NODE_OPTIONS= '${process.execPath}' traps.js plain`;
+    assert.match((await search(command, 2)).doubted, /^No Node process of the tests has loaded/);
+  });
+
+  it('should let no copy reach a server that the tests have not started', async () => {
+    const { doubted, output } = await search('node traps.js outside', 2, ports);
+    const runs = output.match(/running (?:the tests;|(?:the|some) tests again)/g).length;
+    for (const way of ['fetch', 'socket', 'session', 'datagram', 'program']) {
+      assert.equal(received.filter((url) => url === `/${way}`).length, runs, `${way} in ${received}`);
+      assert.match(doubted, new RegExp(`^POST /by_${way} was not raced: .* which copies may not do`, 'm'));
+    }
+  });
+
+  it('should send no copies if the tests connect to another database, and name the variable', async () => {
+    const env = { LEGACY_URL: `postgres://ann:hunter22@127.0.0.1:${ports.OUTSIDE_PORT}/shop` };
+    const { doubted, pairs, output } = await search('node traps.js foreign plain', 2, env);
+    assert.deepEqual([received, pairs], [['login'], []]);
+    assert.doesNotMatch(output, /hunter22/);
+    const [, remedy] = /PostgreSQL at 127.* sent no copies\. Set LEGACY_URL, as in: -- '(.*)'/.exec(doubted);
+    await search(remedy, 0, env);
+  });
+
+  it('should name a variable that the tests overwrite', async () => {
+    const command = `DATABASE_URL=postgres://ann@127.0.0.1:${ports.OUTSIDE_PORT}/shop node traps.js plain`;
+    assert.match((await search(command, 2)).doubted, /overwrites DATABASE_URL/);
+  });
+
+  it('should send no copies beside a connection that Node has not made, as that of a native driver', async () => {
+    const command = "bash -c 'node traps.js plain 7<>/dev/tcp/127.0.0.1/$OUTSIDE_PORT'";
+    const { doubted, pairs } = await search(command, 2, ports);
+    assert.match(doubted, /a server at port \d+, .* sent no copies\. Set OUTSIDE_PORT/);
+    assert.deepEqual(pairs, []);
+  });
+});

@@ -1,0 +1,95 @@
+/** Tests that make races hard. The arguments name those that run. */
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { createSocket } from 'node:dgram';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import { connect as connectHttp2 } from 'node:http2';
+import { connect } from 'node:net';
+import { test } from 'node:test';
+import pg from 'pg';
+import request from 'supertest';
+
+const { DATABASE_URL, OUTSIDE_PORT, OUTSIDE_HTTP2_PORT, OUTSIDE_UDP_PORT, LEGACY_URL } = process.env;
+const openPool = (connectionString = DATABASE_URL) =>
+  new pg.Pool({ connectionString, allowExitOnIdle: true });
+const pool = openPool();
+
+/** Creates a table, and returns a function that sends a request to the route of the same name. */
+async function serve(name, handle, columns = 'id serial') {
+  await pool.query(`CREATE TABLE ${name} (${columns})`);
+  const add = (db = pool) => db.query(`INSERT INTO ${name} DEFAULT VALUES`);
+  const addFirst = async (db = pool) => ((await db.query(`TABLE ${name}`)).rowCount > 0 ? 409 : add(db));
+  const listener = async (_, response) => {
+    const status = await handle({ add, addFirst });
+    response.writeHead(typeof status === 'number' ? status : 200).end();
+  };
+  return () => request(listener).post(`/${name}`).expect(200);
+}
+
+const send = async (...args) => (await serve(...args))();
+const swallow = async (work) =>
+  Promise.resolve()
+    .then(work)
+    .catch(() => undefined);
+const sendAfter = (name, work) => send(name, ({ add }) => swallow(work).then(() => add()));
+let calls = 0;
+
+const TRAPS = {
+  plain: () => send('plain', ({ add }) => add()),
+  async dropped() {
+    await send('dropped', ({ addFirst }) => addFirst());
+    await pool.query('DROP TABLE dropped');
+  },
+  async closed() {
+    const own = openPool();
+    await send('closed', ({ addFirst }) => addFirst(own));
+    await own.end();
+  },
+  async late() {
+    const written = Promise.withResolvers();
+    await send('late', ({ addFirst }) => void setTimeout(() => addFirst().then(written.resolve), 100));
+    await written.promise;
+  },
+  uncaught: () => send('uncaught', ({ addFirst }) => addFirst(), 'id int UNIQUE DEFAULT 1'),
+  counted: () => sendAfter('counted', () => calls++),
+  count: () => assert.equal(calls, 1),
+  failing: () => assert.fail('by itself'),
+  async stub() {
+    const stub = createServer((_, response) => response.end())
+      .listen(0)
+      .unref();
+    await sendAfter('stub', () => fetch(`http://localhost:${stub.address().port}/mail`, { method: 'POST' }));
+  },
+  async transaction() {
+    const client = await pool.connect();
+    await client.query('BEGIN');
+    await send('transaction', ({ add }) => add(client));
+    await client.query('ROLLBACK');
+    client.release();
+  },
+  oneShot() {
+    const answers = [true];
+    return send('one_shot', ({ add }) => answers.pop() && add());
+  },
+  schema: () => send('schema', () => pool.query('CREATE TABLE tenant (id int)')),
+  async outside() {
+    const socket = connect(OUTSIDE_PORT, '127.0.0.1')
+      .on('error', () => undefined)
+      .unref();
+    const session = connectHttp2(`http://127.0.0.1:${OUTSIDE_HTTP2_PORT}`);
+    const datagrams = createSocket('udp4').unref();
+    const url = `http://127.0.0.1:${OUTSIDE_PORT}`;
+    await sendAfter('by_fetch', () => fetch(`${url}/fetch`));
+    await sendAfter('by_socket', () => socket.write('GET /socket HTTP/1.1\r\nhost: a\r\n\r\n'));
+    await sendAfter('by_session', () => once(session.request({ ':path': '/session' }).resume(), 'response'));
+    await sendAfter('by_datagram', () => datagrams.send('/datagram', OUTSIDE_UDP_PORT, '127.0.0.1'));
+    await sendAfter('by_program', () => execFileSync('curl', ['--noproxy', '*', `${url}/program`]));
+    session.unref();
+  },
+  foreign: () => sendAfter('foreigner', () => openPool(LEGACY_URL).query('SELECT 1')),
+};
+
+for (const name of process.argv.slice(2))
+  if (process.env.NO_RUNNER) await TRAPS[name]();
+  else test(name, TRAPS[name]);
