@@ -19,6 +19,7 @@ interface RacesOptions extends TestOptions {
   readonly record?: string | true;
   readonly tests?: string;
   readonly migrate?: string;
+  readonly database?: string;
   readonly only?: readonly string[];
   readonly shard?: string;
   readonly strict?: boolean;
@@ -51,6 +52,10 @@ export function racesCommand(): Command {
     .allowExcessArguments()
     .option('--tests <command>', 'race the requests inside these tests; the same as a command after --')
     .option('--migrate <command>', 'with tests: a shell command that prepares the empty database')
+    .option(
+      '--database <url>',
+      'with tests that have the address in their code: start PostgreSQL with this user, port and name',
+    )
     .option(
       '--record [command]',
       'race the requests that this shell command sends to $SPLITBRAIN_URL; without a command, those that you send',
@@ -106,7 +111,16 @@ function parseArguments(
   return { target: PROJECT, tests };
 }
 
-function parseSettings({ budget, record, tests, migrate, only, shard, strict }: RacesOptions): RaceSettings {
+function parseSettings({
+  budget,
+  record,
+  tests,
+  migrate,
+  database,
+  only,
+  shard,
+  strict,
+}: RacesOptions): RaceSettings {
   for (const [flag, command, example] of [
     ['--record', record, 'npm run test:e2e'],
     ['--tests', tests, 'npm test'],
@@ -117,7 +131,7 @@ function parseSettings({ budget, record, tests, migrate, only, shard, strict }: 
   const part = shard === undefined ? undefined : parseShard(shard);
   return {
     budgetMs: duration('--budget', budget),
-    ...defined({ record, tests, migrate, only: only?.map(parsePair), part, strict }),
+    ...defined({ record, tests, migrate, database, only: only?.map(parsePair), part, strict }),
   };
 }
 

@@ -203,8 +203,8 @@ export interface SystemUsers extends Pick<Access, 'session'> {
 
 export interface InstanceSettings {
   readonly env: Readonly<Record<string, string>>;
-  /** All the addresses at which it reaches the cluster. */
-  readonly addresses: readonly string[];
+  /** All the ports at which it reaches the cluster. */
+  readonly ports: readonly number[];
 }
 
 /** The part of a cluster that clients of an outside system use (external/client.ts). */

@@ -6,6 +6,7 @@
  * A node's name begins with its role. So faults aim at roles, and reports name them, without knowing this file.
  */
 import { defined } from '../base/json.ts';
+import { hostAndPort } from '../cluster/access.ts';
 import type { Application } from '../cluster/application.ts';
 import { type Ability, type Runtime, type Way, emulated } from '../cluster/cluster.ts';
 import type { NodeId } from '../node/program.ts';
@@ -14,7 +15,7 @@ import type { Placement, Protocol, Role, Roles, Service } from './system.ts';
 /** What a cluster knows of a role. */
 export type Behaviour = Protocol &
   Pick<Role, 'after' | 'clients' | 'supervised' | 'protocol' | 'start' | 'members' | 'upgrade'> &
-  Pick<Role, 'main' | 'runs' | 'initialData'>;
+  Pick<Role, 'main' | 'runs' | 'initialData' | 'proxyPort'>;
 
 export interface PlacedRole<Spec extends Behaviour = Behaviour> {
   /** Empty for a plain service. */
@@ -81,6 +82,17 @@ export function listPeers(
   const [nodes] = groups.map(([, peers]) => peers).filter((peers) => peers.some(({ id }) => id === node));
   const [own] = nodes.filter(({ id }) => id === node);
   return { ...own, nodes, roles: Object.fromEntries(groups.filter(([name]) => name !== '')) };
+}
+
+/** All ports at which a node reaches its cluster. */
+export function listPorts({ roles }: Pick<Placement, 'roles'>, specs: readonly Behaviour[]): number[] {
+  const addresses = Object.values(roles)
+    .flat()
+    .flatMap(({ reach }) => Object.values(reach));
+  return [
+    ...addresses.map((address) => hostAndPort(address).port),
+    ...specs.flatMap(({ proxyPort }) => proxyPort ?? []),
+  ];
 }
 
 export function isMock({ main, protocol }: Behaviour): boolean {

@@ -189,6 +189,8 @@ export interface Role extends Service {
   readonly runs?: 'instance' | 'background' | 'once' | 'tests';
   /** Internal: a directory of this machine, with which `data` begins. It replaces `setup`. */
   readonly initialData?: string;
+  /** Internal: a port of this machine on which the service's statement proxy listens too. */
+  readonly proxyPort?: number;
 }
 
 /** Options of `service` for a system whose nodes differ. */

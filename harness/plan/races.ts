@@ -42,7 +42,7 @@ export function planRaces(subject: Subject, given: RunOptions, races: RaceSettin
   const { variant, param, operationTimeout, seed = RACES } = given;
   assertCanRace(testbed.target, { runtime: runtime.name, variant }, races);
   const plan = createPlan(subject, { variant, param, operationTimeout, seed, workload: RACES }, 'races');
-  const { record, tests, migrate, only, part, strict, budgetMs } = races;
+  const { record, tests, migrate, database, only, part, strict, budgetMs } = races;
   const home = dirname(fileURLToPath(testbed.modules.targetModule));
   const createScenario = (own: string): Scenario => ({
     ...plan.fixed,
@@ -65,6 +65,7 @@ export function planRaces(subject: Subject, given: RunOptions, races: RaceSettin
     shard: part && `${part.index}/${part.count}`,
     record,
     migrate,
+    database,
     tests,
   });
   // A few chosen requests need not use every service, and tests may mock one. The shards must, but only together.
@@ -82,7 +83,7 @@ export function planRaces(subject: Subject, given: RunOptions, races: RaceSettin
 export function assertCanRace(
   target: Target,
   { runtime, variant, json }: Flags,
-  { record, tests, migrate }: RaceSettings,
+  { record, tests, migrate, database }: RaceSettings,
 ): void {
   const obstacle = findObstacle(findSystem(target, variant));
   if (obstacle !== undefined) throw new UsageError(`${target.name}: ${obstacle}`);
@@ -103,6 +104,8 @@ export function assertCanRace(
   }
   if (migrate !== undefined)
     throw new UsageError("--migrate: it needs --tests; otherwise set migrate in the target's app(…)");
+  if (database !== undefined)
+    throw new UsageError("--database: it needs --tests; otherwise pass db.url in the target's env");
   assertHasProgram(target, variant);
   if (target.requests === undefined && record === undefined)
     throw new UsageError(

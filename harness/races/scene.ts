@@ -34,7 +34,11 @@ export class SceneSearch {
   static async run(selection: Selection, context: SceneContext): Promise<void> {
     context.noise.forgetWords();
     const names = [...new Set([...selection.pairs.flat(), ...selection.breaks])];
-    await new SceneSearch(selection.scene, await surveyRequests(names, context), context).#run(selection);
+    await new SceneSearch(
+      selection.scene,
+      await surveyRequests(names, context, selection.firstRuns),
+      context,
+    ).#run(selection);
   }
 
   async #run({ pairs, breaks }: Selection): Promise<void> {

@@ -4,6 +4,7 @@ import { fnv1a } from '../base/fnv.ts';
 import { toRoute } from '../external/databases/route.ts';
 import type { RaceSettings } from '../history/external/races.ts';
 import type { Scene } from './requests.ts';
+import type { Trial } from './stage.ts';
 import { namePair } from './tally.ts';
 
 /** What is tried from one starting state. */
@@ -12,6 +13,8 @@ export interface Selection {
   readonly pairs: Scene['pairs'];
   /** The requests whose connections are broken. One state is enough for each. */
   readonly breaks: readonly string[];
+  /** Runs of single requests that have been made already. */
+  readonly firstRuns?: readonly Trial[];
 }
 
 export function selectTrials(scene: Scene, settings: RaceSettings): Selection {

@@ -38,12 +38,18 @@ interface Repetition {
   readonly onRepeated?: (run: Trial) => void;
 }
 
-export async function surveyRequests(names: readonly string[], context: SurveyContext): Promise<Survey> {
+export async function surveyRequests(
+  names: readonly string[],
+  context: SurveyContext,
+  firstRuns?: readonly Trial[],
+): Promise<Survey> {
   const { stage, habits, noise, points, say } = context;
   const wasPatient = habits.hasBackground;
   const unwatched = names.filter((name) => !habits.watched.has(name));
   for (const name of names) habits.watched.add(name);
-  const first = await runPasses(names, wasPatient ? unwatched : [], unwatched.length > 0, stage);
+  const first = await (firstRuns === undefined
+    ? runPasses(names, wasPatient ? unwatched : [], unwatched.length > 0, stage)
+    : repeatRuns(names, firstRuns, context));
   const { wasSilent } = first;
   let { runs } = first;
   const repeating = new Set<Trial[]>();
@@ -53,7 +59,8 @@ export async function surveyRequests(names: readonly string[], context: SurveyCo
     return difference === undefined ? [] : `${own[0].requests[0]} does not repeat: ${difference}`;
   });
   const mayWorkLate = !wasSilent || (await hasStrayWrites(runs, stage, points));
-  if (!(wasPatient && unwatched.length === names.length) && (mayWorkLate || differences.length > 0)) {
+  const hasWaited = wasPatient && unwatched.length === names.length && firstRuns === undefined;
+  if (!hasWaited && (mayWorkLate || differences.length > 0)) {
     say(
       `${differences.at(0) ?? 'the application may work in the background'}; trying again slowly`,
       'routine',
@@ -111,6 +118,21 @@ async function runPasses(
   if (!wasSilent) await stage.undo();
   for (const at of positions) runs[at].push(await stage.run([names[at]], { order: [0] }));
   return { runs, wasSilent };
+}
+
+/** For requests whose late work is known. A third run is only needed to explain a difference. */
+async function repeatRuns(
+  names: readonly string[],
+  firstRuns: readonly Trial[],
+  { stage, noise }: SurveyContext,
+): ReturnType<typeof runPasses> {
+  const runs = names.map((name) => firstRuns.filter(({ requests }) => requests[0] === name));
+  for (const own of runs) {
+    const [{ requests, ids }] = own;
+    own.push(await stage.run(requests, { order: [0], skips: ids }));
+    if (noise.compare(own) !== undefined) own.push(await stage.run(requests, { order: [0] }));
+  }
+  return { runs, wasSilent: true };
 }
 
 /** Returns a run that repeats, or else why the request cannot be tested. */

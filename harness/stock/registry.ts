@@ -1,5 +1,4 @@
 /** All targets, faults, runtimes and reports by name. */
-import { dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Runtime } from '../cluster/cluster.ts';
 import { dockerRuntime } from '../programs/docker/runtime.ts';
@@ -56,7 +55,7 @@ export async function resolveRuntime(
   if (system === undefined) return findRuntime(runtime ?? usual);
   if (races?.tests !== undefined) {
     const { adaptToTests } = await import('../external/project/tests-system.ts');
-    const adapted = adaptToTests(system, dirname(fileURLToPath(targetModule)), races.migrate);
+    const adapted = await adaptToTests(system, fileURLToPath(targetModule), races);
     return runtimeOfSystem(adapted, targetModule, 'process', variant);
   }
   assertHasProgram(target, variant);

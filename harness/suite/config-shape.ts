@@ -64,6 +64,7 @@ const RACE_OPTIONS = only(
     record: kind("the command that sends the requests, such as 'npm run test:e2e'", isText),
     tests: kind("the command of the tests, such as 'npm test'", isText),
     migrate: kind("a command, such as 'npm run migrate'", isText),
+    database: kind("an address, such as 'postgres://shop@localhost:5432/shop_test'", isText),
     strict: single(FLAG),
     budget: single(DURATION),
   }),

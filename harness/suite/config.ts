@@ -16,6 +16,8 @@ export interface RaceOptions {
   readonly tests?: string;
   /** With `tests`: a shell command that prepares the empty database. It runs in the target's directory. */
   readonly migrate?: string;
+  /** With `tests`: the address that they have in their code, such as `postgres://shop@localhost:5432/shop_test`. */
+  readonly database?: string;
   /** Whether warnings fail the entry. */
   readonly strict?: boolean;
   /** Real time for the search, in each shard. The suite's budget limits it too. */

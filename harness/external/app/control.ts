@@ -140,7 +140,6 @@ export class ApplicationControl implements Application {
     };
   }
 
-  /** Makes the proxy of a database refuse connections while the database is down. Ignores other nodes. */
   async setReachable(node: NodeId, isUp: boolean): Promise<void> {
     if (this.databases.includes(node)) await this.#options.proxy(node)(isUp ? 'open' : 'refuse');
   }

@@ -9,7 +9,7 @@ import type { Deployment } from '../deployment.ts';
 import { HttpClient } from '../http/client.ts';
 import { Users, duringVisit } from '../http/users.ts';
 import { launchOf, strictly } from '../launch.ts';
-import { type SystemSpec, findRole, listPeers } from '../roles.ts';
+import { type SystemSpec, findRole, listPeers, listPorts } from '../roles.ts';
 import type { Role } from '../system.ts';
 
 export const READY_MS = 60_000;
@@ -72,7 +72,7 @@ export class ClusterAccess {
     const { spec, deployment } = this.#options;
     const [node] = this.entries;
     const { env, runs } = { ...findRole(spec.roles, node)?.spec } as Partial<Role>;
-    if (env === undefined || runs === undefined) return { env: {}, addresses: [] };
+    if (env === undefined || runs === undefined) return { env: {}, ports: [] };
     const own = deployment.placement?.(node);
     const direct = {
       ...listPeers(spec.roles, node, (peer) => deployment.addresses(peer).reach),
@@ -81,10 +81,11 @@ export class ClusterAccess {
       listen: { [INSTANCE_PORT]: address ?? '' },
     };
     const placement = address === undefined ? (own ?? direct) : direct;
-    const addresses = Object.values(placement.roles)
-      .flat()
-      .flatMap(({ reach }) => Object.values(reach));
-    return { env: launchOf({ env, ports: [] }, placement).env, addresses };
+    const ports = listPorts(
+      placement,
+      spec.roles.map((role) => role.spec),
+    );
+    return { env: launchOf({ env, ports: [] }, placement).env, ports };
   }
 
   /** Calls one of the user's functions, if there is one. */

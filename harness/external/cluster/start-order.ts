@@ -49,7 +49,9 @@ export class StartOrder {
     const { after = [], runs } = findRole(this.#system.roles, node)?.spec ?? {};
     const earlier = this.#system.roles.filter(({ name }) => after.includes(name));
     const { promise, resolve } = this.#launchOf(node);
-    const awaited = earlier.filter((role) => this.starts(node) || runs === 'tests' || role.spec.runs === 'once');
+    const awaited = earlier.filter(
+      (role) => this.starts(node) || runs === 'tests' || role.spec.runs === 'once',
+    );
     resolve(
       Promise.all(awaited.map((role) => this.#awaitPrepared(role))).then(this.starts(node) ? start : noop),
     );

@@ -239,7 +239,10 @@ export class ProcessDeployment extends NodeGroup<Member> implements Deployment {
     this.#local(node).install(traced ?? launch, stage.isUpgraded ? role.upgraded : undefined);
   }
 
-  async #openStatementProxy({ id: to, ports }: Member, { spec: { protocol } }: LocalRole): Promise<void> {
+  async #openStatementProxy(
+    { id: to, ports }: Member,
+    { spec: { protocol, proxyPort } }: LocalRole,
+  ): Promise<void> {
     const application = splitApplication(this.#roles);
     if (application === undefined || protocol === undefined) return;
     const entrances: Entrance[] = [];
@@ -253,6 +256,8 @@ export class ProcessDeployment extends NodeGroup<Member> implements Deployment {
         ...this.links.attach(from, to),
       });
     }
+    if (proxyPort !== undefined)
+      entrances.push({ host: LOOPBACK, port: proxyPort, identify: () => this.entries[0] });
     const [{ port }] = ports.values();
     const proxy = new StatementProxy(
       protocol,

@@ -2,7 +2,7 @@
  * A project without a target. Its package.json takes the place of the target's file, so that repros, regressions and
  * suites can name it as they name any target.
  */
-import { existsSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { UsageError } from '../../base/errors.ts';
@@ -13,16 +13,19 @@ import { postgres } from '../databases/postgres/service.ts';
 import { redis } from '../databases/redis/service.ts';
 import type { System } from '../system.ts';
 import { type Database, type FoundDatabases, findDatabases, findFixedValue } from './databases.ts';
+import type { Login } from './login.ts';
 import { findExampleFile, parseVariables, readProjectFile } from './variables.ts';
 
-const MANIFEST = 'package.json';
-/** Tests may drop their database, and some refuse one whose name lacks "test". */
-const DATABASE = 'splitbrain_test';
+export const MANIFEST = 'package.json';
 /** No search for races kills the server. Tests may leave a pool open for each file. */
 const SETTINGS = { fsync: 'off', synchronous_commit: 'off', max_connections: 300 };
-const TEST_FILES = ['.env.test', '.env.test.example', '.env.test.sample'];
+/**
+ * A variable that is left out could lead the tests to a real database. Of the values, only the name of a test
+ * database is used.
+ */
+const ENV_FILES = ['.env.test.local', '.env.test', '.env.test.example', '.env.local', '.env'];
 const USUAL_VARIABLES = parseVariables(
-  '#DATABASE_URL=postgres://\n#REDIS_URL=redis://\n#PGHOST=\n#PGPORT=\n#PGUSER=\n#PGDATABASE=',
+  '#DATABASE_URL=postgresql://\n#REDIS_URL=redis://\n#PGHOST=\n#PGPORT=\n#PGUSER=\n#PGDATABASE=',
 );
 
 const PACKAGES = z.record(z.string(), z.unknown()).catch({});
@@ -35,19 +38,18 @@ export function describeProject(directory: string): { name: string; system: Syst
       `${join(directory, MANIFEST)}: this project seems to use MySQL, which races does not support. ` +
         'If its tests run on PostgreSQL, name a target with system: app({ uses: { db: postgres() }, env })',
     );
-  const db = postgres({ setup: `CREATE DATABASE ${DATABASE}`, settings: SETTINGS });
+  const db = postgres({ settings: SETTINGS });
   const system = app<string>({
     uses: { db, ...(found.kinds.includes('redis') && { redis: redis() }) },
-    env: (place) => pointVariables(found, { postgres: place['db'] }, DATABASE),
   });
   return { name: /\w[\w.-]*$/.exec(readManifest(directory).name)?.[0] ?? 'app', system };
 }
 
 export function readDatabases(directory: string): FoundDatabases {
   const { dependencies, devDependencies } = readManifest(directory);
-  const files = [findExampleFile(directory) ?? [], TEST_FILES].flat();
+  const files = [ENV_FILES, findExampleFile(directory) ?? []].flat();
   const variables = files
-    .filter((name) => existsSync(join(directory, name)))
+    .filter((name) => statSync(join(directory, name), { throwIfNoEntry: false })?.isFile())
     .flatMap((name) => parseVariables(readProjectFile(directory, name)));
   const packages = Object.keys({ ...dependencies, ...devDependencies });
   // A project that shows no database gets PostgreSQL, and so do names such as DB_HOST.
@@ -58,24 +60,37 @@ export function readDatabases(directory: string): FoundDatabases {
   ]);
 }
 
+/** Tests may drop their database, and some refuse any but the one that they have named for tests. */
+export function nameTestDatabase({ all, owners }: FoundDatabases): string {
+  const names = all.flatMap(({ part, value }, at) => {
+    if (owners[at] !== 'postgres') return [];
+    return part === 'name' ? value : (URL.parse(value)?.pathname.slice(1) ?? []);
+  });
+  return names.find((name) => /^[\w-]*test[\w-]*$/i.test(name)) ?? 'splitbrain_test';
+}
+
 /** The project's variables for these services. The tests keep all their other settings. */
 export function pointVariables(
   { all, owners }: FoundDatabases,
   services: Readonly<Partial<Record<Database, UsedService>>>,
-  database = 'postgres',
+  login: Login,
 ): Record<string, string | number> {
   const settings = all.flatMap(({ name, part, scheme }, at) => {
     const kind = owners[at];
     const service = kind && services[kind];
     if (kind === undefined || service === undefined || part === undefined) return [];
-    const { host, port, addresses, standardUrl } = service;
-    // A project may check that the URL begins as its example does.
-    const url = (scheme === 'postgres' ? service.url : standardUrl).replace(/\/postgres$/, `/${database}`);
+    const { host } = service;
+    const port = (kind === 'postgres' && login.port) || service.port;
     const own: Partial<Record<typeof part, string | number>> = {
-      url,
+      url: service.url,
       port,
-      hostAndPort: addresses[0],
-      ...(kind === 'postgres' && { name: database }),
+      hostAndPort: `${host}:${port}`,
+      // A project may check that the URL begins as its example does.
+      ...(kind === 'postgres' && {
+        url: `${scheme === 'postgres' ? scheme : 'postgresql'}://${login.user}@${host}:${port}/${login.name}`,
+        user: login.user,
+        name: login.name,
+      }),
     };
     return [[name, own[part] ?? findFixedValue(kind, part) ?? host] as const];
   });

@@ -2,65 +2,103 @@
  * The system for tests that run the application inside their own process: the services and the migration, without
  * instances and workers. The tests are a role that is never started, so that they get proxies and variables.
  */
+import { basename, dirname, join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { UsageError } from '../../base/errors.ts';
 import { defined } from '../../base/json.ts';
+import { moduleBeside } from '../../base/module-url.ts';
+import type { RaceSettings } from '../../history/external/races.ts';
 import { MIGRATION, describeShellCommand } from '../app/app.ts';
 import { INSTANCE_PORT } from '../app/instance-protocol.ts';
 import { describePlace, describeService } from '../app/place.ts';
+import { launchOf } from '../launch.ts';
+import { bundlePreload } from '../origins/tracer.ts';
+import { listPorts } from '../roles.ts';
 import type { Placement, Role, System } from '../system.ts';
-import { pointVariables, readDatabases } from './project.ts';
+import { addLogin, assertUnused, parseLogin } from './login.ts';
+import { MANIFEST, nameTestDatabase, pointVariables, readDatabases } from './project.ts';
+
+const GUARD = {
+  main: fileURLToPath(moduleBeside(import.meta.url, './migration-main')),
+  file: '.splitbrain-guard.cjs',
+};
 
 type Variables = Readonly<Record<string, string | number>>;
 
-/**
- * @param directory of the target's file
- * @param migrate a shell command in place of the target's migration
- */
-export function adaptToTests(system: System, directory: string, migrate: string | undefined): System {
+export async function adaptToTests(
+  system: System,
+  targetFile: string,
+  { migrate, database }: RaceSettings,
+): Promise<System> {
   const roles = system.kind === 'roles' ? Object.entries(system.roles) : [];
   const application = roles.find(([, { runs }]) => runs === 'instance' || runs === 'tests');
   if (application === undefined)
     throw new UsageError('--tests: only an app(…) can run inside tests; use --record for this system');
   const [name, own] = application;
-  const services = roles.filter(([, { protocol }]) => protocol !== undefined);
-  const found = readDatabases(directory);
+  const found = readDatabases(dirname(targetFile));
+  const login = parseLogin(
+    database,
+    basename(targetFile) === MANIFEST ? nameTestDatabase(found) : 'postgres',
+  );
+  if (login.port !== undefined) await assertUnused(login.port);
+  const server = roles.find(([, { protocol }]) => protocol === 'postgres')?.[1];
+  const services = roles
+    .filter(([, { protocol }]) => protocol !== undefined)
+    .map(([service, role]) => [service, role === server ? addLogin(role, login) : role] as const);
 
-  function listVariables({ env }: Role, node: Placement): Variables {
-    const addresses = describePlace(node).roles;
-    const firsts = services
-      .toReversed()
-      .map(
-        ([service, { protocol }]) =>
-          [String(protocol), describeService(addresses[service], protocol)] as const,
-      );
-    return {
-      ...pointVariables(found, Object.fromEntries(firsts)),
-      ...(typeof env === 'function' ? env(node) : env),
+  const withAddresses =
+    ({ env }: Role) =>
+    (node: Placement): Variables => {
+      const addresses = describePlace(node).roles;
+      const firsts = services
+        .toReversed()
+        .map(
+          ([service, { protocol }]) =>
+            [String(protocol), describeService(addresses[service], protocol)] as const,
+        );
+      return {
+        ...pointVariables(found, Object.fromEntries(firsts), login),
+        ...(typeof env === 'function' ? env(node) : env),
+      };
     };
-  }
 
   const after = services.map(([service]) => service);
-  const shared = { ports: [INSTANCE_PORT], after, ...defined({ files: own.files }) };
+  const tests = {
+    command: 'sh',
+    ports: [INSTANCE_PORT],
+    after,
+    env: withAddresses(own),
+    ...defined({ files: own.files }),
+  };
   const declared = roles.find(([, { runs }]) => runs === 'once')?.[1];
   const migration: Role | undefined =
     migrate === undefined
-      ? declared && { ...declared, env: (node) => listVariables(declared, node) }
-      : {
-          ...shared,
-          ...describeShellCommand(migrate),
-          env: (node) => ({ ...(process.env as Variables), ...listVariables(own, node) }),
-          runs: 'once',
-        };
-  const tests: Role = {
-    ...shared,
-    command: 'sh',
-    env: (node) => listVariables(own, node),
-    after: migration === undefined ? after : [...after, MIGRATION],
-    clients: true,
-    runs: 'tests',
-  };
+      ? declared && { ...declared, env: withAddresses(declared) }
+      : { ...tests, ...describeShellCommand(migrate), runs: 'once' };
+  const all: Record<string, Role> = Object.fromEntries(services);
+  if (migration !== undefined) all[MIGRATION] = await guardMigration(migration, Object.values(all));
   return {
     kind: 'roles',
-    roles: { ...Object.fromEntries(services), ...(migration && { [MIGRATION]: migration }), [name]: tests },
+    roles: { ...all, [name]: { ...tests, after: Object.keys(all), clients: true, runs: 'tests' } },
+  };
+}
+
+/** Like the tests, it gets the variables of the user's shell. */
+async function guardMigration(migration: Role, services: readonly Role[]): Promise<Role> {
+  const script = await bundlePreload(GUARD.main);
+  return {
+    ...migration,
+    env(node) {
+      const { NODE_OPTIONS: own = '', ...env } = { ...process.env, ...launchOf(migration, node).env };
+      return {
+        ...(env as Variables),
+        NODE_OPTIONS: `--require ${JSON.stringify(join(node.config, GUARD.file))} ${own}`,
+      };
+    },
+    files(node) {
+      const { env, files } = launchOf(migration, node);
+      const settings = JSON.stringify({ ports: listPorts(node, services), variables: Object.keys(env) });
+      return { ...files, [GUARD.file]: `const SETTINGS = ${settings};\n${script}` };
+    },
   };
 }

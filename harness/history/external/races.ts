@@ -17,6 +17,8 @@ export interface RaceSettings {
   readonly tests?: string;
   /** With `tests`: a shell command in place of the target's `migrate`. */
   readonly migrate?: string;
+  /** With `tests`: the URL of PostgreSQL that they have in their code. */
+  readonly database?: string;
   /** Only these pairs are tried. A list with one name stands for the broken connections of that request. */
   readonly only?: readonly (readonly string[])[];
   /** Only this part of the pairs is tried. `index` begins at 1. */

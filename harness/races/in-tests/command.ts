@@ -7,11 +7,12 @@ import { fileURLToPath } from 'node:url';
 import { moduleBeside } from '../../base/module-url.ts';
 import { settledWithin } from '../../base/settle.ts';
 import { quoted } from '../../base/shell.ts';
-import { type InstanceSettings, hostAndPort } from '../../cluster/access.ts';
+import type { InstanceSettings } from '../../cluster/access.ts';
 import { listenOnLoopback } from '../../cluster/ports.ts';
 import { PRELOAD_FILE } from '../../external/origins/frames.ts';
 import { bundlePreload } from '../../external/origins/tracer.ts';
 import { socketsOf } from '../../external/processes/socket-table.ts';
+import type { Foreign } from '../../external/project/foreign.ts';
 import { findOnPath } from '../../platform/executable.ts';
 import { RunMarks } from '../../platform/process/marks.ts';
 import { BODY_MIB_MAX } from '../record/proxy.ts';
@@ -19,7 +20,6 @@ import { listSearchPath, runSender } from '../record/senders.ts';
 import { PATIENT_MS } from '../stage.ts';
 import {
   type Caller,
-  type Foreign,
   type HarnessCalls,
   type ProcessCalls,
   RACING_FILE,
@@ -60,11 +60,11 @@ export class TestCommand {
 
   /** Returns the exit code, or the name of the signal. */
   async run(options: CommandOptions): Promise<number | string> {
-    const { command, env, addresses, files, liftsTimeouts, tracer, outputFile, signal } = options;
+    const { command, env, ports, files, liftsTimeouts, tracer, outputFile, signal } = options;
     const port = await listenOnLoopback(
       this.#server.on('connection', (socket) => this.#accept(socket, options)),
     );
-    this.#ownPorts = [port, tracer?.port ?? port, ...addresses.map((address) => hostAndPort(address).port)];
+    this.#ownPorts = [port, tracer?.port ?? port, ...ports];
     const settings: Settings = {
       directory: this.#directory,
       port,

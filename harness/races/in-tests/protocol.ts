@@ -9,6 +9,7 @@ import { createInterface } from 'node:readline';
 import { tryParseJson } from '../../base/attempt.ts';
 import type { HttpResponse } from '../../cluster/access.ts';
 import type { TracerSettings } from '../../external/origins/client.ts';
+import type { Foreign } from '../../external/project/foreign.ts';
 import type { SentRequest } from '../record/proxy.ts';
 
 // Tests may replace these later.
@@ -32,14 +33,6 @@ export interface Settings {
   /** Whether races take place inside the tests, whose timeouts must then be lifted. */
   readonly liftsTimeouts: boolean;
   readonly tracer?: TracerSettings | undefined;
-}
-
-/** A database that splitbrain has not started. */
-export interface Foreign {
-  readonly kind: string;
-  readonly address: string;
-  /** The names of those whose values lead there. */
-  readonly variables: readonly string[];
 }
 
 /** An endpoint is a port, or the path of a socket. */
@@ -86,14 +79,14 @@ export interface HarnessCalls {
   request(id: number, head: Head): Promise<void>;
   enterFile(file: string): Promise<void>;
   /** Resolves when the requests of the test have been raced. */
-  endTest(title: string): Promise<void>;
+  endTest(title: string, hasFailed: boolean): Promise<void>;
 }
 
 export interface ProcessCalls {
   serve(id: number): Promise<Served>;
   /** `obstacle`: what the copy was not allowed to do. */
   copy(id: number): Promise<{ readonly response: HttpResponse; readonly obstacle?: string | undefined }>;
-  beginRace(): void;
+  beginRace(): Promise<void>;
   /** No earlier request will be copied any more. */
   endSegment(): void;
   findVariables(port: number): string[];

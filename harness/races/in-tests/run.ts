@@ -7,6 +7,7 @@ import { relative } from 'node:path';
 import { oneAtATime } from '../../base/settle.ts';
 import { sleep } from '../../base/time.ts';
 import { ProcessTracer } from '../../external/origins/tracer.ts';
+import type { Foreign } from '../../external/project/foreign.ts';
 import type { Racer } from '../racer.ts';
 import { type Coverage, withRedo } from '../record/coverage.ts';
 import { BODY_MIB_MAX, type Exchange } from '../record/proxy.ts';
@@ -15,7 +16,7 @@ import type { RecordedScene } from '../record/scenes.ts';
 import type { Step } from '../record/steps.ts';
 import type { Stage } from '../stage.ts';
 import { TestCommand, type TestProcess } from './command.ts';
-import type { Foreign, Head } from './protocol.ts';
+import type { Head } from './protocol.ts';
 
 /** The silence after which the work of a request is over. A test waits meanwhile, and its timeout runs. */
 const SETTLE = { quietMs: 3, limitMs: 200 };
@@ -65,6 +66,7 @@ export interface RunResult {
   readonly foreign: Foreign | undefined;
   readonly wasLoaded: boolean;
   readonly hasEndedTest: boolean;
+  readonly failedTests: readonly string[];
   readonly hasRaced: boolean;
   /** The first error of PostgreSQL about a table that is missing. */
   readonly missingTable: string | undefined;
@@ -79,6 +81,7 @@ export class TestRun {
   readonly #ended = new AbortController();
   /** The ends of the segments of the present test. */
   readonly #ends: string[] = [];
+  readonly #failedTests: string[] = [];
   #error: Error | undefined;
   #waiting = 0;
   #serving: TestProcess | undefined;
@@ -134,7 +137,7 @@ export class TestRun {
             if ((this.#serving ?? from) === from) await this.#inTurn(() => this.#record(from, id, head));
           },
           enterFile: (file) => this.#inTurn(() => this.#enterFile(file)),
-          endTest: (title) => this.#inTurn(() => this.#endTest(title)),
+          endTest: (...args) => this.#inTurn(() => this.#endTest(...args)),
         }),
       });
       await this.#inTurn(() => this.#readTraffic());
@@ -149,6 +152,7 @@ export class TestRun {
         foreign: await this.#command.findForeign(),
         wasLoaded: this.#command.wasLoaded,
         hasEndedTest: this.#hasEndedTest,
+        failedTests: this.#failedTests,
         hasRaced: this.#hasRaced,
         missingTable: this.#missingTable,
       };
@@ -157,6 +161,9 @@ export class TestRun {
       await watching;
       this.#tellSecrets();
       this.#command.close();
+      // The next run may need the same port.
+      const { application } = this.#stage;
+      for (const database of application.databases) await application.setReachable(database, false);
     }
   }
 
@@ -246,7 +253,8 @@ export class TestRun {
     recorder.enterFile(file);
   }
 
-  async #endTest(title: string): Promise<void> {
+  async #endTest(title: string, hasFailed: boolean): Promise<void> {
+    if (hasFailed) this.#failedTests.push(title);
     this.#hasEndedTest = true;
     if (this.#recorder.requests > this.#requestsBefore) await this.#race(title);
     for (const end of this.#ends.splice(0)) this.#options.titles.set(end, title);

@@ -17,14 +17,17 @@ import { Coverage, type RecordedSelection } from '../record/coverage.ts';
 import type { RecordedScene } from '../record/scenes.ts';
 import { CANNOT_RUN } from '../record/senders.ts';
 import type { Step } from '../record/steps.ts';
-import { GAP_MS, type Stage } from '../stage.ts';
-import { NO_RUNNER, explainRun } from './messages.ts';
+import { PATIENT_MS, type Stage } from '../stage.ts';
+import { sendFirstCopies } from './first-copies.ts';
+import { explainRun, listNotes } from './messages.ts';
 import { type RunResult, type Task, TestRun } from './run.ts';
 
 /** Of the whole command, while it fails after copies were sent. */
 const RUNS_MAX = 4;
 /** A timer runs a little late, and its statement takes a moment to arrive. */
 const LAG_MS = 25;
+/** Enough to see a worker that polls so often that it would disturb every trial. */
+const FIRST_WATCH_MS = 250;
 
 export function searchInTests(racer: Racer, command: string): Promise<void> {
   return racer.withStage(racer.search.cluster, (stage) => new TestsSearch(racer, command).run(stage));
@@ -39,7 +42,7 @@ class TestsSearch {
   readonly #hasWritten = new Map<string, boolean>();
   readonly #pauses = new Set<string>();
   #runs = 0;
-  #hasWatched = false;
+  #watchedMs = 0;
 
   constructor(racer: Racer, command: string) {
     this.#racer = racer;
@@ -54,9 +57,10 @@ class TestsSearch {
       this.#search(stage).finally(() => this.#coverage.report()),
       () => this.#confirm(),
     );
+    if (tally.isEmpty && tally.hasDoubts) return;
     racer.noteLimits(stage);
     const idle = [...this.#hasWritten].flatMap(([name, hasWritten]) => (hasWritten ? [] : name));
-    if (idle.length > 0 && !tally.isEmpty)
+    if (idle.length > 0)
       tally.note(`Not raced, because no test made them succeed and change data: ${idle.join(', ')}.`);
   }
 
@@ -78,7 +82,7 @@ class TestsSearch {
     for (const doubt of doubts) tally.doubt([], doubt);
     if (result.foreign !== undefined) return;
     if (doubts.length === 0) this.#coverage.assertOnlyIsKnown();
-    if (result.recorder.requests > 0 && !result.hasEndedTest) tally.note(NO_RUNNER);
+    for (const note of listNotes(result)) tally.note(note);
     const segments = this.#coverage.reopen();
     if (segments.length === 0) return;
     for (const { end } of segments) this.#pauses.add(end);
@@ -138,22 +142,27 @@ class TestsSearch {
 
   /** A request's timers tell whether it works after its response, so the survey need not wait and see. */
   #learn({ name, lateMs = 0, mayWrite, outcome, tables }: Step): void {
-    const { watched, lags } = this.#racer.habits;
-    for (const own of [name, `another ${name}`]) {
-      watched.add(own);
+    const { lags } = this.#racer.habits;
+    for (const own of [name, `another ${name}`])
       if (lateMs > 0) lags.set(own, Math.max(lateMs + LAG_MS, lags.get(own) ?? 0));
-    }
     if (mayWrite && this.#hasWritten.get(name) !== true)
       this.#hasWritten.set(name, outcome === 'ok' && tables.length > 0);
   }
 
+  async #watchIdle(stage: Stage, ms: number): Promise<void> {
+    if (ms <= this.#watchedMs) return;
+    this.#watchedMs = ms;
+    if (!(await stage.staysSilent(ms))) await stage.watchIdle();
+  }
+
   async #race(stage: Stage, selection: RecordedSelection): Promise<void> {
     const racer = this.#racer;
-    if (!this.#hasWatched) {
-      this.#hasWatched = true;
-      if (!(await stage.staysSilent(GAP_MS))) await stage.watchIdle();
-    }
-    await this.#coverage.race(stage, selection, () => findObstacle(stage, selection.scene.step));
+    const { lags } = racer.habits;
+    await this.#watchIdle(stage, FIRST_WATCH_MS);
+    const lagsBefore = lags.size;
+    await this.#coverage.race(stage, selection, () => sendFirstCopies(stage, selection, racer.noise));
+    // What looks like late work may be a worker that polls.
+    if (lags.size > lagsBefore) await this.#watchIdle(stage, PATIENT_MS);
     racer.findings.postpone();
     racer.announce();
   }
@@ -162,15 +171,4 @@ class TestsSearch {
 /** Undefined if all files are needed. */
 function pickFiles(all: readonly { readonly file: string }[]): string[] | undefined {
   return all.some(({ file }) => file === '') ? undefined : [...new Set(all.map(({ file }) => resolve(file)))];
-}
-
-/** A copy that takes another path than the test's own request would pass without testing anything. */
-async function findObstacle(stage: Stage, { name, tables }: Step): Promise<string | undefined> {
-  const { outcomes, changes } = await stage.run([name], { order: [0] });
-  const [{ type, message }] = outcomes;
-  if (type === 'failed') return `its copy failed (${message})`;
-  if (type === 'refused') return stage.explainUnrepeated(`its copy was refused (${message})`);
-  const written = new Set(changes.map(({ service, table }) => `${service} ${table}`));
-  const lost = tables.find((table) => !written.has(table))?.replace(/^\S+ /, '');
-  return lost && stage.explainUnrepeated(`its copy did not write to \`${lost}\``);
 }

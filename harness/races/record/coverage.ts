@@ -78,21 +78,25 @@ export class Coverage {
     this.#unraced.set(name, reason);
   };
 
-  /** @param findObstacle looks at the scene first, and says why it cannot be raced */
+  /** @param narrow tries the scene first, and returns what is worth racing, or why it cannot be raced */
   async race(
     stage: Stage,
     selection: RecordedSelection,
-    findObstacle?: () => Promise<string | undefined>,
+    narrow?: () => Promise<Selection | string>,
   ): Promise<void> {
-    const { scene, pairs, breaks } = selection;
+    const { scene } = selection;
     const { tally } = this.#racer;
     for (const { invariant } of await stage.enter(scene))
       tally.doubt([], `The invariant "${invariant}" is violated by the recording itself, before any race`);
     const own = new Tally();
-    own.plan(pairs, breaks);
-    const obstacle = await findObstacle?.();
-    if (obstacle === undefined) await this.#racer.searchScene(stage, selection, own);
-    else own.doubt([scene.step.name], describeUnraced(scene.step.name, obstacle).sentence);
+    const narrowed = (await narrow?.()) ?? selection;
+    if (typeof narrowed === 'string') {
+      own.plan(selection.pairs, selection.breaks);
+      own.doubt([scene.step.name], describeUnraced(scene.step.name, narrowed).sentence);
+    } else {
+      own.plan(narrowed.pairs, narrowed.breaks);
+      await this.#racer.searchScene(stage, narrowed, own);
+    }
     this.#conclude(selection, own);
   }
 

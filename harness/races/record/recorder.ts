@@ -56,7 +56,7 @@ export class Recorder {
   constructor(options: RecorderOptions) {
     this.#options = options;
     this.#picker = new ScenePicker(options.isCutByTests);
-    this.#reader = new StepReader(options.noise, this.secrets);
+    this.#reader = new StepReader(options.noise, this.secrets, options.isCutByTests);
   }
 
   get progress(): string {
@@ -67,7 +67,7 @@ export class Recorder {
   enterFile(file: string): void {
     this.file = file;
     this.#counts.clear();
-    this.#reader = new StepReader(this.#options.noise, this.secrets);
+    this.#reader = new StepReader(this.#options.noise, this.secrets, this.#options.isCutByTests);
   }
 
   /**

@@ -28,6 +28,8 @@ interface Occurrence {
 export interface RecordedScene extends Scene {
   /** That of the recorded request. */
   readonly step: Step;
+  /** The neighbours that have changed nothing in the recording. */
+  readonly unwritten: readonly string[];
   /** For each pair: how much suggests a race. */
   readonly scores: readonly number[];
 }
@@ -73,6 +75,9 @@ export class ScenePicker {
           requests: Object.fromEntries(requests),
           pairs,
           step: recorded,
+          unwritten: others.flatMap((other) =>
+            other.tables.length === 0 ? nameBeside(recorded, other) : [],
+          ),
           scores: occurrences.map(({ score }) => score),
         };
       });

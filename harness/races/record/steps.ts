@@ -66,9 +66,12 @@ export class StepReader {
   /** Each id, with the index of the step for which the application has made it up, or -1. */
   readonly #ids = new Map<string, number>();
   readonly #noise: Noise;
+  readonly #looksUpWords: boolean;
   #count = 0;
 
-  constructor(noise: Noise, secrets = new Set<string>()) {
+  /** @param looksUpWords false for `--record`, whose regressions have such words in their names */
+  constructor(noise: Noise, secrets = new Set<string>(), looksUpWords = false) {
+    this.#looksUpWords = looksUpWords;
     this.secrets = secrets;
     this.#noise = noise;
   }
@@ -132,7 +135,12 @@ export class StepReader {
     const lookups = readings.filter(({ tables = [] }) => tables.every(([action]) => action !== 'insert'));
     for (const [column, values] of lookups.flatMap(({ picks }) => Object.entries({ ...picks })))
       for (const value of values)
-        if (segments.includes(value) && KEY_COLUMN.test(column)) this.#learnId(value, -1);
+        if (
+          segments.includes(value) &&
+          KEY_COLUMN.test(column) &&
+          (this.#looksUpWords || toRoute(value) !== value)
+        )
+          this.#learnId(value, -1);
   }
 
   #learnFromResponse(response: HttpResponse): void {

@@ -67,12 +67,12 @@ function formatReplay(file: string, { runtime }: Kept): string {
 
 /** The smallest configuration whose suite runs the regression. */
 function suggestConfig({ scenario: { target, races }, runtime = 'sim' }: Kept): string {
-  const { record, tests, migrate } = races ?? {};
+  const { record, tests, migrate, database } = races ?? {};
   const test = {
     target: isPath(target) ? `./${relative('', target)}` : target,
     ...(races === undefined
       ? { runtime }
-      : { races: (record ?? tests) === undefined || defined({ record, tests, migrate }) }),
+      : { races: (record ?? tests) === undefined || defined({ record, tests, migrate, database }) }),
   };
   return [
     '`npx splitbrain suite` runs all regressions, once there is a splitbrain.config.ts such as:',

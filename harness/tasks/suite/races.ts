@@ -76,11 +76,20 @@ export async function planRaceEntry(
     runMs: SEARCH_MS / parts,
     createScenario: (part) => ({ ...createScenario(part), races: { ...settings, part: parseShard(part) } }),
     words(shard, leftMs) {
-      const { strict, record, tests, migrate, budgetMs } = limitBudget(settings, leftMs);
+      const { strict, record, tests, migrate, database, budgetMs } = limitBudget(settings, leftMs);
       return [
         'races',
         target,
-        ...toArguments({ ...options, strict, record, tests, migrate, shard, budget: `${budgetMs}ms` }),
+        ...toArguments({
+          ...options,
+          strict,
+          record,
+          tests,
+          migrate,
+          database,
+          shard,
+          budget: `${budgetMs}ms`,
+        }),
       ];
     },
   };
@@ -97,7 +106,7 @@ function refuseOtherFields(test: SuiteTest): void {
 }
 
 function toSettings(
-  { record, tests, migrate, strict, budget = DEFAULT_RACES_BUDGET }: RaceOptions,
+  { record, tests, migrate, database, strict, budget = DEFAULT_RACES_BUDGET }: RaceOptions,
   home: string,
 ): RaceSettings {
   // The way is relative, so that it also holds in a checkout of the base commit, and in a regression.
@@ -106,7 +115,7 @@ function toSettings(
     command === undefined || way === '' ? command : `cd ${quoted(`./${way}`)} || exit; ${command}`;
   return {
     budgetMs: duration('--budget', budget),
-    ...defined({ record: move(record), tests: move(tests), migrate, strict }),
+    ...defined({ record: move(record), tests: move(tests), migrate, database, strict }),
   };
 }
 

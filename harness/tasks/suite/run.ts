@@ -5,6 +5,7 @@
  */
 import { resolve } from 'node:path';
 import { UsageError, messageOf } from '../../base/errors.ts';
+import { oneAtATime } from '../../base/settle.ts';
 import type { Evaluator } from '../../explore/evaluate/evaluate.ts';
 import { poolEvaluator } from '../../explore/evaluate/pool.ts';
 import { type Rerun, Triage } from '../../explore/findings/triage.ts';
@@ -79,6 +80,7 @@ class ShardRun {
   /** By the index of the entry. */
   readonly #triages = new Map<number, Triage>();
   readonly #announced = new Set<string>();
+  readonly #inTurn = oneAtATime();
   readonly #underWay = new Set<QueuedRun>();
   #failed = 0;
 
@@ -177,11 +179,14 @@ class ShardRun {
     const drawn = entry.createScenario?.(seed);
     const scenario = drawn && (triage?.steer(drawn) ?? drawn);
     if (scenario === undefined || about.runtime !== 'sim') {
-      const words =
+      const listWords = (): string[] =>
         scenario !== undefined && about.kind === 'regression'
           ? writeReplay(withinBudget(scenario, this.#leftMs), about, store)
           : entry.words(seed, this.#leftMs);
-      const launched = await launch(words, { store, known, signal: watch.signal });
+      const start = (): ReturnType<typeof launch> =>
+        launch(listWords(), { store, known, signal: watch.signal });
+      // A project's tests may have fixed ports and files.
+      const launched = await (scenario?.races?.tests === undefined ? start() : this.#inTurn(start));
       const facts = launchedFacts(about, launched, store);
       const hasFindings = about.isRaces === true && launched.run?.results.valid === false;
       return hasFindings ? { ...facts, ...(await readRaceFacts(launched.run.directory)) } : facts;

@@ -4,8 +4,9 @@ import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import http2 from 'node:http2';
-import { listenOnLoopback } from '../../../harness/cluster/ports.ts';
+import { listenOnLoopback, reservePort } from '../../../harness/cluster/ports.ts';
 import { listPairs, searchRaces } from '../../fixtures/external/races/search.ts';
+import { splitbrain } from '../../support/e2e/cli.ts';
 import { copyProject } from '../../support/e2e/in-tests.ts';
 import { requireLibraries } from '../../support/libraries.ts';
 import { requirePrograms } from '../../support/programs.ts';
@@ -57,9 +58,13 @@ describe('races inside difficult tests', () => {
     assert.deepEqual(doubts, []);
   });
 
-  it('should pass although copies call a stub, throw an uncaught error, and fail a later test', async () => {
-    const found = await search('node traps.js stub uncaught counted count', 0);
-    assert.deepEqual(listPairs(found, 'passed'), ['POST /stub,POST /stub', 'POST /counted,POST /counted']);
+  it('should pass although copies call mocks, throw an uncaught error, and fail a later test', async () => {
+    const found = await search('node traps.js stub uncaught counted count mocked', 0);
+    assert.deepEqual(listPairs(found, 'passed'), [
+      'POST /stub,POST /stub',
+      'POST /counted,POST /counted',
+      'POST /mocked,POST /mocked',
+    ]);
     assert.deepEqual(
       found.findings.map(({ kind }) => kind),
       ['concurrent error'],
@@ -69,6 +74,38 @@ describe('races inside difficult tests', () => {
 
   it('should not pass tests that fail by themselves', async () => {
     assert.match((await search('node traps.js plain failing', 2)).doubted, /exit code 1 with no copy sent/);
+    assert.match(
+      (await search('node traps.js plain failing || true', 0)).notes.join(),
+      /1 test failed.*"failing"/,
+    );
+  });
+
+  it('should find a race beside a worker that polls @full', async () => {
+    assert.deepEqual((await search('node traps.js polled', 1)).doubts, []);
+  });
+
+  it('should start PostgreSQL at an address that the tests have in their code, unless another server has it', async () => {
+    const run = (port) => {
+      const url = `postgres://ann@localhost:${port}/shop`;
+      return splitbrain(['races', '--database', url, '--', `DATABASE_URL=${url} node traps.js closed`], {
+        cwd: project.path,
+      });
+    };
+    const reserved = await reservePort();
+    assert.match(
+      (await run(reserved.port).finally(() => reserved.release())).stdout,
+      /duplicate row \[closed\] at traps.js/,
+    );
+    assert.match((await run(ports.OUTSIDE_PORT)).stderr, /--database: another program listens on port/);
+    assert.deepEqual(received, []);
+  });
+
+  it('should stop a migration before it logs in to another database', async () => {
+    const env = { LEGACY_URL: `postgres://ann@127.0.0.1:${ports.OUTSIDE_PORT}/shop` };
+    const words = ['races', '--migrate', 'NO_RUNNER=1 node traps.js foreign', '--', 'node traps.js plain'];
+    const { code, stderr } = await splitbrain(words, { cwd: project.path, env });
+    assert.match(stderr, /splitbrain has not started PostgreSQL at 127.*\s+Set LEGACY_URL/);
+    assert.deepEqual([code, received], [254, []]);
   });
 
   it('should list each route that it cannot race, with the reason', async () => {
@@ -93,7 +130,7 @@ describe('races inside difficult tests', () => {
   it('should let no copy reach a server that the tests have not started', async () => {
     const { doubted, output } = await search('node traps.js outside', 2, ports);
     const runs = output.match(/running (?:the tests;|(?:the|some) tests again)/g).length;
-    for (const way of ['fetch', 'socket', 'session', 'datagram', 'program']) {
+    for (const way of ['fetch', 'lookup', 'agent', 'socket', 'session', 'datagram', 'program']) {
       assert.equal(received.filter((url) => url === `/${way}`).length, runs, `${way} in ${received}`);
       assert.match(doubted, new RegExp(`^POST /by_${way} was not raced: .* which copies may not do`, 'm'));
     }
@@ -104,7 +141,7 @@ describe('races inside difficult tests', () => {
     const { doubted, pairs, output } = await search('node traps.js foreign plain', 2, env);
     assert.deepEqual([received, pairs], [['login'], []]);
     assert.doesNotMatch(output, /hunter22/);
-    const [, remedy] = /PostgreSQL at 127.* sent no copies\. Set LEGACY_URL, as in: -- '(.*)'/.exec(doubted);
+    const [, remedy] = /PostgreSQL at 127.* sent no copies\. Set LEGACY_URL, as in: '(.*)'/.exec(doubted);
     await search(remedy, 0, env);
   });
 

@@ -1,5 +1,6 @@
 /** Tells whether the running code serves a test's own request, a copy, or neither. */
 import { AsyncLocalStorage } from 'node:async_hooks';
+import type { OutgoingHttpHeaders } from 'node:http';
 import { wrapMethod } from '../../../external/origins/wrap-method.ts';
 
 export interface Copy {
@@ -9,7 +10,17 @@ export interface Copy {
   readonly fail: (error: unknown) => void;
 }
 
+/** What a request has sent to a mock over HTTP, with the response. */
+export interface Call {
+  readonly address: string;
+  readonly route: string;
+  readonly status: number;
+  readonly headers: OutgoingHttpHeaders;
+  readonly chunks: readonly Buffer[];
+}
+
 interface Context {
+  readonly calls: Call[];
   readonly copy?: Copy;
   /** For a test's own request: the timers that it has set. */
   readonly timers?: NodeJS.Timeout[];

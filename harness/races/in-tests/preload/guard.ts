@@ -8,30 +8,27 @@ import dgram from 'node:dgram';
 import http2 from 'node:http2';
 import { syncBuiltinESMExports } from 'node:module';
 import { Server, Socket } from 'node:net';
+import { constants } from 'node:os';
 import { type Settings, addEvent, isRacing, listEvents } from '../protocol.ts';
 import { wrapMethod } from '../../../external/origins/wrap-method.ts';
+import {
+  type Destination,
+  formatDestination,
+  isAmong,
+  isLocal,
+  readDestination,
+} from '../../../external/project/destination.ts';
 import { context } from './context.ts';
+import { connectPlainly } from './own-network.ts';
 
 // Tests may fake their timers.
 const { setImmediate } = globalThis;
-const LOOPBACK = /^(?:localhost|(?:::ffff:)?127(?:\.\d+){3}|::1?|0\.0\.0\.0)$/i;
 
-export interface Destination {
-  /** Empty for the path of a socket. */
-  readonly host: string;
-  readonly endpoint: string;
-}
-
-export const formatDestination = ({ host, endpoint }: Destination): string =>
-  host === '' ? endpoint : `${host}:${endpoint}`;
-
-/** @param onDial gets each connection that does not lead to splitbrain */
+/** @param onDial gets each connection that is allowed */
 export function installGuard(
   { directory, ownPorts }: Settings,
   onDial: (socket: Socket, to: Destination) => void,
 ): void {
-  const isLocal = ({ host }: Destination): boolean => host === '' || LOOPBACK.test(host);
-  const isOurs = (to: Destination): boolean => isLocal(to) && ownPorts.includes(Number(to.endpoint));
   const refuseDeed = (deed: string): Error | undefined => {
     const copy = context.getStore()?.copy;
     if (copy === undefined && !isRacing(directory)) return undefined;
@@ -42,7 +39,7 @@ export function installGuard(
   };
   const listening = new Set<string>();
   const refuse = (to: Destination | undefined): Error | undefined => {
-    if (to === undefined || isOurs(to)) return undefined;
+    if (to === undefined || isAmong(to, ownPorts)) return undefined;
     if (isLocal(to) && !listening.has(to.endpoint))
       for (const endpoint of listEvents(directory, 'listens')) listening.add(endpoint);
     return isLocal(to) && listening.has(to.endpoint)
@@ -64,7 +61,7 @@ export function installGuard(
     note();
     return result;
   });
-  guardSockets(refuse, (socket, to) => isOurs(to) || onDial(socket, to));
+  guardSockets(refuse, onDial);
   guardOtherWays(refuse, refuseDeed);
 }
 
@@ -75,8 +72,19 @@ function guardSockets(
   onDial: (socket: Socket, to: Destination) => unknown,
 ): void {
   const destinations = new WeakMap<object, Destination>();
+  let reached: ReadonlySet<string> | undefined;
   wrapMethod(Socket.prototype, 'connect', (socket, args, connect) => {
-    const to = readDestination(args.flat());
+    const to = readDestination(args);
+    const { lookup } = Object(args.flat()[0]) as { lookup?: unknown };
+    // The mocks of nock and MSW come this far too, with a lookup of their own, and only pretend to connect.
+    if (lookup !== undefined && to.host !== '' && (reached ??= guardHandles(refuse)) !== undefined) {
+      socket.prependOnceListener('connect', () => {
+        if (reached?.has(`${socket.remoteAddress} ${socket.remotePort}`) !== true) return;
+        destinations.set(socket, to);
+        onDial(socket, to);
+      });
+      return connect();
+    }
     destinations.set(socket, to);
     const error = refuse(to);
     if (error === undefined) {
@@ -98,6 +106,25 @@ function guardSockets(
       const error = socket.connecting ? undefined : refuse(findDestination(socket));
       return error === undefined ? write() : (args.at(-1) as (failure: Error) => unknown)(error);
     });
+}
+
+/** Guards the system call itself. Returns the addresses that it is made for, or undefined if this Node hides it. */
+function guardHandles(refuse: Refuse<Destination>): ReadonlySet<string> | undefined {
+  // A lookup that never ends leaves a handle that is not connected.
+  const probe = connectPlainly({ port: 1, host: 'localhost', lookup: () => undefined });
+  const handles = Object.getPrototypeOf(Object(Reflect.get(probe, '_handle'))) as object;
+  probe.destroy();
+  const names = ['connect', 'connect6'];
+  if (!names.every((name) => Object.getOwnPropertyDescriptor(handles, name)?.writable)) return undefined;
+  const reached = new Set<string>();
+  for (const name of names)
+    wrapMethod(handles, name, (_, args, connect) => {
+      const [host, endpoint] = args.slice(1).map(String);
+      if (refuse({ host, endpoint }) !== undefined) return -constants.errno.ECONNREFUSED;
+      reached.add(`${host} ${endpoint}`);
+      return connect();
+    });
+  return reached;
 }
 
 function guardOtherWays(refuse: Refuse<Destination>, refuseDeed: Refuse<string>): void {
@@ -138,15 +165,4 @@ function guardOtherWays(refuse: Refuse<Destination>, refuseDeed: Refuse<string>)
   guard(childProcess.ChildProcess.prototype, 'spawn', refuseProgram);
   for (const name of ['spawnSync', 'execSync', 'execFileSync']) guard(childProcess, name, refuseProgram);
   syncBuiltinESMExports();
-}
-
-/** Takes all forms of the arguments of `connect`. */
-function readDestination([first, second]: unknown[]): Destination {
-  const plain =
-    typeof first === 'string' && Number.isNaN(Number(first))
-      ? { path: first }
-      : { port: first, host: second };
-  const { path, port, host } = (typeof first === 'object' ? { ...first } : plain) as Record<string, unknown>;
-  if (typeof path === 'string' && path !== '') return { host: '', endpoint: path };
-  return { host: typeof host === 'string' && host !== '' ? host : 'localhost', endpoint: String(port) };
 }

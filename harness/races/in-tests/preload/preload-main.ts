@@ -1,7 +1,8 @@
 /** Every Node process and thread of the user's test command loads this before its own code. */
-import { connect } from 'node:net';
 import { connectToTracer } from '../../../external/origins/client.ts';
 import { learnSourceMaps } from '../../../external/origins/frames.ts';
+import { formatDestination, isAmong } from '../../../external/project/destination.ts';
+import { findVariables, watchForDatabase } from '../../../external/project/foreign.ts';
 import {
   type Caller,
   type HarnessCalls,
@@ -11,16 +12,26 @@ import {
   openChannel,
 } from '../protocol.ts';
 import { Copies } from './copies.ts';
-import { findVariables, watchDatabases } from './databases.ts';
 import { installGuard } from './guard.ts';
-import { hookRunners } from './runners.ts';
+import { connectPlainly } from './own-network.ts';
+import { hookRunners } from './runners/hook.ts';
 import { Servers } from './servers.ts';
 
 declare const SETTINGS: Settings;
 
-installGuard(SETTINGS, watchDatabases(SETTINGS));
-
 const copies = new Copies();
+let hasForeign = false;
+installGuard(SETTINGS, (socket, to) => {
+  const { dialled } = copies.mocks;
+  if (!dialled.has(formatDestination(to))) addEvent(SETTINGS.directory, 'dials', to.endpoint);
+  dialled.add(formatDestination(to));
+  if (isAmong(to, SETTINGS.ownPorts)) return;
+  watchForDatabase(socket, to, (foreign) => {
+    if (!hasForeign) addEvent(SETTINGS.directory, 'foreign', foreign);
+    hasForeign = true;
+  });
+});
+
 let harness: Caller<HarnessCalls> | undefined;
 
 /** Without the harness, the tests go on by themselves. */
@@ -29,7 +40,7 @@ async function call<Name extends keyof HarnessCalls>(
   ...args: Parameters<HarnessCalls[Name]>
 ): Promise<void> {
   if (harness === undefined) {
-    harness = openChannel<HarnessCalls>(connect(SETTINGS.port, '127.0.0.1'), calls);
+    harness = openChannel<HarnessCalls>(connectPlainly({ port: SETTINGS.port }), calls);
     void call('greet', SETTINGS.secret, process.pid);
     if (SETTINGS.tracer !== undefined) connectToTracer(SETTINGS.tracer);
   }
@@ -42,7 +53,7 @@ const calls: ProcessCalls = {
   copy: (id) => copies.send(id),
   beginRace() {
     if (SETTINGS.tracer !== undefined) learnSourceMaps();
-    copies.catchErrors();
+    return copies.begin();
   },
   endSegment: () => copies.release(),
   findVariables,
@@ -50,6 +61,6 @@ const calls: ProcessCalls = {
 
 hookRunners(SETTINGS, {
   enterFile: (file) => call('enterFile', file),
-  endTest: (title) => call('endTest', title),
+  endTest: (...args) => call('endTest', ...args),
 });
 addEvent(SETTINGS.directory, 'loaded', true);

@@ -8,7 +8,7 @@ import http, { type IncomingMessage, type RequestListener, type ServerResponse }
 import https from 'node:https';
 import { type Head, type Served, type Settings, isRacing } from '../protocol.ts';
 import { wrapMethod } from '../../../external/origins/wrap-method.ts';
-import { context, runInContext } from './context.ts';
+import { type Call, context, runInContext } from './context.ts';
 import { type Copies, seen } from './copies.ts';
 import { Tap } from './tap.ts';
 
@@ -90,7 +90,9 @@ export class Servers {
     const headers = Object.entries(incoming.headers).filter(([name]) => !name.startsWith(':'));
     const head = { method, path, headers: Object.fromEntries(headers) as Head['headers'] };
     const tap = new Tap(incoming, outgoing, bodyBytesMax);
+    const stops: (() => unknown)[] = [];
     this.#waiting.set(id, async () => {
+      const calls: Call[] = [];
       const timers: NodeJS.Timeout[] = [];
       const hook = createHook({
         init(_id, type, _trigger, timer) {
@@ -98,15 +100,16 @@ export class Servers {
             timers.push(timer as NodeJS.Timeout);
         },
       }).enable();
+      stops.push(() => hook.disable(), this.#copies.mocks.watch());
       this.#nested = new Set();
       // What the application throws must stay an uncaught error.
-      queueMicrotask(() => runInContext(incoming, { timers }, proceed));
+      queueMicrotask(() => runInContext(incoming, { timers, calls }, proceed));
       const { body, response } = await tap.ended;
-      hook.disable();
-      this.#copies.keep(id, { ...head, body }, handle);
+      this.#copies.keep(id, { sent: { ...head, body }, handle, calls });
       return { body: body.toString('base64'), response, lateMs: findLongestDelay(timers, lateMsMax) };
     });
     void this.#announce(id, head).then(() => {
+      for (const stop of stops) stop();
       tap.release();
       if (this.#waiting.delete(id)) proceed();
     });

@@ -2,11 +2,13 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { createSocket } from 'node:dgram';
+import { lookup } from 'node:dns';
 import { once } from 'node:events';
-import { createServer } from 'node:http';
+import { createServer, get } from 'node:http';
 import { connect as connectHttp2 } from 'node:http2';
 import { connect } from 'node:net';
-import { test } from 'node:test';
+import { after, test } from 'node:test';
+import axios from 'axios';
 import pg from 'pg';
 import request from 'supertest';
 
@@ -61,6 +63,25 @@ const TRAPS = {
       .unref();
     await sendAfter('stub', () => fetch(`http://localhost:${stub.address().port}/mail`, { method: 'POST' }));
   },
+  async mocked() {
+    const { default: nock } = await import('nock');
+    const url = 'https://pay.invalid/charges';
+    nock('https://pay.invalid')
+      .post('/charges')
+      .reply(201, { by: 'axios' })
+      .get('/charges')
+      .reply(200, 'fetch');
+    await send('mocked', async ({ add }) => {
+      assert.deepEqual((await axios.post(url, { cents: 5 }, { proxy: false })).data, { by: 'axios' });
+      assert.equal(await (await fetch(url)).text(), 'fetch');
+      await add();
+    });
+  },
+  async polled() {
+    const poller = setInterval(() => pool.query('SELECT FROM pg_class LIMIT 0'), 40);
+    after(() => clearInterval(poller));
+    await send('polled', ({ addFirst }) => addFirst());
+  },
   async transaction() {
     const client = await pool.connect();
     await client.query('BEGIN');
@@ -81,6 +102,12 @@ const TRAPS = {
     const datagrams = createSocket('udp4').unref();
     const url = `http://127.0.0.1:${OUTSIDE_PORT}`;
     await sendAfter('by_fetch', () => fetch(`${url}/fetch`));
+    await sendAfter('by_lookup', () =>
+      once(get(`${url}/lookup`, { lookup, agent: false }), 'response').then(([one]) => one.resume()),
+    );
+    await sendAfter('by_agent', () =>
+      once(get(`${url}/agent`, { lookup }), 'response').then(([one]) => once(one.resume(), 'end')),
+    );
     await sendAfter('by_socket', () => socket.write('GET /socket HTTP/1.1\r\nhost: a\r\n\r\n'));
     await sendAfter('by_session', () => once(session.request({ ':path': '/session' }).resume(), 'response'));
     await sendAfter('by_datagram', () => datagrams.send('/datagram', OUTSIDE_UDP_PORT, '127.0.0.1'));

@@ -13,6 +13,7 @@ import * as sql from './sql.ts';
 import { type Table, Undoer } from './undo.ts';
 
 const LOCK_TIMEOUT = '55P03';
+const DEADLOCK = '40P01';
 /** How often an undo begins again because the application has written meanwhile. */
 const UNDO_ATTEMPTS = 10;
 
@@ -136,7 +137,7 @@ export class DatabaseLog {
       } catch (error) {
         const { code } = error as Partial<pg.DatabaseError>;
         if (code === LOCK_TIMEOUT || attempt === UNDO_ATTEMPTS) throw error;
-        if (await this.drain(this.#position)) continue;
+        if ((await this.drain(this.#position)) || code === DEADLOCK) continue;
         if (code !== sql.ROW_IS_MISSING || scans) throw error;
         // VACUUM FULL and CLUSTER move rows.
         scans = true;
@@ -148,8 +149,10 @@ export class DatabaseLog {
   async prepareRedo(since: number, present: number): Promise<() => Promise<void>> {
     const batches = this.#batches.slice(this.#findBatch(since));
     const inverse = new Map<Table, Entry[]>();
-    for (const [table, entries] of this.#listEntries(since))
-      inverse.set(table, invert(await sumEffect(entries)));
+    for (const [table, entries] of this.#listEntries(since)) {
+      const own = invert(await sumEffect(entries));
+      if (own.length > 0) inverse.set(table, own);
+    }
     return async () => {
       await this.#revert(() => inverse, present);
       for (const batch of batches) this.#batches.push(batch);

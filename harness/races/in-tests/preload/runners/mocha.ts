@@ -1,0 +1,52 @@
+/** Mocha's root hooks. A root's `afterEach` would come after the user's, so each suite gets a first one. */
+import { type Runner, isWanted } from './runner.ts';
+
+interface MochaTest {
+  readonly file: string;
+  readonly parent: MochaSuite;
+  readonly state?: string;
+  titlePath(): string[];
+  timeout(ms: number): unknown;
+}
+
+type MochaHook = (this: { readonly test: MochaTest; readonly currentTest: MochaTest }) => unknown;
+
+interface MochaSuite extends Record<'beforeAll' | 'afterEach', (hook: MochaHook) => unknown> {
+  readonly file: string;
+  suites: MochaSuite[];
+  tests: MochaTest[];
+  getHooks(name: string): MochaTest[];
+}
+
+export function createMochaHooks(runner: Runner): Record<string, MochaHook> {
+  function prepend(suite: MochaSuite, name: 'beforeAll' | 'afterEach', hook: MochaHook): void {
+    suite[name](hook);
+    const hooks = suite.getHooks(name);
+    hooks.unshift(...hooks.splice(-1));
+    hooks.at(0)?.timeout(0);
+  }
+  function visit(suite: MochaSuite): void {
+    prepend(suite, 'afterEach', async function () {
+      if (this.currentTest.parent === suite)
+        await runner.endTest(this.currentTest.titlePath().join(' > '), this.currentTest.state === 'failed');
+    });
+    const hooks = ['beforeAll', 'beforeEach', 'afterEach', 'afterAll'].flatMap((name) =>
+      suite.getHooks(name),
+    );
+    if (runner.liftsTimeouts) for (const one of [...suite.tests, ...hooks]) one.timeout(0);
+    for (const inner of suite.suites) visit(inner);
+  }
+  return {
+    beforeAll() {
+      const root = this.test.parent;
+      root.suites = root.suites.filter(({ file }) => isWanted(runner, file));
+      root.tests = root.tests.filter(({ file }) => isWanted(runner, file));
+      for (const suite of root.suites) prepend(suite, 'beforeAll', () => runner.enterFile(suite.file));
+      visit(root);
+    },
+    async beforeEach() {
+      this.test.timeout(0);
+      await runner.enterFile(this.currentTest.file);
+    },
+  };
+}
