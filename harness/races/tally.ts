@@ -28,6 +28,7 @@ export class Tally {
   readonly #doubts = new Map<string, RaceDoubt>();
   readonly #notes = new Set<string>();
   readonly #requests = new Set<string>();
+  readonly #broken = new Set<string>();
   #breaksLeft = 0;
 
   get progress(): string {
@@ -48,6 +49,7 @@ export class Tally {
 
   plan(pairs: readonly Pair[], breaks: readonly string[]): void {
     for (const name of [...breaks, ...pairs.flat()]) this.#requests.add(name);
+    for (const name of breaks) this.#broken.add(name);
     this.#breaksLeft += breaks.length;
     for (const requests of pairs) {
       const entry = this.#pairs.get(namePair(requests)) ?? {
@@ -79,7 +81,7 @@ export class Tally {
   /** The pairs, and each request by itself. */
   get planned(): (readonly string[])[] {
     return [
-      ...[...this.#requests].map((name) => [name]),
+      ...this.#listRequests().map((name) => [name]),
       ...[...this.#pairs.values()].map(({ requests }) => requests),
     ];
   }
@@ -110,6 +112,12 @@ export class Tally {
     return `${plural(left.length, 'pair')} untried, such as ${left[0].requests.join(' and ')}`;
   }
 
+  /** Without those whose pairs have all been dropped. */
+  #listRequests(): string[] {
+    const paired = new Set([...this.#pairs.values()].flatMap(({ requests }) => requests));
+    return [...this.#requests].filter((name) => paired.has(name) || this.#broken.has(name));
+  }
+
   toReport(
     findings: readonly RaceFinding[],
     unconfirmed: readonly RaceDoubt[],
@@ -130,7 +138,7 @@ export class Tally {
       schedules: entry.schedules,
     }));
     return {
-      requests: [...this.#requests],
+      requests: this.#listRequests(),
       pairs,
       breaks: this.breaks,
       findings,

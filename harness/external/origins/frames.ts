@@ -14,10 +14,11 @@ export const PRELOAD_FILE = '.splitbrain-origins.cjs';
 /** Each frame costs time for each promise. */
 const FRAMES = { captured: 30, kept: 6, keptOfLibraries: 12 };
 const POOLING = /connect|acquire|reserve|grant/i;
-/** Drivers, pools and query builders, whose lines say nothing about the application. */
+/** Drivers, pools, query builders and routers, whose lines say nothing about the application. */
 const PLUMBING = [
-  /^(pg(-\w+)?|postgres|mysql2?|(io)?redis|@redis|undici|tarn|retry-as-promised)\//,
+  /^(pg(-\w+)?|postgres|mysql2?|(io)?redis|@redis|undici|tarn|retry-as-promised|tslib)\//,
   /^(knex|kysely|@?sequelize(-pool)?|typeorm|drizzle-orm|[@.]prisma|@mikro-orm)\//,
+  /^(@nestjs|rxjs|express|router|@?fastify|@?koa(-\w+)?)\//,
 ];
 
 const maps = new Map<string, { readonly map: SourceMap; readonly url: URL } | undefined>();
@@ -87,6 +88,12 @@ export function findFrames(stacks: readonly (Error | undefined)[]): StackFrame[]
     return own;
   }
   return own.length > 0 ? own : ofLibraries.slice(0, FRAMES.keptOfLibraries);
+}
+
+/** For a statement whose own stacks have only plumbing: the user's frames in the last of these stacks that has any. */
+export function findLatestFrames(stacks: readonly Error[]): StackFrame[] {
+  const isOwn = (site: NodeJS.CallSite): boolean => !isOfPackage({ file: findFile(site) });
+  return findFrames([stacks.findLast((stack) => readSites(stack).some(isOwn))]);
 }
 
 /** The innermost frames, as far as all stacks have the same lines. */

@@ -12,7 +12,7 @@ import { createHook, executionAsyncId, executionAsyncResource } from 'node:async
 import { Socket } from 'node:net';
 import { promiseHooks } from 'node:v8';
 import type { StackFrame } from '../../base/stack.ts';
-import { captureStack, findFrames, isForConnection } from './frames.ts';
+import { captureStack, findFrames, findLatestFrames, isForConnection } from './frames.ts';
 import { type Progress, StackSampler } from './sampler.ts';
 import { nameDialled } from '../../cluster/links/connection-name.ts';
 import { followReceivedRequests, followSentRequests, whenConnected } from './requests.ts';
@@ -65,6 +65,8 @@ export interface RecorderOptions {
 
 interface Context extends Progress {
   readonly cause: Cause;
+  /** Those of its promises so far, if all are captured. An ORM may lose its caller long before it calls the driver. */
+  readonly stacks: Error[];
   /** Present while a read is handled. */
   readonly connection: Connection | undefined;
 }
@@ -87,6 +89,8 @@ interface Call {
   readonly order: number;
   readonly context: Context;
   readonly own: { readonly place: number; readonly stack: Error | undefined };
+  /** How many stacks its context had. */
+  readonly earlier: number;
   readonly outer: Call['own'] | undefined;
 }
 
@@ -94,6 +98,7 @@ const CONTEXT = Symbol('splitbrain.context');
 const CALL = Symbol('splitbrain.call');
 type Resource = { [CONTEXT]?: Context; [CALL]?: Call | undefined };
 
+const EARLIER_MAX = 1000;
 const READS = new Set<unknown>(['data', 'readable']);
 const ENDS = new Set<unknown>(['end', 'error', 'close']);
 
@@ -175,26 +180,44 @@ export class Recorder {
     // A wrapper such as npm never needs a stack.
     const isWanted = (this.#hasDialled || context.cause !== null) && this.#sampler.wants(place);
     const outer = (executionAsyncResource() as Resource)[CALL]?.own;
+    const stack = isWanted ? captureStack() : undefined;
+    if (stack && this.#keepsStacks(context))
+      context.stacks.push(stack);
     made[CALL] = {
       order: this.#count++,
       context,
-      own: { place, stack: isWanted ? captureStack() : undefined },
+      own: { place, stack },
+      earlier: context.stacks.length,
       outer,
     };
+  }
+
+  #keepsStacks({ cause }: Context): boolean {
+    return typeof cause === 'string' && this.#options.stacks === Infinity;
   }
 
   #noteSettled(promise: Resource): void {
     const call = promise[CALL];
     if (call === undefined) return;
     promise[CALL] = undefined;
-    const { connection } = this.#findContext();
+    const current = this.#findContext();
+    // A function that returns a lazy query makes no promise at that line, but resolves its own.
+    if (this.#keepsStacks(current)) current.stacks.push(captureStack());
+    const { connection } = current;
     if (connection === undefined) return;
-    const { order, context, own, outer } = call;
+    const { order, context, own, outer, earlier } = call;
     for (const one of outer === undefined ? [own] : [own, outer])
       this.#sampler.learn(one.place, one.stack !== undefined);
     // A pool hands the connection to its next caller in the same read.
     if (own.stack !== undefined && isForConnection(own.stack)) return;
-    const frames = own.stack && this.#options.outside(() => findFrames([own.stack, outer?.stack]));
+    const frames =
+      own.stack &&
+      this.#options.outside(() => {
+        const found = findFrames([own.stack, outer?.stack]);
+        return found.length > 0
+          ? found
+          : findLatestFrames(context.stacks.slice(Math.max(0, earlier - EARLIER_MAX), earlier));
+      });
     connection.settled.push({ order, cause: context.cause, read: findPosition(connection), frames });
     context.responses++;
     context.promises = 0;
@@ -266,7 +289,7 @@ export class Recorder {
 }
 
 function createContext(cause: Cause, connection?: Connection): Context {
-  return { cause, connection, responses: 0, promises: 0 };
+  return { cause, connection, stacks: [], responses: 0, promises: 0 };
 }
 
 function findPosition({ socket, hasEnded }: Connection): number {

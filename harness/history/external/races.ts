@@ -91,7 +91,7 @@ export interface Anomaly {
 }
 
 export interface TestName {
-  /** Relative to the directory of the command. */
+  /** Relative to the directory in which splitbrain ran. */
   readonly file: string;
   /** With the titles of its suites. Empty for requests outside a test. */
   readonly title: string;

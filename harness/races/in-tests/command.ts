@@ -35,7 +35,7 @@ const RESPONSE_MS = 10_000;
 export type TestProcess = Caller<ProcessCalls>;
 
 export interface CommandOptions
-  extends InstanceSettings, Pick<Settings, 'files' | 'liftsTimeouts' | 'tracer'> {
+  extends InstanceSettings, Pick<Settings, 'files' | 'timeoutMsMin' | 'tracer'> {
   readonly command: string;
   readonly outputFile: string;
   readonly signal: AbortSignal;
@@ -60,7 +60,7 @@ export class TestCommand {
 
   /** Returns the exit code, or the name of the signal. */
   async run(options: CommandOptions): Promise<number | string> {
-    const { command, env, ports, files, liftsTimeouts, tracer, outputFile, signal } = options;
+    const { command, env, ports, files, timeoutMsMin, tracer, outputFile, signal } = options;
     const port = await listenOnLoopback(
       this.#server.on('connection', (socket) => this.#accept(socket, options)),
     );
@@ -73,7 +73,7 @@ export class TestCommand {
       bodyBytesMax: BODY_MIB_MAX * 2 ** 20,
       lateMsMax: PATIENT_MS,
       files,
-      liftsTimeouts,
+      timeoutMsMin,
       tracer,
     };
     const script = join(this.#directory, PRELOAD_FILE);

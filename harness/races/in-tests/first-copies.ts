@@ -26,7 +26,7 @@ export async function sendFirstCopies(
   }
   const pairs = selection.pairs.filter((pair) => !pair.some((name) => idle.includes(name)));
   if (pairs.length === 0) return { ...selection, pairs, firstRuns };
-  const own = await stage.run([step.name], ALONE);
+  const own = await stage.run([step.name], ALONE, { isCareful: true });
   return findObstacle(own, step.tables, stage) ?? { ...selection, pairs, firstRuns: [own, ...firstRuns] };
 }
 

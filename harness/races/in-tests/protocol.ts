@@ -30,8 +30,8 @@ export interface Settings {
   readonly lateMsMax: number;
   /** The test files to run. Default: all. */
   readonly files?: readonly string[] | undefined;
-  /** Whether races take place inside the tests, whose timeouts must then be lifted. */
-  readonly liftsTimeouts: boolean;
+  /** Shorter timeouts of tests and hooks are raised to this. */
+  readonly timeoutMsMin: number;
   readonly tracer?: TracerSettings | undefined;
 }
 

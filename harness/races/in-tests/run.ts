@@ -19,7 +19,9 @@ import { TestCommand, type TestProcess } from './command.ts';
 import type { Head } from './protocol.ts';
 
 /** The silence after which the work of a request is over. A test waits meanwhile, and its timeout runs. */
-const SETTLE = { quietMs: 3, limitMs: 200 };
+const SETTLE = { quietMs: 3, afterTimerMs: 200, limitMs: 200 };
+/** Recorded requests are slower, and in a pause a whole race takes place inside the test. */
+const TIMEOUT_MS = { recorded: 30_000, paused: 2 ** 30 };
 /** How long a request keeps others waiting. It may be waiting for one of them. */
 const PATIENCE_MS = 1500;
 /** PostgreSQL gives other connections five seconds to leave a database that is dropped or copied. */
@@ -102,7 +104,8 @@ export class TestRun {
       isCutByTests: true,
       settle: async ({ lateMs = 0 }) => {
         const { traffic } = stage;
-        await traffic.settle(SETTLE.quietMs + lateMs, SETTLE.limitMs);
+        if (lateMs > 0) await sleep(lateMs);
+        await traffic.settle(lateMs > 0 ? SETTLE.afterTimerMs : SETTLE.quietMs, SETTLE.limitMs);
         const readings = traffic.statements.map(({ reading }) => reading);
         this.#hasOpenWrites = traffic.hasUncommitted && readings.some(({ kind }) => kind === 'write');
         return readings;
@@ -128,7 +131,7 @@ export class TestRun {
         command,
         outputFile,
         files,
-        liftsTimeouts: pauses !== undefined && pauses.size > 0,
+        timeoutMsMin: pauses?.size ? TIMEOUT_MS.paused : TIMEOUT_MS.recorded,
         tracer: tracesOrigins ? system.tracer.settings : undefined,
         signal: AbortSignal.any([limit, this.#ended.signal]),
         createCalls: (from) => ({

@@ -59,7 +59,10 @@ class TestsSearch {
     );
     if (tally.isEmpty && tally.hasDoubts) return;
     racer.noteLimits(stage);
-    const idle = [...this.#hasWritten].flatMap(([name, hasWritten]) => (hasWritten ? [] : name));
+    const raced = new Set(tally.planned.flat());
+    const idle = [...this.#hasWritten].flatMap(([name, hasWritten]) =>
+      hasWritten || raced.has(name) ? [] : name,
+    );
     if (idle.length > 0)
       tally.note(`Not raced, because no test made them succeed and change data: ${idle.join(', ')}.`);
   }

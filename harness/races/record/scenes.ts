@@ -5,6 +5,7 @@
  *
  * Only the steps nearby and the best occurrences of each pair are kept, so a long recording needs little memory.
  */
+import { findIdempotencyKey } from '../../external/databases/http/log.ts';
 import { Refusal } from '../../node/program.ts';
 import type { RaceRequest, Scene } from '../requests.ts';
 import { findGraphqlError, findOperation } from './contents.ts';
@@ -147,9 +148,13 @@ function keepFirsts<T>(items: readonly T[], toKey: (item: T) => string): T[] {
 }
 
 function isSame({ request, user }: Step, other: Step): boolean {
-  const { method, path, body } = other.request;
+  const { method, path, headers, body } = other.request;
   return (
-    request.method === method && request.path === path && request.body.equals(body) && user === other.user
+    request.method === method &&
+    request.path === path &&
+    request.body.equals(body) &&
+    user === other.user &&
+    findIdempotencyKey(request.headers) === findIdempotencyKey(headers)
   );
 }
 

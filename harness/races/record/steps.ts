@@ -180,7 +180,7 @@ export class StepReader {
 
 /** No data has a token that is only hashed, or the id of a missing row. Only their looks tell them from names. */
 function mayBeName(segment: string): boolean {
-  return toRoute(segment) === segment || segment.split(/[-_.:,$]/).every((part) => IDENTIFIER.test(part));
+  return toRoute(segment) === segment || segment.split(/[-_.:$]/).every((part) => IDENTIFIER.test(part));
 }
 
 function classify(response: HttpResponse | undefined): Step['outcome'] {

@@ -48,12 +48,12 @@ describe('races inside difficult tests', () => {
     return { ...found, doubted: found.doubts.map(({ sentence }) => sentence).join('\n') };
   }
 
-  it('should race before a test drops its table or closes its pool, and race work on a timer', async () => {
-    const { findings, doubts } = await search('node traps.js dropped closed late', 1);
+  it('should race before a test drops its table or closes its pool', async () => {
+    const { findings, doubts } = await search('node traps.js dropped closed', 1);
     const named = findings.map(({ kind, origin, test }) => `${kind} [${origin}] in ${test.title}`);
     assert.deepEqual(
       named.sort(),
-      ['closed', 'dropped', 'late'].map((name) => `duplicate row [${name}] in ${name}`),
+      ['closed', 'dropped'].map((name) => `duplicate row [${name}] in ${name}`),
     );
     assert.deepEqual(doubts, []);
   });
@@ -78,6 +78,10 @@ describe('races inside difficult tests', () => {
       (await search('node traps.js plain failing || true', 0)).notes.join(),
       /1 test failed.*"failing"/,
     );
+  });
+
+  it('should race work that a request leaves to a timer @full', async () => {
+    assert.equal((await search('node traps.js late', 1)).findings[0].origin, 'late');
   });
 
   it('should find a race beside a worker that polls @full', async () => {

@@ -58,7 +58,7 @@ describe('races inside tests', () => {
       assert.equal(read('runs.txt'), 'orders ');
     });
 
-    it(`should pass the same tests under a lock: ${runner}${runner === 'mocha' ? '' : ' @full'}`, async () => {
+    it(`should pass the same tests under a lock: ${runner}${/mocha|@full/.test(runner) ? '' : ' @full'}`, async () => {
       project = copyProject('shop');
       await assertPasses([...MIGRATE, '--', command], pairs);
     });

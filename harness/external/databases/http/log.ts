@@ -15,6 +15,10 @@ const TIMEOUT_MS = 60_000;
 const READING_METHODS = ['GET', 'HEAD', 'OPTIONS'];
 const IDEMPOTENCY_HEADERS = ['idempotency-key', 'x-idempotency-key', 'paypal-request-id'];
 
+export function findIdempotencyKey(headers: ReceivedRequest['headers']): string | undefined {
+  return IDEMPOTENCY_HEADERS.map((header) => headers[header]).find(Boolean);
+}
+
 export function openMockLog({ name, address }: DatabaseAddress): Promise<ServiceLog> {
   const client = new HttpClient();
   const inTurn = oneAtATime();
@@ -37,7 +41,7 @@ export function openMockLog({ name, address }: DatabaseAddress): Promise<Service
   }
 
   function add({ method, path, query, headers, body }: ReceivedRequest): void {
-    const idempotencyKey = IDEMPOTENCY_HEADERS.map((header) => headers[header]).find(Boolean);
+    const idempotencyKey = findIdempotencyKey(headers);
     const after = { path, query, body, ...defined({ idempotencyKey }) };
     const table = `${method} ${toRoute(path)}`;
     const identity = idempotencyKey === undefined ? undefined : `${table} ${idempotencyKey}`;

@@ -29,9 +29,10 @@ export function installGuard(
   { directory, ownPorts }: Settings,
   onDial: (socket: Socket, to: Destination) => void,
 ): void {
+  const isActive = (): boolean => context.getStore()?.copy !== undefined || isRacing(directory);
   const refuseDeed = (deed: string): Error | undefined => {
     const copy = context.getStore()?.copy;
-    if (copy === undefined && !isRacing(directory)) return undefined;
+    if (!isActive()) return undefined;
     if (copy !== undefined) copy.obstacle ??= deed;
     return Object.assign(new Error(`splitbrain has stopped a copy of a request that ${deed}`), {
       code: 'ECONNREFUSED',
@@ -39,7 +40,7 @@ export function installGuard(
   };
   const listening = new Set<string>();
   const refuse = (to: Destination | undefined): Error | undefined => {
-    if (to === undefined || isAmong(to, ownPorts)) return undefined;
+    if (to === undefined || isAmong(to, ownPorts) || !isActive()) return undefined;
     if (isLocal(to) && !listening.has(to.endpoint))
       for (const endpoint of listEvents(directory, 'listens')) listening.add(endpoint);
     return isLocal(to) && listening.has(to.endpoint)

@@ -40,6 +40,16 @@ describe('the log of changes of a mock', () => {
     ]);
   });
 
+  it('should redo the calls that it has undone', async () => {
+    const position = await log.mark();
+    await charge('a');
+    const redo = await log.prepareRedo(position);
+    await charge('trial');
+    await log.undo(position);
+    await redo();
+    assert.deepEqual(await listKeys(position), ['a']);
+  });
+
   it('should count calls once only if they have one idempotency key and one route, whatever their bodies', async () => {
     await charge('old');
     const position = await log.mark();

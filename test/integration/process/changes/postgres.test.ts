@@ -35,7 +35,7 @@ describe('the log of changes of PostgreSQL', () => {
     await app(setup);
     const log = await openPostgresLog(
       { name: 'db', wire: 'postgres', address: `127.0.0.1:${port}` },
-      lockTimeoutMs,
+      { lockTimeoutMs },
     );
     opened.push(() => log.close());
     return log;
@@ -95,6 +95,44 @@ describe('the log of changes of PostgreSQL', () => {
       { ...common, before: null, after: { id: 4, v: 'c' } },
     ]);
   });
+
+  it('should redo rows, their order and sequences after trials from earlier states', async () => {
+    const log = await open(`CREATE TABLE t (id serial PRIMARY KEY, v text); CREATE TABLE passing (id int);
+      INSERT INTO t (v) VALUES ('a'), ('b'), ('c')`);
+    const first = await log.mark();
+    await app(
+      "INSERT INTO t (v) VALUES ('d'); UPDATE t SET v = 'e' WHERE id = 1; INSERT INTO passing VALUES (1)",
+    );
+    const second = await log.mark();
+    await app('DELETE FROM t WHERE id = 2; TRUNCATE passing');
+    const redo = await log.prepareRedo(first);
+    for (const position of [second, first, first]) {
+      await app("INSERT INTO t (v) VALUES ('trial'); UPDATE t SET v = v || '!'");
+      await log.undo(position);
+    }
+    await redo();
+    assert.deepEqual(await app("INSERT INTO t (v) VALUES ('f'); SELECT id || v FROM t"), [
+      '3c',
+      '4d',
+      '1e',
+      '5f',
+    ]);
+    await log.undo(first);
+    assert.deepEqual(await app('SELECT v FROM t ORDER BY id'), ['a', 'b', 'c']);
+  });
+
+  for (const statement of [
+    'DROP SCHEMA _splitbrain CASCADE',
+    "SELECT pg_terminate_backend(pid, 600000) FROM pg_stat_activity WHERE application_name = 'splitbrain'",
+  ])
+    it(`should go on behind a barrier after ${statement.slice(0, 27)}`, async () => {
+      const log = await open('CREATE TABLE t (id int)');
+      const before = await log.mark();
+      await app(statement);
+      assert.equal(log.findBarrier(await log.mark()), undefined);
+      assert.match(log.findBarrier(before), /the database/);
+      assert.deepEqual(await tryOut(log, 'INSERT INTO t VALUES (1)'), [['t', null, { id: 1 }]]);
+    });
 
   it('should tell which columns are generated, refer to a row, or hold an amount', async () => {
     const log = await open(`CREATE TABLE t (

@@ -66,6 +66,18 @@ describe('the log of changes of Redis', () => {
   after(() => stop?.());
   after(directory.remove);
 
+  it('should redo what it has undone, and keep an expiry', async () => {
+    await open('SET changed 1; SET deleted 1');
+    const position = await log.mark();
+    const digest = await run('INCR changed; DEL deleted; SET added 1 EX 9000; DEBUG DIGEST');
+    const redo = await log.prepareRedo(position);
+    await run('SET trial 1');
+    await log.undo(position);
+    await redo();
+    assert.equal(await run('DEBUG DIGEST'), digest);
+    assert.ok((await run('TTL added')) > 0);
+  });
+
   it('should report the net effect on each key', async () => {
     await open('SET cart:17 tea; SET same 1');
     const position = await log.mark();

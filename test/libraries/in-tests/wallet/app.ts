@@ -17,7 +17,7 @@ class Wallets {
     const where = { id: 1 };
     const wallet = await prisma.wallet.findUniqueOrThrow({ where });
     const balance = process.env.LOCK ? { increment: 10 } : wallet.balance + 10;
-    return await prisma.wallet.update({ where, data: { balance } });
+    return prisma.wallet.update({ where, data: { balance } });
   }
 }
 

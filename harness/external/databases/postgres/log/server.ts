@@ -15,6 +15,8 @@ import { INSTALL_SEQUENCES } from './sequences.ts';
 import { HOLD_LOCK, INSTALL, SESSION } from './sql.ts';
 
 const MAIN_DATABASE = 'postgres';
+/** Tests end all connections to a database before they drop it, and some drop all its schemas, with ours. */
+const GONE: readonly unknown[] = ['57P01', '3F000'];
 const IS_BLOCKED = `
   SELECT FROM unnest($1::int[]) pid WHERE pg_blocking_pids(pid) || pg_safe_snapshot_blocking_pids(pid) <> '{}'`;
 
@@ -161,10 +163,15 @@ class ServerLog implements SqlLog {
 
   async #catchUp(): Promise<void> {
     const position = this.#position;
-    // Tests end all connections to a database before they drop it.
-    for (const [name, { connection }] of this.#clients) if (!connection.stream.writable) this.#leave(name);
-    const main = this.#databases.get(MAIN_DATABASE) ?? (await this.#connect(MAIN_DATABASE));
-    await Promise.all([...this.#databases.values()].map((database) => database.drain(position)));
+    const drain = ([name, database]: [string, DatabaseLog]): Promise<unknown> =>
+      database.drain(position).catch((error: unknown) => {
+        const isClosed = this.#clients.get(name)?.connection.stream.writable === false;
+        if (!isClosed && !GONE.includes((error as Partial<pg.DatabaseError>).code)) throw error;
+        this.#leave(name);
+      });
+    await Promise.all([...this.#databases].map(drain));
+    let main = this.#databases.get(MAIN_DATABASE);
+    if (main === undefined) await (main = await this.#connect(MAIN_DATABASE)).drain(position);
     for (const name of main.databaseNames) {
       if (this.#databases.has(name)) continue;
       await this.#connect(name);
@@ -181,7 +188,7 @@ class ServerLog implements SqlLog {
     disconnect(this.#clients.get(name) as pg.Client);
     this.#clients.delete(name);
     this.#databases.delete(name);
-    this.#barrier = { deed: `dropped or closed the database ${name}`, position: this.#position + 1 };
+    this.#barrier = { deed: `dropped, emptied or closed the database ${name}`, position: this.#position + 1 };
   }
 
   async #connect(name: string): Promise<DatabaseLog> {

@@ -30,7 +30,8 @@ export function hookRunners(settings: Settings, calls: Pick<HarnessCalls, 'enter
   });
   if (!isMainThread) return;
   const main = attempt(() => realpathSync(process.argv[1])) ?? '';
-  patchNodeTest(runner, main);
+  // The wait for a test slows promises down, so npm and the other runners are spared.
+  if (!main.includes('/node_modules/')) patchNodeTest(runner, main);
   if (HAS_TURN in process.env) return;
   if ('NODE_TEST_CONTEXT' in process.env) {
     if (!isWanted(runner, main)) process.exit(0);

@@ -1,7 +1,7 @@
 /** Jest's `testRunner`: jest-circus, with a `handleTestEvent` on whichever environment the tests have. */
 import { createRequire } from 'node:module';
 import { tests } from '../../../../external/project/foreign.ts';
-import { LIFTED_MS, type Named, type Runner, isWanted, listTitles } from './runner.ts';
+import { type Named, type Runner, isWanted, listTitles } from './runner.ts';
 
 interface JestEvent {
   readonly name: string;
@@ -11,7 +11,7 @@ interface JestEvent {
 
 interface JestEnvironment {
   readonly global: typeof globalThis;
-  handleTestEvent?: (event: JestEvent, state: unknown) => unknown;
+  handleTestEvent?: (event: JestEvent, state: { readonly testTimeout: number }) => unknown;
 }
 
 type JestRunner = (...args: [unknown, unknown, JestEnvironment, unknown, string]) => Promise<unknown>;
@@ -30,8 +30,8 @@ export function createJestRunner(runner: Runner, circus: string): JestRunner {
     const own = environment.handleTestEvent?.bind(environment);
     environment.handleTestEvent = async (event, state) => {
       const { name, test, hook } = event;
-      if (runner.liftsTimeouts && name === 'test_start') test.timeout = LIFTED_MS;
-      if (runner.liftsTimeouts && name === 'hook_start') hook.timeout = LIFTED_MS;
+      const timed = name === 'hook_start' ? hook : name === 'test_start' && test;
+      if (timed) timed.timeout = Math.max(timed.timeout ?? state.testTimeout, runner.timeoutMsMin);
       if (name === 'test_fn_success' || name === 'test_fn_failure')
         await runner.endTest(listTitles(test).join(' > '), name === 'test_fn_failure');
       await own?.(event, state);

@@ -6,7 +6,7 @@ interface MochaTest {
   readonly parent: MochaSuite;
   readonly state?: string;
   titlePath(): string[];
-  timeout(ms: number): unknown;
+  timeout(ms?: number): number;
 }
 
 type MochaHook = (this: { readonly test: MochaTest; readonly currentTest: MochaTest }) => unknown;
@@ -33,7 +33,8 @@ export function createMochaHooks(runner: Runner): Record<string, MochaHook> {
     const hooks = ['beforeAll', 'beforeEach', 'afterEach', 'afterAll'].flatMap((name) =>
       suite.getHooks(name),
     );
-    if (runner.liftsTimeouts) for (const one of [...suite.tests, ...hooks]) one.timeout(0);
+    for (const one of [...suite.tests, ...hooks])
+      one.timeout(one.timeout() && Math.max(one.timeout(), runner.timeoutMsMin));
     for (const inner of suite.suites) visit(inner);
   }
   return {

@@ -1,37 +1,48 @@
 /** node:test has no hook that comes before the user's `afterEach`, so its class of tests is patched. */
-import { AsyncResource } from 'node:async_hooks';
+import { createHook } from 'node:async_hooks';
 import { wrapMethod } from '../../../../external/origins/wrap-method.ts';
 import { type Named, type Runner, listTitles } from './runner.ts';
 
 interface NodeTest extends Named {
   readonly error?: unknown;
-  createHook?(name: string, hook: () => void, options: object): unknown;
+  createHook(name: string, hook: () => void, options: object): unknown;
 }
 
-/** Each test is an AsyncResource, which calls the test's function with its context. Its hooks get the same context. */
+/** Node does not export the class, but each test is an asynchronous resource. */
 export function patchNodeTest(runner: Runner, main: string): void {
+  const hook = createHook({
+    init(_id, type, _trigger, resource) {
+      if (type !== 'Test') return;
+      hook.disable();
+      if ('createHook' in resource && 'runHook' in resource)
+        patch(Object.getPrototypeOf(resource) as NodeTest, runner, main);
+    },
+  }).enable();
+}
+
+/** A test's function and its hooks get the same context. */
+function patch(tests: NodeTest, runner: Runner, main: string): void {
   const running = new Map<unknown, NodeTest>();
-  let isPatched = false;
-  wrapMethod(AsyncResource.prototype, 'runInAsyncScope', (resource, [, ctx], run) => {
-    const test = resource as unknown as NodeTest;
-    if (test.createHook === undefined || test.constructor.name !== 'Test' || !test.parent) return run();
+  wrapMethod(tests, 'runInAsyncScope', (test, [, ctx], run) => {
+    // Suites and hooks have subclasses.
+    if (Object.getPrototypeOf(test) !== tests || !test.parent) return run();
     running.set(ctx, test);
     // Without any hook, `runHook` would not be called.
     test.createHook('after', () => undefined, { hookType: 'after', parent: test });
-    if (isPatched) return run();
-    isPatched = true;
     void runner.enterFile(main);
-    wrapMethod(Object.getPrototypeOf(test) as object, 'runHook', (_, [name, args], runHook) => {
-      const { ctx: own } = Object(args) as { ctx?: unknown };
-      const ended = name === 'after' || name === 'afterEach' ? running.get(own) : undefined;
-      if (ended === undefined) return runHook();
-      running.delete(own);
-      // Of concurrent tests, the last one races the requests of all.
-      const isAbove = (other: Named, { parent }: Named): boolean =>
-        parent ? parent === other || isAbove(other, parent) : false;
-      if (![...running.values()].every((other) => isAbove(other, ended))) return runHook();
-      return runner.endTest(listTitles(ended).join(' > '), Boolean(ended.error)).then(runHook);
-    });
     return run();
   });
+  wrapMethod(tests, 'runHook', (_, [name, args], runHook) => {
+    const { ctx } = Object(args) as { ctx?: unknown };
+    const ended = name === 'after' || name === 'afterEach' ? running.get(ctx) : undefined;
+    if (ended === undefined) return runHook();
+    running.delete(ctx);
+    // Of concurrent tests, the last one races the requests of all.
+    if (![...running.values()].every((other) => isAbove(other, ended))) return runHook();
+    return runner.endTest(listTitles(ended).join(' > '), Boolean(ended.error)).then(runHook);
+  });
+}
+
+function isAbove(other: Named, { parent }: Named): boolean {
+  return parent ? parent === other || isAbove(other, parent) : false;
 }

@@ -6,7 +6,6 @@ import type { HarnessCalls, Settings } from '../../protocol.ts';
 /** The modules that the runners load find this script by it. */
 export const KEY = 'splitbrain.runners';
 export const HOOKS = `process[Symbol.for('${KEY}')]`;
-export const LIFTED_MS = 2 ** 30;
 
 export type Runner = Settings & Pick<HarnessCalls, 'enterFile' | 'endTest'>;
 

@@ -1,5 +1,5 @@
 /** Vitest's `runner` and `sequencer`. */
-import { HOOKS, LIFTED_MS, type Runner, isWanted, writeModule } from './runner.ts';
+import { HOOKS, type Runner, isWanted, writeModule } from './runner.ts';
 
 /** An array before version 3. */
 type VitestFile = { readonly moduleId?: string; readonly 1: string };
@@ -7,7 +7,9 @@ type Sequencer = new () => { sort(files: VitestFile[]): Promise<VitestFile[]> };
 
 interface Vitest {
   readonly config: { readonly sequence: { sequencer: Sequencer } };
-  readonly projects: readonly { readonly config: { runner?: string | undefined } }[];
+  readonly projects: readonly {
+    readonly config: { runner?: string | undefined; testTimeout: number; hookTimeout: number };
+  }[];
 }
 
 interface VitestTask {
@@ -28,11 +30,16 @@ export function createVitestReporter(runner: Runner, version: string): new () =>
     'runner.mjs',
     `${imports} export default ${HOOKS}.vitestRunner(TestRunner, getFn);`,
   );
-  const timeouts = runner.liftsTimeouts && { testTimeout: LIFTED_MS, hookTimeout: LIFTED_MS };
+  const raise = (ms: number): number => ms && Math.max(ms, runner.timeoutMsMin);
   return class {
     onInit({ config: { sequence }, projects }: Vitest): void {
       for (const { config } of projects)
-        Object.assign(config, { runner: config.runner ?? file, maxConcurrency: 1, ...timeouts });
+        Object.assign(config, {
+          runner: config.runner ?? file,
+          maxConcurrency: 1,
+          testTimeout: raise(config.testTimeout),
+          hookTimeout: raise(config.hookTimeout),
+        });
       sequence.sequencer = class extends sequence.sequencer {
         override sort(files: VitestFile[]): Promise<VitestFile[]> {
           return super.sort(files.filter((one) => isWanted(runner, one.moduleId ?? one[1])));

@@ -11,6 +11,7 @@ import { HttpClient } from '../../../../../harness/external/http/client.ts';
 import { processStart } from '../../../../../harness/platform/owner.ts';
 import { Noise } from '../../../../../harness/races/judge/noise.ts';
 import { recordRequests } from '../../../../../harness/races/record/record.ts';
+import { Recorder } from '../../../../../harness/races/record/recorder.ts';
 import { temporaryDirectory } from '../../../../support/e2e/cli.ts';
 import { DEADLINE_MS, drainLoopback, until } from '../../../../support/until.ts';
 
@@ -47,22 +48,31 @@ describe('recordRequests', () => {
     directory.remove();
   });
 
-  function record(command, options = {}) {
-    return recordRequests({
-      command,
+  async function record(command, { settle = async () => [], log = {}, ...options } = {}) {
+    const recorder = new Recorder({
       noise: new Noise(),
-      directory: directory.path,
+      log: {
+        mark: async () => [changes.length],
+        read: async ([since]) => changes.slice(since),
+        findBarrier: () => undefined,
+        ...log,
+      },
+      settle,
+    });
+    const recording = await recordRequests({
+      command,
+      recorder,
+      file: join(directory.path, 'record.log'),
       system: {
         entries: ['app-1'],
         access,
         databases: () => [{ name: 'main-db', wire: 'redis', address: 'h:1' }],
       },
-      log: { mark: async () => [changes.length], read: async ([since]) => changes.slice(since) },
-      settle: async () => undefined,
       say: () => undefined,
       signal: new AbortController().signal,
       ...options,
     });
+    return { ...recording, ...(await recorder.cut()), secrets: [...recorder.secrets] };
   }
 
   /** The test sends the requests itself, while the command waits. */
@@ -217,7 +227,7 @@ describe('recordRequests', () => {
 
   it('doubts a command that sends nothing, keeps its output, and tells it the addresses', async () => {
     const { doubts } = await record('echo $BASE_URL; echo $SPLITBRAIN_MAIN_DB_URL >&2');
-    assert.match(doubts.join(), /^No request was recorded\. .*BASE_URL/);
+    assert.match(doubts.join(), /^No request was recorded\. .*SPLITBRAIN_URL/);
     const output = readFileSync(join(directory.path, 'record.log'), 'utf8');
     assert.match(output, /^http:\/\/127\.0\.0\.1:\d+\nredis:\/\/h:1\n$/);
   });

@@ -17,7 +17,7 @@ function record(exchanges, noise = new Noise()) {
     const [method, path] = line.split(' ');
     const request = { method, path, headers, body: Buffer.from(toText(body)) };
     const response = { status, headers: replyHeaders, text: toText(reply) };
-    const step = reader.read({ request, response }, [index], writes);
+    const step = reader.read({ request, response }, [index], writes, Date.now(), details.readings);
     picker.add(step);
     return step.name;
   });
@@ -45,6 +45,40 @@ describe('the names in a recording', () => {
       'PUT /items/:id',
       'POST /invitations',
       'POST /join/:id/:id',
+    ]);
+  });
+
+  it('keep the parts that people write, unless the data has them as ids', () => {
+    const written = [
+      'sendOTP',
+      'verifyOTP',
+      'user.getURLById',
+      'enable2FA',
+      'sha256',
+      '3ds',
+      'v1beta2',
+      'jobs:batchV2',
+    ];
+    const made = [
+      '17',
+      'abc123',
+      'V1StGXR8_Z5jdHi6B-myT',
+      'clx3k9a0b0000',
+      'ann%40a.test',
+      crypto.randomUUID(),
+    ];
+    const { names } = record([...written, ...made].map((part) => [`POST /api/${part}`]));
+    assert.deepEqual(
+      names,
+      [...written, ...made.map(() => ':id')].map((part) => `POST /api/${part}`),
+    );
+    const use = (action) => [
+      'POST /coupons/SAVE20',
+      { readings: [{ tables: [[action, 't']], picks: { code: ['SAVE20'] } }] },
+    ];
+    assert.deepEqual(record([use('insert'), use('read')]).names, [
+      'POST /coupons/SAVE20',
+      'POST /coupons/:id',
     ]);
   });
 
@@ -112,6 +146,15 @@ describe('the scenes of a recording', () => {
       '1: POST /b + POST /b',
       '0: POST /a + POST /a',
     ]);
+  });
+
+  it('pair equal requests only if their idempotency keys differ', () => {
+    const pay = (key) => [
+      'POST /pay',
+      { headers: { 'idempotency-key': key }, writes: [insert('payment', {})] },
+    ];
+    assert.equal(record([pay('a'), pay('a')]).pairs.length, 1);
+    assert.equal(record([pay('a'), pay('b')]).pairs[1], '0: POST /pay + another POST /pay');
   });
 
   it('prefer the neighbour with the same resource', async () => {
