@@ -37,7 +37,7 @@ export interface Pair {
 /** Returns the serial runs, or none if the pair could not be tested. */
 export async function tryPair(pair: Pair, context: PairContext): Promise<readonly Trial[]> {
   let difference = '';
-  for (const care of ATTEMPTS) {
+  for (const care of ATTEMPTS.filter(({ restarts }) => !(restarts && context.stage.isInTests))) {
     const result = await attempt(pair, care, context);
     if (typeof result !== 'string') return result;
     difference = result;

@@ -6,6 +6,7 @@ import { readFileSync } from 'node:fs';
 import Module, { SourceMap, type SourceMapPayload, createRequire, findSourceMap } from 'node:module';
 import { isAbsolute } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import { attempt } from '../../base/attempt.ts';
 import { getOrInsert } from '../../base/collections.ts';
 import { type StackFrame, isOfHarness, isOfPackage, pathOf, placeName } from '../../base/stack.ts';
 
@@ -20,6 +21,8 @@ const PLUMBING = [
   /^(knex|kysely|@?sequelize(-pool)?|typeorm|drizzle-orm|[@.]prisma|@mikro-orm)\//,
   /^(@nestjs|rxjs|express|router|@?fastify|@?koa(-\w+)?)\//,
 ];
+/** `prisma generate` may copy it among the user's files. */
+const PRISMA_RUNTIME = /\/(?:prisma|generated)\/(?:.*\/)?runtime\/(?:client|library|binary)\.m?js$/;
 
 const maps = new Map<string, { readonly map: SourceMap; readonly url: URL } | undefined>();
 
@@ -55,10 +58,10 @@ function readSites(error: Error | undefined): readonly NodeJS.CallSite[] {
   return Array.isArray(sites) ? (sites as NodeJS.CallSite[]) : [];
 }
 
-/** Empty for the frames of the harness and of this script. */
+/** Empty for the frames of the harness, of this script and of Prisma's runtime. */
 function findFile(site: NodeJS.CallSite): string {
   const file = pathOf(site.getFileName() ?? '');
-  return file.endsWith(PRELOAD_FILE) || isOfHarness({ file }) ? '' : file;
+  return file.endsWith(PRELOAD_FILE) || PRISMA_RUNTIME.test(file) || isOfHarness({ file }) ? '' : file;
 }
 
 /** Whether the promise is for a connection or for its end, and not for a response. Drivers agree on these names. */
@@ -90,10 +93,20 @@ export function findFrames(stacks: readonly (Error | undefined)[]): StackFrame[]
   return own.length > 0 ? own : ofLibraries.slice(0, FRAMES.keptOfLibraries);
 }
 
-/** For a statement whose own stacks have only plumbing: the user's frames in the last of these stacks that has any. */
+/**
+ * For a statement whose own stacks have only plumbing: the user's frames in the last of these stacks that has any. An
+ * `await` that they no longer show may be over, and `return` of a lazy query leaves no stack. Then the function's
+ * first line stands for it.
+ */
 export function findLatestFrames(stacks: readonly Error[]): StackFrame[] {
   const isOwn = (site: NodeJS.CallSite): boolean => !isOfPackage({ file: findFile(site) });
-  return findFrames([stacks.findLast((stack) => readSites(stack).some(isOwn))]);
+  const latest = stacks.findLast((stack) => readSites(stack).some(isOwn));
+  const site = readSites(latest).find(isOwn);
+  if (site?.isAsync() !== true) return findFrames([latest]);
+  return (
+    attempt(() => [locate(site, site.getEnclosingLineNumber() ?? 1, site.getEnclosingColumnNumber() ?? 1)]) ??
+    []
+  );
 }
 
 /** The innermost frames, as far as all stacks have the same lines. */
@@ -106,11 +119,13 @@ export function findCommonFrames(stacks: readonly (readonly StackFrame[])[]): re
 }
 
 /** Throws if the code was compiled, and no map tells its source. */
-function locate(site: NodeJS.CallSite): StackFrame {
+function locate(
+  site: NodeJS.CallSite,
+  line = site.getLineNumber() ?? 1,
+  column = site.getColumnNumber() ?? 1,
+): StackFrame {
   const script = site.getFileName() ?? '';
   const file = pathOf(script);
-  const line = site.getLineNumber() ?? 1;
-  const column = site.getColumnNumber() ?? 1;
   const frame = { function: site.getFunctionName() ?? '', file, line, column };
   // Packages seldom include the sources that their maps name.
   if (isOfPackage(frame)) return frame;

@@ -181,8 +181,7 @@ export class Recorder {
     const isWanted = (this.#hasDialled || context.cause !== null) && this.#sampler.wants(place);
     const outer = (executionAsyncResource() as Resource)[CALL]?.own;
     const stack = isWanted ? captureStack() : undefined;
-    if (stack && this.#keepsStacks(context))
-      context.stacks.push(stack);
+    if (stack && this.#keepsStacks(context)) context.stacks.push(stack);
     made[CALL] = {
       order: this.#count++,
       context,
@@ -201,7 +200,7 @@ export class Recorder {
     if (call === undefined) return;
     promise[CALL] = undefined;
     const current = this.#findContext();
-    // A function that returns a lazy query makes no promise at that line, but resolves its own.
+    // This stack shows the `await` that ends.
     if (this.#keepsStacks(current)) current.stacks.push(captureStack());
     const { connection } = current;
     if (connection === undefined) return;

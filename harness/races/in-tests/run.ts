@@ -17,16 +17,14 @@ import type { Step } from '../record/steps.ts';
 import type { Stage } from '../stage.ts';
 import { TestCommand, type TestProcess } from './command.ts';
 import type { Head } from './protocol.ts';
+import { TestStatements } from './statements.ts';
 
-/** The silence after which the work of a request is over. A test waits meanwhile, and its timeout runs. */
-const SETTLE = { quietMs: 3, afterTimerMs: 200, limitMs: 200 };
 /** Recorded requests are slower, and in a pause a whole race takes place inside the test. */
 const TIMEOUT_MS = { recorded: 30_000, paused: 2 ** 30 };
 /** How long a request keeps others waiting. It may be waiting for one of them. */
 const PATIENCE_MS = 1500;
 /** PostgreSQL gives other connections five seconds to leave a database that is dropped or copied. */
 const IDLE_POLL_MS = 25;
-const DATABASE_COMMAND = /\b(?:drop|create|alter) database\b/;
 const REASONS = {
   transaction: 'its writes stay in an open transaction. Let the test commit, and clean up afterwards',
   unfinished: `it streamed, kept other requests waiting, or had a body above ${BODY_MIB_MAX} MiB`,
@@ -84,32 +82,25 @@ export class TestRun {
   /** The ends of the segments of the present test. */
   readonly #ends: string[] = [];
   readonly #failedTests: string[] = [];
+  readonly #statements: TestStatements;
   #error: Error | undefined;
   #waiting = 0;
   #serving: TestProcess | undefined;
-  #hasOpenWrites = false;
   #requestsBefore = 0;
   #secretsTold = 0;
   #hasEndedTest = false;
   #hasRaced = false;
-  #missingTable: string | undefined;
 
   constructor(stage: Stage, options: RunOptions) {
     const { racer, coverage } = options;
     this.#stage = stage;
+    this.#statements = new TestStatements(stage);
     this.#options = options;
     this.#recorder = new Recorder({
       log: stage.log,
       noise: racer.noise,
       isCutByTests: true,
-      settle: async ({ lateMs = 0 }) => {
-        const { traffic } = stage;
-        if (lateMs > 0) await sleep(lateMs);
-        await traffic.settle(lateMs > 0 ? SETTLE.afterTimerMs : SETTLE.quietMs, SETTLE.limitMs);
-        const readings = traffic.statements.map(({ reading }) => reading);
-        this.#hasOpenWrites = traffic.hasUncommitted && readings.some(({ kind }) => kind === 'write');
-        return readings;
-      },
+      settle: () => this.#statements.settle(),
       onLost: (segment, reason) => {
         this.#ends.push(segment.end);
         coverage?.noteLost(segment, reason);
@@ -143,7 +134,7 @@ export class TestRun {
           endTest: (...args) => this.#inTurn(() => this.#endTest(...args)),
         }),
       });
-      await this.#inTurn(() => this.#readTraffic());
+      await this.#inTurn(() => this.#statements.take());
       if (this.#error !== undefined) throw this.#error;
       limit.throwIfAborted();
       this.#recorder.lose(REASONS.outsideTest);
@@ -157,7 +148,7 @@ export class TestRun {
         hasEndedTest: this.#hasEndedTest,
         failedTests: this.#failedTests,
         hasRaced: this.#hasRaced,
-        missingTable: this.#missingTable,
+        missingTable: this.#statements.missingTable,
       };
     } finally {
       this.#ended.abort();
@@ -187,35 +178,17 @@ export class TestRun {
   async #watch(): Promise<void> {
     const { signal } = this.#ended;
     while (!signal.aborted) {
-      await this.#inTurn(() => this.#readTraffic(), false);
+      await this.#inTurn(() => this.#statements.take(), false);
       await sleep(IDLE_POLL_MS, signal);
     }
-  }
-
-  /** Takes the statements that the tests have sent themselves. */
-  async #readTraffic(): Promise<void> {
-    const { traffic, log } = this.#stage;
-    await traffic.poll();
-    for (const { service, template, text, isOpen, outcome } of traffic.statements) {
-      if (isOpen && DATABASE_COMMAND.test(template)) await log.sql.get(service)?.release(text);
-      this.#missingTable ??= /^error: (relation .* does not exist)/.exec(outcome)?.[1];
-    }
-    traffic.clear();
-  }
-
-  async #isCommitted(): Promise<boolean> {
-    const { traffic } = this.#stage;
-    const isCommitted = await traffic.until(() => !traffic.hasUncommitted, SETTLE.limitMs);
-    await this.#readTraffic();
-    return isCommitted;
   }
 
   async #record(from: TestProcess, id: number, head: Head): Promise<void> {
     const { racer, coverage, pauses, titles, onStep } = this.#options;
     const recorder = this.#recorder;
-    const isLogged = await this.#isCommitted();
+    const isLogged = await this.#statements.isCommitted();
     const step = await recorder.record(() => this.#serve(from, id, head), isLogged);
-    const isInside = isLogged ? this.#hasOpenWrites && step.tables.length === 0 : step.mayWrite;
+    const isInside = isLogged ? this.#statements.hasOpenWrites && step.tables.length === 0 : step.mayWrite;
     if (isInside && step.outcome === 'ok') coverage?.noteUnraced(step.name, REASONS.transaction);
     else if (step.outcome === 'unfinished' && step.mayWrite)
       coverage?.noteUnraced(step.name, REASONS.unfinished);
@@ -237,7 +210,7 @@ export class TestRun {
     return {
       request: { ...head, body: Buffer.from(served?.body ?? '', 'base64') },
       response: served?.response,
-      lateMs: served?.lateMs ?? 0,
+      lateMs: await this.#statements.awaitTimers(head, served?.lateMs ?? 0),
       async resend() {
         const { response, obstacle } = await from('copy', id);
         if (obstacle !== undefined)
@@ -267,7 +240,7 @@ export class TestRun {
     const { plan, isDone } = this.#options;
     const recorder = this.#recorder;
     this.#requestsBefore = recorder.requests;
-    if (!(await this.#isCommitted())) recorder.lose(REASONS.transaction);
+    if (!(await this.#statements.isCommitted())) recorder.lose(REASONS.transaction);
     const segment = await recorder.cut();
     this.#ends.push(segment.end);
     const { file } = segment;

@@ -35,7 +35,7 @@ export interface Exchange {
   readonly response?: HttpResponse | undefined;
   /** Sends a copy. Without it, copies go to an instance. */
   readonly resend?: () => Promise<HttpResponse>;
-  /** How long after the response its timers run, if that is known. */
+  /** How long after the response its timers send statements, if that is known. */
   readonly lateMs?: number;
 }
 

@@ -31,7 +31,7 @@ export interface RecorderOptions {
   readonly noise: Noise;
   readonly isCutByTests?: boolean;
   /** Resolves to the statements of a request, when its work has reached the services. */
-  readonly settle: (exchange: Exchange) => Promise<readonly Reading[]>;
+  readonly settle: () => Promise<readonly Reading[]>;
   /** Gets a segment that can no longer be raced. */
   readonly onLost: (segment: Segment, reason: string) => void;
   /** Gets a request whose changes cannot be undone. */
@@ -80,7 +80,7 @@ export class Recorder {
     const start = isLogged ? await this.#mark() : [];
     const begunMs = Date.now();
     const exchange = await send();
-    const readings = await settle(exchange);
+    const readings = await settle();
     let barrier: string | undefined;
     const changes = !isLogged
       ? []

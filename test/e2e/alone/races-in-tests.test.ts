@@ -97,7 +97,13 @@ describe('races inside tests', () => {
       [['lost update', 'Wallet.balance']],
       output,
     );
-    assert.match(readHeldLine(findings[0]), /prisma\.wallet\.update/);
+    const { line } = findings[0].statements[0].place;
+    assert.match(read('app.ts').split('\n')[line - 1], /await prisma\.wallet\.find/);
+    assert.match(
+      readHeldLine(findings[0]),
+      /async deposit/,
+      'a query that is only returned has its function',
+    );
     await assertPasses(flags, ['POST /deposits,POST /deposits']);
   });
 

@@ -29,6 +29,7 @@ import { startCpu } from './overhead/start-cpu.ts';
 import { pods } from './pods.ts';
 import { recorder } from './recorder.ts';
 import { reportPage } from './report-page.ts';
+import { racesInTests } from './search/races-in-tests.ts';
 import { races } from './search/races.ts';
 import { regressions } from './search/regressions.ts';
 import { servers } from './search/servers.ts';
@@ -62,6 +63,7 @@ const benchmarks = [
   ...shop,
   ...servers,
   ...races,
+  racesInTests,
   faults,
   pods,
   fastPaxos,

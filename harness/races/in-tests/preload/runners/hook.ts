@@ -5,8 +5,9 @@
  *
  * Jest, Vitest and Mocha get documented options, added to their command lines.
  */
-import { realpathSync } from 'node:fs';
+import { realpathSync, renameSync } from 'node:fs';
 import { createRequire } from 'node:module';
+import { dirname, join } from 'node:path';
 import { isMainThread } from 'node:worker_threads';
 import { attempt } from '../../../../base/attempt.ts';
 import { type HarnessCalls, type Settings, addEvent, listEvents } from '../../protocol.ts';
@@ -20,10 +21,12 @@ import { createVitestReporter, createVitestRunner } from './vitest.ts';
 const HAS_TURN = 'SPLITBRAIN_HAS_TURN';
 const POLL_MS = 20;
 
+const hooks: Record<string, unknown> = {};
+
 export function hookRunners(settings: Settings, calls: Pick<HarnessCalls, 'enterFile' | 'endTest'>): void {
   const runner = { ...settings, ...calls };
-  Reflect.set(process, Symbol.for(KEY), {
-    jest: createJestRunner.bind(undefined, runner),
+  Reflect.set(process, Symbol.for(KEY), hooks);
+  Object.assign(hooks, {
     mocha: createMochaHooks.bind(undefined, runner),
     vitestReporter: createVitestReporter.bind(undefined, runner),
     vitestRunner: createVitestRunner.bind(undefined, runner),
@@ -59,11 +62,10 @@ function addOptions(runner: Runner, main: string): boolean {
     );
     const circus = config && attempt(() => createRequire(config).resolve('jest-circus/runner'));
     if (circus === undefined) return false;
-    const file = writeModule(
-      runner,
-      'jest.cjs',
-      `module.exports = ${HOOKS}.jest(${JSON.stringify(circus)});`,
-    );
+    hooks['jest'] = () => createJestRunner(runner, circus);
+    // The path is a part of the keys in Jest's cache, so all runs share it.
+    const file = join(dirname(runner.directory), 'jest-runner.cjs');
+    renameSync(writeModule(runner, 'jest.cjs', `module.exports = ${HOOKS}.jest();`), file);
     // Without workers, nothing else would end a pool that the tests leave open.
     const added = [`--testRunner=${file}`, '--runInBand', '--maxConcurrency=1', '--forceExit'];
     replaceOptions(/^(?:-w|--max-?workers|--max-?concurrency)/i, added);
