@@ -14,6 +14,7 @@ import type { Knowledge } from './judge/comparison.ts';
 import { judgeSchedule } from './judge/judge.ts';
 import { judgeOrder } from './judge/responses.ts';
 import type { Scene } from './requests.ts';
+import { toFormerName } from './selection.ts';
 import { type Plan, isBreak } from './sending.ts';
 import { type Care, type Stage, type Trial, USUAL_CAUSES } from './stage.ts';
 import { repeat } from './survey.ts';
@@ -155,7 +156,7 @@ export class Findings {
       const suspicion = this.#suspicions.get(nameAnomaly(anomaly));
       if (suspicion === undefined || suspicion.finding !== undefined) continue;
       suspicion.finding = {
-        ...anomaly,
+        ...addFormerRoute(anomaly, requests),
         requests,
         outcomes,
         statements,
@@ -205,6 +206,14 @@ export class Findings {
     ];
     return anomalies.sort((a, b) => Number(a.severity === 'warning') - Number(b.severity === 'warning'));
   }
+}
+
+export function addFormerRoute(anomaly: Anomaly, requests: readonly string[]): Anomaly {
+  const { kind, origin, formerNames = [] } = anomaly;
+  const former = requests.includes(origin) ? toFormerName(origin) : origin;
+  return former === origin
+    ? anomaly
+    : { ...anomaly, formerNames: [...formerNames, { kind, origin: former }] };
 }
 
 /** The orders in which the requests can begin. */

@@ -34,6 +34,7 @@ export class SceneSearch {
   static async run(selection: Selection, context: SceneContext): Promise<void> {
     context.noise.forgetWords();
     const names = [...new Set([...selection.pairs.flat(), ...selection.breaks])];
+    if (names.length === 0) return;
     await new SceneSearch(
       selection.scene,
       await surveyRequests(names, context, selection.firstRuns),

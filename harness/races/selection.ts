@@ -35,9 +35,11 @@ function isSelected(requests: readonly string[], { only, part }: RaceSettings): 
   );
 }
 
-/** Regressions may have `:id` for any part of a route that is not plain words, as in `POST /api/sendOTP`. */
+/** Regressions and known failures may say `:id` for a route's part that is not plain words, such as `sendOTP`. */
+export const toFormerName = (name: string): string => name.replace(/(?<=[A-Z] )\/\S*/, toRoute);
+
 export function isNamed(requests: readonly string[], given: readonly string[]): boolean {
-  const former = requests.map((name) => name.replace(/(?<=[A-Z] )\/\S*/, toRoute));
+  const former = requests.map(toFormerName);
   if (requests[0] !== requests[1] && former[0] === former[1]) former[1] = `another ${former[1]}`;
   return [requests, former].map(namePair).includes(namePair(given));
 }

@@ -38,8 +38,7 @@ export class WrittenSearch {
         if (isDue && racer.findings.listUnconfirmed('failure').length > 0) await racer.confirm(repeat);
       };
       say('running each request alone', 'routine');
-      if (!racer.tally.isEmpty)
-        await racer.confirmAfter(racer.searchScene(stage, selection, racer.tally, confirmIfDue), repeat);
+      await racer.confirmAfter(racer.searchScene(stage, selection, racer.tally, confirmIfDue), repeat);
       racer.noteLimits(stage);
     });
   }

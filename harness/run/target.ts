@@ -241,6 +241,7 @@ export interface DefinedTarget {
   /**
    * For `splitbrain races`: data that is only bookkeeping, and is not compared. Each entry is a table (`access_log`), a
    * column (`users.last_seen`), a Redis key (`rate:*`) or a call to a mock (`POST /tax/quote`). `*` matches any text.
+   * Inside tests, an entry can also be a route that is not to be raced.
    */
   readonly ignore?: readonly string[];
 }

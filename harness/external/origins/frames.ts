@@ -100,7 +100,8 @@ export function findFrames(stacks: readonly (Error | undefined)[]): StackFrame[]
  */
 export function findLatestFrames(stacks: readonly Error[]): StackFrame[] {
   const isOwn = (site: NodeJS.CallSite): boolean => !isOfPackage({ file: findFile(site) });
-  const latest = stacks.findLast((stack) => readSites(stack).some(isOwn));
+  // A compiler's helpers, such as `__awaiter`, lie in the user's file and have no line.
+  const latest = stacks.findLast((stack) => readSites(stack).some(isOwn) && findFrames([stack]).length > 0);
   const site = readSites(latest).find(isOwn);
   if (site?.isAsync() !== true) return findFrames([latest]);
   return (

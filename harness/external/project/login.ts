@@ -19,7 +19,7 @@ export function parseLogin(url: string | undefined, defaultName: string): Login 
   const match: (string | undefined)[] | null = url === undefined ? [] : ADDRESS.exec(url);
   if (match === null || Number(match[2]) > 65_535)
     throw new UsageError(
-      '--database: expected the address on localhost that the tests have in their code, without its password, such as ' +
+      '--database: expected the address on localhost that the tests insist on, without its password, such as ' +
         'postgres://shop@localhost:5432/shop_test. splitbrain starts its own server there, and uses no existing one',
     );
   const [, user = 'postgres', port, name = defaultName] = match;

@@ -1,5 +1,5 @@
 /**
- * Reads the variables of a project's example of `.env`. The file `.env` itself holds real secrets, and is never read.
+ * Reads a project's files of variables. `.env` itself holds real secrets, so `init` reads only its example.
  * The syntax is dotenv's, which skips what it does not understand; Compose's reader would refuse such files.
  */
 import { existsSync, realpathSync } from 'node:fs';

@@ -2,32 +2,49 @@
  * Sends one copy of each request of a scene. The application's memory and the test's mocks are as the test has left
  * them, so a copy may take another path than the test's own request. It would then pass without testing anything.
  */
-import type { Noise } from '../judge/noise.ts';
-import type { RecordedSelection } from '../record/coverage.ts';
+import type { PairContext } from '../pair.ts';
+import { type RecordedSelection, describeUnraced } from '../record/coverage.ts';
+import { findOccurrence } from '../record/scenes.ts';
 import type { Selection } from '../selection.ts';
 import type { Stage, Trial } from '../stage.ts';
 
 const ALONE = { order: [0] };
 
-/** Returns the pairs that are worth racing, or why the scene cannot be raced. */
+/** Returns the pairs that can be raced. The others are doubted, or dropped if they have nothing to race. */
 export async function sendFirstCopies(
-  stage: Stage,
   selection: RecordedSelection,
-  noise: Noise,
-): Promise<Selection | string> {
-  const { step, unwritten } = selection.scene;
+  { stage, tally, noise }: Pick<PairContext, 'stage' | 'tally' | 'noise'>,
+): Promise<Selection> {
+  const { name, tables } = selection.scene.step;
   const firstRuns: Trial[] = [];
-  const idle: string[] = [];
-  for (const name of new Set(selection.pairs.flat().filter((other) => other !== step.name))) {
-    const run = await stage.run([name], ALONE);
+
+  async function tryNeighbour(neighbour: string, pair: Selection['pairs'][number]): Promise<boolean> {
+    const { other } = findOccurrence(selection.scene, pair);
+    const run = await stage.run([neighbour], ALONE);
+    firstRuns.push(run);
+    const lead = `${neighbour} was not raced with ${name}`;
+    const obstacle = other.findObstacle?.();
+    if (obstacle !== undefined) {
+      tally.doubt(pair, `${lead}: ${obstacle}`);
+      return false;
+    }
+    if (other.tables.length > 0 || noise.hasEffect(run)) return true;
     // It writes in neither state, as a request with invalid input does.
-    if (unwritten.includes(name) && !noise.hasEffect(run)) idle.push(name);
-    else firstRuns.push(run);
+    tally.drop(pair);
+    if (run.outcomes[0].type === 'failed') tally.note(`${lead}, because it fails if it comes first.`);
+    return false;
   }
-  const pairs = selection.pairs.filter((pair) => !pair.some((name) => idle.includes(name)));
+
+  const pairs = [];
+  for (const pair of selection.pairs) {
+    const neighbour = pair.find((other) => other !== name);
+    if (neighbour === undefined || (await tryNeighbour(neighbour, pair))) pairs.push(pair);
+  }
   if (pairs.length === 0) return { ...selection, pairs, firstRuns };
-  const own = await stage.run([step.name], ALONE, { isCareful: true });
-  return findObstacle(own, step.tables, stage) ?? { ...selection, pairs, firstRuns: [own, ...firstRuns] };
+  const own = await stage.run([name], ALONE, { isCareful: true });
+  const obstacle = findObstacle(own, tables, stage);
+  if (obstacle !== undefined) tally.doubt([name], describeUnraced(name, obstacle).sentence);
+  return { ...selection, pairs: obstacle === undefined ? pairs : [], firstRuns: [own, ...firstRuns] };
 }
 
 function findObstacle(

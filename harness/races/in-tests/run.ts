@@ -207,15 +207,17 @@ export class TestRun {
     const served = await Promise.race([from('serve', id).catch(() => undefined), losePatience()]);
     this.#serving = undefined;
     over.abort();
+    let obstacle: string | undefined;
     return {
       request: { ...head, body: Buffer.from(served?.body ?? '', 'base64') },
       response: served?.response,
       lateMs: await this.#statements.awaitTimers(head, served?.lateMs ?? 0),
+      findObstacle: () => obstacle,
       async resend() {
-        const { response, obstacle } = await from('copy', id);
-        if (obstacle !== undefined)
-          throw new Error(`it ${obstacle}, which copies may not do; mock that in the test`);
-        return response;
+        const copy = await from('copy', id);
+        obstacle = copy.obstacle && `it ${copy.obstacle}, which copies may not do; mock that in the test`;
+        if (obstacle !== undefined) throw new Error(obstacle);
+        return copy.response;
       },
     };
   }

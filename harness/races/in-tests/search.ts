@@ -163,7 +163,9 @@ class TestsSearch {
     const { lags } = racer.habits;
     await this.#watchIdle(stage, FIRST_WATCH_MS);
     const lagsBefore = lags.size;
-    await this.#coverage.race(stage, selection, () => sendFirstCopies(stage, selection, racer.noise));
+    await this.#coverage.race(stage, selection, (tally) =>
+      sendFirstCopies(selection, { stage, tally, noise: racer.noise }),
+    );
     // What looks like late work may be a worker that polls.
     if (lags.size > lagsBefore) await this.#watchIdle(stage, PATIENT_MS);
     racer.findings.postpone();

@@ -1,4 +1,4 @@
-/** Follows the statements outside trials: those of the tests' own requests, and those that the tests send themselves. */
+/** Follows the statements outside trials: those of the tests' requests, and those that the tests send themselves. */
 import { sleep } from '../../base/time.ts';
 import { toRoute } from '../../external/databases/route.ts';
 import type { Reading } from '../../history/external/statement.ts';

@@ -11,7 +11,7 @@ import { type Selection, assertKnown, selectTrials } from '../selection.ts';
 import type { Stage } from '../stage.ts';
 import { Tally, concerns } from '../tally.ts';
 import type { Segment } from './recorder.ts';
-import { PAIRS_MAX, type RecordedScene } from './scenes.ts';
+import { PAIRS_MAX, type RecordedScene, findOccurrence } from './scenes.ts';
 
 const TRIES = 3;
 
@@ -68,7 +68,7 @@ export class Coverage {
   readonly noteLost = (lost: Segment, reason: string): void => {
     for (const { scene, pairs, breaks, segment } of this.#select(lost, new Set(this.#broken))) {
       const doubts = [describeUnraced(scene.step.name, reason)];
-      for (const pair of pairs) this.#findEntry(scene, pair).open ??= { doubts, segment };
+      for (const pair of pairs) this.#findEntry(scene, pair, segment.end).open ??= { doubts, segment };
       for (const name of breaks) this.#unbroken.set(name, segment);
     }
   };
@@ -78,25 +78,19 @@ export class Coverage {
     this.#unraced.set(name, reason);
   };
 
-  /** @param narrow tries the scene first, and returns what is worth racing, or why it cannot be raced */
+  /** @param narrow tries the scene first, and returns what can be raced. The tally gets the rest. */
   async race(
     stage: Stage,
     selection: RecordedSelection,
-    narrow?: () => Promise<Selection | string>,
+    narrow?: (tally: Tally) => Promise<Selection>,
   ): Promise<void> {
     const { scene } = selection;
     const { tally } = this.#racer;
     for (const { invariant } of await stage.enter(scene))
       tally.doubt([], `The invariant "${invariant}" is violated by the recording itself, before any race`);
     const own = new Tally();
-    const narrowed = (await narrow?.()) ?? selection;
-    if (typeof narrowed === 'string') {
-      own.plan(selection.pairs, selection.breaks);
-      own.doubt([scene.step.name], describeUnraced(scene.step.name, narrowed).sentence);
-    } else {
-      own.plan(narrowed.pairs, narrowed.breaks);
-      await this.#racer.searchScene(stage, narrowed, own);
-    }
+    own.plan(selection.pairs, selection.breaks);
+    await this.#racer.searchScene(stage, (await narrow?.(own)) ?? selection, own);
     this.#conclude(selection, own);
   }
 
@@ -128,9 +122,11 @@ export class Coverage {
       for (const name of Object.keys(scene.requests)) this.#known.add(name);
       const selection = selectTrials(scene, search.settings);
       const pairs = selection.pairs.filter((pair) => {
-        const { score, misses } = this.#findEntry(scene, pair);
+        const { score, misses } = this.#findEntry(scene, pair, end);
         return (
-          findScore(scene, pair) > score && misses < TRIES && !pair.some((name) => this.#isIgnored(name))
+          findOccurrence(scene, pair).score > score &&
+          misses < TRIES &&
+          !pair.some((name) => this.#isIgnored(name))
         );
       });
       const breaks = selection.breaks.filter((name) => !broken.has(name) && broken.add(name));
@@ -145,20 +141,24 @@ export class Coverage {
     if (breaks.length > 0) tally.finishBreaks();
     for (const { requests, sentence } of pairs.length === 0 ? doubts : []) tally.doubt(requests, sentence);
     for (const pair of pairs) {
-      const entry = this.#findEntry(scene, pair);
+      const entry = this.#findEntry(scene, pair, segment.end);
       const result = results.find(({ requests }) => requests === pair);
-      if (result === undefined || result.state === 'unknown') {
+      if (result === undefined) {
+        // The neighbour does not work from this state, so there was nothing to race.
+        tally.drop(pair);
+        entry.misses += findOccurrence(scene, pair).other.outcome === 'refused' ? TRIES : 1;
+        if (entry.open?.segment.end === segment.end) entry.open = undefined;
+        continue;
+      }
+      if (result.state === 'unknown') {
         tally.drop(pair);
         entry.misses++;
-        if (result !== undefined)
-          entry.open = { doubts: doubts.filter((one) => concerns(one, pair)), segment };
-        // The neighbour does not work from this state, so there was nothing to race.
-        else if (entry.open?.segment.end === segment.end) entry.open = undefined;
+        entry.open = { doubts: doubts.filter((one) => concerns(one, pair)), segment };
         continue;
       }
       tally.finish(pair, result.schedules);
       this.#raced.add(scene.step.name);
-      Object.assign(entry, { score: findScore(scene, pair), open: undefined });
+      Object.assign(entry, { score: findOccurrence(scene, pair).score, open: undefined });
     }
   }
 
@@ -168,15 +168,15 @@ export class Coverage {
     return search.settings.tests !== undefined && noise.ignored.hasTable(name);
   }
 
-  #findEntry({ step }: RecordedScene, pair: Pair): Entry {
-    const key = JSON.stringify([pair, step.name, step.effect]);
+  #findEntry(scene: RecordedScene, pair: Pair, end: string): Entry {
+    const { recorded, other } = findOccurrence(scene, pair);
+    // Each test of a refusal may show another check, such as one for the address and one for the phone.
+    const key = JSON.stringify([pair, recorded.name, recorded.effect, other.outcome === 'refused' && end]);
     return getOrInsert(this.#entries, key, (): Entry => ({ pair, score: -1, misses: 0 }));
   }
 }
 
-const findScore = ({ pairs, scores }: RecordedScene, pair: Pair): number => scores[pairs.indexOf(pair)];
-
-function describeUnraced(name: string, reason: string): RaceDoubt {
+export function describeUnraced(name: string, reason: string): RaceDoubt {
   return { requests: [name], sentence: `${name} was not raced: ${reason}` };
 }
 

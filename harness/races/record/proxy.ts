@@ -35,6 +35,8 @@ export interface Exchange {
   readonly response?: HttpResponse | undefined;
   /** Sends a copy. Without it, copies go to an instance. */
   readonly resend?: () => Promise<HttpResponse>;
+  /** What its last copy has tried, and was not allowed to do. */
+  readonly findObstacle?: () => string | undefined;
   /** How long after the response its timers send statements, if that is known. */
   readonly lateMs?: number;
 }

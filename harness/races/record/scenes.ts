@@ -23,16 +23,22 @@ interface Occurrence {
   readonly recorded: Step;
   /** The same step, if it is raced with itself. */
   readonly other: Step;
+  /** How much suggests a race. */
   readonly score: number;
 }
 
 export interface RecordedScene extends Scene {
   /** That of the recorded request. */
   readonly step: Step;
-  /** The neighbours that have changed nothing in the recording. */
-  readonly unwritten: readonly string[];
-  /** For each pair: how much suggests a race. */
-  readonly scores: readonly number[];
+  /** One for each pair. */
+  readonly occurrences: readonly Occurrence[];
+}
+
+export function findOccurrence(
+  { pairs, occurrences }: RecordedScene,
+  pair: Scene['pairs'][number],
+): Occurrence {
+  return occurrences[pairs.indexOf(pair)];
 }
 
 export class ScenePicker {
@@ -76,10 +82,7 @@ export class ScenePicker {
           requests: Object.fromEntries(requests),
           pairs,
           step: recorded,
-          unwritten: others.flatMap((other) =>
-            other.tables.length === 0 ? nameBeside(recorded, other) : [],
-          ),
-          scores: occurrences.map(({ score }) => score),
+          occurrences,
         };
       });
   }

@@ -36,7 +36,7 @@ const IDENTIFIER = new RegExp(
 
 const NO_REQUEST = { requests: [], outcomes: [], results: [], ids: [], sent: [] };
 
-export interface Step extends Pick<Exchange, 'resend' | 'lateMs'> {
+export interface Step extends Pick<Exchange, 'resend' | 'findObstacle' | 'lateMs'> {
   readonly index: number;
   readonly name: string;
   readonly request: SentRequest;

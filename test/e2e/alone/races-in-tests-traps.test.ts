@@ -72,6 +72,14 @@ describe('races inside difficult tests', () => {
     assert.match(found.output, /again, because copies may have made them fail/);
   });
 
+  it('should race one pair again in each test of a refusal', async () => {
+    const { findings } = await search('node traps.js sameAddress samePhone', 1);
+    assert.deepEqual(
+      findings.map(({ test }) => test.title),
+      ['samePhone'],
+    );
+  });
+
   it('should not pass tests that fail by themselves', async () => {
     assert.match((await search('node traps.js plain failing', 2)).doubted, /exit code 1 with no copy sent/);
     assert.match(
@@ -88,7 +96,7 @@ describe('races inside difficult tests', () => {
     assert.deepEqual((await search('node traps.js polled', 1)).doubts, []);
   });
 
-  it('should start PostgreSQL at an address that the tests have in their code, unless another server has it', async () => {
+  it('should start PostgreSQL at a fixed address, unless another server has it', async () => {
     const run = (port) => {
       const url = `postgres://ann@localhost:${port}/shop`;
       return splitbrain(['races', '--database', url, '--', `DATABASE_URL=${url} node traps.js closed`], {
@@ -133,6 +141,8 @@ describe('races inside difficult tests', () => {
 
   it('should let no copy reach a server that the tests have not started', async () => {
     const { doubted, output } = await search('node traps.js outside', 2, ports);
+    assert.match(doubted, /^POST \/pay was not raced with POST \/cancel: it calls 127/m);
+    assert.ok(!received.includes('/charge'));
     const runs = output.match(/running (?:the tests;|(?:the|some) tests again)/g).length;
     for (const way of ['fetch', 'lookup', 'agent', 'socket', 'session', 'datagram', 'program']) {
       assert.equal(received.filter((url) => url === `/${way}`).length, runs, `${way} in ${received}`);

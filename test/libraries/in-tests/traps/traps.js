@@ -37,7 +37,24 @@ const swallow = async (work) =>
 const sendAfter = (name, work) => send(name, ({ add }) => swallow(work).then(() => add()));
 let calls = 0;
 
+/** Only the address has a constraint behind its check. */
+async function refuseSecond(query) {
+  await pool.query('DROP TABLE IF EXISTS member; CREATE TABLE member (address text UNIQUE, phone text)');
+  const listener = async ({ url }, response) => {
+    const values = url.split('?')[1].split('&');
+    const known = await pool.query('SELECT FROM member WHERE address = $1 OR phone = $2', values);
+    const added =
+      known.rowCount === 0 &&
+      (await pool.query('INSERT INTO member VALUES ($1, $2) ON CONFLICT DO NOTHING', values));
+    response.writeHead(added.rowCount === 1 ? 200 : 409).end();
+  };
+  await request(listener).post('/join?a&1').expect(200);
+  await request(listener).post(`/join?${query}`).expect(409);
+}
+
 const TRAPS = {
+  sameAddress: () => refuseSecond('a&2'),
+  samePhone: () => refuseSecond('b&1'),
   plain: () => send('plain', ({ add }) => add()),
   async dropped() {
     await send('dropped', ({ addFirst }) => addFirst());
@@ -113,6 +130,12 @@ const TRAPS = {
     await sendAfter('by_datagram', () => datagrams.send('/datagram', OUTSIDE_UDP_PORT, '127.0.0.1'));
     await sendAfter('by_program', () => execFileSync('curl', ['--noproxy', '*', `${url}/program`]));
     session.unref();
+    await send('cancel', ({ add }) => add());
+    const pay = async (_, response) => {
+      if ((await pool.query('SELECT FROM cancel')).rowCount === 0) await fetch(`${url}/charge`);
+      response.writeHead(409).end();
+    };
+    await request(pay).post('/pay').expect(409);
   },
   foreign: () => sendAfter('foreigner', () => openPool(LEGACY_URL).query('SELECT 1')),
 };
