@@ -58,7 +58,7 @@ describe('races inside difficult tests', () => {
     assert.deepEqual(doubts, []);
   });
 
-  it('should pass although copies call mocks, throw an uncaught error, and fail a later test', async () => {
+  it('should pass although copies call mocks, throw an uncaught error, and fail a later test @full', async () => {
     const found = await search('node traps.js stub uncaught counted count mocked', 0);
     assert.deepEqual(listPairs(found, 'passed'), [
       'POST /stub,POST /stub',
@@ -96,7 +96,7 @@ describe('races inside difficult tests', () => {
     assert.deepEqual((await search('node traps.js polled', 1)).doubts, []);
   });
 
-  it('should start PostgreSQL at a fixed address, unless another server has it', async () => {
+  it('should start PostgreSQL at a fixed address, unless another server has it @full', async () => {
     const run = (port) => {
       const url = `postgres://ann@localhost:${port}/shop`;
       return splitbrain(['races', '--database', url, '--', `DATABASE_URL=${url} node traps.js closed`], {
@@ -128,7 +128,7 @@ describe('races inside difficult tests', () => {
     assert.match(doubted, /^POST \/schema was not raced: it ran CREATE TABLE public.tenant/m);
   });
 
-  it('should say that no hook of a runner took effect, and race all the same', async () => {
+  it('should say that no hook of a runner took effect, and race all the same @full', async () => {
     const { notes } = await search('node traps.js closed', 1, { NO_RUNNER: '1' });
     assert.match(notes.join(), /No hook into Jest, Vitest, Mocha or node:test took effect/);
   });
@@ -159,7 +159,7 @@ describe('races inside difficult tests', () => {
     await search(remedy, 0, env);
   });
 
-  it('should name a variable that the tests overwrite', async () => {
+  it('should name a variable that the tests overwrite @full', async () => {
     const command = `DATABASE_URL=postgres://ann@127.0.0.1:${ports.OUTSIDE_PORT}/shop node traps.js plain`;
     assert.match((await search(command, 2)).doubted, /overwrites DATABASE_URL/);
   });

@@ -58,7 +58,7 @@ describe('races inside tests', () => {
       assert.equal(read('runs.txt'), 'orders ');
     });
 
-    it(`should pass the same tests under a lock: ${runner}${/mocha|@full/.test(runner) ? '' : ' @full'}`, async () => {
+    it(`should pass the same tests under a lock: ${runner}${runner.endsWith('@full') ? '' : ' @full'}`, async () => {
       project = copyProject('shop');
       await assertPasses([...MIGRATE, '--', command], pairs);
     });
@@ -81,7 +81,7 @@ describe('races inside tests', () => {
     await assertPasses(flags, ['POST /api/sendOTP,POST /api/sendOTP', 'POST /api/addSKU,POST /api/addSKU']);
   });
 
-  it('should race a listening Nest on Prisma, with a schema for each run', async () => {
+  it('should race a listening Nest on Prisma, with a schema for each run @full', async () => {
     project = copyProject('wallet');
     // Prisma would download an engine that only its migrations need.
     const env = { ...process.env, PRISMA_SCHEMA_ENGINE_BINARY: '/bin/true', CHECKPOINT_DISABLE: '1' };
@@ -107,7 +107,7 @@ describe('races inside tests', () => {
     await assertPasses(flags, ['POST /deposits,POST /deposits']);
   });
 
-  it('should replay, keep and excuse a finding, without a target', async () => {
+  it('should replay, keep and excuse a finding, without a target @full', async () => {
     project = copyProject('shop');
     async function run(words, code, env = {}) {
       const { stdout, stderr, ...result } = await splitbrain(words, { cwd: project.path, env });
@@ -152,7 +152,7 @@ describe('races inside tests', () => {
       assert.deepEqual(found.requests, [PAY, 'DELETE /orders/:id']);
     });
 
-  it('should suggest --migrate if the tables are missing', async () => {
+  it('should suggest --migrate if the tables are missing @full', async () => {
     project = copyProject('shop');
     const { code, doubts } = await search(['--', 'node pay.test.js']);
     assert.equal(code, 2);

@@ -133,7 +133,8 @@ describe('app', () => {
 
   for (const [options, message] of [
     [{ uses: redis(), start }, /uses: expected the databases by name/],
-    [{ uses: { db: redis() } }, /either a start function, or a command/],
+    [{}, /either a start function, or a command/],
+    [{ uses: { db: redis() }, args: ['a.js'] }, /either a start function, or a command/],
     [{ uses: { db: redis() }, start, command: 'x' }, /either a start function, or a command/],
     [{ uses: { db: redis }, start }, /uses\.db: expected postgres\(\), mysql\(\), redis\(\)/],
     [{ uses: { step: redis() }, start }, /uses\.step: this name is taken/],
