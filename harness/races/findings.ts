@@ -22,6 +22,8 @@ import { namePair } from './tally.ts';
 
 /** Once a held request is released, both run freely, so a schedule need not end alike each time. */
 const TRIES = 3;
+const NOT_SENT_AGAIN =
+  "Its test did not send those requests again. The tests' logs in the run's directory may say why.";
 
 /** A trial with the serial runs that it is compared with. */
 export interface Case {
@@ -37,7 +39,7 @@ interface Suspicion extends Sighting {
   /** Those that have not been repeated yet. */
   cases: Case[];
   finding?: Omit<RaceFinding, 'pairs'>;
-  hasFailedToRepeat?: boolean;
+  whyUnconfirmed?: string;
   /** Whether the search has left its starting state. The noise of another state must not explain it away. */
   isFinal?: boolean;
 }
@@ -58,11 +60,9 @@ export class Findings {
 
   /** One for each pair with a failure that was not confirmed. */
   get doubts(): RaceDoubt[] {
-    return [...this.#suspicions.values()].flatMap(({ anomaly, finding, pairs, hasFailedToRepeat }) => {
+    return [...this.#suspicions.values()].flatMap(({ anomaly, finding, pairs, whyUnconfirmed }) => {
       if (finding !== undefined || anomaly.severity !== 'failure') return [];
-      const why = hasFailedToRepeat
-        ? `That did not occur again after a fresh start. ${USUAL_CAUSES}.`
-        : 'The search ended before it could repeat that.';
+      const why = whyUnconfirmed ?? 'The search ended before it could repeat that.';
       return [...pairs.values()].map((requests) => ({ requests, sentence: `${anomaly.sentence}. ${why}` }));
     });
   }
@@ -122,14 +122,14 @@ export class Findings {
     for (const suspicion of pending)
       Object.assign(suspicion, {
         cases: suspicion.cases.filter((one) => !isOwn(one)),
-        hasFailedToRepeat: true,
+        whyUnconfirmed: `That did not occur again after a fresh start. ${USUAL_CAUSES}.`,
       });
   }
 
   /** Call if no fresh start has come to the states of the pending anomalies again. */
   giveUp(): void {
     for (const suspicion of this.#listPending())
-      Object.assign(suspicion, { cases: [], hasFailedToRepeat: true });
+      Object.assign(suspicion, { cases: [], whyUnconfirmed: NOT_SENT_AGAIN });
   }
 
   /** The trial comes first, so that nothing that its serial runs leave behind can cause it. */
