@@ -42,12 +42,12 @@ export function createMochaHooks(runner: Runner): Record<string, MochaHook> {
       const root = this.test.parent;
       root.suites = root.suites.filter(({ file }) => isWanted(runner, file));
       root.tests = root.tests.filter(({ file }) => isWanted(runner, file));
-      for (const suite of root.suites) prepend(suite, 'beforeAll', () => runner.enterFile(suite.file));
+      // A wait would let what the files have begun overtake their own `before`. The calls keep their order anyway.
+      for (const suite of root.suites) prepend(suite, 'beforeAll', () => void runner.enterFile(suite.file));
       visit(root);
     },
-    async beforeEach() {
-      this.test.timeout(0);
-      await runner.enterFile(this.currentTest.file);
+    beforeEach() {
+      void runner.enterFile(this.currentTest.file);
     },
   };
 }
