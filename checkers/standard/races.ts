@@ -2,15 +2,16 @@
  * The verdict of `splitbrain races`. The search has compared the data already, and has left its report in the history.
  * A finding fails the run. Without one, the run passes only if the search has tried something, and has no doubt.
  */
-import { sum } from '../../harness/base/collections.ts';
 import { capitalized, formatCount, plural } from '../../harness/base/words.ts';
 import type { Checker, Problem, Verdict } from '../../harness/history/checker.ts';
 import { SERVICES, type ServiceUse, backgroundEntries } from '../../harness/history/external/background.ts';
 import {
   type Race,
   type RaceEntry,
+  countSchedules,
   findRaceEntry,
   groupRaces,
+  listFurtherFaults,
 } from '../../harness/history/external/race-entry.ts';
 import { RACES } from '../../harness/history/external/races.ts';
 import { formatName } from '../../harness/history/findings/key.ts';
@@ -86,7 +87,7 @@ function listDoubts(entry: RaceEntry, history: History): string[] {
   if (open !== undefined) return [`The pair ${open.requests.join(' and ')} has no verdict.`];
   if (findings.length > 0) return [];
   const isShard = part !== undefined && part.count > 1;
-  if (pairs.length + breaks === 0)
+  if (pairs.length + breaks + countSchedules(entry) === 0)
     return isShard ? [] : ['No pair of requests was tried. The search needs a request that writes.'];
   const services = backgroundEntries<ServiceUse>(history, SERVICES).at(0)?.value ?? {};
   if (!Object.values(services).includes(true))
@@ -96,16 +97,14 @@ function listDoubts(entry: RaceEntry, history: History): string[] {
   return [];
 }
 
-function countSchedules({ pairs }: RaceEntry): number {
-  return sum(pairs.map(({ schedules }) => schedules));
-}
-
 function describeCoverage(entry: RaceEntry): string {
   const { pairs, breaks, noise, ignored = [] } = entry;
+  const further = listFurtherFaults(entry);
   const independent = pairs.filter(({ state }) => state === 'independent').length;
   return (
     `Tried ${plural(pairs.length, 'pair')} of requests (${formatCount(independent)} independent) in ` +
     `${plural(countSchedules(entry), 'schedule')}, and broke ${plural(breaks, 'connection')}. ` +
+    (further.length === 0 ? '' : `Further faults: ${further.join(', ')}. `) +
     (noise.length === 0 ? 'No column was treated as noise.' : `Treated as noise: ${noise.join(', ')}.`) +
     (ignored.length === 0 ? '' : ` Ignored: ${ignored.join(', ')}.`)
   );

@@ -54,13 +54,16 @@ export interface StatementTally {
   readonly wasUsed: boolean;
 }
 
-/** Names one statement that is still to come, and says what its proxy does to it before it arrives. */
+/** Names one statement that is still to come, and says what its proxy does to it. */
 export interface Cue {
   readonly service: NodeId;
   readonly template: string;
   /** Among the statements with this template from now on. The first is 1. */
   readonly occurrence: number;
-  readonly action: 'hold' | 'break';
+  /** `hold` and `break` act before it arrives. `lose` breaks the connection in place of its reply. */
+  readonly action: 'hold' | 'break' | 'lose';
+  /** With `lose`: whether only the statements count that find something, because workers also send it while idle. */
+  readonly isClaim?: boolean;
 }
 
 /** Where a statement lies in the stream of its connection. */
@@ -88,6 +91,10 @@ export interface TracedStatement extends Statement, Position {
   readonly isCued: boolean;
   /** Whether it awaits its reply. */
   readonly isOpen: boolean;
+  /** Whether it waits for `Application.admit`. */
+  readonly isGated?: boolean;
+  /** On the clock of `atMs`. */
+  readonly endedMs?: number;
 }
 
 export interface Trace {
@@ -121,6 +128,16 @@ export interface Application {
   setReachable(node: NodeId, isUp: boolean): Promise<void>;
   /** Releases any statement that is held, and sets the next cue. From the first call on, statements are not saved. */
   steer(cue?: Cue): Promise<void>;
+  /** Makes the polls with these names (external/statements/polls.ts) wait at their proxies, and lets all others go. */
+  gate(names: readonly string[]): Promise<void>;
+  /** Lets the poll with this id go on. */
+  admit(service: NodeId, id: number): Promise<void>;
+  /** Discards the held and gated statements of an instance that has been killed. */
+  drop(instance: NodeId): Promise<void>;
+  /** The names of the statements with which instances had looked for jobs before the first `steer`. */
+  listEarlyPolls(): Promise<string[]>;
+  /** Those who have connected to a service through its proxy. */
+  listCallers(): Promise<NodeId[]>;
   /** What has passed since `steer`, for each of `services`. */
   takeTraces(): Promise<Trace[]>;
   /** Whether the code of any instance has called `step()` yet. */

@@ -9,13 +9,16 @@ import type { Anomaly, RaceDoubt, RaceFinding } from '../history/external/races.
 import { withExceptions } from './exception.ts';
 import { type Sighting, findCause, isFailure, nameAnomaly } from './grouping.ts';
 import { describeViolation } from './invariants.ts';
-import { judgeBreak } from './judge/break.ts';
+import { runOtherOrders } from './jobs/orders.ts';
 import type { Knowledge } from './judge/comparison.ts';
+import { judgeFault } from './judge/fault.ts';
 import { judgeSchedule } from './judge/judge.ts';
+import { judgeOwnJobs } from './judge/own-jobs.ts';
 import { judgeOrder } from './judge/responses.ts';
+import { describeFault } from './observation.ts';
 import type { Scene } from './requests.ts';
 import { toFormerName } from './selection.ts';
-import { type Plan, isBreak } from './sending.ts';
+import type { Plan } from './sending.ts';
 import { type Care, type Stage, type Trial, USUAL_CAUSES } from './stage.ts';
 import { repeat } from './survey.ts';
 import { namePair } from './tally.ts';
@@ -32,6 +35,8 @@ export interface Case {
   readonly trial: Trial;
   /** Empty for a single request. */
   readonly orders: readonly Trial[];
+  /** See jobs/orders.ts. */
+  readonly otherOrders?: readonly Trial[];
   readonly alone: readonly Trial[];
 }
 
@@ -46,6 +51,8 @@ interface Suspicion extends Sighting {
 
 export class Findings {
   readonly #suspicions = new Map<string, Suspicion>();
+  /** By `nameHeld`: the tables and invariants of a request's races with its own jobs. Pairs only show them again. */
+  readonly #ownRaces = new Map<string, Set<string>>();
   readonly #knowledge: Knowledge;
   readonly #onFinding: (finding: RaceFinding) => void;
 
@@ -77,6 +84,10 @@ export class Findings {
     return this.#judge(found).some((anomaly) => !this.#suspicions.has(nameAnomaly(anomaly)));
   }
 
+  isWrong(found: Case): boolean {
+    return this.#judge(found).length > 0;
+  }
+
   add(found: Case): void {
     const { requests } = found.trial;
     const anomalies = this.#judge(found);
@@ -85,8 +96,11 @@ export class Findings {
         anomaly,
         pairs: new Map(),
         cases: [],
+        isOfFault: found.plan.fault !== undefined,
         follows: nameAnomaly(anomalies[0]),
       }));
+      if (requests.length === 1 && isHold(found.plan) && anomaly.severity === 'failure')
+        getOrInsert(this.#ownRaces, nameHeld(found), () => new Set()).add(anomaly.table ?? anomaly.origin);
       if (anomaly === anomalies[0]) suspicion.follows = undefined;
       suspicion.pairs.set(namePair(requests), requests);
       if (suspicion.finding === undefined && !suspicion.cases.includes(found)) suspicion.cases.push(found);
@@ -139,7 +153,9 @@ export class Findings {
       stage.cluster,
       () => withOrigins(stage.cluster, () => stage.run(requests, plan, care)),
       ([{ instances, outcomes }]) =>
-        isBreak(plan) || stage.isInTests ? [] : instances.filter((_, at) => outcomes[at].type === 'failed'),
+        plan.fault !== undefined || stage.isInTests
+          ? []
+          : instances.filter((_, at) => outcomes[at].type === 'failed'),
     );
     const serial = await runSerially(requests, care, stage, this.#knowledge);
     if (serial === undefined) return;
@@ -152,7 +168,8 @@ export class Findings {
       const place = places.at(at);
       return { ...statement, ...(place && { place }) };
     });
-    for (const anomaly of this.#judge({ plan, care, trial, ...serial })) {
+    const otherOrders = isHold(plan) ? await runOtherOrders(serial, care, stage, this.#knowledge.noise) : [];
+    for (const anomaly of this.#judge({ plan, care, trial, otherOrders, ...serial })) {
       const suspicion = this.#suspicions.get(nameAnomaly(anomaly));
       if (suspicion === undefined || suspicion.finding !== undefined) continue;
       suspicion.finding = {
@@ -193,19 +210,32 @@ export class Findings {
   }
 
   /** The cause comes first. */
-  #judge({ plan, trial, orders, alone }: Case): Anomaly[] {
+  #judge(found: Case): Anomaly[] {
+    const { plan, trial, alone } = found;
     const how = describePlan(plan, trial.requests);
     const anomalies = [
-      ...(isBreak(plan) ? judgeBreak(trial, alone[0], this.#knowledge) : []),
-      ...(plan.order.length === 2 && plan.point
-        ? judgeSchedule(trial, { orders, alone }, this.#knowledge)
-        : []),
+      ...this.#judgeData(found),
       ...trial.violations.map((violation) => describeViolation(violation, how)),
       ...(trial.hasCrashed ? [describeCrash(plan, how)] : []),
       ...(plan.order.length === 2 && !plan.point ? judgeOrder(trial, plan.order, alone) : []),
     ];
-    return anomalies.sort((a, b) => Number(a.severity === 'warning') - Number(b.severity === 'warning'));
+    const ownRaces = isHold(plan) && plan.order.length === 2 ? this.#ownRaces.get(nameHeld(found)) : undefined;
+    return anomalies.filter(({ table, origin }) => ownRaces?.has(table ?? origin) !== true).sort((a, b) => Number(a.severity === 'warning') - Number(b.severity === 'warning'));
   }
+
+  #judgeData(found: Case): Anomaly[] {
+    const { plan, trial, orders, otherOrders = [], alone } = found;
+    if (plan.point === undefined) return [];
+    if (plan.fault !== undefined) return judgeFault(trial, alone[0], this.#knowledge, plan.fault);
+    if (plan.order.length === 1) return judgeOwnJobs(trial, [alone[0], ...otherOrders], this.#knowledge);
+    return judgeSchedule(trial, { orders: [...orders, ...otherOrders], alone }, this.#knowledge);
+  }
+}
+
+export const isHold = ({ point, fault }: Plan): boolean => point !== undefined && fault === undefined;
+
+function nameHeld({ plan: { order, point }, trial }: Case): string {
+  return `${point?.isLate === true ? 'job' : 'request'} ${trial.requests[order[0]]}`;
 }
 
 export function addFormerRoute(anomaly: Anomaly, requests: readonly string[]): Anomaly {
@@ -247,7 +277,9 @@ async function runSerially(
 
 function describePlan(plan: Plan, requests: readonly string[]): string {
   const [first, second] = plan.order.map((position) => requests[position]);
-  if (requests.length === 1) return isBreak(plan) ? `${first} with a broken connection` : `${first} alone`;
+  if (plan.fault !== undefined) return `${first} with ${describeFault(plan.fault)}`;
+  if (requests.length === 1)
+    return plan.point === undefined ? `${first} alone` : `${first} beside its own jobs`;
   return plan.point === undefined ? `${first} and then ${second}` : `${requests.join(' and ')} at once`;
 }
 
@@ -255,9 +287,9 @@ function describeCrash(plan: Plan, trial: string): Anomaly {
   return {
     severity: 'warning',
     kind: 'crash',
-    origin: isBreak(plan) ? `connection to ${plan.point?.service}` : '',
+    origin: plan.fault ? `connection to ${plan.point?.service}` : '',
     sentence: `${trial} made an instance exit`,
-    remedy: isBreak(plan)
+    remedy: plan.fault
       ? "Handle the errors of the driver's connections, also of one that is taken from a pool."
       : 'Catch the error, and respond with it.',
     rows: [],

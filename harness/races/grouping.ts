@@ -8,6 +8,8 @@ export interface Sighting {
   readonly pairs: Map<string, readonly string[]>;
   /** The name of the anomaly that has led its first trial. Absent once it has led a trial itself. */
   follows: string | undefined;
+  /** Whether its first trial had a fault. A race of the same request with its own job has another cause. */
+  readonly isOfFault?: boolean;
 }
 
 export const nameAnomaly = ({ severity, kind, origin }: Anomaly): string =>
@@ -29,7 +31,7 @@ export function findCause(sighting: Sighting, all: readonly Sighting[]): Sightin
   const earlier = ranked.slice(0, ranked.indexOf(sighting));
   const cause =
     earlier.find(({ anomaly }) => nameAnomaly(anomaly) === sighting.follows) ??
-    earlier.find((one) => showsInSamePairs(one, sighting)) ??
+    earlier.find((one) => one.isOfFault === sighting.isOfFault && showsInSamePairs(one, sighting)) ??
     earlier.find((one) => showsSameParts(one, sighting));
   return cause === undefined ? sighting : findCause(cause, all);
 }

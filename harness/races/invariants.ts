@@ -15,6 +15,7 @@ const ROWS_MAX = 5;
 
 export interface Violation {
   readonly invariant: string;
+  readonly isEventual: boolean;
   readonly rows: readonly Json[];
 }
 
@@ -35,13 +36,18 @@ export class Invariants {
     }));
   }
 
-  /** Rejects with a UsageError if an invariant is wrong, or gives no answer. */
-  async check(successes: readonly Success[]): Promise<Violation[]> {
+  /**
+   * Rejects with a UsageError if an invariant is wrong, or gives no answer.
+   *
+   * @param isFinal whether all work is over, so that what must hold eventually must hold now
+   */
+  async check(successes: readonly Success[], isFinal = true): Promise<Violation[]> {
     const succeeded = successes.map(
       (one, index) => ({ index, time: 0, process: 0, type: 'ok', ...one }) as const,
     );
     const violations: Violation[] = [];
     for (const { name, reader, isEventual } of this.#all) {
+      if (isEventual && !isFinal) continue;
       const blame = (why: unknown): string => `the invariant "${name}": ${hidePasswords(messageOf(why))}`;
       const look = (): Promise<Look> =>
         reader
@@ -57,7 +63,11 @@ export class Invariants {
         throw new (found.outcome === 'unclear' ? UsageError : HarnessError)(blame(found.why));
       if (found.isSilent) throw new UsageError(blame('it returned nothing; return a boolean or a list'));
       if (found.outcome === 'violated')
-        violations.push({ invariant: name, rows: found.violations.slice(0, ROWS_MAX).map(hideSecrets) });
+        violations.push({
+          invariant: name,
+          isEventual,
+          rows: found.violations.slice(0, ROWS_MAX).map(hideSecrets),
+        });
     }
     return violations;
   }

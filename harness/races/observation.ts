@@ -4,14 +4,18 @@ import type { RequestOutcome } from '../history/external/races.ts';
 import type { Footprint } from './footprint.ts';
 
 export interface ObservedStatement {
-  /** The position of its request. Absent for a worker's statement. */
-  readonly by: number | undefined;
+  /** The position of its request. That of a job's statement is the request that made the job. */
+  readonly by: number;
+  /** Whether it belongs to a job: a worker has sent it, or it came after the response. */
+  readonly isLate: boolean;
   readonly service: string;
   readonly template: string;
   /** Whether it was held, or lost its connection. */
   readonly isCued: boolean;
   readonly footprint: Footprint;
 }
+
+export type Placed = Pick<ObservedStatement, 'service' | 'footprint'>;
 
 export interface Observation {
   /** One or two names. Both serial orders of a pair and all its schedules list them alike, whichever began first. */
@@ -37,8 +41,22 @@ export interface SerialRuns {
   readonly alone: readonly Observation[];
 }
 
+/** A statement's connection is broken before it arrives, its reply is lost, or its process is killed before it. */
+export type Fault = 'break' | 'lose' | 'kill';
+
+export function describeFault(fault: Fault): string {
+  return { break: 'a broken connection', lose: 'a lost reply', kill: 'a killed process' }[fault];
+}
+
 export const isOk = ({ type }: RequestOutcome): boolean => type === 'ok';
 
 export function listStatements({ sent }: Observation, by: number): ObservedStatement[] {
   return sent.filter((one) => one.by === by);
+}
+
+export function nameStatement({
+  service,
+  template,
+}: Pick<ObservedStatement, 'service' | 'template'>): string {
+  return `${service} ${template}`;
 }

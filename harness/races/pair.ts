@@ -2,7 +2,9 @@
  * Tries one pair. Its serial orders run before and after its schedules. If they do not repeat, the schedules have been
  * compared with nothing, so the pair is tried again with more care.
  */
-import { type Case, type Findings, listOrders } from './findings.ts';
+import { getOrInsert } from '../base/collections.ts';
+import { type Case, type Findings, isHold, listOrders } from './findings.ts';
+import { runOtherOrders } from './jobs/orders.ts';
 import { findMaskedContest } from './judge/masked.ts';
 import type { Plan } from './sending.ts';
 import type { Care, Stage, Trial } from './stage.ts';
@@ -164,14 +166,37 @@ export async function runToPoint(
  * Work that came too late for its trial looks like a race, and so does a minute or a day that has ended since the
  * survey. So a trial that shows something new is made again, and so are its requests alone.
  */
-export async function judge(found: Case, { stage, habits, noise, findings }: PairContext): Promise<void> {
-  const { plan, care, trial, alone } = found;
+export async function judge(plain: Case, context: PairContext): Promise<void> {
+  const { stage, habits, noise, findings, tally } = context;
+  const { plan, care, trial, alone } = plain;
   if (trial.hold !== 'reached') return;
   const careful = { ...care, isCareful: true };
+  let found = await addOtherOrders(plain, context);
   if (findings.isNew(found))
     for (const run of new Set(alone))
       noise.compare([run, await stage.run(run.requests, { order: [0] }, careful)]);
-  const isDoubtful = habits.lags.size > 0 && findings.isNew(found);
-  const again = isDoubtful ? await stage.run(trial.requests, plan, careful) : trial;
-  findings.add(again.hold === 'reached' ? { ...found, trial: again } : found);
+  if (habits.lags.size > 0 && findings.isNew(found)) {
+    const again = await stage.run(trial.requests, plan, careful);
+    if (again.hold === 'reached') found = { ...found, trial: again };
+  }
+  if (isHold(plan) && found.trial.awaitsRedelivery && findings.isWrong(found))
+    tally.doubt(
+      trial.requests,
+      `A job of ${[...new Set(trial.requests)].join(' or ')} failed in a race, and its retry did not come in time. ` +
+        'Shorten its backoff, or raise --operation-timeout',
+    );
+  else findings.add(found);
+}
+
+/** By the first plain run. */
+const otherOrders = new WeakMap<Trial, Promise<Trial[]>>();
+
+async function addOtherOrders(found: Case, { stage, noise, findings }: PairContext): Promise<Case> {
+  const { plan, care, trial, orders, alone } = found;
+  if (!isHold(plan) || !trial.requests.some((name) => stage.jobs.find(name)) || !findings.isWrong(found))
+    return found;
+  const runs = getOrInsert(otherOrders, orders.at(0) ?? alone[0], () =>
+    runOtherOrders(found, care, stage, noise),
+  );
+  return { ...found, otherOrders: await runs };
 }

@@ -4,12 +4,13 @@
  * them writes (footprint.ts).
  */
 import type { Cue } from '../cluster/application.ts';
+import type { Attributed } from './attribution.ts';
 import { ANY } from './footprint.ts';
+import { Jobs } from './jobs/jobs.ts';
 import { matchStatements, reads as readsFrom } from './judge/bookkeeping.ts';
 import type { Noise } from './judge/noise.ts';
 import { listTables } from './judge/state.ts';
-import type { Observation, ObservedStatement } from './observation.ts';
-import type { Sent } from './traffic.ts';
+import type { Observation } from './observation.ts';
 
 /** Of a statement in a loop, the first two and the last are enough. */
 const LOOP_HEAD = 2;
@@ -21,11 +22,13 @@ export interface Point extends Omit<Cue, 'action'> {
   readonly isInside: boolean;
   /** A cache may spare the request a read, so such a point need not be reached. */
   readonly isRead: boolean;
+  /** Whether it lies in a job. */
+  readonly isLate: boolean;
 }
 
-/** A run with its statements as they were sent. `isLate`: after the response, or by a worker. */
+/** A run with its statements as they were sent. */
 export interface Traced extends Observation {
-  readonly sent: readonly (Sent & ObservedStatement & { readonly isLate: boolean })[];
+  readonly sent: readonly Attributed[];
 }
 
 /** Tables are written as `service table`. */
@@ -39,18 +42,20 @@ interface Step {
 
 export class Points {
   readonly #noise: Noise;
+  readonly #jobs: Jobs;
   #commonUpdates = new Set<string>();
 
-  constructor(noise: Noise) {
+  constructor(noise: Noise, jobs = new Jobs()) {
+    this.#jobs = jobs;
     this.#noise = noise;
   }
 
   /** @param orders the serial runs of a pair; the first one begins with the request `held` */
   listHolds(orders: readonly Traced[], held: number): Point[] {
-    const own = this.#listSteps(orders[0], held);
+    const own = this.#listRacing(orders[0], held);
     // A request with itself has one order, in which the repetition may be refused before it writes.
     const others = [
-      ...orders.flatMap((run) => this.#listSteps(run, 1 - held)),
+      ...orders.flatMap((run) => this.#listRacing(run, 1 - held)),
       ...(orders.length === 1 ? own : []),
     ];
     const touched = this.#listTouched(orders, own);
@@ -59,7 +64,7 @@ export class Points {
     const written = keep([...new Set(others.flatMap(({ writes }) => writes))]);
     const writesShared = ({ writes }: Step): boolean => overlap(keep(writes), [...read, ...written]);
     const first = own.findIndex((step) => writesShared(step) || overlap(step.reads, written));
-    const writing = own.filter(writesShared);
+    const writing = own.filter((step) => writesShared(step) && step.statement.role !== 'claim');
     // A hold before the first conflict is a serial order. But an earlier read of Redis may have been taken for a poll.
     const before = writing.filter((step) => step !== own[first] || step.statement.wire === 'redis');
     const single = writing.filter(isAutocommit);
@@ -91,7 +96,8 @@ export class Points {
     const seen = new Set<string>();
     const isChanged = ({ statement, reads }: Step, at: number): boolean => {
       const other = later[at];
-      if (statement.footprint.kind !== 'read' || !overlap(reads, tables)) return false;
+      if (statement.footprint.kind !== 'read' || statement.role === 'claim' || !overlap(reads, tables))
+        return false;
       if (other === undefined) return reads.filter((table) => !seen.has(table) && seen.add(table)).length > 0;
       if (at < lastWrite) return other.footprint.reply !== statement.footprint.reply;
       return other.outcome.split(':', 1)[0] !== statement.outcome.split(':', 1)[0];
@@ -113,12 +119,32 @@ export class Points {
     );
   }
 
-  /** A response cannot tell of work that comes after it. */
+  /** Each write and commit of the request and its jobs. A poll that fails is only sent again. */
   listBreaks(alone: Traced): Point[] {
+    const steps = this.#listUsual(alone);
     return toPoints(
-      this.#listSteps(alone, 0).filter(({ writes, statement }) => writes.length > 0 && !statement.isLate),
+      steps.filter(({ writes, statement }) => writes.length > 0 && statement.role !== 'claim'),
       false,
     );
+  }
+
+  /** The commits, the writes outside transactions, and the calls, of the request and its jobs. */
+  listEffects(alone: Traced): Point[] {
+    return toPoints(this.#listUsual(alone).filter(isEffect), false);
+  }
+
+  /** The first statement of each job. There is none if the worker has only read the job, so that another can too. */
+  listJobStarts(alone: Traced): Point[] {
+    const late = this.#listSteps(alone, 0).filter(
+      ({ statement, reads }) =>
+        statement.isLate && reads.length > 0 && !this.#jobs.isStray(alone.requests[0], statement),
+    );
+    const isTaken = ({ statement: { role, reading } }: Step): boolean =>
+      role === 'claim' && !reading.tables?.every(([action]) => action === 'read');
+    const starts = late.filter(
+      ({ statement }, at) => statement.role === 'work' && (at === 0 || isTaken(late[at - 1])),
+    );
+    return toPoints(starts, false);
   }
 
   /** The last statement for each service that comes before the point, and writes nothing. */
@@ -181,6 +207,25 @@ export class Points {
     return new Set(tables.filter((table) => !table.endsWith(` ${ANY}`) && !hasEffect(table)));
   }
 
+  /** How workers share a queue is tested with a single request (single.ts). */
+  #listRacing(run: Traced, by: number): Step[] {
+    const { queues } = this.#jobs;
+    const sent = run.sent.map((one) =>
+      queues.owns(one) && (one.isLate || this.#jobs.isStray(run.requests[one.by], one))
+        ? { ...one, footprint: { ...one.footprint, mayRead: [], mayWrite: [] } }
+        : one,
+    );
+    return this.#listSteps({ ...run, sent }, by);
+  }
+
+  /** A blocking command is at the server before its job is, so nothing can be timed by it. */
+  #listUsual(alone: Traced): Step[] {
+    return this.#listSteps(alone, 0).filter(
+      ({ statement }) =>
+        statement.poll?.isBlocking !== true && !this.#jobs.isStray(alone.requests[0], statement),
+    );
+  }
+
   #listSteps({ sent, changes }: Traced, by: number): Step[] {
     const { ignored } = this.#noise;
     const qualify = (service: string, tables: readonly string[]): string[] =>
@@ -189,13 +234,11 @@ export class Points {
       ...new Set(sent.flatMap(({ service, footprint }) => qualify(service, footprint.mayWrite))),
     ];
     // Cascades change tables that no statement names.
-    const unnamed = [...new Set(ignored.filter(changes).map(nameChanged))].filter(
-      (table) => !overlap([table], named),
-    );
+    const compared = ignored.filter(changes).filter((change) => !this.#jobs.queues.has(change));
+    const unnamed = [...new Set(compared.map(nameChanged))].filter((table) => !overlap([table], named));
     const counts = new Map<string, number>();
     const uncommitted = new Map<string, readonly string[]>();
-    // In a serial run, what a worker does belongs to the request whose turn it is.
-    const mine = sent.filter((one) => (one.by ?? one.turn) === by);
+    const mine = sent.filter((one) => one.by === by);
     return mine.map((statement) => {
       const { service, template, connection, continues, footprint } = statement;
       const own = qualify(service, footprint.mayWrite);
@@ -228,6 +271,12 @@ function isAutocommit({ statement: { backend, continues, footprint } }: Step): b
   return backend !== undefined && !continues && kind !== 'commit' && !hasFailed && !hasMissed;
 }
 
+/** Whether the statement makes a change permanent. What a transaction writes is lost with its connection. */
+function isEffect({ writes, statement: { continues, footprint } }: Step): boolean {
+  const { kind, hasFailed, hasMissed } = footprint;
+  return writes.length > 0 && !hasFailed && !hasMissed && (kind === 'commit' || !continues);
+}
+
 function decides({ statement: { footprint } }: Step): boolean {
   return footprint.isConditional || footprint.mayWrite.includes(ANY);
 }
@@ -246,9 +295,17 @@ function toPoints(steps: readonly Step[], isInside: boolean): Point[] {
     .map(
       ([
         {
-          statement: { service, template, footprint },
+          statement: { service, template, footprint, isLate, role },
           occurrence,
         },
-      ]) => ({ service, template, occurrence, isInside, isRead: footprint.kind === 'read' }),
+      ]) => ({
+        service,
+        template,
+        occurrence,
+        isInside,
+        isRead: footprint.kind === 'read',
+        isLate,
+        isClaim: role === 'claim',
+      }),
     );
 }

@@ -63,17 +63,18 @@ export class Racer {
     this.search = search;
     this.noise = new Noise(search.ignore);
     this.#bookkeeping = new Bookkeeping(this.noise);
-    this.#points = new Points(this.noise);
+    this.#points = new Points(this.noise, this.habits.jobs);
     this.findings = new Findings({ noise: this.noise, bookkeeping: this.#bookkeeping }, search.onFinding);
     this.deadlineMs = search.begunMs + search.settings.budgetMs;
   }
 
   async withStage<T>(cluster: Cluster, work: (stage: Stage) => Promise<T>): Promise<T> {
-    const { invariants, timeoutMs, signal, settings } = this.search;
+    const { invariants, timeoutMs, signal, settings, say } = this.search;
     const stage = await Stage.open(cluster, {
       invariants,
       timeoutMs,
       signal,
+      say,
       checkTime: () => this.checkTime(),
       habits: this.habits,
       noise: this.noise,
@@ -149,7 +150,8 @@ export class Racer {
     await this.confirm(repeat);
   }
 
-  noteLimits({ system, log, isInTests }: Stage): void {
+  async noteLimits(stage: Stage): Promise<void> {
+    const { system, log, isInTests } = stage;
     const { restarts, isPinned } = this.habits;
     const { part, only = [] } = this.search.settings;
     const { tally } = this;
@@ -178,5 +180,27 @@ export class Racer {
       tally.note(`No request changed ${formatList(unused)}, which the target ignores. Check the spelling.`);
     if (log.unlogged.length > 0)
       tally.note(`The data of ${formatList(log.unlogged)} was neither compared nor taken back.`);
+    await this.#noteWorkers(stage);
+  }
+
+  async #noteWorkers({ application, workers, jobs }: Stage): Promise<void> {
+    const { tally } = this;
+    const callers = await application.listCallers();
+    for (const worker of workers.filter((node) => !callers.includes(node)))
+      tally.doubt(
+        [],
+        `The worker ${worker} never connected to a service, so no job of it was tested. ` +
+          'Make it use the addresses that it is given, or remove it from the target',
+      );
+    const hasJobs = (node: string): boolean =>
+      jobs.workers.has(node) || jobs.polls.some(({ senders }) => senders.has(node));
+    const idle = workers.filter((node) => callers.includes(node) && !hasJobs(node));
+    if (idle.length > 0) tally.note(`Untested: ${formatList(idle)}, because no request led to a job there.`);
+    if (jobs.polls.some(({ senders }) => senders.size === 1))
+      tally.note(
+        'A queue has its workers in one process. Unless that runs jobs concurrently, no two of them were raced.',
+      );
+    const { names } = jobs.queues;
+    if (names.length > 0) tally.note(`Not compared, because it is a queue's own data: ${names.join(', ')}.`);
   }
 }

@@ -1,11 +1,10 @@
-/** Tries all that belongs to one starting state: each request alone, each pair, and each broken connection. */
-import type { Case } from './findings.ts';
+/** Tries all that belongs to one starting state: each request alone, each pair, and the faults. */
 import { matchStatements } from './judge/bookkeeping.ts';
 import { type ObservedStatement, isOk, listStatements } from './observation.ts';
-import { type PairContext, judge, runToPoint, tryPair } from './pair.ts';
-import type { Point } from './points.ts';
+import { type PairContext, tryPair } from './pair.ts';
 import type { Scene } from './requests.ts';
 import type { Selection } from './selection.ts';
+import { SingleSearch } from './single.ts';
 import type { Trial } from './stage.ts';
 import { type Survey, surveyRequests } from './survey.ts';
 
@@ -48,6 +47,10 @@ export class SceneSearch {
     for (const [name, obstacle] of obstacles) if (this.#isRequired(name)) tally.doubt([name], obstacle);
     for (const trial of alone.values()) this.#noteAlone(trial);
     points.learnCommonUpdates([...alone.values()]);
+    for (const single of this.#listSingles([...alone.keys()].filter((name) => this.#isRequired(name)))) {
+      await single.raceOwnJobs();
+      await afterStep();
+    }
     // Nearly all races begin with a read of what the other writes, and most are of a request with itself.
     const rank = (pair: readonly string[]): number => {
       const runs = pair.flatMap((name) => alone.get(name) ?? []);
@@ -63,10 +66,7 @@ export class SceneSearch {
     await this.#findWriter();
     for (const pair of sorted.filter((names) => names.some((name) => revived.includes(name))))
       await this.#tryPair(pair);
-    for (const name of breaks) {
-      await this.#tryBreaks(name);
-      await afterStep();
-    }
+    await this.#tryFaults(breaks);
   }
 
   #isRequired(name: string): boolean {
@@ -121,30 +121,35 @@ export class SceneSearch {
     else if (optional.some((at) => !this.#survey.alone.has(names[at]))) this.#context.tally.drop(names);
   }
 
-  async #tryBreaks(name: string): Promise<void> {
-    const { points, findings, tally } = this.#context;
-    const alone = this.#survey.alone.get(name);
-    if (alone?.outcomes[0].type === 'ok') {
-      const cases: Case[] = [];
-      for (const point of points.listBreaks(alone)) cases.push(await this.#break(alone, point));
-      tally.breaks += cases.filter(({ trial }) => trial.hold === 'reached').length;
-      for (const found of cases) {
-        const { plan, trial } = found;
-        // A write whose loss the request accepts may be bookkeeping. It shows that by still coming after a failure.
-        if (plan.point !== undefined && isOk(trial.outcomes[0]) && findings.isNew(found))
-          for (const point of points.listReadsBefore(alone, plan.point)) await this.#break(alone, point);
-        await judge(found, this.#context);
-      }
-    }
-    tally.finishBreaks();
+  #listSingles(names: readonly string[]): SingleSearch[] {
+    return names.flatMap((name) => {
+      const alone = this.#survey.alone.get(name);
+      return alone?.outcomes[0].type === 'ok' ? new SingleSearch(alone, this.#context) : [];
+    });
   }
 
-  async #break(alone: Trial, point: Point): Promise<Case> {
-    const { stage, bookkeeping } = this.#context;
-    const plan = { ...ALONE, point };
-    const trial = await runToPoint(alone.requests, plan, {}, stage);
-    if (trial.hold === 'reached') bookkeeping.learnFailure(trial, alone);
-    return { plan, care: {}, trial, orders: [], alone: [alone] };
+  /** Kills come last, because restarts are slow, and end the sessions that an instance keeps in memory. */
+  async #tryFaults(names: readonly string[]): Promise<void> {
+    const { stage, tally, afterStep } = this.#context;
+    // A fault may crash the process, which would be that of the tests.
+    const singles = stage.isInTests ? [] : this.#listSingles(names);
+    for (const single of singles) {
+      await single.breakConnections();
+      await single.loseReplies();
+      await afterStep();
+    }
+    // Further starting states of a recording need its sessions.
+    const mayKill = this.#scene.recorded === undefined || stage.system.entries.length > 1;
+    for (const single of singles)
+      for (const point of single.listKills()) {
+        if (mayKill) await single.kill(point);
+        else
+          tally.note(
+            'Untested: kills, because they could end the sessions of a recording. Use two instances.',
+          );
+        await afterStep();
+      }
+    tally.finishBreaks(names.length);
   }
 
   /** Gives each request that has never succeeded a restart, in case a cache refuses it. Returns those that it helps. */

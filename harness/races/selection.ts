@@ -11,7 +11,7 @@ import { namePair } from './tally.ts';
 export interface Selection {
   readonly scene: Scene;
   readonly pairs: Scene['pairs'];
-  /** The requests whose connections are broken. One state is enough for each. */
+  /** The requests that meet faults. One state is enough for each. */
   readonly breaks: readonly string[];
   /** Runs of single requests that have been made already. */
   readonly firstRuns?: readonly Trial[];
@@ -19,11 +19,12 @@ export interface Selection {
 
 export function selectTrials(scene: Scene, settings: RaceSettings): Selection {
   const names = scene.recorded === undefined ? Object.keys(scene.requests) : [scene.recorded];
+  // Tests get no faults, but the repro of a race with a request's own job names that request alone.
+  const hasSingles = settings.tests === undefined || settings.only !== undefined;
   return {
     scene,
     pairs: scene.pairs.filter((pair) => isSelected(pair, settings)),
-    // A broken connection may crash the process, which would be that of the tests.
-    breaks: names.filter((name) => settings.tests === undefined && isSelected([name], settings)),
+    breaks: hasSingles ? names.filter((name) => isSelected([name], settings)) : [],
   };
 }
 

@@ -1,6 +1,7 @@
 /**
  * Sends the requests of one trial by its plan. In a schedule, the first request runs up to its point and is held there.
- * The second runs until it ends or has to wait for the first. Then both go on freely.
+ * The second runs until it ends or has to wait for the first. Then both go on freely. A single request is held
+ * while its own jobs run, or meets a fault at its point.
  */
 import { sum } from '../base/collections.ts';
 import type { SystemAccess } from '../cluster/access.ts';
@@ -8,34 +9,42 @@ import type { Application } from '../cluster/application.ts';
 import type { IdRange } from '../external/databases/change.ts';
 import type { ChangeLog } from '../external/databases/change-log.ts';
 import type { RaceStatement } from '../history/external/races.ts';
-import { findFootprint } from './footprint.ts';
+import { type Attributed, attribute } from './attribution.ts';
+import type { Jobs } from './jobs/jobs.ts';
+import { type Unfinished, findUnfinished } from './jobs/redelivery.ts';
+import { JobWatch, type Phase, type WatchOptions } from './jobs/watch.ts';
+import type { Fault } from './observation.ts';
 import type { Point, Traced } from './points.ts';
 import type { RaceRequest } from './requests.ts';
-import { type Response, send } from './send.ts';
-import type { Sent, Traffic } from './traffic.ts';
+import { type Response, type Success, send } from './send.ts';
+import { type Sent, type Traffic, now } from './traffic.ts';
 
 /** Nothing shows a wait for a mutex, or for a pool. A request that only hashes slowly must not look like one. */
 const SILENCE = { ms: 2000, perUsualMs: 5 };
-/** A statement that is younger is not worth asking PostgreSQL about. */
+/** A statement that is younger is not worth asking the database about. */
 const BLOCKED_MS = 3;
 /** A request that has sent one statement this much more often than usual is retrying for a lock. */
 const SPINS = 3;
 /** Work that merely keeps coming has a pause in this time. */
 const STUCK_MS = 500;
+const EVENTS = { break: 'broken', lose: 'reply lost', kill: 'killed' } as const;
 
 export interface Plan {
   /** The positions of the requests, in the order in which they begin. */
   readonly order: readonly number[];
   /** The request at position 0 goes to this instance, and the other one to the next. Default: 0. */
   readonly instance?: number;
-  /** Where the first request is held, or where a single one loses its connection. */
+  /** Where the first request is held, or where a single one meets the fault. */
   readonly point?: Point;
+  readonly fault?: Fault;
+  /** Whether the jobs begin only after the responses of both requests. */
+  readonly defersJobs?: boolean;
   /** The ids that the sequences leave out, so that the run gets other ones than the run that it repeats. */
   readonly skips?: readonly IdRange[];
   /** Whether the hold counts even if the second request has to wait for the connection. */
   readonly mayQueue?: boolean;
-  /** For a hold: the serial runs of the pair. */
-  readonly usual?: readonly Pick<Sendings, 'sent' | 'tookMs'>[];
+  /** With a point: the serial runs of the requests. */
+  readonly usual?: readonly Pick<Sendings, 'sent' | 'tookMs' | 'successes'>[];
 }
 
 /**
@@ -49,16 +58,21 @@ export interface Sendings extends Pick<Traced, 'sent'> {
   /** The one that each request has gone to. */
   readonly instances: readonly string[];
   readonly responses: readonly Response[];
+  readonly successes: readonly Success[];
   readonly hold: Hold | undefined;
+  /** Present if a queue still has a job. */
+  readonly unfinished: Unfinished | undefined;
   /** Of the slowest request. */
   readonly tookMs: number;
   readonly isSettled: boolean;
-  /** Whether a statement, or a transaction that has written, is still open. */
+  /** Whether a statement, or a transaction that has written, is still open, or a worker has stopped. */
   readonly isStuck: boolean;
   /** The longest silence before a statement that came after a response. Absent if none came. */
   readonly lateGapMs: number | undefined;
   /** Whether the statements of a single request came from another instance than its own. */
   readonly isPinned: boolean;
+  /** Whether a process has exited in a job, and has been started again. */
+  readonly hasRebooted: boolean;
 }
 
 interface Site {
@@ -66,13 +80,15 @@ interface Site {
   readonly application: Application;
   readonly log: ChangeLog;
   readonly traffic: Traffic;
+  readonly jobs: Jobs;
+  /** Kills the instance, and starts it again. */
+  reboot(instance: string, onDown: () => Promise<void>): Promise<void>;
+  listDown(): Promise<string[]>;
 }
 
-interface SendingOptions {
-  readonly requests: readonly (readonly [string, RaceRequest])[];
+interface SendingOptions extends Omit<WatchOptions, 'isDisturbed'> {
+  readonly requests: readonly RaceRequest[];
   readonly timeoutMs: number;
-  /** The silence after which the work of a request is over. */
-  readonly quietMs: number;
   readonly settleLimitMs: number;
 }
 
@@ -81,12 +97,9 @@ interface Running {
   readonly begunMs: number;
   readonly response: Promise<Response>;
   endedMs?: number;
+  isOk?: boolean;
 }
 
-export const isBreak = ({ order, point }: Plan): boolean => point !== undefined && order.length === 1;
-
-/** The clock of the statements. */
-const now = (): number => performance.timeOrigin + performance.now();
 const identify = ({ service, id }: Sent): string => `${service} ${id}`;
 
 export class Sending {
@@ -96,71 +109,167 @@ export class Sending {
   /** By position. */
   readonly #running: Running[] = [];
   readonly #waited = new Set<string>();
+  readonly #watch: JobWatch;
+  #isSettled = true;
+  #hasRebooted = false;
 
   constructor(site: Site, plan: Plan, options: SendingOptions) {
     this.#site = site;
     this.#plan = plan;
     this.#options = options;
+    const isDisturbed = plan.point !== undefined;
+    this.#watch = new JobWatch(site.application, site.traffic, site.jobs, { ...options, isDisturbed });
   }
 
   async run(): Promise<Sendings> {
-    const { traffic, application } = this.#site;
-    const { order, point } = this.#plan;
-    const { quietMs, settleLimitMs } = this.#options;
+    const { traffic } = this.#site;
     await traffic.poll();
     traffic.clear();
+    await this.#watch.closeGate();
+    const { hold, unfinished } = await this.#perform().finally(() => this.#watch.openGate());
+    const responses = await Promise.all(this.#running.map(({ response }) => response));
+    const successes = responses.flatMap((one) => one.successes);
+    const tookMs = Math.max(...this.#running.map(({ begunMs, endedMs = begunMs }) => endedMs - begunMs));
+    const isSettled = this.#isSettled;
+    const isStuck = this.#watch.hasLostWorker || (!isSettled && !(await traffic.settle(0, STUCK_MS)));
+    const described = this.#describe();
+    const hasRebooted = this.#hasRebooted;
+    traffic.clear();
+    return { responses, successes, hold, unfinished, tookMs, isSettled, isStuck, hasRebooted, ...described };
+  }
+
+  async #perform(): Promise<Pick<Sendings, 'hold' | 'unfinished'>> {
+    const { application } = this.#site;
+    const { order, point, fault, defersJobs = false } = this.#plan;
     let hold: Hold | undefined;
-    const settled: boolean[] = [];
     if (point !== undefined) {
-      await application.steer({ ...point, action: isBreak(this.#plan) ? 'break' : 'hold' });
+      await application.steer({ ...point, action: fault === undefined || fault === 'kill' ? 'hold' : fault });
       hold = await this.#follow(point).finally(() => application.steer());
+      await this.#finish();
     }
-    const finish = async (): Promise<void> => {
-      await Promise.all(this.#running.flatMap(({ response }) => [response]));
-      settled.push(await traffic.settle(quietMs, settleLimitMs));
-    };
-    if (point !== undefined) await finish();
     for (const position of order.filter((one) => !(one in this.#running))) {
       this.#begin(position);
-      await finish();
+      await (defersJobs ? this.#awaitResponses() : this.#finish(position));
     }
-    const responses = await Promise.all(this.#running.map(({ response }) => response));
-    const tookMs = Math.max(...this.#running.map(({ begunMs, endedMs = begunMs }) => endedMs - begunMs));
-    const isSettled = !settled.includes(false);
-    const isStuck = !isSettled && !(await traffic.settle(0, STUCK_MS));
-    const described = this.#describe();
-    traffic.clear();
-    return { responses, hold, tookMs, isSettled, isStuck, ...described };
+    if (defersJobs) await this.#finish();
+    return { hold, unfinished: hold === 'reached' ? await this.#awaitRedelivery() : undefined };
   }
 
   #begin(position: number): Running {
     const { system, traffic } = this.#site;
-    const { requests, timeoutMs } = this.#options;
+    const { names, requests, timeoutMs } = this.#options;
+    const { point, fault } = this.#plan;
     const instance = system.entries[(position + (this.#plan.instance ?? 0)) % system.entries.length];
-    // The first request of a schedule also waits for the second one.
-    const access = system.access(instance, this.#plan.usual === undefined ? timeoutMs : 2 * timeoutMs);
+    // A request that is held also waits for the other one, and for jobs.
+    const isHeld = point !== undefined && fault === undefined;
+    const access = system.access(instance, isHeld ? 2 * timeoutMs + this.#watch.allowanceMs : timeoutMs);
     traffic.turn = position;
     const running: Running = {
       instance,
       begunMs: now(),
-      response: send(...requests[position], access).finally(() => (running.endedMs = now())),
+      response: send(names[position], requests[position], access).then((response) => {
+        Object.assign(running, { endedMs: now(), isOk: response.outcome.type === 'ok' });
+        return response;
+      }),
     };
     return (this.#running[position] = running);
+  }
+
+  /** Lets the jobs begin meanwhile, one after the other. */
+  async #until(condition: () => boolean | Promise<boolean>, findLimitMs: () => number): Promise<boolean> {
+    const begunMs = now();
+    const result = { holds: false };
+    await this.#site.traffic.until(async () => {
+      result.holds = await condition();
+      if (result.holds) return true;
+      const { turn } = this.#site.traffic;
+      const running = this.#options.names.find((_, at) => (turn ?? at) === at && this.#isRunning(at));
+      await this.#watch.admitNext(running);
+      return now() - begunMs >= findLimitMs();
+    }, Infinity);
+    return result.holds;
+  }
+
+  #isRunning(position: number): boolean {
+    return position in this.#running && this.#running[position].endedMs === undefined;
+  }
+
+  async #awaitResponses(): Promise<void> {
+    const hasAll = (): boolean => !this.#plan.order.some((position) => this.#isRunning(position));
+    if (this.#watch.isGated) await this.#until(hasAll, () => Infinity);
+    await Promise.all(this.#running.flatMap(({ response }) => [response]));
+  }
+
+  /** Waits for the request at this position, or for all that have begun, and for their jobs. */
+  async #finish(turn?: number): Promise<void> {
+    const { quietMs, settleLimitMs } = this.#options;
+    await this.#awaitResponses();
+    const phase = { names: this.#listAccepted(turn), turn, sinceMs: now() };
+    const isOver = async (): Promise<boolean> => {
+      if (await this.#rebootCrashed()) phase.sinceMs = now();
+      return this.#watch.isOver(phase);
+    };
+    if (!(await this.#until(isOver, () => quietMs + settleLimitMs + this.#watch.allowanceMs)))
+      this.#isSettled = false;
+  }
+
+  #listAccepted(turn?: number): string[] {
+    return this.#options.names.filter((_, at) => (turn ?? at) === at && this.#running.at(at)?.isOk === true);
+  }
+
+  /** The gate opens, because a start may wait for its first poll. */
+  #reboot(instance: string): Promise<void> {
+    return this.#site.reboot(instance, () => this.#watch.openGate());
+  }
+
+  /** Any deployment would start a worker again that a fault has made exit. */
+  async #rebootCrashed(): Promise<boolean> {
+    const { point, fault } = this.#plan;
+    if (fault === undefined || point?.isLate !== true || this.#hasRebooted) return false;
+    const down = await this.#site.listDown();
+    for (const instance of down) await this.#reboot(instance);
+    return (this.#hasRebooted = down.length > 0);
+  }
+
+  /** Returns the job that has not ended in time. Each kind of wait is in vain only once, unless the trial is careful. */
+  async #awaitRedelivery(): Promise<Unfinished | undefined> {
+    const { traffic, jobs } = this.#site;
+    const { names, timeoutMs, isCareful } = this.#options;
+    const { fault, usual = [] } = this.#plan;
+    const runs = usual.map(({ sent }) => sent);
+    const find = (): Unfinished | undefined => findUnfinished(traffic.statements, runs, names, jobs);
+    const unfinished = find();
+    // Without a fault, an acknowledgement may only be missing because there were fewer jobs.
+    if (unfinished === undefined || (fault === undefined && !unfinished.hasFailed)) return undefined;
+    const kind = `${fault} ${unfinished.hasFailed} ${unfinished.ack}`;
+    if (jobs.overdue.has(kind) && !isCareful) return unfinished;
+    if (
+      !(await this.#until(
+        () => find() === undefined,
+        () => timeoutMs,
+      ))
+    )
+      jobs.overdue.add(kind);
+    await this.#finish();
+    return find();
   }
 
   /** Ends when the point has played its part. */
   async #follow({ service, isInside }: Point): Promise<Hold> {
     const { traffic, application, log } = this.#site;
-    const [first] = this.#plan.order;
-    this.#begin(first);
+    const { order, fault } = this.#plan;
     const { timeoutMs, settleLimitMs } = this.#options;
-    await traffic.until(
-      () => traffic.cued !== undefined || this.#isOver(first),
-      2 * timeoutMs + settleLimitMs,
+    this.#begin(order[0]);
+    const isReached = (): boolean => traffic.cued !== undefined && !(fault === 'lose' && traffic.cued.isOpen);
+    await this.#until(
+      () => isReached() || this.#isOver(order[0]),
+      () => 2 * timeoutMs + settleLimitMs + this.#watch.allowanceMs,
     );
     const { cued } = traffic;
-    if (cued === undefined) return 'missed';
-    if (isBreak(this.#plan)) return 'reached';
+    if (cued === undefined || (fault === 'lose' && cued.fault === '')) return 'missed';
+    if (fault === 'kill') await this.#reboot(cued.from);
+    if (fault !== undefined) return 'reached';
+    if (order.length === 1) return this.#runJobs();
     if (!isInside) return this.#runSecond();
     const sql = log.sql.get(service);
     const { backend } = cued;
@@ -176,6 +285,20 @@ export class Sending {
     }
   }
 
+  /** Lets the other workers run while a single request, or one of its jobs, is held. */
+  async #runJobs(): Promise<Hold> {
+    const { traffic } = this.#site;
+    const { names, timeoutMs } = this.#options;
+    traffic.turn = 1;
+    const phase = this.#describePhase(this.#plan.point?.isLate === true ? [] : names, 1, now());
+    await this.#until(
+      async () => this.#watch.isOver(phase) || this.#waits(1),
+      () => timeoutMs + this.#watch.allowanceMs,
+    );
+    traffic.turn = 0;
+    return 'reached';
+  }
+
   async #runSecond(): Promise<Hold> {
     const { traffic } = this.#site;
     const [first, position] = this.#plan.order;
@@ -186,10 +309,11 @@ export class Sending {
     const isQueued = (): boolean => isShared && traffic.hasQueue && second.endedMs === undefined;
     const usualMs = Math.max(0, ...(this.#plan.usual ?? []).map(({ tookMs }) => tookMs));
     const isSilent = (): boolean =>
+      second.endedMs === undefined &&
       traffic.isQuiet(SILENCE.ms + SILENCE.perUsualMs * usualMs, begunMs, position);
-    await traffic.until(
+    await this.#until(
       async () => this.#isOver(position) || isQueued() || isSilent() || this.#waits(position),
-      timeoutMs,
+      () => timeoutMs + this.#watch.allowanceMs,
     );
     traffic.turn = second.endedMs === undefined ? undefined : first;
     // A pool of one queues inside the instance. Only a transaction gives the first request a right to its connection.
@@ -202,10 +326,14 @@ export class Sending {
   #isOver(position: number): boolean {
     const { endedMs } = this.#running[position];
     if (endedMs === undefined) return false;
-    return this.#site.traffic.isQuiet(this.#options.quietMs, endedMs - performance.timeOrigin, position);
+    return this.#watch.isOver(this.#describePhase(this.#listAccepted(position), position, endedMs));
   }
 
-  /** Whether the request waits for a lock, in PostgreSQL or by trying again and again. */
+  #describePhase(names: readonly string[], turn: number, sinceMs: number): Phase {
+    return { names, turn, sinceMs, busy: this.#site.traffic.cued?.from };
+  }
+
+  /** Whether the request waits for a lock, in the database or by trying again and again. */
   async #waits(position: number): Promise<boolean> {
     const { traffic, log } = this.#site;
     const own = traffic.statements.filter(({ turn }) => turn === position);
@@ -214,7 +342,10 @@ export class Sending {
       sum(all.map(({ template }) => Number(template === last?.template)));
     const usual = Math.max(...(this.#plan.usual ?? []).map(({ sent }) => count(sent)));
     if (count(own) >= usual + SPINS) return true;
-    for (const statement of own.filter(({ isOpen, atMs }) => isOpen && now() - atMs > BLOCKED_MS)) {
+    const open = traffic.all.filter((one) => one.turn === position && one.isOpen && one.isGated !== true);
+    for (const statement of open.filter(({ atMs }) => now() - atMs > BLOCKED_MS)) {
+      // A poll that waits keeps only the job from running.
+      if (statement.role === 'routine' && this.#isRunning(position)) continue;
       const { service, backend } = statement;
       if (backend === undefined || (await log.sql.get(service)?.isBlocked([backend])) !== true) continue;
       this.#waited.add(identify(statement));
@@ -223,58 +354,44 @@ export class Sending {
     return false;
   }
 
-  /** Gives each statement to its request: by its instance if those differ, and otherwise by turn and connection. */
   #describe(): Pick<Sendings, 'sent' | 'statements' | 'instances' | 'lateGapMs' | 'isPinned'> {
-    const { traffic, system, log } = this.#site;
-    const all = traffic.statements.sort((a, b) => a.atMs - b.atMs);
-    const instances = this.#running.map(({ instance }) => instance);
-    const isEachSeen = instances.every((instance) => all.some(({ from }) => from === instance));
-    const goesByInstance = isEachSeen && new Set(instances).size === 2;
-    const owners = new Map<string, number>();
-    let previousMs = 0;
-    let lateGapMs: number | undefined;
-    const sent = all.map((statement) => {
-      const { from, service, connection, continues, turn, atMs } = statement;
-      const owner = owners.get(`${service} ${connection}`);
-      const mayOverlap = continues && this.#plan.point !== undefined;
-      const guessed = (mayOverlap ? (owner ?? turn) : (turn ?? owner)) ?? this.#plan.order[0];
-      const position = goesByInstance && instances.includes(from) ? instances.indexOf(from) : guessed;
-      owners.set(`${service} ${connection}`, position);
-      const isOfWorker = !system.entries.includes(from);
-      const { endedMs = Infinity } = this.#running[position];
-      const isLate = isOfWorker || atMs > endedMs;
-      if (isLate) lateGapMs = Math.max(lateGapMs ?? 0, atMs - Math.max(previousMs, endedMs));
-      previousMs = atMs;
-      const footprint = findFootprint(statement, log.sql.get(service)?.schema);
-      return { ...statement, by: isOfWorker ? undefined : position, isLate, footprint };
-    });
+    const { traffic, system, jobs } = this.#site;
+    const { order, point, defersJobs } = this.#plan;
+    const parties = this.#running.map((one, at) => ({
+      ...one,
+      usual: jobs.listUsual(this.#options.names[at]),
+    }));
+    const isSerial = point === undefined && defersJobs !== true;
+    const sent = attribute(traffic.statements, { parties, order, entries: system.entries, isSerial });
     const statements = sent.map((statement): RaceStatement => {
-      const {
-        by,
-        from: instance,
-        service,
-        text,
-        outcome,
-        reading: { kind },
-      } = statement;
+      const { by, from: instance, service, text, outcome, reading, isLate } = statement;
       const event = this.#findEvent(statement);
-      return {
-        ...(by !== undefined && { by }),
-        instance,
-        service,
-        text,
-        kind,
-        outcome,
-        ...(event && { event }),
-      };
+      const marks = { ...(event && { event }), ...(isLate && { isJob: true }) };
+      return { by, instance, service, text, kind: reading.kind, outcome, ...marks };
     });
-    const isPinned = instances.length === 1 && !isEachSeen && sent.some(({ isLate }) => !isLate);
-    return { sent, statements, instances, lateGapMs, isPinned };
+    const instances = parties.map(({ instance }) => instance);
+    const own = sent.filter(({ isLate }) => !isLate);
+    const isPinned =
+      instances.length === 1 && own.length > 0 && !own.some(({ from }) => from === instances[0]);
+    return { sent, statements, instances, lateGapMs: this.#measureLateGap(sent), isPinned };
+  }
+
+  /** The wait for a poll does not count, and neither does that for a queue's own statement. */
+  #measureLateGap(sent: readonly Attributed[]): number | undefined {
+    const claims = new Set(sent.flatMap(({ role, transaction }) => (role === 'claim' ? transaction : [])));
+    const gaps = sent.flatMap((one, at) => {
+      if (!one.isLate) return [];
+      if (claims.has(one.transaction) || this.#site.jobs.queues.owns(one)) return 0;
+      const { endedMs = Infinity } = this.#running[one.by];
+      return one.atMs - Math.max(at === 0 ? 0 : sent[at - 1].atMs, endedMs);
+    });
+    return gaps.length === 0 ? undefined : gaps.reduce((a, b) => Math.max(a, b), 0);
   }
 
   #findEvent(statement: Sent): RaceStatement['event'] {
+    const { fault, point } = this.#plan;
     if (!statement.isCued) return this.#waited.has(identify(statement)) ? 'waited' : undefined;
-    if (isBreak(this.#plan)) return 'broken';
-    return this.#plan.point?.isInside === true ? 'held inside' : 'held';
+    if (fault !== undefined) return EVENTS[fault];
+    return point?.isInside === true ? 'held inside' : 'held';
   }
 }

@@ -14,15 +14,15 @@ import type { DataInvariant } from '../external/invariants/invariant.ts';
 import type { RequestOutcome } from '../history/external/races.ts';
 import type { Reading } from '../history/external/statement.ts';
 import { Invariants, type Violation } from './invariants.ts';
+import { PATIENT_MS, POLL_INTERVAL_MAX_MS, learnRoutine, listSleepers, wakesSoon } from './jobs/idle.ts';
+import { Jobs } from './jobs/jobs.ts';
 import type { Noise } from './judge/noise.ts';
 import type { Traced } from './points.ts';
 import type { Scene } from './requests.ts';
 import type { Redirect, Response, Success } from './send.ts';
-import { Traffic } from './traffic.ts';
-import { type Plan, Sending, type Sendings, isBreak } from './sending.ts';
+import { type Seen, Traffic, now } from './traffic.ts';
+import { type Plan, Sending, type Sendings } from './sending.ts';
 
-/** Work that begins later than this after a response, or after the work before it, goes unnoticed. */
-export const PATIENT_MS = 1500;
 /** Longer than a second, so that times in whole seconds differ. */
 export const GAP_MS = 1100;
 /** How long work may go on after a response. */
@@ -41,12 +41,11 @@ const CAUSES_IN_TESTS = 'The usual causes are a cache, a rate limit, and a mock 
 
 /** What the search has learned about the application. It holds for all its starts. */
 export class Habits {
-  /** See `Traffic.learnRoutine`. */
-  readonly routine = new Set<string>();
-  /** The longest pause in the routine. A worker may take that long to notice a job. */
-  routineGapMs = 0;
+  readonly jobs = new Jobs();
   /** Whether anything has been seen to happen outside a request. */
   hasBackground = false;
+  /** Whether a survey has had the application watched for slow workers. */
+  hasWatchedAgain = false;
   /** Whether work other than the routine keeps coming after a start. */
   hasScheduler = false;
   /** For each request that goes on after its response: the silence after which it is done. */
@@ -71,6 +70,7 @@ export interface StageOptions {
   readonly isInTests?: boolean;
   /** Called before each trial. Throws to end the search. */
   readonly checkTime: () => void;
+  readonly say?: (line: string, kind: 'routine') => void;
 }
 
 /** More care than `Habits` ask for. */
@@ -82,10 +82,17 @@ export interface Care {
 }
 
 export interface Trial
-  extends Traced, Pick<Sendings, 'hold' | 'tookMs' | 'isSettled' | 'statements' | 'instances'> {
+  extends
+    Traced,
+    Pick<
+      Sendings,
+      'hold' | 'tookMs' | 'isSettled' | 'statements' | 'instances' | 'successes' | 'unfinished'
+    > {
   /** One for each request. */
   readonly redirects: readonly (Redirect | undefined)[];
   readonly source: Scene['source'];
+  /** Whether a queue may deliver its unfinished job again, later than the trial has waited. */
+  readonly awaitsRedelivery: boolean;
   readonly hasCrashed: boolean;
   readonly hasTimedOut: boolean;
   readonly violations: readonly Violation[];
@@ -97,6 +104,7 @@ export class Stage {
   readonly application: Application;
   readonly log: ChangeLog;
   readonly traffic: Traffic;
+  readonly jobs: Jobs;
   readonly #options: StageOptions;
   readonly #invariants: Invariants;
   /** When the tracing of statements began. */
@@ -119,7 +127,8 @@ export class Stage {
     this.application = system.application;
     this.log = log;
     this.#openedMs = openedMs;
-    this.traffic = new Traffic(system.application, wires, options.habits.routine);
+    this.jobs = options.habits.jobs;
+    this.traffic = new Traffic(system.application, wires, log, this.jobs);
     this.#options = options;
     this.#invariants = new Invariants(options.invariants, databases);
   }
@@ -156,17 +165,35 @@ export class Stage {
     await this.traffic.until(() => this.#options.signal.aborted, this.#openedMs + GAP_MS - performance.now());
   }
 
-  /** Watches the application while no request runs, to tell its routine from the work of requests. */
-  async watchIdle(): Promise<void> {
-    const { habits, noise } = this.#options;
+  /** The nodes that only run jobs. */
+  get workers(): string[] {
+    return this.application.instances.filter((node) => !this.system.entries.includes(node));
+  }
+
+  /**
+   * Watches the application while no request runs, to tell its routine from the work of requests.
+   *
+   * @param suspects nodes that may poll, although nothing has shown it yet
+   */
+  async watchIdle(suspects: readonly string[] = []): Promise<void> {
+    const { habits, noise, signal } = this.#options;
+    const { traffic, application } = this;
+    const begunMs = now();
     await this.letStateAge();
-    if (this.traffic.statements.length === 0) return;
-    habits.hasBackground = true;
-    if (await this.traffic.settle(PATIENT_MS, PATIENT_MS)) return;
-    await this.staysSilent(2 * PATIENT_MS);
-    const times = this.traffic.statements.map(({ atMs }) => atMs).sort((a, b) => a - b);
-    habits.routineGapMs = Math.max(0, ...times.slice(1).map((atMs, at) => atMs - times[at]));
-    this.traffic.learnRoutine();
+    const callers = await application.listCallers();
+    const isFirst = this.jobs.routine.polls.every(({ isBlocking }) => isBlocking);
+    const declared = [...this.workers.filter((node) => isFirst && callers.includes(node)), ...suspects];
+    const names = isFirst ? await application.listEarlyPolls() : [];
+    const isExpected = declared.length + names.length > 0 || traffic.all.some(wakesSoon);
+    habits.hasBackground ||= isExpected || traffic.statements.length + this.jobs.routine.polls.length > 0;
+    if (!isExpected && traffic.statements.length === 0) return;
+    const isSilent = !isExpected && (await traffic.settle(PATIENT_MS, PATIENT_MS));
+    const senders = [...declared, ...listSleepers(traffic.statements)];
+    if (isSilent && senders.length === 0) return;
+    this.#options.say?.('watching how often the workers poll', 'routine');
+    // A single query is a weak sign of a worker.
+    const withinMs = isExpected ? POLL_INTERVAL_MAX_MS : POLL_INTERVAL_MAX_MS / 3;
+    await learnRoutine(traffic, this.jobs.routine, { senders, names, withinMs, begunMs, signal });
     let since = await this.log.mark();
     if (!(await this.staysSilent(PATIENT_MS))) {
       habits.hasScheduler = true;
@@ -180,8 +207,22 @@ export class Stage {
   /** Waits for the work that follows a start of the application. */
   async awaitCalm(): Promise<void> {
     const { hasBackground, hasScheduler } = this.#options.habits;
+    await this.#awaitPolls(this.application.instances);
     if (hasScheduler) await this.settle(SCHEDULER.quietMs, SCHEDULER.limitMs);
     else await this.settle(hasBackground ? PATIENT_MS : START_QUIET_MS);
+  }
+
+  /** A worker has no port that would show when it is ready. */
+  async #awaitPolls(nodes: readonly string[]): Promise<void> {
+    const { traffic, jobs } = this;
+    const sinceMs = now();
+    const isReady = (node: string): boolean => {
+      const polls = jobs.polls.filter(({ senders }) => senders.has(node));
+      const isPolling = ({ from, poll, isOpen, atMs }: Seen): boolean =>
+        from === node && poll !== undefined && polls.includes(poll) && (isOpen || atMs > sinceMs);
+      return polls.length === 0 || traffic.all.some(isPolling);
+    };
+    await traffic.until(() => this.#options.signal.aborted || nodes.every(isReady), 2 * POLL_INTERVAL_MAX_MS);
   }
 
   /** Waits, and returns whether nothing but the routine has come meanwhile. */
@@ -217,20 +258,39 @@ export class Stage {
   async restart(): Promise<void> {
     if (this.#isFresh) return;
     const { cluster, log } = this;
-    const { signal } = this.#options;
     const { instances } = this.application;
     const { start } = this.#currentScene;
     await settleAll(instances.map((instance) => cluster.kill(instance)));
     if (this.isInTests && this.traffic.hasUncommitted)
       await this.application.resetConnections(this.system.entries[0]);
     await log.undo(start);
-    await settleAll(instances.map((instance) => cluster.restart(instance)));
-    const trouble = await cluster.awaitReady?.(signal);
-    signal.throwIfAborted();
-    if (trouble !== undefined) throw new HarnessError(`the application did not start again: ${trouble}`);
+    await this.#start(instances);
     await this.awaitCalm();
     await log.undo(start);
     this.#isFresh = true;
+  }
+
+  /** Kills an instance in the middle of a trial, and starts it again on the data that it has left. */
+  async reboot(instance: string, onDown: () => Promise<void>): Promise<void> {
+    await this.cluster.kill(instance);
+    await this.application.drop(instance);
+    await onDown();
+    await this.#start([instance]);
+    await this.#awaitPolls([instance]);
+  }
+
+  async listDown(): Promise<string[]> {
+    const { instances } = this.application;
+    const states = await Promise.all(instances.map((one) => this.cluster.state(one)));
+    return instances.filter((_, at) => states[at] === 'down');
+  }
+
+  async #start(instances: readonly string[]): Promise<void> {
+    const { signal } = this.#options;
+    await settleAll(instances.map((instance) => this.cluster.restart(instance)));
+    const trouble = await this.cluster.awaitReady?.(signal);
+    signal.throwIfAborted();
+    if (trouble !== undefined) throw new HarnessError(`the application did not start again: ${trouble}`);
   }
 
   /** Runs a trial, and repeats it if some of its work came only after its data was read. */
@@ -239,7 +299,11 @@ export class Stage {
     for (let tries = 1; ; tries++) {
       const trial = await this.#runOnce(names, plan, care);
       await this.traffic.poll();
-      if (this.traffic.statements.length === 0) return trial;
+      const isChore = (one: Seen): boolean => one.role === 'work' && this.jobs.queues.owns(one);
+      if (this.traffic.statements.every(isChore)) {
+        if (names.length === 1 && plan.point === undefined) this.jobs.learn(trial, this.#options.noise);
+        return trial;
+      }
       for (const name of names) lags.set(name, Math.min(PATIENT_MS, LAG_MIN_MS + 2 * (lags.get(name) ?? 0)));
       await this.settle(this.#findLag(names));
       await this.undo();
@@ -254,35 +318,43 @@ export class Stage {
     if (care.restarts === true || names.some((name) => habits.restarts.has(name))) await this.restart();
     this.#isFresh = false;
     const lagMs = this.#findLag(names);
-    const isPatient = care.isPatient === true || (care.isCareful === true && lagMs > 0);
+    const { isPatient = false, isCareful = false } = care;
+    // Where a worker takes the job, its polls tell more than silence does.
+    const isTimed = (name: string): boolean => habits.lags.has(name) && !this.jobs.find(name)?.polls.length;
+    const waits = isPatient || (isCareful && (plan.fault === 'kill' || names.some(isTimed)));
     const sending = new Sending(this, plan, {
-      requests: names.map((name) => [name, requests[name]]),
+      names,
+      requests: names.map((name) => requests[name]),
+      lagMs,
+      isPatient,
+      isCareful,
       timeoutMs,
-      quietMs: Math.max(lagMs, isPatient ? PATIENT_MS : 0),
+      quietMs: Math.max(lagMs, waits ? PATIENT_MS : 0),
       settleLimitMs: SETTLE_LIMIT_MS,
     });
     await this.log.skipIds(plan.skips ?? []);
     const begunMs = Date.now();
-    const { responses, lateGapMs, isPinned, isStuck, ...performed } = await sending.run();
+    const { responses, lateGapMs, isPinned, isStuck, hasRebooted, ...performed } = await sending.run();
     const span = [begunMs, Date.now()] as const;
     const wrong = responses.findIndex(({ bug }) => bug !== undefined);
     if (wrong >= 0 && names.length === 1 && plan.point === undefined)
       throw new UsageError(`the request "${names[wrong]}": ${describeThrown(responses[wrong].bug)}`);
     habits.isPinned ||= isPinned;
-    if (lateGapMs !== undefined && plan.point === undefined) this.#learnLag(names, lateGapMs);
+    if (lateGapMs !== undefined && plan.point === undefined) this.#learnLag(names, lateGapMs, performed.sent);
 
     const isLost = responses.some((response) => response.isLost);
-    const hasCrashed = (isLost || isBreak(plan)) && (await this.#hasCrashed(isLost));
+    const hasCrashed = (isLost || plan.fault !== undefined) && (await this.#hasCrashed(isLost));
     const hasTimedOut = isLost && performed.tookMs >= TIMEOUT_SHARE * timeoutMs;
     const changes = await this.log.read(start);
     const ids = this.log.listIds(start);
-    const violated = await this.#invariants.check([
-      ...this.#successes,
-      ...responses.flatMap((one) => one.successes),
-    ]);
-    const violations = violated.filter(
-      (one) => !this.#violatedAtStart.some(({ invariant }) => invariant === one.invariant),
-    );
+    const { unfinished } = performed;
+    const awaitsRedelivery =
+      unfinished !== undefined &&
+      this.jobs.queues.hasDeadline(
+        changes,
+        unfinished.hasFailed && plan.fault !== 'kill' ? span[1] - GAP_MS : 0,
+      );
+    const violations = await this.#findViolations(plan, responses, awaitsRedelivery);
     // A request that is still at work would spoil the next trial, and its locks would block the undo.
     if (hasCrashed || isStuck || hasTimedOut) await this.restart();
     else await this.log.undo(start);
@@ -296,16 +368,36 @@ export class Stage {
       ids,
       span,
       violations,
-      hasCrashed,
+      awaitsRedelivery,
+      hasCrashed: hasCrashed || hasRebooted,
       hasTimedOut,
       ...performed,
     };
   }
 
+  /** After a lost reply or a kill, a request that has failed may still have done its work. */
+  async #findViolations(
+    { fault, usual = [] }: Plan,
+    responses: readonly Response[],
+    awaitsRedelivery: boolean,
+  ): Promise<Violation[]> {
+    const check = (runs: readonly Pick<Response, 'successes'>[]): Promise<Violation[]> =>
+      this.#invariants.check(
+        [...this.#successes, ...runs.flatMap((one) => one.successes)],
+        !awaitsRedelivery,
+      );
+    const isAmong = (all: readonly Violation[], one: Violation): boolean =>
+      all.some(({ invariant }) => invariant === one.invariant);
+    const violations = (await check(responses)).filter((one) => !isAmong(this.#violatedAtStart, one));
+    const isIndefinite = (fault === 'lose' || fault === 'kill') && responses[0].outcome.type !== 'ok';
+    if (violations.length === 0 || !isIndefinite) return violations;
+    const otherwise = await check(usual);
+    return violations.filter((one) => isAmong(otherwise, one));
+  }
+
   /** @param isLikely whether to wait a moment, because the sockets of a process close before its exit is noticed */
   async #hasCrashed(isLikely: boolean): Promise<boolean> {
-    const isAnyDown = async (): Promise<boolean> =>
-      (await Promise.all(this.application.instances.map((one) => this.cluster.state(one)))).includes('down');
+    const isAnyDown = async (): Promise<boolean> => (await this.listDown()).length > 0;
     return this.traffic.until(isAnyDown, isLikely ? 4 * LAG_MIN_MS : 0);
   }
 
@@ -314,8 +406,12 @@ export class Stage {
   }
 
   /** In a pair, the late work is that of a request that is known for it, if there is one. */
-  #learnLag(names: readonly string[], gapMs: number): void {
-    const { lags, routineGapMs } = this.#options.habits;
+  #learnLag(names: readonly string[], gapMs: number, sent: readonly Seen[]): void {
+    const { lags } = this.#options.habits;
+    // A poll whose reply looks the same with and without a job does not show as a claim.
+    const polls = sent.some(({ role }) => role === 'claim') ? [] : this.jobs.routine.polls;
+    const intervals = polls.flatMap(({ isBlocking, intervalMs }) => (isBlocking ? [] : intervalMs));
+    const routineGapMs = intervals.length === 0 ? 0 : Math.min(...intervals);
     const lagMs = Math.min(2 * PATIENT_MS, LAG_MIN_MS + 2 * Math.max(gapMs, routineGapMs));
     const known = names.filter((name) => lags.has(name));
     for (const name of known.length > 0 ? known : names) lags.set(name, Math.max(lagMs, lags.get(name) ?? 0));

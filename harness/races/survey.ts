@@ -6,6 +6,7 @@
  * A quick survey is enough for most applications. If anything in it looks wrong, a patient one follows, which waits for
  * background work. A request that still does not repeat gets instances that have just started for each of its trials.
  */
+import { listSleepers } from './jobs/idle.ts';
 import type { Knowledge } from './judge/comparison.ts';
 import type { Noise } from './judge/noise.ts';
 import type { Points } from './points.ts';
@@ -60,7 +61,8 @@ export async function surveyRequests(
   });
   const mayWorkLate = !wasSilent || (await hasStrayWrites(runs, stage, points));
   const hasWaited = wasPatient && unwatched.length === names.length && firstRuns === undefined;
-  if (!hasWaited && (mayWorkLate || differences.length > 0)) {
+  const hasNewPolls = await lookForPolls(runs.flat(), first.sleepers, context);
+  if (hasNewPolls || (!hasWaited && (mayWorkLate || differences.length > 0))) {
     say(
       `${differences.at(0) ?? 'the application may work in the background'}; trying again slowly`,
       'routine',
@@ -87,6 +89,24 @@ export async function surveyRequests(
   return survey;
 }
 
+/**
+ * A worker inside an instance may have slept through the first watch. It shows by a query that comes unasked, or by an
+ * invariant that waits for it. Returns whether there are new polls.
+ */
+async function lookForPolls(
+  runs: readonly Trial[],
+  sleepers: readonly string[],
+  { stage, habits }: SurveyContext,
+): Promise<boolean> {
+  const isAwaited = runs.some(({ violations }) => violations.some(({ isEventual }) => isEventual));
+  if (habits.hasWatchedAgain || (!isAwaited && sleepers.length === 0)) return false;
+  habits.hasWatchedAgain = true;
+  const { length } = stage.jobs.routine.polls;
+  await stage.watchIdle(isAwaited ? stage.system.entries : sleepers);
+  await stage.undo();
+  return stage.jobs.routine.polls.length > length;
+}
+
 function learnRedirect(found: Trial, runs: readonly Trial[], { habits, bookkeeping }: SurveyContext): void {
   const successes = [found, ...runs].filter(({ outcomes }) => outcomes[0].type === 'ok');
   const routes = new Set(successes.map(({ redirects }) => redirects[0]?.route ?? ''));
@@ -105,7 +125,7 @@ async function runPasses(
   slow: readonly string[],
   pauses: boolean,
   stage: Stage,
-): Promise<{ runs: Trial[][]; wasSilent: boolean }> {
+): Promise<{ runs: Trial[][]; wasSilent: boolean; sleepers: string[] }> {
   const runs = names.map((): Trial[] => []);
   const positions = [...names.keys()];
   for (const at of positions)
@@ -115,9 +135,10 @@ async function runPasses(
     runs[at].push(await stage.run([names[at]], { order: [0], instance: 1, skips: runs[at][0].ids }));
   const pauseMs = Math.max(PAUSE_MIN_MS, GAP_MS - (performance.now() - firstEndedMs));
   const wasSilent = !pauses || (await stage.staysSilent(pauseMs));
+  const sleepers = listSleepers(stage.traffic.statements);
   if (!wasSilent) await stage.undo();
   for (const at of positions) runs[at].push(await stage.run([names[at]], { order: [0] }));
-  return { runs, wasSilent };
+  return { runs, wasSilent, sleepers };
 }
 
 /** For requests whose late work is known. A third run is only needed to explain a difference. */
@@ -132,7 +153,7 @@ async function repeatRuns(
     own.push(await stage.run(requests, { order: [0], skips: ids }));
     if (noise.compare(own) !== undefined) own.push(await stage.run(requests, { order: [0] }));
   }
-  return { runs, wasSilent: true };
+  return { runs, wasSilent: true, sleepers: [] };
 }
 
 /** Returns a run that repeats, or else why the request cannot be tested. */
@@ -203,7 +224,7 @@ export async function repeat(
  */
 async function hasStrayWrites(runs: readonly Trial[][], stage: Stage, points: Points): Promise<boolean> {
   const listWrites = (run: Trial): string[] =>
-    points.listBreaks(run).map(({ template }) => template.replace(/^EVALSHA/, 'EVAL'));
+    points.listBreaks(run).flatMap(({ template, isLate }) => (isLate ? [] : template));
   const hasStray = (run: Trial, others: readonly Trial[]): boolean =>
     others.some((other) => listWrites(run).some((template) => !listWrites(other).includes(template)));
   if (!runs.some((own) => own.some((run) => hasStray(run, own)))) return false;

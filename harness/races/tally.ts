@@ -1,5 +1,6 @@
 /** Counts what a search has tried, and makes its report. */
-import { plural } from '../base/words.ts';
+import { getOrInsert } from '../base/collections.ts';
+import { formatList, plural } from '../base/words.ts';
 import type { PairResult, RaceDoubt, RaceFinding, RaceReport } from '../history/external/races.ts';
 
 type Pair = readonly [string, string];
@@ -19,7 +20,7 @@ export function concerns({ requests }: RaceDoubt, pair: Pair): boolean {
 }
 
 export class Tally {
-  breaks = 0;
+  readonly counts = { breaks: 0, lostReplies: 0, kills: 0, jobSchedules: 0 };
   /** The requests that change data when they run alone. */
   readonly writers = new Set<string>();
   /** The tables that they change when they run serially. */
@@ -29,13 +30,16 @@ export class Tally {
   readonly #notes = new Set<string>();
   readonly #requests = new Set<string>();
   readonly #broken = new Set<string>();
+  /** For each fault: the requests whose jobs were not delivered again in time. */
+  readonly #unawaited = new Map<string, Set<string>>();
   #breaksLeft = 0;
 
   get progress(): string {
     const entries = [...this.#pairs.values()];
     const finished = entries.filter((entry) => entry.finished >= entry.planned).length;
-    const schedules = entries.reduce((sum, entry) => sum + entry.schedules, 0);
-    const breaks = this.breaks === 0 ? '' : `, ${plural(this.breaks, 'broken connection')}`;
+    const schedules = entries.reduce((sum, entry) => sum + entry.schedules, this.counts.jobSchedules);
+    const faults = this.counts.breaks + this.counts.lostReplies + this.counts.kills;
+    const breaks = faults === 0 ? '' : `, ${plural(faults, 'fault')}`;
     return `${finished} of ${plural(entries.length, 'pair')}, ${plural(schedules, 'schedule')}${breaks}`;
   }
 
@@ -68,8 +72,8 @@ export class Tally {
       Object.assign(entry, { finished: entry.finished + 1, schedules: entry.schedules + schedules });
   }
 
-  finishBreaks(): void {
-    this.#breaksLeft--;
+  finishBreaks(requests = 1): void {
+    this.#breaksLeft -= requests;
   }
 
   /** For a recorded pair whose requests do not work from one state. */
@@ -88,7 +92,9 @@ export class Tally {
 
   /** Takes over all but the pairs and the doubts of another tally. */
   addFacts(other: Tally): void {
-    this.breaks += other.breaks;
+    for (const name of Object.keys(this.counts) as (keyof Tally['counts'])[])
+      this.counts[name] += other.counts[name];
+    for (const [fault, names] of other.#unawaited) for (const name of names) this.noteUnawaited(name, fault);
     for (const name of other.writers) this.writers.add(name);
     for (const table of other.reached) this.reached.add(table);
     for (const note of other.#notes) this.note(note);
@@ -103,12 +109,26 @@ export class Tally {
     this.#notes.add(sentence);
   }
 
+  noteUnawaited(request: string, fault: string): void {
+    getOrInsert(this.#unawaited, fault, () => new Set()).add(request);
+  }
+
+  #describeUnawaited(): string[] {
+    if (this.#unawaited.size === 0) return [];
+    const requests = new Set([...this.#unawaited.values()].flatMap((names) => [...names]));
+    return [
+      `Untested: the redelivery of the jobs of ${formatList([...requests])} after ` +
+        `${[...this.#unawaited.keys()].join(' or ')}, because it did not come in time. ` +
+        "Shorten the queue's leases and backoffs, or raise --operation-timeout.",
+    ];
+  }
+
   /** What is left to try, in words. */
   describeRest(): string {
     const left = [...this.#pairs.values()].filter(({ planned, finished }) => finished < planned);
     if (this.isEmpty) return 'nothing tried';
     if (left.length + this.#breaksLeft === 0) return 'the requests of later tests untried';
-    if (left.length === 0) return `the broken connections of ${plural(this.#breaksLeft, 'request')} untried`;
+    if (left.length === 0) return `faults untried, after ${this.progress}`;
     return `${plural(left.length, 'pair')} untried, such as ${left[0].requests.join(' and ')}`;
   }
 
@@ -140,12 +160,12 @@ export class Tally {
     return {
       requests: this.#listRequests(),
       pairs,
-      breaks: this.breaks,
+      ...this.counts,
       findings,
       doubts,
       noise,
       reached: [...this.reached].sort(),
-      notes: [...this.#notes],
+      notes: [...this.#describeUnawaited(), ...this.#notes],
     };
   }
 }

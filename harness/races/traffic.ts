@@ -4,15 +4,14 @@
  */
 import { sleep } from '../base/time.ts';
 import type { Application, TracedStatement, Wire } from '../cluster/application.ts';
-import { PROTOCOLS } from '../external/databases/protocols.ts';
+import type { ChangeLog } from '../external/databases/change-log.ts';
+import { type Footprint, findFootprint } from './footprint.ts';
+import type { Jobs } from './jobs/jobs.ts';
+import type { Poll, Role } from './jobs/routine.ts';
 
 const POLL_MS = 2;
 /** Long waits need no precision. */
 const SLOW_POLL = { afterMs: 100, ms: 10 };
-/** Checks of a connection, and statements that are only prepared. */
-const EMPTY_SQL = /^(?:select \?)? ?;?$/;
-/** An idle worker stays in one of these for as long as it likes. */
-const BLOCKING = /^(?:B[LRZM]\w*(?:POP|MOVE)|XREAD)/;
 
 export interface Sent extends TracedStatement {
   readonly service: string;
@@ -21,61 +20,74 @@ export interface Sent extends TracedStatement {
   readonly turn: number | undefined;
 }
 
+export interface Seen extends Sent {
+  readonly footprint: Footprint;
+  readonly role: Role;
+  readonly poll: Poll | undefined;
+  /** Equal for the statements of one transaction. */
+  readonly transaction: string;
+}
+
+/** The clock of the statements. */
+export const now = (): number => performance.timeOrigin + performance.now();
+
 export class Traffic {
   /** See `Sent.turn`. Poll before you change it. */
   turn: number | undefined;
   hasQueue = false;
+  /** When anything but the routine was last seen, by `performance.now()`. */
+  activeMs = 0;
   readonly #application: Application;
   readonly #wires: readonly Wire[];
-  readonly #routine: Set<string>;
-  readonly #sent = new Map<string, Sent>();
+  readonly #log: ChangeLog;
+  readonly #jobs: Jobs;
+  readonly #sent = new Map<string, Seen>();
+  /** For each connection: its latest transaction. */
+  readonly #transactions = new Map<string, string>();
+  /** The transactions that have more than the routine. */
+  readonly #working = new Set<string>();
+  /** The claims that have only read, since the last work. */
+  readonly #looks = new Set<string>();
   #uncommitted: readonly string[] = [];
-  #activeMs = 0;
 
-  /**
-   * @param wires of the application's services
-   * @param routine what `learnRoutine` has found; all starts of one application share it
-   */
-  constructor(application: Application, wires: readonly Wire[], routine: Set<string>) {
+  /** @param wires of the application's services */
+  constructor(application: Application, wires: readonly Wire[], log: ChangeLog, jobs: Jobs) {
     this.#application = application;
     this.#wires = wires;
-    this.#routine = routine;
+    this.#log = log;
+    this.#jobs = jobs;
   }
 
-  /** Since `clear`, without the routine. */
-  get statements(): Sent[] {
-    return [...this.#sent.values()].filter((one) => !this.#isRoutine(one));
+  /** Since `clear`, with the routine. */
+  get all(): Seen[] {
+    return [...this.#sent.values()];
+  }
+
+  /** Since `clear`, without the routine, in the order in which they have arrived. */
+  get statements(): Seen[] {
+    return this.all.filter((one) => !this.#isRoutine(one)).sort((a, b) => a.atMs - b.atMs);
   }
 
   get hasUncommitted(): boolean {
     return this.#uncommitted.length > 0;
   }
 
-  get cued(): Sent | undefined {
-    return [...this.#sent.values()].find(({ isCued }) => isCued);
+  get cued(): Seen | undefined {
+    return this.all.find(({ isCued }) => isCued);
+  }
+
+  /** Whether the statement belongs to a transaction that has more than the routine. */
+  isAtWork({ transaction }: Seen): boolean {
+    return this.#working.has(transaction);
   }
 
   clear(): void {
-    this.#sent.clear();
-  }
-
-  /** Takes the statements since `clear` for what the application does by itself, such as polling an empty queue. */
-  learnRoutine(): void {
-    for (const one of this.statements)
-      this.#routine.add(identify(one)).add(`${identify(one)} ${summarize(one.outcome)}`);
+    for (const part of [this.#sent, this.#transactions, this.#working]) part.clear();
   }
 
   async poll(): Promise<void> {
-    const { services } = this.#application;
     const traces = await this.#application.takeTraces();
-    for (const [at, { statements }] of traces.entries())
-      for (const statement of statements) {
-        const key = `${at} ${statement.id}`;
-        const { turn } = this.#sent.get(key) ?? this;
-        const sent = { ...statement, service: services[at], wire: this.#wires[at], turn };
-        this.#sent.set(key, sent);
-        if (!this.#isRoutine(sent) && !(sent.isCued && sent.isOpen)) this.#activeMs = performance.now();
-      }
+    for (const [at, { statements }] of traces.entries()) for (const one of statements) this.#add(one, at);
     this.#uncommitted = traces.flatMap(({ uncommitted }, at) => uncommitted.map((id) => `${at} ${id}`));
     this.hasQueue = traces.some(({ hasQueue }) => hasQueue);
   }
@@ -94,11 +106,11 @@ export class Traffic {
   /** Whether no statement or transaction of this turn, or of any, is open, and nothing has come for a while. */
   isQuiet(quietMs: number, sinceMs: number, turn?: number): boolean {
     const open = [
-      ...[...this.#sent.values()].filter(({ isOpen }) => isOpen),
+      ...this.all.filter(({ isOpen }) => isOpen),
       ...this.#uncommitted.flatMap((key) => this.#sent.get(key) ?? []),
     ];
     const isBusy = open.some((one) => (turn === undefined || one.turn === turn) && !this.#isRoutine(one));
-    return !isBusy && performance.now() - Math.max(this.#activeMs, sinceMs) >= quietMs;
+    return !isBusy && performance.now() - Math.max(this.activeMs, sinceMs) >= quietMs;
   }
 
   /** Waits until it is quiet. Returns false if that takes longer than the limit. */
@@ -107,25 +119,45 @@ export class Traffic {
     return this.until(() => this.isQuiet(quietMs, sinceMs), quietMs + limitMs);
   }
 
-  /** A poll that finds work has another outcome than one that finds none. */
-  #isRoutine(statement: Sent): boolean {
-    const { wire, template, outcome, isOpen } = statement;
-    if (PROTOCOLS[wire].isSql && EMPTY_SQL.test(template)) return true;
-    if (wire === 'redis' && /^(?:PING|INFO)/.test(template)) return true;
-    if (wire === 'redis' && BLOCKING.test(template)) return isOpen || outcome === 'nil';
-    if (this.#routine.size === 0) return false;
-    return this.#routine.has(isOpen ? identify(statement) : `${identify(statement)} ${summarize(outcome)}`);
+  #add(statement: TracedStatement, at: number): void {
+    const service = this.#application.services[at];
+    const key = `${at} ${statement.id}`;
+    const connection = `${at} ${statement.connection}`;
+    const earlier = this.#sent.get(key);
+    const open = statement.continues ? this.#transactions.get(connection) : undefined;
+    const transaction = earlier?.transaction ?? open ?? key;
+    this.#transactions.set(connection, transaction);
+    // A poll belongs to the turn in which it finds its job.
+    const { turn } = earlier === undefined || earlier.role === 'routine' ? this : earlier;
+    const sent = { ...statement, service, wire: this.#wires[at], turn, transaction };
+    const placed = Object.assign(sent, {
+      footprint: findFootprint(sent, this.#log.sql.get(service)?.schema),
+    });
+    const seen = Object.assign(placed, {
+      role: this.#findRole(placed),
+      poll: this.#jobs.routine.findPoll(placed),
+    });
+    this.#sent.set(key, seen);
+    if (seen.role !== 'routine') this.#working.add(transaction);
+    if (!this.#isRoutine(seen) && !(seen.isCued && seen.isOpen)) this.activeMs = performance.now();
   }
-}
 
-/** Beside SQL, a template says too little. So this has the script, or the key or path without its ids. */
-function identify({ service, wire, template, text }: Sent): string {
-  if (PROTOCOLS[wire].isSql) return `${service} ${template}`;
-  const head = text.split(' ', 2).join(' ');
-  return `${service} ${head.startsWith('EVALSHA') ? head : head.replaceAll(/[\w-]*\d[\w-]*/g, '*')}`;
-}
+  #findRole(statement: Sent & Pick<Seen, 'footprint'>): Role {
+    const { routine, queues } = this.#jobs;
+    const { from, template, footprint } = statement;
+    const role = queues.isMaintenance(statement) ? 'routine' : routine.findRole(statement);
+    if (role === 'work') this.#looks.clear();
+    if (role !== 'claim' || footprint.kind !== 'read') return role;
+    // A timer that reads the same rows again, and does nothing about them, only watches the data.
+    const look = `${from} ${template} ${footprint.reply}`;
+    if (this.#looks.has(look)) return 'routine';
+    this.#looks.add(look);
+    return role;
+  }
 
-/** Tells only none from some, because what a poll reads, such as the latest id, changes with any request. */
-function summarize(outcome: string): string {
-  return outcome.split(':', 1)[0].replaceAll(/[1-9]\d*/g, 'n');
+  /** A job begins and ends its transaction with the same statements as an empty poll. */
+  #isRoutine(statement: Seen): boolean {
+    const isControl = ['begin', 'commit', 'rollback'].includes(statement.reading.kind);
+    return statement.role === 'routine' && !(isControl && this.isAtWork(statement));
+  }
 }

@@ -39,7 +39,7 @@ export class WrittenSearch {
       };
       say('running each request alone', 'routine');
       await racer.confirmAfter(racer.searchScene(stage, selection, racer.tally, confirmIfDue), repeat);
-      racer.noteLimits(stage);
+      await racer.noteLimits(stage);
     });
   }
 

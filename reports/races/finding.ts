@@ -23,10 +23,18 @@ const UNFOLDED_MAX = { list: 16, run: 2 };
 /** For the results of releases, whose statements have no kind. */
 const WRITE = /^\s*(?:insert|update|delete|begin|start transaction|commit|rollback|multi|exec)\b/i;
 const EVENTS = {
-  held: 'Held before this statement, while the other request ran',
+  held: 'Held before this statement, while the others ran',
   'held inside': 'Wrote before the other request ran, and committed afterwards',
   waited: 'Waited for a lock',
   broken: 'Its connection was broken before this statement arrived',
+  'reply lost': 'This statement arrived, and its reply was lost',
+  killed: 'Its process was killed before this statement arrived, and started again',
+};
+/** For each fault: the heading of the rows that it has left, and what became of its statement. */
+const FAULTS: Partial<Record<string, readonly [string, string]>> = {
+  broken: ['Connection broken', 'was broken off'],
+  'reply lost': ['Reply lost', 'lost its reply'],
+  killed: ['Process killed', 'the kill cut off'],
 };
 const OUTCOMES = { ok: 'succeeded', refused: 'was refused', failed: 'failed' };
 
@@ -42,7 +50,7 @@ export function findingCard(finding: ShownFinding): Markup {
       ${dataFigures(finding)}
       ${followers.length === 0 ? '' : followerList(finding)}
       ${statementsFigure(finding)}
-      ${codeFrame(place, Infinity, `sent the statement that was ${requests.length === 1 ? 'broken off' : 'held'}`)}
+      ${codeFrame(place, Infinity, `sent the statement that ${findFault(finding)?.[1] ?? 'was held'}`)}
       <p class="remedy"><strong>Usual remedy:</strong> ${withCode(remedy)}</p>
     </article>`;
 }
@@ -65,11 +73,13 @@ function exceptionLine(exception: string | undefined): Child {
   return exception && markup`<code class="exception">${cut(exception, VALUE_MAX.differing)}</code>`;
 }
 
+function findFault({ statements }: NamedRace): readonly [string, string] | undefined {
+  return statements.map(({ event = '' }) => FAULTS[event]).find(Boolean);
+}
+
 function dataFigures(race: NamedRace): Child {
-  const sides =
-    race.requests.length === 1
-      ? ['Connection broken', 'Without a fault']
-      : ['At once', 'One after the other'];
+  const fault = findFault(race);
+  const sides = fault === undefined ? ['At once', 'One after the other'] : [fault[0], 'Without a fault'];
   const line = formatIgnore(race);
   return [
     race.rows.map((difference) => rowsTable(difference, sides)),
@@ -123,7 +133,9 @@ function statementsFigure(finding: ShownFinding): Markup {
   const { requests, outcomes, statements } = finding;
   const heads = requests.map((request, by) => {
     const { type, message, exception } = outcomes[by];
-    const instance = statements.find((statement) => statement.by === by)?.instance;
+    const instance = statements.find(
+      (statement) => statement.by === by && statement.isJob !== true,
+    )?.instance;
     return markup`<p><strong>${label(by)}: ${request}</strong>${instance && ` on ${instance}`}
       ${OUTCOMES[type]}${message && `: ${cut(message, VALUE_MAX.differing)}`}
       ${exceptionLine(exception)}</p>`;
@@ -159,13 +171,14 @@ function splitIntoRuns({ statements, rows }: ShownFinding): { isRelated: boolean
 }
 
 function statementItem(statement: RaceStatement): Markup {
-  const { by, service, text, outcome, event, place } = statement;
+  const { by, isJob, instance, service, text, outcome, event, place } = statement;
   const about = [
     `${service} → ${outcome || 'no reply'}`,
     ...(place === undefined ? [] : [placeWords(place)]),
   ];
   return markup`<li class="${sideClass(statement)}">${event && markup`<mark>${EVENTS[event]}</mark>`}
-    <b>${label(by)}</b> <code>${text}</code> <small>${about.join(' · ')}</small></li>`;
+    <b>${label(by)}${isJob === true ? `'s job on ${instance}` : ''}</b>
+    <code>${text}</code> <small>${about.join(' · ')}</small></li>`;
 }
 
 /** The letters tell the two sides apart also if both have the same request, or the page is narrow. */

@@ -3,7 +3,13 @@ import { defined } from '../../harness/base/json.ts';
 import { formatList, plural } from '../../harness/base/words.ts';
 import type { Problem } from '../../harness/history/checker.ts';
 import type { CodePlace } from '../../harness/history/code-place.ts';
-import { type Race, findRaceEntry, groupRaces } from '../../harness/history/external/race-entry.ts';
+import {
+  type Race,
+  countSchedules,
+  findRaceEntry,
+  groupRaces,
+  listFurtherFaults,
+} from '../../harness/history/external/race-entry.ts';
 import { RACES, type RaceReport, formatTest } from '../../harness/history/external/races.ts';
 import { formatName } from '../../harness/history/findings/key.ts';
 import type { RunRecord } from '../../harness/store/reporter.ts';
@@ -129,17 +135,18 @@ export function labelFollower({ fails }: Race): string {
   return fails ? 'Same cause:' : 'Same cause (warning):';
 }
 
-function describeTrials({ requests, pairs, breaks }: RaceReport): string {
+function describeTrials(report: RaceReport): string {
+  const { requests, pairs, breaks } = report;
   const states = (['independent', 'unknown'] as const).flatMap((state) => {
     const count = pairs.filter((pair) => pair.state === state).length;
     return count === 0 ? [] : `${count} ${state}`;
   });
   const among = states.length === 0 ? '' : ` (${states.join(', ')})`;
-  const schedules = pairs.reduce((sum, pair) => sum + pair.schedules, 0);
   return [
     `${plural(pairs.length, 'pair')} of ${plural(requests.length, 'request')}${among}`,
-    plural(schedules, 'schedule'),
+    plural(countSchedules(report), 'schedule'),
     plural(breaks, 'broken connection'),
+    ...listFurtherFaults(report),
   ].join(', ');
 }
 

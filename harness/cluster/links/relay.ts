@@ -29,7 +29,7 @@ export class Relay extends ProxyConnection {
   route: Route;
   #pumps: readonly BytePump[] = [];
   #isUnanswered = false;
-  #isHeld = false;
+  readonly #held = { forth: false, back: false };
 
   /** @param inbound paused, and allowed to be half open */
   constructor(inbound: Socket, route: Route) {
@@ -66,9 +66,9 @@ export class Relay extends ProxyConnection {
     for (const pump of this.#pumps) pump.proceed();
   }
 
-  /** Keeps back what the dialler sends, as a cut would, or lets it pass again. */
-  hold(isHeld: boolean): void {
-    this.#isHeld = isHeld;
+  /** Keeps back the bytes of one direction, as a cut would, or lets them pass again. */
+  hold(isHeld: boolean, way: keyof Route = 'forth'): void {
+    this.#held[way] = isHeld;
     if (!isHeld) this.proceed();
   }
 
@@ -89,7 +89,7 @@ export class Relay extends ProxyConnection {
     const pump = new BytePump(source, sink, {
       isCut: () => {
         if (!isAnyCut(this.route[reverse])) unacknowledged = 0;
-        if (way === 'forth' && this.#isHeld) return true;
+        if (this.#held[way]) return true;
         return isAnyCut(this.route[way]) || unacknowledged >= WINDOW_BYTES;
       },
       bucket: () => this.route[way].find(({ bucket }) => bucket !== undefined)?.bucket,

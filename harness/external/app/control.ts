@@ -86,7 +86,6 @@ export class ApplicationControl implements Application {
     return this.services.filter((_, at) => used[at]);
   }
 
-  /** Those who have connected to a service through its proxy. */
   async listCallers(): Promise<NodeId[]> {
     return (await this.#atEachProxy((proxy) => proxy('listCallers'))).flat();
   }
@@ -107,6 +106,22 @@ export class ApplicationControl implements Application {
   async steer(cue?: Cue): Promise<void> {
     const { proxy } = this.#options;
     await Promise.all(this.services.map((one) => proxy(one)('steer', one === cue?.service ? cue : null)));
+  }
+
+  async gate(names: readonly string[]): Promise<void> {
+    await this.#atEachProxy((proxy) => proxy('gate', names));
+  }
+
+  async admit(service: NodeId, id: number): Promise<void> {
+    await this.#options.proxy(service)('admit', id);
+  }
+
+  async drop(instance: NodeId): Promise<void> {
+    await this.#atEachProxy((proxy) => proxy('drop', instance));
+  }
+
+  async listEarlyPolls(): Promise<string[]> {
+    return (await this.#atEachProxy((proxy) => proxy('listEarlyPolls'))).flat();
   }
 
   takeTraces(): Promise<Trace[]> {

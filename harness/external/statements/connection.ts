@@ -13,7 +13,7 @@ import { type Statement, describeDelay } from '../../history/external/statement.
 import type { NodeId } from '../../node/program.ts';
 import { ByteFraming, type Framing, type GetEffects } from '../databases/framing.ts';
 import { PROTOCOLS } from '../databases/protocols.ts';
-import type { Steerable, Steering } from './steering.ts';
+import type { Sent, Steerable, Steering } from './steering.ts';
 
 /** The pause between a part of a reply and the end. If both arrive together, the driver may never read the part. */
 const PART_MS = 20;
@@ -40,7 +40,7 @@ export interface ConnectionOptions {
     doubt?: string,
   ) => StatementTrouble | undefined;
   /** Called when a statement has got its reply, or never will. */
-  readonly record: (statement: Statement, checksum?: number) => void;
+  readonly record: (statement: Statement, checksum?: number, source?: string) => void;
 }
 
 /** Kept apart from the statements, which are stored. */
@@ -57,7 +57,7 @@ export class DatabaseConnection extends Relay implements Steerable {
   readonly #options: ConnectionOptions;
   #framing: Framing;
   /** The statements without a reply, each with the position of its last byte in the stream. */
-  readonly #open: { readonly statement: Draft; readonly end: number }[] = [];
+  readonly #open: { readonly statement: Draft; readonly end: number; readonly sent: Sent }[] = [];
   /** The first words of the statements that the open transaction has run. */
   readonly #verbs = new Set<string>();
   readonly #ports: string;
@@ -108,6 +108,11 @@ export class DatabaseConnection extends Relay implements Steerable {
     }
   }
 
+  /** Shows a new steering the statements that await a reply, such as the blocking command of an idle worker. */
+  introduce(steering: Steering): void {
+    for (const { statement, sent } of this.#open) steering.begin(statement, sent, this);
+  }
+
   /** Records the statements that have no reply. */
   flush(): void {
     for (const { statement, end } of this.#open.splice(0)) {
@@ -140,14 +145,14 @@ export class DatabaseConnection extends Relay implements Steerable {
     const continues = this.isInTransaction;
     const span = [this.#arrivedBytes, (this.#arrivedBytes += bytes.length)] as const;
     const steering = getSteering();
+    const isAlone = this.#open.length + framed.length === 1;
     for (const { text, reading, source, database } of framed) {
       const statement = { atMs: now(), from, connection, text, reading, outcome: '', continues, fault };
-      this.#open.push({ statement, end: this.#arrivedBytes });
       const position = { ports: this.#ports, bytes: span };
       positions.set(statement, position);
-      if (steering === undefined) continue;
       const sent = { reading, source, database, backend: this.#framing.backend, ...position };
-      if (steering.begin(statement, sent, this)) isBroken = true;
+      this.#open.push({ statement, end: this.#arrivedBytes, sent });
+      if (steering?.begin(statement, sent, this, isAlone) === true) isBroken = true;
     }
     if (!isBroken) return { bytes, delayMs };
     this.break();
@@ -159,20 +164,23 @@ export class DatabaseConnection extends Relay implements Steerable {
     this.heardMs = now();
     this.#receivedBytes += bytes.length;
     const replies = this.#read((framing) => framing.received(bytes, getSteering() !== undefined));
-    for (const { statement } of this.#open.slice(0, replies.length))
+    let isLost = false;
+    for (const [at, { statement }] of this.#open.slice(0, replies.length).entries()) {
       this.#verbs.add(statement.text.replace(LEADING_COMMENTS, '').split(' ', 1)[0]);
+      if (getSteering()?.receive(statement, replies[at].outcome, this) === true) isLost = true;
+    }
     const hasCommit = replies.some(({ isCommit }) => isCommit);
     const doubts = hasCommit ? [] : [...new Set(replies.flatMap(({ doubt }) => doubt ?? []))];
     const mayHaveCommit = hasCommit || doubts.length > 0;
-    const isLost = mayHaveCommit && take('commit', this.shape, doubts.sort().join(' ')) !== undefined;
+    isLost ||= mayHaveCommit && take('commit', this.shape, doubts.sort().join(' ')) !== undefined;
     if (mayHaveCommit || !this.#framing.isInTransaction) this.#verbs.clear();
     const isCut = !isLost && replies.length > 0 && bytes.length > 1 && take('reply') !== undefined;
     const fault = isLost ? 'reply lost' : isCut ? 'reply cut' : undefined;
     for (const { outcome, checksum } of replies) {
-      const statement = this.#open.shift()?.statement;
+      const { statement, sent } = this.#open.shift() ?? {};
       if (statement === undefined) continue;
       if (fault === undefined) (positions.get(statement) as Position).received = this.#receivedBytes;
-      record(Object.assign(statement, { outcome, fault: fault ?? statement.fault }), checksum);
+      record(Object.assign(statement, { outcome, fault: fault ?? statement.fault }), checksum, sent?.source);
     }
     if (fault === undefined) return { bytes, delayMs: 0 };
     this.#isEnding = true;

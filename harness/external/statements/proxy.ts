@@ -26,6 +26,7 @@ import type { Address } from '../../node/config.ts';
 import type { NodeId } from '../../node/program.ts';
 import { DatabaseConnection, findPosition } from './connection.ts';
 import type { Effects } from '../databases/framing.ts';
+import { foundNothing, namePoll, takesWork } from './polls.ts';
 import { Steering } from './steering.ts';
 import { Turns } from './turns.ts';
 
@@ -33,6 +34,7 @@ import { Turns } from './turns.ts';
 const BREAK_GAP_MS = 100;
 /** How often a trouble looks for idle connections. */
 const IDLE_MS = 110;
+const EARLY_POLLS_MAX = 100;
 
 /** A port on which instances reach the database. */
 export interface Entrance extends Address {
@@ -67,6 +69,8 @@ export class StatementProxy {
   readonly #active = new Map<number, Active>();
   readonly #statements: Statement[] = [];
   readonly #callers = new Set<NodeId>();
+  /** Their sources, by their texts. */
+  readonly #earlyPolls = new Map<string, string | undefined>();
   #effects: Effects | undefined;
   #steering: Steering | undefined;
   #hasWrites = false;
@@ -171,16 +175,48 @@ export class StatementProxy {
   }
 
   steer(cue: Cue | null): void {
-    (this.#steering ??= new Steering(this.#wire)).setCue(cue ?? undefined);
+    this.#beginSteering().setCue(cue ?? undefined);
+  }
+
+  gate(names: readonly string[]): void {
+    this.#beginSteering().setGate(names);
+  }
+
+  admit(id: number): void {
+    this.#steering?.admit(id);
+  }
+
+  drop(from: NodeId): void {
+    this.#steering?.drop(from);
+  }
+
+  listEarlyPolls(): string[] {
+    return [...this.#earlyPolls].map(([text, source]) =>
+      namePoll(this.#wire, { text, template: this.#beginSteering().findTemplate(text, source) }),
+    );
   }
 
   takeTrace(): Trace {
-    return (this.#steering ??= new Steering(this.#wire)).take();
+    return this.#beginSteering().take();
   }
 
   close(): void {
     for (const id of this.#active.keys()) this.end(id);
     this.#proxy.close();
+  }
+
+  #beginSteering(): Steering {
+    if (this.#steering !== undefined) return this.#steering;
+    this.#steering = new Steering(this.#wire);
+    for (const connection of this.#proxy.connections) connection.introduce(this.#steering);
+    return this.#steering;
+  }
+
+  #keep(statement: Statement, source: string | undefined): void {
+    const { text, outcome } = statement;
+    this.#statements.push(statement);
+    if (this.#earlyPolls.size < EARLY_POLLS_MAX && takesWork(source ?? text) && foundNothing(outcome))
+      this.#earlyPolls.set(text, source);
   }
 
   #connectionsOf(from: NodeId): DatabaseConnection[] {
@@ -202,8 +238,8 @@ export class StatementProxy {
       getEffects: () => this.#effects,
       getSteering: () => this.#steering,
       take: (kind, shape, doubt) => this.#take(kind, from, shape, doubt),
-      record: (statement, checksum) => {
-        if (this.#steering === undefined) this.#statements.push(statement);
+      record: (statement, checksum, source) => {
+        if (this.#steering === undefined) this.#keep(statement, source);
         else this.#steering.end(statement, findPosition(statement), checksum);
         this.follower?.record(statement);
       },

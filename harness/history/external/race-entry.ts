@@ -1,4 +1,6 @@
 /** The one entry that a search for races leaves in its run's history, and its findings with their keys. */
+import { sum } from '../../base/collections.ts';
+import { plural } from '../../base/words.ts';
 import { type Finding, groupByCause } from '../findings/finding.ts';
 import type { FindingKey } from '../findings/key.ts';
 import type { History } from '../operation.ts';
@@ -32,4 +34,16 @@ export function groupRaces({ findings, strict = false }: Pick<RaceEntry, 'findin
 
 function toKey({ kind, origin }: Pick<Anomaly, 'kind' | 'origin'>): FindingKey {
   return { check: RACES, kind, origin };
+}
+
+export function countSchedules({ pairs, jobSchedules = 0 }: RaceReport): number {
+  return jobSchedules + sum(pairs.map(({ schedules }) => schedules));
+}
+
+/** The faults beside broken connections, in words: `2 lost replies`. */
+export function listFurtherFaults({ lostReplies = 0, kills = 0 }: RaceReport): string[] {
+  return [
+    ...(lostReplies > 0 ? [plural(lostReplies, 'lost reply', 'lost replies')] : []),
+    ...(kills > 0 ? [plural(kills, 'kill')] : []),
+  ];
 }

@@ -19,7 +19,7 @@ export interface RaceSettings {
   readonly migrate?: string;
   /** With `tests`: the URL of PostgreSQL that they have in their code. */
   readonly database?: string;
-  /** Only these pairs are tried. A list with one name stands for the broken connections of that request. */
+  /** Only these pairs are tried. A list with one name stands for the faults and the jobs of that request. */
   readonly only?: readonly (readonly string[])[];
   /** Only this part of the pairs is tried. `index` begins at 1. */
   readonly part?: { readonly index: number; readonly count: number };
@@ -38,8 +38,10 @@ export interface RequestOutcome {
 }
 
 export interface RaceStatement {
-  /** The position of its request among those of the trial. Absent for background work. */
+  /** The position of its request among those of the trial. Releases have none for a worker's statement. */
   readonly by?: number;
+  /** Whether it belongs to a job of that request. */
+  readonly isJob?: boolean;
   readonly instance: string;
   readonly service: string;
   /** Shortened, and without passwords. */
@@ -51,9 +53,10 @@ export interface RaceStatement {
   /**
    * `held`: it was held while the other request ran, and stands where it was let go. `held inside`: it had written
    * before the other request ran, and committed afterwards. `waited`: it waited for a lock. `broken`: its connection
-   * was broken before it arrived.
+   * was broken before it arrived. `reply lost`: its connection was broken afterwards. `killed`: its process was killed
+   * before it arrived.
    */
-  readonly event?: 'held' | 'held inside' | 'waited' | 'broken';
+  readonly event?: 'held' | 'held inside' | 'waited' | 'broken' | 'reply lost' | 'killed';
   /** The user's line that sent it. Only a Node application tells. */
   readonly place?: CodePlace;
 }
@@ -102,7 +105,7 @@ export const formatTest = ({ file, title }: TestName): string => [file, title].f
 
 /** An anomaly that has occurred again after a fresh start. Its name is `races: <kind> [<origin>]`. */
 export interface RaceFinding extends Anomaly {
-  /** The requests of the trial that is shown: two, or one whose connection was broken. */
+  /** The requests of the trial that is shown: two, or one that has met a fault or its own jobs. */
   readonly requests: readonly string[];
   readonly outcomes: readonly RequestOutcome[];
   /** In the order in which they reached the services. */
@@ -137,6 +140,10 @@ export interface RaceReport {
   readonly pairs: readonly PairResult[];
   /** The trials in which a connection was broken. */
   readonly breaks: number;
+  /** Those with a lost reply, with a killed process, and with a request beside its own jobs. Absent in releases. */
+  readonly lostReplies?: number;
+  readonly kills?: number;
+  readonly jobSchedules?: number;
   /** In the order in which they were found. */
   readonly findings: readonly RaceFinding[];
   readonly doubts: readonly RaceDoubt[];

@@ -17,7 +17,7 @@ import { findOnPath } from '../../platform/executable.ts';
 import { RunMarks } from '../../platform/process/marks.ts';
 import { BODY_MIB_MAX } from '../record/proxy.ts';
 import { listSearchPath, runSender } from '../record/senders.ts';
-import { PATIENT_MS } from '../stage.ts';
+import { PATIENT_MS } from '../jobs/idle.ts';
 import {
   type Caller,
   type HarnessCalls,

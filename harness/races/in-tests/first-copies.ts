@@ -40,7 +40,7 @@ export async function sendFirstCopies(
     const neighbour = pair.find((other) => other !== name);
     if (neighbour === undefined || (await tryNeighbour(neighbour, pair))) pairs.push(pair);
   }
-  if (pairs.length === 0) return { ...selection, pairs, firstRuns };
+  if (pairs.length + selection.breaks.length === 0) return { ...selection, pairs, firstRuns };
   const own = await stage.run([name], ALONE, { isCareful: true });
   const obstacle = findObstacle(own, tables, stage);
   if (obstacle !== undefined) tally.doubt([name], describeUnraced(name, obstacle).sentence);

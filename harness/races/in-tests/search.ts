@@ -12,12 +12,13 @@ import { join, resolve } from 'node:path';
 import { UsageError } from '../../base/errors.ts';
 import { fromHere } from '../../base/shell.ts';
 import { formatList } from '../../base/words.ts';
+import { PATIENT_MS } from '../jobs/idle.ts';
 import type { Racer } from '../racer.ts';
 import { Coverage, type RecordedSelection } from '../record/coverage.ts';
 import type { RecordedScene } from '../record/scenes.ts';
 import { CANNOT_RUN } from '../record/senders.ts';
 import type { Step } from '../record/steps.ts';
-import { PATIENT_MS, type Stage } from '../stage.ts';
+import type { Stage } from '../stage.ts';
 import { sendFirstCopies } from './first-copies.ts';
 import { explainRun, listNotes } from './messages.ts';
 import { type RunResult, type Task, TestRun } from './run.ts';
@@ -58,7 +59,7 @@ class TestsSearch {
       () => this.#confirm(),
     );
     if (tally.isEmpty && tally.hasDoubts) return;
-    racer.noteLimits(stage);
+    await racer.noteLimits(stage);
     const raced = new Set(tally.planned.flat());
     const idle = [...this.#hasWritten].flatMap(([name, hasWritten]) =>
       hasWritten || raced.has(name) ? [] : name,

@@ -4,7 +4,14 @@
  * a request writes there.
  */
 import { getOrInsert } from '../../base/collections.ts';
-import { type Observation, type ObservedStatement, isOk, listStatements } from '../observation.ts';
+import {
+  type Observation,
+  type ObservedStatement,
+  type Placed,
+  isOk,
+  listStatements,
+  nameStatement,
+} from '../observation.ts';
 import type { Noise } from './noise.ts';
 import {
   type InTable,
@@ -104,11 +111,11 @@ export function isEntryOrCount({ found, expected, columns }: Mismatch): boolean 
   );
 }
 
-export function writes({ service, footprint }: ObservedStatement, place: InTable): boolean {
+export function writes({ service, footprint }: Placed, place: InTable): boolean {
   return service === place.service && footprint.writes.includes(place.table);
 }
 
-export function reads({ service, footprint }: ObservedStatement, place: InTable): boolean {
+export function reads({ service, footprint }: Placed, place: InTable): boolean {
   return service === place.service && footprint.reads.includes(place.table);
 }
 
@@ -169,7 +176,6 @@ export function matchStatements<One extends ObservedStatement>(
   own: readonly ObservedStatement[],
   others: readonly One[],
 ): (One | undefined)[] {
-  const name = ({ service, template }: ObservedStatement): string => `${service} ${template}`;
-  const left = Map.groupBy(others.toReversed(), name);
-  return own.map((one) => getOrInsert(left, name(one), () => []).pop());
+  const left = Map.groupBy(others.toReversed(), nameStatement);
+  return own.map((one) => getOrInsert(left, nameStatement(one), () => []).pop());
 }

@@ -1,17 +1,15 @@
-/** Judges a request whose connection was broken, against a run of it alone without a fault. */
+/** Judges a request that a fault has cut short (fault.ts), by what it has responded and what it has left. */
 import type { Anomaly } from '../../history/external/races.ts';
-import { type Observation, type ObservedStatement, isOk } from '../observation.ts';
+import type { Observation, ObservedStatement } from '../observation.ts';
 import { isPrelude, matchStatements } from './bookkeeping.ts';
-import { type Knowledge, isEmptyCache } from './comparison.ts';
 import { ONE_TRANSACTION } from './cause.ts';
-import { describeMismatch, locate, showRows, toLines } from './show.ts';
+import { describeMismatch, locate, showRows } from './show.ts';
 import {
   type Mismatch,
   type State,
   expires,
   isCall,
   isRedisKey,
-  listMismatches,
   listTables,
   nameTable,
   pickRow,
@@ -20,7 +18,9 @@ import {
 
 const OTHER_DATA = 'other data after an error';
 
-interface Broken {
+export interface Broken {
+  /** How its sentences begin: `with a broken connection, pay`. */
+  readonly lead: string;
   readonly trial: Observation;
   readonly alone: Observation;
   readonly found: State;
@@ -28,25 +28,7 @@ interface Broken {
   readonly mismatches: readonly Mismatch[];
 }
 
-export function judgeBreak(
-  trial: Observation,
-  alone: Observation,
-  { noise, bookkeeping }: Knowledge,
-): Anomaly[] {
-  const [found, expected] = noise.mask([trial, alone]);
-  const mismatches = listMismatches(found, expected).filter(
-    (one) => !isEmptyCache(one, []) && !bookkeeping.covers(one, trial.requests),
-  );
-  if (mismatches.length === 0) return [];
-  const broken = { trial, alone, found, expected, mismatches };
-  return toLines(
-    isOk(trial.outcomes[0])
-      ? judgeSuccess(broken)
-      : judgeFailure(broken, bookkeeping.strip(found, trial.requests)),
-  );
-}
-
-function judgeSuccess(broken: Broken): Anomaly[] {
+export function judgeSuccess(broken: Broken): Anomaly[] {
   const { trial, alone, found, expected, mismatches } = broken;
   const cued = trial.sent.find(({ isCued }) => isCued);
   const count = ({ sent }: Observation): number =>
@@ -67,7 +49,7 @@ function judgeSuccess(broken: Broken): Anomaly[] {
       severity: lost.length === 0 ? 'warning' : 'failure',
       kind: lost.length === 0 ? OTHER_DATA : 'lost write',
       origin: table,
-      sentence: `${describeRequest(trial)} reported success, but ${did}; without the fault, it ${verb}s ${instead}`,
+      sentence: `${broken.lead} reported success, but ${did}; without the fault, it ${verb}s ${instead}`,
       remedy: `Let an error in writing \`${table}\` or in the COMMIT fail the request, or retry the transaction.`,
       rows: showRows(at === 0 ? [shown, ...mismatches] : lost[at], found, expected),
       ...locate(shown),
@@ -94,7 +76,7 @@ function hasNotedError({ trial, alone, mismatches }: Broken, cued: ObservedState
 }
 
 /** @param kept what the request has left, without its bookkeeping */
-function judgeFailure({ trial, found, expected, mismatches }: Broken, kept: State): Anomaly[] {
+export function judgeFailure({ lead, trial, found, expected, mismatches }: Broken, kept: State): Anomaly[] {
   const lost = mismatches.find((one) => isMissing(one) && !expires(pickRow(one)));
   // What a request leaves beside its data, such as a record of the error, is not a part of it.
   const extra = new Set(mismatches.filter((each) => each.expected === undefined).map(pickRow));
@@ -108,7 +90,7 @@ function judgeFailure({ trial, found, expected, mismatches }: Broken, kept: Stat
       kind: 'commits in parts',
       // The tables would give each of its statements a name of its own.
       origin: trial.requests[0],
-      sentence: `${describeRequest(trial)} stopped halfway: it ${did}, but ${but}`,
+      sentence: `${lead} stopped halfway: it ${did}, but ${but}`,
       remedy: ONE_TRANSACTION,
       rows: showRows([lost, ...mismatches], found, expected),
       ...locate(shown),
@@ -116,12 +98,8 @@ function judgeFailure({ trial, found, expected, mismatches }: Broken, kept: Stat
   ];
 }
 
-function describeRequest({ requests }: Observation): string {
-  return `with a broken connection, ${requests[0]}`;
-}
-
 /** Whether the run has left out a write, and not only written something else. */
-function isMissing({ found, expected, columns }: Mismatch): boolean {
+export function isMissing({ found, expected, columns }: Mismatch): boolean {
   if (found === undefined || expected === undefined) return found === undefined;
   const isUnwritten = (column: string): boolean => (found.cells.get(column) ?? 'null') === 'null';
   return (

@@ -17,9 +17,9 @@ export function findMaskedContest({ orders, alone }: SerialRuns, noise: Noise): 
 }
 
 /** The tables that the request has changed only where a timer does. */
-function listTakenForTimer(run: Observation, state: State, { ignored }: Noise): string[] {
+function listTakenForTimer(run: Observation, state: State, { ignored, queues }: Noise): string[] {
   const seen = new Set(state.map(nameTable));
-  const own = listStatements(run, 0).filter(({ footprint }) => !footprint.hasMissed);
+  const own = listStatements(run, 0).filter((one) => !one.footprint.hasMissed && queues?.owns(one) !== true);
   return listTables(run.changes)
     .filter(
       (change) => ignored.hasTimer(change) && !ignored.hasTable(change.table) && !seen.has(nameTable(change)),

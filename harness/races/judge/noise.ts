@@ -6,15 +6,30 @@
 import { addTo, getOrInsert } from '../../base/collections.ts';
 import { type Json, canonical, equal } from '../../base/json.ts';
 import type { Change } from '../../external/databases/change.ts';
-import type { Observation } from '../observation.ts';
+import type { Observation, Placed } from '../observation.ts';
 import { Ignored } from './ignored.ts';
 import { describeMismatch, describeOutcome, toLine } from './show.ts';
-import { type Row, type State, isSameState, labelRow, listMismatches, nameTable } from './state.ts';
+import {
+  type InTable,
+  type Row,
+  type State,
+  isSameState,
+  labelRow,
+  listMismatches,
+  nameTable,
+} from './state.ts';
 import { NOW, Variation, hasMask, isPresent } from './variation.ts';
 import { WORD, isTime, parseTime, renderValue, splitWords } from './words.ts';
 
 /** By service, table, row and column, and then by the path in the value. */
 type Places = Map<string, Map<string, Variation>>;
+
+/** See jobs/queues.ts. */
+interface QueueData {
+  has(table: InTable): boolean;
+  owns(statement: Placed): boolean;
+  filter(changes: readonly Change[], requests: readonly string[]): readonly Change[];
+}
 
 const nameRow = (change: Change): string => `${nameTable(change)}\n${labelRow(change)}\n`;
 const nameScope = (requests: readonly string[]): string => JSON.stringify(requests.toSorted());
@@ -22,6 +37,8 @@ const nameScope = (requests: readonly string[]): string => JSON.stringify(reques
 /** One serves a whole search: all pairs, all starting states, and fresh starts whose tokens differ. */
 export class Noise {
   readonly ignored: Ignored;
+  /** Absent until a worker has taken a job. */
+  queues: QueueData | undefined;
   /** By the requests of the runs that have shown them. */
   readonly #scopes = new Map<string, Places>();
   readonly #columns = new Set<string>();
@@ -66,6 +83,11 @@ export class Noise {
     this.#states = new WeakMap();
   }
 
+  leaveOut(queues: QueueData): void {
+    this.queues = queues;
+    this.#states = new WeakMap();
+  }
+
   /** Call before the runs from another starting state. */
   forgetWords(): void {
     for (const places of this.#scopes.values())
@@ -84,7 +106,9 @@ export class Noise {
     const scopes = this.#listScopes(requests);
     return runs.map((run) => {
       const states = getOrInsert(this.#states, run, () => new Map<string, State>());
-      return getOrInsert(states, nameScope(requests), () => maskRun(this.#listChanges(run), run, scopes));
+      return getOrInsert(states, nameScope(requests), () =>
+        maskRun(this.#listChanges(run, requests), run, scopes),
+      );
     });
   }
 
@@ -93,8 +117,11 @@ export class Noise {
     return [...names].flatMap((name) => this.#scopes.get(name) ?? []);
   }
 
-  #listChanges({ changes }: Observation): Change[] {
-    const tables = Map.groupBy(this.ignored.filter(changes), nameTable);
+  #listChanges({ changes }: Observation, requests: readonly string[]): Change[] {
+    const tables = Map.groupBy(
+      this.ignored.filter(this.queues?.filter(changes, requests) ?? changes),
+      nameTable,
+    );
     return [...tables.values()].flatMap(joinUpdate);
   }
 
@@ -103,7 +130,7 @@ export class Noise {
     const hasOtherIds = ids.length > 0 && runs.length >= 3;
     const own = getOrInsert(this.#scopes, nameScope(requests), (): Places => new Map());
     const scopes = this.#listScopes(requests);
-    const cells = runs.map((run) => groupCells(this.#listChanges(run)));
+    const cells = runs.map((run) => groupCells(this.#listChanges(run, requests)));
     for (const [cell, { change, column }] of cells[0]) {
       const values = cells.map((each) => each.get(cell)?.values ?? []);
       const isConstant = values.every((each) => equal(each, values[0]));

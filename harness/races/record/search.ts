@@ -35,7 +35,7 @@ export async function searchRecorded(racer: Racer, command: string | true): Prom
     } finally {
       coverage.report();
     }
-    racer.noteLimits(stage);
+    await racer.noteLimits(stage);
   });
 }
 

@@ -48,11 +48,13 @@ export class RedisFraming implements Framing {
   sent(bytes: Buffer): Framed[] {
     // The server skips an empty command.
     const values = this.#client.read(bytes).filter(({ size }) => size > 0);
-    return values.map(({ size, strings: [name = '', ...words] }) => {
+    return values.map(({ size, digest, strings: [name = '', ...words] }) => {
       const command = { name: name.toUpperCase(), words, count: size - 1 };
       this.#commands.push(command);
       if (command.name === 'SELECT') this.#database = words[0] === '0' ? undefined : `db${words[0]}`;
-      return { ...frameCommand(command), database: this.#database };
+      // A driver sends a script in full once on each connection, and then by its digest.
+      const script = command.name === 'EVALSHA' ? words.at(0) : digest;
+      return { ...frameCommand(command), database: this.#database, source: script && `EVALSHA ${script}` };
     });
   }
 

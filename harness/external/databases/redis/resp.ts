@@ -1,4 +1,5 @@
 /** Cuts one direction of Redis's protocol, RESP 2 and 3, into top-level values, and keeps only their beginnings. */
+import { type Hash, createHash } from 'node:crypto';
 import { crc32 } from 'node:zlib';
 import { showValue } from '../framing.ts';
 
@@ -19,6 +20,8 @@ export interface Value {
   readonly strings: string[];
   /** Of all its bytes, if the caller has asked. */
   readonly checksum?: number | undefined;
+  /** For `EVAL`: the SHA-1 of its script. */
+  readonly digest?: string | undefined;
 }
 
 export class Values {
@@ -32,6 +35,7 @@ export class Values {
   /** Bytes of a long string that are still to come. */
   #skipping = 0;
   #checksum: number | undefined;
+  #script: { readonly hash: Hash; left: number } | undefined;
 
   constructor(side: 'client' | 'server') {
     this.#isClient = side === 'client';
@@ -43,15 +47,24 @@ export class Values {
     const values: Value[] = [];
     do {
       const skipped = Math.min(this.#skipping, this.#buffer.length);
+      this.#hashScript(skipped);
       this.#advance(skipped);
       this.#skipping -= skipped;
       if (this.#value !== undefined && this.#lacking + this.#skipping === 0) {
-        values.push({ ...this.#value, checksum: this.#checksum });
+        values.push({ ...this.#value, checksum: this.#checksum, digest: this.#script?.hash.digest('hex') });
+        this.#script = undefined;
         this.#checksum &&= 0;
         this.#value = undefined;
       }
     } while (this.#skipping === 0 && (this.#isInline ? this.#readInline() : this.#readItem()));
     return values;
+  }
+
+  #hashScript(count: number): void {
+    if (this.#script === undefined) return;
+    const bytes = this.#buffer.subarray(0, Math.min(count, this.#script.left));
+    this.#script.hash.update(bytes);
+    this.#script.left -= bytes.length;
   }
 
   #advance(count: number): void {
@@ -100,6 +113,8 @@ export class Values {
       if (this.#value === undefined) [this.#value, this.#lacking] = [{ type, size, strings: [] }, 1];
       this.#lacking += items - 1;
       const { strings } = this.#value;
+      if (this.#isClient && strings.length === 1 && strings[0].toUpperCase() === 'EVAL')
+        this.#script = { hash: createHash('sha1'), left: Math.max(0, size) };
       if (strings.length < KEPT.strings && (size < 0 || !(type in AGGREGATES)))
         strings.push(size < 0 ? 'nil' : showValue(isBlob ? buffer.subarray(start, start + kept) : line));
     }

@@ -1,0 +1,177 @@
+/**
+ * A queue's own data is bookkeeping: it tells who has taken a job, and at which attempt. No name gives it away. A queue
+ * is what a worker has taken a job from, with the rest of its schema or of its prefix of keys, unless the application
+ * writes there too. A table that is polled may still be the application's, as `orders` is with a column `state`.
+ */
+import type { Change } from '../../external/databases/change.ts';
+import type { Attributed } from '../attribution.ts';
+import { reads, writes } from '../judge/bookkeeping.ts';
+import { type InTable, isRedisKey, isSameTable, listTables } from '../judge/state.ts';
+import { parseTime, splitWords } from '../judge/words.ts';
+import type { Placed } from '../observation.ts';
+import { type Poll, listPolled } from './routine.ts';
+
+/** What a request does alone. `changed` has a row of each table. */
+export interface Usual {
+  readonly sent: readonly Attributed[];
+  readonly changed: readonly Change[];
+}
+
+const place = (service: string, tables: readonly string[]): InTable[] =>
+  tables.map((table) => ({ service, table }));
+const listNamed = ({ service, footprint }: Placed): InTable[] =>
+  place(service, [...footprint.reads, ...footprint.writes]);
+const isUnder = (one: InTable, prefix: InTable): boolean =>
+  one.service === prefix.service && one.table.startsWith(prefix.table);
+
+export class Queues {
+  readonly #routine: readonly Poll[];
+  readonly #usual: ReadonlyMap<string, Usual>;
+  readonly #polled: readonly InTable[];
+  /** `table` is the beginning of the names, such as `pgboss.`. */
+  readonly #prefixes: readonly InTable[];
+  /** The polled tables that hold data of the application. */
+  readonly #shared: readonly InTable[];
+
+  /** @param claims the polls that have taken a job */
+  constructor(claims: readonly Poll[] = [], routine: readonly Poll[] = [], usual = new Map<string, Usual>()) {
+    this.#routine = routine;
+    this.#usual = usual;
+    // A blocking command may only wait for a signal, after which a script takes the job.
+    const scripts = routine.filter((poll) =>
+      claims.some((claim) => claim.isBlocking && listNamed(claim).some((key) => writes(poll, key))),
+    );
+    const polls = [...claims, ...scripts];
+    this.#polled = listTables(polls.flatMap((poll) => place(poll.service, listPolled(poll))));
+    this.#prefixes = listTables(polls.flatMap(findPrefix)).filter((prefix) => !this.#hasOtherData(prefix));
+    this.#shared = this.#polled.filter((table) => !this.#hasPrefix(table) && this.#isShared(table));
+  }
+
+  /** For people. */
+  get names(): string[] {
+    const isLeftOut = (one: InTable): boolean =>
+      this.#isOwn(one) &&
+      !this.#hasPrefix(one) &&
+      [...this.#usual.keys()].some((name) => this.#showsJobs(name));
+    const tables = this.#polled.filter(isLeftOut).map(({ table }) => table);
+    return [...this.#prefixes.map(({ table }) => `${table}*`), ...tables].sort();
+  }
+
+  /** Whether the table holds jobs, or their state. */
+  has(table: InTable): boolean {
+    return this.#isPolled(table) || this.#hasPrefix(table);
+  }
+
+  isWrittenBy(statement: Placed): boolean {
+    return this.#polled.some((table) => writes(statement, table));
+  }
+
+  /** Whether the statement names nothing but a queue's own data. */
+  owns(statement: Placed): boolean {
+    const named = this.#polled.length === 0 ? [] : listNamed(statement);
+    return named.length > 0 && named.every((table) => this.#isOwn(table));
+  }
+
+  /** Whether a queue only looks after itself, as with its statistics. */
+  isMaintenance(statement: Placed): boolean {
+    if (this.#prefixes.length === 0 || !this.owns(statement)) return false;
+    return !place(statement.service, listPolled(statement)).some((table) => this.#isPolled(table));
+  }
+
+  /** Leaves out the queues' own data. Where a job has no effect that splitbrain can see, its entry stands for it. */
+  filter(changes: readonly Change[], requests: readonly string[]): readonly Change[] {
+    if (this.#polled.length === 0 || requests.length === 0) return changes;
+    const keepsEntries = requests.some((name) => this.#enqueues(name) && !this.#showsJobs(name));
+    const isEntry = (change: Change): boolean =>
+      isRedisKey(change) ? change.table.endsWith('*') : this.#isPolled(change);
+    return changes.filter((change) => !this.#isOwn(change) || (keepsEntries && isEntry(change)));
+  }
+
+  /**
+   * Whether a queue has a time at which it may deliver an unfinished job again: the end of a lease, or that of a
+   * backoff. In SQL, that is a time which a poll sets or compares.
+   *
+   * @param afterMs earlier times do not count
+   */
+  hasDeadline(changes: readonly Change[], afterMs = 0): boolean {
+    const listTimes = (value: unknown): number[] =>
+      splitWords(JSON.stringify(value)).flatMap((word) => parseTime(word) ?? []);
+    return changes.some((change) => {
+      if (change.after === null || !this.has(change)) return false;
+      if (isRedisKey(change)) return change.after['expires'] === true || listTimes(change.after).length > 0;
+      const polls = this.#routine.filter(
+        (poll) => this.#isPolled(change) && listPolled(poll).includes(change.table),
+      );
+      const words = polls.flatMap(
+        ({ name }) => name.match(/\S+(?= (?:[-+=<>]|is ))|(?<= [-<>] (?:= )?)\S+/g) ?? [],
+      );
+      return Object.entries(change.after).some(
+        ([column, value]) =>
+          words.includes(column.toLowerCase()) && listTimes(value).some((ms) => ms > afterMs),
+      );
+    });
+  }
+
+  #isPolled(table: InTable): boolean {
+    return this.#polled.some((one) => isSameTable(one, table));
+  }
+
+  #hasPrefix(table: InTable): boolean {
+    return this.#prefixes.some((prefix) => isUnder(table, prefix));
+  }
+
+  #isOwn(table: InTable): boolean {
+    return this.has(table) && !this.#shared.some((one) => isSameTable(one, table));
+  }
+
+  #enqueues(request: string): boolean {
+    const { sent = [], changed = [] } = this.#usual.get(request) ?? {};
+    return (
+      sent.some((one) => this.isWrittenBy(one)) ||
+      changed.some((one) => one.before === null && this.#isPolled(one))
+    );
+  }
+
+  #showsJobs(request: string): boolean {
+    const { sent = [], changed = [] } = this.#usual.get(request) ?? {};
+    return changed.some(
+      (table) => !this.#isOwn(table) && sent.some((one) => one.isLate && writes(one, table)),
+    );
+  }
+
+  #hasOtherData(prefix: InTable): boolean {
+    return [...this.#usual.values()].some(({ sent, changed }) =>
+      changed.some((table) => {
+        if (!isUnder(table, prefix) || this.#isPolled(table)) return false;
+        if (sent.some((one) => one.poll === undefined && writes(one, table) && !this.isWrittenBy(one)))
+          return true;
+        // A function or a trigger may have written it. The scripts of a queue make up the keys of its jobs.
+        return !isRedisKey(table) && !this.#routine.some((poll) => writes(poll, table));
+      }),
+    );
+  }
+
+  /** Requests only add to a queue, and its entries have no foreign keys. */
+  #isShared(table: InTable): boolean {
+    const uses = (one: Attributed): boolean =>
+      reads(one, table) || (writes(one, table) && /^(?:update|delete) /.test(one.template));
+    const isData = (change: Change): boolean =>
+      !isRedisKey(change) &&
+      (change.before !== null || Object.values(change.roles ?? {}).includes('reference'));
+    return [...this.#usual.values()].some(
+      ({ sent, changed }) =>
+        sent.some((one) => !one.isLate && uses(one)) ||
+        changed.some((change) => isSameTable(change, table) && isData(change)),
+    );
+  }
+}
+
+/** The schema of the poll's tables, or what the keys of its script begin with. */
+function findPrefix(poll: Poll): InTable[] {
+  const names = listPolled(poll);
+  const isScript = poll.name.startsWith('EVALSHA') && names.length > 1;
+  const prefix = (isScript ? /^.*:/ : /^[^:]*\./).exec(names.at(0) ?? '')?.[0];
+  return prefix !== undefined && names.every((name) => name.startsWith(prefix))
+    ? place(poll.service, [prefix])
+    : [];
+}

@@ -1,0 +1,31 @@
+/** Tells from the statements of a trial whether a queue still has a job that a fault or a race has kept from ending. */
+import { nameStatement } from '../observation.ts';
+import type { Seen } from '../traffic.ts';
+import type { Jobs } from './jobs.ts';
+import { countCompleted } from './watch.ts';
+
+export interface Unfinished {
+  /** The name of the acknowledgement that is missing. */
+  readonly ack: string;
+  /** Whether the worker has told the queue of a failure. If not, the queue still thinks that the job runs. */
+  readonly hasFailed: boolean;
+}
+
+/** @param usual the statements of each serial run of these requests */
+export function findUnfinished(
+  statements: readonly Seen[],
+  usual: readonly (readonly Seen[])[],
+  names: readonly string[],
+  jobs: Jobs,
+): Unfinished | undefined {
+  const acks = names.flatMap((name) => jobs.find(name)?.acks ?? []);
+  const ack = acks.find((name) =>
+    usual.every((run) => countCompleted(statements, name) < countCompleted(run, name)),
+  );
+  if (ack === undefined || !statements.some(({ role }) => role === 'claim')) return undefined;
+  const known = new Set(usual.flat().map(nameStatement));
+  const hasFailed = statements.some(
+    (one) => jobs.queues.isWrittenBy(one) && !one.footprint.hasMissed && !known.has(nameStatement(one)),
+  );
+  return { ack, hasFailed };
+}

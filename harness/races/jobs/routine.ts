@@ -1,0 +1,114 @@
+/**
+ * The *routine* is what an application sends while it has nothing to do, such as heartbeats and the polls of empty
+ * queues. A poll that gets another reply than in the routine has found a job, and is called a *claim*.
+ */
+import { getOrInsert } from '../../base/collections.ts';
+import { PROTOCOLS } from '../../external/databases/protocols.ts';
+import { foundNothing, isBlocking, namePoll, withoutIds } from '../../external/statements/polls.ts';
+import { ANY, type Footprint } from '../footprint.ts';
+import type { Placed } from '../observation.ts';
+import type { Sent } from '../traffic.ts';
+
+/** Checks of a connection, and statements that are only prepared. */
+const EMPTY_SQL = /^(?:select \?)? ?;?$/;
+
+export type Role = 'routine' | 'claim' | 'work';
+type Statement = Sent & { readonly footprint: Footprint };
+
+/** One statement of the routine. */
+export interface Poll extends Placed {
+  /** For `Application.gate`. The polls of several queues may share it. */
+  readonly name: string;
+  readonly isBlocking: boolean;
+  readonly senders: Set<string>;
+  /** The longest time between two of one sender. */
+  intervalMs: number;
+  /** Whether it has stayed away for much longer, so that no trial should wait for it. */
+  isRare?: boolean;
+}
+
+export class Routine {
+  /** By service and name. */
+  readonly #outcomes = new Map<string, Set<string>>();
+  readonly #polls = new Map<string, Poll>();
+
+  get polls(): Poll[] {
+    return [...this.#polls.values()];
+  }
+
+  /** @param watchedMs stands for the interval of a statement that has come only once */
+  learn(statements: readonly Statement[], watchedMs: number): void {
+    for (const one of statements)
+      getOrInsert(this.#outcomes, identify(one), () => new Set()).add(summarize(one.outcome));
+    for (const [key, own] of Map.groupBy(statements.filter(touchesData), identifyQueue)) {
+      const senders = Map.groupBy(own, ({ from }) => from);
+      const gaps = [...senders.values()].flatMap((each) =>
+        each.slice(1).map(({ atMs }, at) => atMs - each[at].atMs),
+      );
+      const poll = getOrInsert(this.#polls, key, () => toPoll(own[0]));
+      poll.intervalMs = gaps.length === 0 ? watchedMs : gaps.reduce((a, b) => Math.max(a, b));
+      for (const sender of senders.keys()) poll.senders.add(sender);
+    }
+  }
+
+  findPoll(statement: Statement): Poll | undefined {
+    const isKnown = this.#outcomes.size > 0 && this.#outcomes.has(identify(statement));
+    if (!isKnown && !isBlocking(statement)) return undefined;
+    const key = identifyQueue(statement);
+    if (isBlocking(statement)) getOrInsert(this.#polls, key, () => toPoll(statement));
+    const name = namePoll(statement.wire, statement);
+    const poll = this.#polls.get(key) ?? this.polls.find((one) => one.name === name);
+    poll?.senders.add(statement.from);
+    return poll;
+  }
+
+  findRole(statement: Statement): Role {
+    const { wire, template, outcome, isOpen, footprint } = statement;
+    if (PROTOCOLS[wire].isSql ? EMPTY_SQL.test(template) : /^(?:PING|INFO)/.test(template)) return 'routine';
+    const outcomes = this.#outcomes.size === 0 ? undefined : this.#outcomes.get(identify(statement));
+    if (outcomes === undefined && !isBlocking(statement)) return 'work';
+    const hasNoReply = isOpen || outcome === 'no reply' || outcome === 'never arrived';
+    const isUsual = isBlocking(statement) ? foundNothing(outcome) : outcomes?.has(summarize(outcome));
+    if (hasNoReply || isUsual === true) return 'routine';
+    return footprint.hasFailed || foundNothing(outcome) || !touchesData(statement) ? 'work' : 'claim';
+  }
+}
+
+/** Where a poll takes its jobs from. It may join further tables. */
+export function listPolled({ footprint: { reads, writes } }: Placed): readonly string[] {
+  return writes.length > 0 ? writes : reads.slice(0, 1);
+}
+
+/** Whether the statement may give the poll something to find. */
+export function feeds({ service, footprint }: Placed, poll: Placed): boolean {
+  const written = footprint.writes.length > 0 ? footprint.writes : footprint.mayWrite;
+  const polled = listPolled(poll);
+  if (service !== poll.service || footprint.hasMissed || footprint.hasFailed) return false;
+  return written.some((table) => table === ANY || polled.length === 0 || polled.includes(table));
+}
+
+function toPoll(statement: Statement): Poll {
+  const { service, footprint, wire } = statement;
+  const name = namePoll(wire, statement);
+  return { service, footprint, name, isBlocking: isBlocking(statement), senders: new Set(), intervalMs: 0 };
+}
+
+function touchesData({ footprint: { kind } }: Statement): boolean {
+  return kind === 'read' || kind === 'write';
+}
+
+function identify(statement: Sent): string {
+  return `${statement.service} ${namePoll(statement.wire, statement)}`;
+}
+
+/** The name of a queue is among the values. Some workers list their queues in a random order. */
+function identifyQueue(statement: Statement): string {
+  const { wire, text } = statement;
+  const words = wire === 'redis' ? listPolled(statement) : withoutIds(text).split(' ');
+  return `${identify(statement)} ${words.toSorted().join(' ')}`;
+}
+
+/** Tells only none from some, because what a poll reads, such as the latest id, changes with any request. */
+function summarize(outcome: string): string {
+  return outcome.split(':', 1)[0].replaceAll(/[1-9]\d*/g, 'n');
+}

@@ -1,0 +1,236 @@
+/**
+ * Follows the jobs of one trial. Left alone, a job may overtake the rest of its request, and two jobs may overlap, so
+ * no run would be serial. So the polls wait at a gate (external/statements/steering.ts), and pass it one at a time.
+ *
+ * Silence proves little on a busy machine. A job is over when its usual last statement has come. If it takes another
+ * path, it is over when its queue has been found empty, and nothing has come for a while.
+ */
+import { sum } from '../../base/collections.ts';
+import type { Application } from '../../cluster/application.ts';
+import { nameStatement } from '../observation.ts';
+import { type Seen, type Traffic, now } from '../traffic.ts';
+import { PATIENT_MS } from './idle.ts';
+import type { Job, Jobs } from './jobs.ts';
+import { type Poll, feeds, listPolled } from './routine.ts';
+
+/** The silence after which a job that has taken another path counts as over. */
+const DETOUR_MS = 400;
+/** After this long without a statement, whoever is running may be waiting for a poll at the gate. */
+const STALL_MS = 2000;
+/** What a busy machine may add to the interval of a poll. */
+const POLL_DELAY_MS = 5000;
+
+export interface WatchOptions {
+  readonly names: readonly string[];
+  /** The silence after which the work of a request is over. */
+  readonly quietMs: number;
+  /** The longest usual pause within a job. */
+  readonly lagMs: number;
+  /** Whether the requests may have jobs that are still unknown. */
+  readonly isPatient: boolean;
+  readonly isCareful: boolean;
+  /** Whether a hold or a fault may lead to more jobs than usual. */
+  readonly isDisturbed: boolean;
+}
+
+/** A part of a trial. */
+export interface Phase {
+  /** The requests whose jobs are due in it. */
+  readonly names: readonly string[];
+  /** Without one, it has all statements. */
+  readonly turn?: number | undefined;
+  readonly sinceMs: number;
+  /** The node on which a statement is held. It may be unable to poll meanwhile. */
+  readonly busy?: string | undefined;
+}
+
+export function countCompleted(statements: readonly Seen[], name: string): number {
+  const hasReply = ({ isOpen, outcome, footprint }: Seen): boolean =>
+    !isOpen && !footprint.hasFailed && outcome !== 'never arrived';
+  return statements.filter((one) => nameStatement(one) === name && hasReply(one)).length;
+}
+
+export class JobWatch {
+  /** Whether a worker has stopped polling. */
+  hasLostWorker = false;
+  readonly #application: Application;
+  readonly #traffic: Traffic;
+  readonly #jobs: Jobs;
+  readonly #options: WatchOptions;
+  readonly #known: readonly Job[];
+  readonly #polls: readonly Poll[];
+  #isGated = false;
+  #admittedMs = performance.now();
+
+  constructor(application: Application, traffic: Traffic, jobs: Jobs, options: WatchOptions) {
+    this.#application = application;
+    this.#traffic = traffic;
+    this.#jobs = jobs;
+    this.#options = options;
+    this.#known = options.names.flatMap((name) => jobs.find(name) ?? []);
+    this.#polls = [...new Set(this.#known.flatMap(({ polls }) => polls))];
+  }
+
+  /** How much longer a trial may take, because its jobs wait for polls. */
+  get allowanceMs(): number {
+    const { polls } = this.#jobs.routine;
+    const claims = this.#traffic.all.filter(({ role }) => role === 'claim').length;
+    const intervalMs = Math.max(0, ...polls.map((poll) => poll.intervalMs));
+    return polls.length === 0 ? 0 : POLL_DELAY_MS + (3 + Math.min(claims, 20)) * (intervalMs + DETOUR_MS);
+  }
+
+  async closeGate(): Promise<void> {
+    const { names, isPatient } = this.#options;
+    const { routine, ungated } = this.#jobs;
+    const polls = isPatient && this.#known.length === 0 ? routine.polls : this.#polls;
+    this.#isGated = polls.length > 0 && !names.some((name) => ungated.has(name));
+    if (!this.#isGated) return;
+    await this.#application.gate(polls.map(({ name }) => name));
+    // A poll that has just passed could still find the request's job.
+    const isUnderWay = ({ poll, isOpen, isGated }: Seen): boolean =>
+      isOpen && isGated !== true && poll?.isBlocking === false && polls.includes(poll);
+    await this.#traffic.until(() => !this.#traffic.all.some(isUnderWay), STALL_MS);
+  }
+
+  async openGate(): Promise<void> {
+    if (this.#isGated) await this.#application.gate([]);
+    this.#isGated = false;
+  }
+
+  get isGated(): boolean {
+    return this.#isGated;
+  }
+
+  /**
+   * Lets the next poll pass, if its time has come.
+   *
+   * @param running the request that has no response yet
+   */
+  async admitNext(running: string | undefined): Promise<void> {
+    if (!this.#isGated) return;
+    const traffic = this.#traffic;
+    const waiting = traffic.all.filter(({ isGated }) => isGated).sort((a, b) => a.atMs - b.atMs);
+    if (waiting.length === 0) return;
+    const stalledMs = performance.now() - Math.max(this.#admittedMs, this.#findProgressMs());
+    if (running !== undefined && stalledMs > STALL_MS) {
+      if (!this.#options.isDisturbed) this.#jobs.ungated.add(running);
+      return this.openGate();
+    }
+    const isFree = running === undefined && (stalledMs > STALL_MS || this.#isBetweenJobs());
+    const next = waiting.find((one) => traffic.isAtWork(one)) ?? (isFree ? waiting[0] : undefined);
+    if (next === undefined) return;
+    this.#admittedMs = performance.now();
+    await this.#application.admit(next.service, next.id);
+    await traffic.poll();
+  }
+
+  isOver(phase: Phase): boolean {
+    const { names, turn, sinceMs } = phase;
+    const { quietMs, lagMs, isPatient, isCareful, isDisturbed } = this.#options;
+    const isQuiet = (ms: number): boolean =>
+      this.#traffic.isQuiet(ms, sinceMs - performance.timeOrigin, turn);
+    if (!isQuiet(quietMs)) return false;
+    if (this.#known.length + this.#jobs.routine.polls.length === 0) return true;
+    const statements = this.#traffic.statements.filter((one) => turn === undefined || one.turn === turn);
+    const jobs = names.flatMap((name) => this.#jobs.find(name) ?? []);
+    const hasEnded = jobs.every(
+      ({ ending }) =>
+        countCompleted(statements, ending) >= sum(jobs.map(({ all }) => countCompleted(all, ending))),
+    );
+    const isRunning = this.#isJobRunning(statements);
+    if (isRunning && isPatient && !isQuiet(POLL_DELAY_MS)) return false;
+    if ((isRunning || !hasEnded) && !isQuiet(lagMs + (isCareful ? PATIENT_MS : DETOUR_MS))) return false;
+    const isUsual = hasEnded && !isDisturbed && !isPatient;
+    const writes = this.#listNewWrites(statements);
+    const fed = this.#jobs.routine.polls.filter(
+      (poll) => !poll.isRare && writes.some((one) => feeds(one, poll)),
+    );
+    const due = [...fed, ...(isUsual ? [] : this.#polls)];
+    if (!due.every((poll) => this.#isDrained(poll, statements, phase))) return false;
+    if (!isDisturbed && !statements.some(({ role }) => role === 'claim'))
+      for (const one of writes) this.#jobs.jobless.add(this.#nameWrite(one));
+    return true;
+  }
+
+  /** The writes of which it is still unknown whether they make a job. */
+  #listNewWrites(statements: readonly Seen[]): Seen[] {
+    const usual = new Set(this.#known.flatMap(({ all }) => all.map(nameStatement)));
+    return statements.filter(
+      (one) =>
+        one.footprint.kind === 'write' &&
+        !one.footprint.hasMissed &&
+        !usual.has(nameStatement(one)) &&
+        !this.#jobs.jobless.has(this.#nameWrite(one)) &&
+        !(this.#options.isDisturbed && this.#jobs.polls.length === 0),
+    );
+  }
+
+  #nameWrite(statement: Seen): string {
+    return `${this.#options.names[statement.turn ?? 0]}\n${nameStatement(statement)}`;
+  }
+
+  /** Whether the poll has found its queue empty since the last statement that may have added to it. */
+  #isDrained(poll: Poll, statements: readonly Seen[], { sinceMs, busy }: Phase): boolean {
+    // A worker may poll again before it has acknowledged its job.
+    const isEnding = (one: Seen): boolean =>
+      one.role === 'work' && this.#known.some(({ ending }) => ending === nameStatement(one));
+    const last = statements.findLast((one) => !isEnding(one) && one.footprint.kind !== 'read');
+    const fedMs = Math.max(sinceMs, last?.endedMs ?? 0);
+    const showsEmpty = (one: Seen): boolean => {
+      if (one.role !== 'routine' || one.isGated === true) return false;
+      if (one.poll?.isBlocking === true) return one.isOpen && sharesQueue(one.poll, poll);
+      return one.poll === poll && !one.isOpen && one.atMs >= fedMs && one.received !== undefined;
+    };
+    const { all } = this.#traffic;
+    if (all.some((one) => one.isGated === true && one.poll?.isBlocking === true)) return false;
+    if (all.some(showsEmpty)) return true;
+    const canPoll = [...poll.senders].some((sender) => sender !== busy);
+    const isPrompt = this.#polls.some((one) => one.isBlocking && sharesQueue(one, poll));
+    const intervalMs = isPrompt ? 0 : poll.intervalMs;
+    if (now() - fedMs < (canPoll ? 2 * intervalMs + POLL_DELAY_MS : intervalMs + DETOUR_MS)) return false;
+    if (busy !== undefined) return true;
+    if (this.#polls.includes(poll)) this.hasLostWorker = true;
+    else poll.isRare = true;
+    return true;
+  }
+
+  #isBetweenJobs(): boolean {
+    const traffic = this.#traffic;
+    // A job that is held does not keep the next from beginning.
+    const turn = traffic.cued?.isOpen === true ? traffic.turn : undefined;
+    const statements = traffic.statements.filter((one) => turn === undefined || one.turn === turn);
+    const { lagMs } = this.#options;
+    const isPolling = ({ poll, isOpen, isGated }: Seen): boolean =>
+      isOpen && isGated !== true && poll?.isBlocking === false;
+    if (traffic.all.some(isPolling)) return false;
+    if (!statements.some(({ role, isCued }) => role === 'claim' || isCued)) return true;
+    const pauseMs = this.#known.length === 0 ? DETOUR_MS : lagMs;
+    return traffic.isQuiet(this.#isJobRunning(statements) ? lagMs + PATIENT_MS : pauseMs, 0, turn);
+  }
+
+  /** Whether a worker has taken a job, and has neither finished it nor asked for the next. */
+  #isJobRunning(statements: readonly Seen[]): boolean {
+    const at = statements.findLastIndex(({ role }) => role === 'claim');
+    const { poll, from, atMs } = statements[at] ?? {};
+    if (poll === undefined) return false;
+    const ends = this.#known.flatMap(({ ending, acks }) => [ending, ...acks]);
+    const pollsAgain = (one: Seen): boolean =>
+      one.from === from && one.atMs > atMs && one.poll !== undefined && sharesQueue(one.poll, poll);
+    return (
+      !statements.slice(at).some((one) => ends.includes(nameStatement(one))) &&
+      !this.#traffic.all.some(pollsAgain)
+    );
+  }
+
+  /** A statement that waits for the lock of a gated poll is open, but makes no progress. */
+  #findProgressMs(): number {
+    const last = this.#traffic.statements.at(-1);
+    return (last?.endedMs ?? last?.atMs ?? 0) - performance.timeOrigin;
+  }
+}
+
+function sharesQueue(one: Poll, other: Poll): boolean {
+  if (one === other) return true;
+  const isShared = listPolled(one).some((key) => listPolled(other).includes(key));
+  return (one.isBlocking || other.isBlocking) && one.service === other.service && isShared;
+}
