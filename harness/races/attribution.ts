@@ -7,7 +7,10 @@ import { getOrInsert } from '../base/collections.ts';
 import { type ObservedStatement, nameStatement } from './observation.ts';
 import type { Seen } from './traffic.ts';
 
-export type Attributed = Seen & ObservedStatement;
+export interface Attributed extends Seen, ObservedStatement {
+  /** The silence before it, but not before the response of its request. The wait for a poll does not count. */
+  readonly pauseMs: number;
+}
 
 export interface Party {
   readonly instance: string;
@@ -38,6 +41,9 @@ export function attribute(statements: readonly Seen[], cast: Cast): Attributed[]
   const isOfJob = (one: Seen): boolean => one.role === 'claim' || ofJobs.has(nameStatement(one));
   const claimsLeft = parties.map(({ usual }) => usual.filter(({ role }) => role === 'claim'));
   const transactions = Map.groupBy(statements, ({ transaction }) => transaction);
+  const claiming = new Set(
+    statements.flatMap(({ role, transaction }) => (role === 'claim' ? transaction : [])),
+  );
   const owners = new Map<string, Owner>();
   const connections = new Map<string, number>();
   const workers = new Map<string, number>();
@@ -68,17 +74,20 @@ export function attribute(statements: readonly Seen[], cast: Cast): Attributed[]
     };
   }
 
-  return statements.map((statement) => {
+  return statements.map((statement, at) => {
     const { from, service, connection, transaction, role, isCued } = statement;
     const own = transactions.get(transaction) as Seen[];
     // Some ORMs never end a transaction that reads, so it may serve several requests in turn.
-    const isLeftOpen = isSerial && !own.some(isOfJob);
+    const isLeftOpen = isSerial && !claiming.has(transaction);
     const owner = isLeftOpen
-      ? findOwner(statement, own)
+      ? findOwner(statement, [statement])
       : getOrInsert(owners, transaction, () => findOwner(statement, own));
     connections.set(`${service} ${connection}`, owner.by);
     if (role === 'claim' || (isCued && workers.has(from) && owner.isLate)) workers.set(from, owner.by);
-    return { ...statement, ...owner };
+    const { endedMs = Infinity } = parties[owner.by];
+    const isPoll = role !== 'work' && claiming.has(transaction);
+    const pauseMs = isPoll ? 0 : statement.atMs - Math.max(at === 0 ? 0 : statements[at - 1].atMs, endedMs);
+    return { ...statement, ...owner, pauseMs: Math.max(0, pauseMs) };
   });
 }
 

@@ -219,8 +219,11 @@ export class Findings {
       ...(trial.hasCrashed ? [describeCrash(plan, how)] : []),
       ...(plan.order.length === 2 && !plan.point ? judgeOrder(trial, plan.order, alone) : []),
     ];
-    const ownRaces = isHold(plan) && plan.order.length === 2 ? this.#ownRaces.get(nameHeld(found)) : undefined;
-    return anomalies.filter(({ table, origin }) => ownRaces?.has(table ?? origin) !== true).sort((a, b) => Number(a.severity === 'warning') - Number(b.severity === 'warning'));
+    const ownRaces =
+      isHold(plan) && plan.order.length === 2 ? this.#ownRaces.get(nameHeld(found)) : undefined;
+    return anomalies
+      .filter(({ table, origin }) => ownRaces?.has(table ?? origin) !== true)
+      .sort((a, b) => Number(a.severity === 'warning') - Number(b.severity === 'warning'));
   }
 
   #judgeData(found: Case): Anomaly[] {

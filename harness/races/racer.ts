@@ -5,13 +5,14 @@ import type { Cluster } from '../cluster/cluster.ts';
 import type { DataInvariant } from '../external/invariants/invariant.ts';
 import type { RaceFinding, RaceSettings } from '../history/external/races.ts';
 import { Findings } from './findings.ts';
+import { Habits } from './habits.ts';
 import { Bookkeeping } from './judge/bookkeeping.ts';
 import { Noise } from './judge/noise.ts';
 import { Points } from './points.ts';
 import type { Requests } from './requests.ts';
 import { SceneSearch } from './scene.ts';
 import { type Selection, isNamed } from './selection.ts';
-import { Habits, Stage } from './stage.ts';
+import { Stage } from './stage.ts';
 import { Tally } from './tally.ts';
 
 const PROGRESS_MS = 1000;

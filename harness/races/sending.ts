@@ -9,7 +9,7 @@ import type { Application } from '../cluster/application.ts';
 import type { IdRange } from '../external/databases/change.ts';
 import type { ChangeLog } from '../external/databases/change-log.ts';
 import type { RaceStatement } from '../history/external/races.ts';
-import { type Attributed, attribute } from './attribution.ts';
+import { attribute } from './attribution.ts';
 import type { Jobs } from './jobs/jobs.ts';
 import { type Unfinished, findUnfinished } from './jobs/redelivery.ts';
 import { JobWatch, type Phase, type WatchOptions } from './jobs/watch.ts';
@@ -67,8 +67,6 @@ export interface Sendings extends Pick<Traced, 'sent'> {
   readonly isSettled: boolean;
   /** Whether a statement, or a transaction that has written, is still open, or a worker has stopped. */
   readonly isStuck: boolean;
-  /** The longest silence before a statement that came after a response. Absent if none came. */
-  readonly lateGapMs: number | undefined;
   /** Whether the statements of a single request came from another instance than its own. */
   readonly isPinned: boolean;
   /** Whether a process has exited in a job, and has been started again. */
@@ -89,6 +87,7 @@ interface Site {
 interface SendingOptions extends Omit<WatchOptions, 'isDisturbed'> {
   readonly requests: readonly RaceRequest[];
   readonly timeoutMs: number;
+  readonly signal: AbortSignal;
   readonly settleLimitMs: number;
 }
 
@@ -180,6 +179,7 @@ export class Sending {
     const begunMs = now();
     const result = { holds: false };
     await this.#site.traffic.until(async () => {
+      this.#options.signal.throwIfAborted();
       result.holds = await condition();
       if (result.holds) return true;
       const { turn } = this.#site.traffic;
@@ -202,14 +202,14 @@ export class Sending {
 
   /** Waits for the request at this position, or for all that have begun, and for their jobs. */
   async #finish(turn?: number): Promise<void> {
-    const { quietMs, settleLimitMs } = this.#options;
+    const { quietMs, lagMs, settleLimitMs } = this.#options;
     await this.#awaitResponses();
     const phase = { names: this.#listAccepted(turn), turn, sinceMs: now() };
     const isOver = async (): Promise<boolean> => {
       if (await this.#rebootCrashed()) phase.sinceMs = now();
       return this.#watch.isOver(phase);
     };
-    if (!(await this.#until(isOver, () => quietMs + settleLimitMs + this.#watch.allowanceMs)))
+    if (!(await this.#until(isOver, () => quietMs + lagMs + settleLimitMs + this.#watch.allowanceMs)))
       this.#isSettled = false;
   }
 
@@ -354,7 +354,7 @@ export class Sending {
     return false;
   }
 
-  #describe(): Pick<Sendings, 'sent' | 'statements' | 'instances' | 'lateGapMs' | 'isPinned'> {
+  #describe(): Pick<Sendings, 'sent' | 'statements' | 'instances' | 'isPinned'> {
     const { traffic, system, jobs } = this.#site;
     const { order, point, defersJobs } = this.#plan;
     const parties = this.#running.map((one, at) => ({
@@ -373,19 +373,7 @@ export class Sending {
     const own = sent.filter(({ isLate }) => !isLate);
     const isPinned =
       instances.length === 1 && own.length > 0 && !own.some(({ from }) => from === instances[0]);
-    return { sent, statements, instances, lateGapMs: this.#measureLateGap(sent), isPinned };
-  }
-
-  /** The wait for a poll does not count, and neither does that for a queue's own statement. */
-  #measureLateGap(sent: readonly Attributed[]): number | undefined {
-    const claims = new Set(sent.flatMap(({ role, transaction }) => (role === 'claim' ? transaction : [])));
-    const gaps = sent.flatMap((one, at) => {
-      if (!one.isLate) return [];
-      if (claims.has(one.transaction) || this.#site.jobs.queues.owns(one)) return 0;
-      const { endedMs = Infinity } = this.#running[one.by];
-      return one.atMs - Math.max(at === 0 ? 0 : sent[at - 1].atMs, endedMs);
-    });
-    return gaps.length === 0 ? undefined : gaps.reduce((a, b) => Math.max(a, b), 0);
+    return { sent, statements, instances, isPinned };
   }
 
   #findEvent(statement: Sent): RaceStatement['event'] {

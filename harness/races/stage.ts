@@ -13,9 +13,10 @@ import { ChangeLog } from '../external/databases/change-log.ts';
 import type { DataInvariant } from '../external/invariants/invariant.ts';
 import type { RequestOutcome } from '../history/external/races.ts';
 import type { Reading } from '../history/external/statement.ts';
+import type { Habits } from './habits.ts';
 import { Invariants, type Violation } from './invariants.ts';
 import { PATIENT_MS, POLL_INTERVAL_MAX_MS, learnRoutine, listSleepers, wakesSoon } from './jobs/idle.ts';
-import { Jobs } from './jobs/jobs.ts';
+import type { Jobs } from './jobs/jobs.ts';
 import type { Noise } from './judge/noise.ts';
 import type { Traced } from './points.ts';
 import type { Scene } from './requests.ts';
@@ -30,7 +31,7 @@ const SETTLE_LIMIT_MS = 5000;
 /** A scheduler may run each of its jobs once, at a random time soon after its start. */
 const SCHEDULER = { quietMs: 7000, limitMs: 30_000 };
 const START_QUIET_MS = 100;
-const LAG_MIN_MS = 25;
+const EXIT_MS = 100;
 const LEAK_TRIES = 3;
 /** A request's deadline is set a moment before it begins. */
 const TIMEOUT_SHARE = 0.9;
@@ -38,27 +39,6 @@ const TIMEOUT_SHARE = 0.9;
 export const USUAL_CAUSES =
   'The usual causes are background work, and files or other stores that splitbrain cannot take back';
 const CAUSES_IN_TESTS = 'The usual causes are a cache, a rate limit, and a mock that responds only once';
-
-/** What the search has learned about the application. It holds for all its starts. */
-export class Habits {
-  readonly jobs = new Jobs();
-  /** Whether anything has been seen to happen outside a request. */
-  hasBackground = false;
-  /** Whether a survey has had the application watched for slow workers. */
-  hasWatchedAgain = false;
-  /** Whether work other than the routine keeps coming after a start. */
-  hasScheduler = false;
-  /** For each request that goes on after its response: the silence after which it is done. */
-  readonly lags = new Map<string, number>();
-  /** The requests that repeat only on instances that have just started. */
-  readonly restarts = new Set<string>();
-  /** The requests that have been watched for late work. A recording has them in many starting states. */
-  readonly watched = new Set<string>();
-  /** For each request that does its work: where it redirects to then, or an empty text if it does not. */
-  readonly redirects = new Map<string, string>();
-  /** Whether a request has ignored the instance that it was given. */
-  isPinned = false;
-}
 
 export interface StageOptions {
   readonly invariants: readonly (readonly [string, DataInvariant])[];
@@ -295,17 +275,15 @@ export class Stage {
 
   /** Runs a trial, and repeats it if some of its work came only after its data was read. */
   async run(names: readonly string[], plan: Plan, care: Care = {}): Promise<Trial> {
-    const { lags } = this.#options.habits;
+    const { habits, noise } = this.#options;
     for (let tries = 1; ; tries++) {
       const trial = await this.#runOnce(names, plan, care);
+      if (plan.point === undefined) habits.learn(trial, noise);
       await this.traffic.poll();
       const isChore = (one: Seen): boolean => one.role === 'work' && this.jobs.queues.owns(one);
-      if (this.traffic.statements.every(isChore)) {
-        if (names.length === 1 && plan.point === undefined) this.jobs.learn(trial, this.#options.noise);
-        return trial;
-      }
-      for (const name of names) lags.set(name, Math.min(PATIENT_MS, LAG_MIN_MS + 2 * (lags.get(name) ?? 0)));
-      await this.settle(this.#findLag(names));
+      if (this.traffic.statements.every(isChore)) return trial;
+      habits.lengthenLags(names);
+      await this.settle(habits.findLag(names));
       await this.undo();
       if (tries === LEAK_TRIES) return { ...trial, isSettled: false };
     }
@@ -317,7 +295,7 @@ export class Stage {
     checkTime();
     if (care.restarts === true || names.some((name) => habits.restarts.has(name))) await this.restart();
     this.#isFresh = false;
-    const lagMs = this.#findLag(names);
+    const lagMs = habits.findLag(names);
     const { isPatient = false, isCareful = false } = care;
     // Where a worker takes the job, its polls tell more than silence does.
     const isTimed = (name: string): boolean => habits.lags.has(name) && !this.jobs.find(name)?.polls.length;
@@ -329,18 +307,18 @@ export class Stage {
       isPatient,
       isCareful,
       timeoutMs,
-      quietMs: Math.max(lagMs, waits ? PATIENT_MS : 0),
+      quietMs: waits ? PATIENT_MS : 0,
+      signal: this.#options.signal,
       settleLimitMs: SETTLE_LIMIT_MS,
     });
     await this.log.skipIds(plan.skips ?? []);
     const begunMs = Date.now();
-    const { responses, lateGapMs, isPinned, isStuck, hasRebooted, ...performed } = await sending.run();
+    const { responses, isPinned, isStuck, hasRebooted, ...performed } = await sending.run();
     const span = [begunMs, Date.now()] as const;
     const wrong = responses.findIndex(({ bug }) => bug !== undefined);
     if (wrong >= 0 && names.length === 1 && plan.point === undefined)
       throw new UsageError(`the request "${names[wrong]}": ${describeThrown(responses[wrong].bug)}`);
     habits.isPinned ||= isPinned;
-    if (lateGapMs !== undefined && plan.point === undefined) this.#learnLag(names, lateGapMs, performed.sent);
 
     const isLost = responses.some((response) => response.isLost);
     const hasCrashed = (isLost || plan.fault !== undefined) && (await this.#hasCrashed(isLost));
@@ -398,23 +376,7 @@ export class Stage {
   /** @param isLikely whether to wait a moment, because the sockets of a process close before its exit is noticed */
   async #hasCrashed(isLikely: boolean): Promise<boolean> {
     const isAnyDown = async (): Promise<boolean> => (await this.listDown()).length > 0;
-    return this.traffic.until(isAnyDown, isLikely ? 4 * LAG_MIN_MS : 0);
-  }
-
-  #findLag(names: readonly string[]): number {
-    return Math.max(...names.map((name) => this.#options.habits.lags.get(name) ?? 0));
-  }
-
-  /** In a pair, the late work is that of a request that is known for it, if there is one. */
-  #learnLag(names: readonly string[], gapMs: number, sent: readonly Seen[]): void {
-    const { lags } = this.#options.habits;
-    // A poll whose reply looks the same with and without a job does not show as a claim.
-    const polls = sent.some(({ role }) => role === 'claim') ? [] : this.jobs.routine.polls;
-    const intervals = polls.flatMap(({ isBlocking, intervalMs }) => (isBlocking ? [] : intervalMs));
-    const routineGapMs = intervals.length === 0 ? 0 : Math.min(...intervals);
-    const lagMs = Math.min(2 * PATIENT_MS, LAG_MIN_MS + 2 * Math.max(gapMs, routineGapMs));
-    const known = names.filter((name) => lags.has(name));
-    for (const name of known.length > 0 ? known : names) lags.set(name, Math.max(lagMs, lags.get(name) ?? 0));
+    return this.traffic.until(isAnyDown, isLikely ? EXIT_MS : 0);
   }
 
   get #currentScene(): Scene {

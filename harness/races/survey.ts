@@ -6,12 +6,13 @@
  * A quick survey is enough for most applications. If anything in it looks wrong, a patient one follows, which waits for
  * background work. A request that still does not repeat gets instances that have just started for each of its trials.
  */
+import type { Habits } from './habits.ts';
 import { listSleepers } from './jobs/idle.ts';
 import type { Knowledge } from './judge/comparison.ts';
 import type { Noise } from './judge/noise.ts';
 import type { Points } from './points.ts';
 import type { Plan } from './sending.ts';
-import { type Care, GAP_MS, type Habits, type Stage, type Trial } from './stage.ts';
+import { type Care, GAP_MS, type Stage, type Trial } from './stage.ts';
 
 /** The second pass and the pause after it are together at least `GAP_MS` long. */
 const PAUSE_MIN_MS = 300;

@@ -1,7 +1,7 @@
 /** Watches an application while no request runs, for as long as its workers need to show their routine. */
 import { foundNothing, isBlocking, namePoll, takesWork } from '../../external/statements/polls.ts';
 import { type Seen, type Traffic, now } from '../traffic.ts';
-import type { Routine } from './routine.ts';
+import { type Routine, touchesData } from './routine.ts';
 
 /** Work that begins later than this after a response, or after the work before it, shows only through a poll. */
 export const PATIENT_MS = 1500;
@@ -24,9 +24,7 @@ const isEmpty = ({ isOpen, outcome }: Seen): boolean => !isOpen && foundNothing(
 
 /** The nodes whose latest query has found nothing, as that of a worker does before it sleeps. */
 export function listSleepers(statements: readonly Seen[]): string[] {
-  const queries = statements.filter(
-    ({ footprint }) => footprint.kind === 'read' || footprint.kind === 'write',
-  );
+  const queries = statements.filter(touchesData);
   return [...new Map(queries.map((one) => [one.from, one])).values()].filter(isEmpty).map(({ from }) => from);
 }
 
@@ -55,7 +53,7 @@ export async function learnRoutine(
   startMs = Math.min(startMs, now() - WATCH_MS.plain);
   const ended = traffic.all.filter(({ isOpen }) => !isOpen).sort((a, b) => a.atMs - b.atMs);
   const isRoutine = (one: Seen): boolean => one.atMs >= startMs || (takesWork(one.template) && isEmpty(one));
-  routine.learn(ended.filter(isRoutine), now() - begunMs);
+  routine.learn(ended.filter(isRoutine), Math.min(POLL_INTERVAL_MAX_MS, now() - begunMs));
   traffic.clear();
 }
 
@@ -79,7 +77,7 @@ function hasShownAll(all: readonly Seen[], startMs: number, { senders, names }: 
  * finds work again after that is a chore.
  */
 function findEndOfBacklog(all: readonly Seen[]): number {
-  const ended = all.filter(({ isOpen }) => !isOpen);
+  const ended = all.filter((one) => !one.isOpen && touchesData(one));
   const ends = [...Map.groupBy(ended, name).values()].map((own) => {
     const first = own.findIndex((one) => !isEmpty(one));
     const last = own.findLastIndex((one) => !isEmpty(one));

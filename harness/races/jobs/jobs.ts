@@ -20,6 +20,8 @@ export interface Job {
   /** The names of its last statement, and of those with which it tells a queue that it is done. */
   readonly ending: string;
   readonly acks: readonly string[];
+  /** If there are several jobs: the names of the last statement of each. */
+  readonly lasts: readonly string[];
   /** With those of its request. */
   readonly all: readonly Attributed[];
 }
@@ -75,7 +77,7 @@ export class Jobs {
       ),
     };
     this.#usual.set(request, usual);
-    const late = usual.sent.filter(({ isLate }) => isLate);
+    const late = usual.sent.filter(({ isLate, poll }) => isLate && poll?.isSignal !== true);
     const statements = late.some(({ footprint }) => footprint.kind === 'write') ? late : [];
     const polls = new Set(statements.flatMap((one) => (isFedClaim(one, usual.sent) ? (one.poll ?? []) : [])));
     if (polls.size + this.polls.length > 0) {
@@ -92,7 +94,9 @@ export class Jobs {
     if (own.length === 0) this.#jobs.delete(request);
     else {
       const ending = nameStatement(last ?? own[0]);
-      this.#jobs.set(request, { polls: [...polls], statements: own, ending, acks, all: usual.sent });
+      const steps = own.filter(({ footprint }) => footprint.kind !== 'other');
+      const lasts = steps.filter((_, at) => steps.at(at + 1)?.role === 'claim').map(nameStatement);
+      this.#jobs.set(request, { polls: [...polls], statements: own, ending, acks, lasts, all: usual.sent });
     }
   }
 }

@@ -9,7 +9,7 @@ import { reads, writes } from '../judge/bookkeeping.ts';
 import { type InTable, isRedisKey, isSameTable, listTables } from '../judge/state.ts';
 import { parseTime, splitWords } from '../judge/words.ts';
 import type { Placed } from '../observation.ts';
-import { type Poll, listPolled } from './routine.ts';
+import { type Poll, findPrefix, listPolled, sharesQueue } from './routine.ts';
 
 /** What a request does alone. `changed` has a row of each table. */
 export interface Usual {
@@ -37,13 +37,10 @@ export class Queues {
   constructor(claims: readonly Poll[] = [], routine: readonly Poll[] = [], usual = new Map<string, Usual>()) {
     this.#routine = routine;
     this.#usual = usual;
-    // A blocking command may only wait for a signal, after which a script takes the job.
-    const scripts = routine.filter((poll) =>
-      claims.some((claim) => claim.isBlocking && listNamed(claim).some((key) => writes(poll, key))),
-    );
-    const polls = [...claims, ...scripts];
+    const polls = routine.filter((poll) => claims.some((claim) => sharesQueue(claim, poll)));
+    const prefixes = polls.flatMap((poll) => place(poll.service, [findPrefix(poll) ?? []].flat()));
     this.#polled = listTables(polls.flatMap((poll) => place(poll.service, listPolled(poll))));
-    this.#prefixes = listTables(polls.flatMap(findPrefix)).filter((prefix) => !this.#hasOtherData(prefix));
+    this.#prefixes = listTables(prefixes).filter((prefix) => !this.#hasOtherData(prefix));
     this.#shared = this.#polled.filter((table) => !this.#hasPrefix(table) && this.#isShared(table));
   }
 
@@ -164,14 +161,4 @@ export class Queues {
         changed.some((change) => isSameTable(change, table) && isData(change)),
     );
   }
-}
-
-/** The schema of the poll's tables, or what the keys of its script begin with. */
-function findPrefix(poll: Poll): InTable[] {
-  const names = listPolled(poll);
-  const isScript = poll.name.startsWith('EVALSHA') && names.length > 1;
-  const prefix = (isScript ? /^.*:/ : /^[^:]*\./).exec(names.at(0) ?? '')?.[0];
-  return prefix !== undefined && names.every((name) => name.startsWith(prefix))
-    ? place(poll.service, [prefix])
-    : [];
 }

@@ -2,6 +2,7 @@
 import { nameStatement } from '../observation.ts';
 import type { Seen } from '../traffic.ts';
 import type { Jobs } from './jobs.ts';
+import { touchesData } from './routine.ts';
 import { countCompleted } from './watch.ts';
 
 export interface Unfinished {
@@ -24,8 +25,15 @@ export function findUnfinished(
   );
   if (ack === undefined || !statements.some(({ role }) => role === 'claim')) return undefined;
   const known = new Set(usual.flat().map(nameStatement));
-  const hasFailed = statements.some(
-    (one) => jobs.queues.isWrittenBy(one) && !one.footprint.hasMissed && !known.has(nameStatement(one)),
+  // The renewal of a lease is unusual too, but the job goes on after it.
+  const hasFailed = [...Map.groupBy(statements, ({ from }) => from).values()].some((own) =>
+    own.some(
+      (one, at) =>
+        jobs.queues.isWrittenBy(one) &&
+        !one.footprint.hasMissed &&
+        !known.has(nameStatement(one)) &&
+        own.slice(at).find((next) => touchesData(next) && known.has(nameStatement(next)))?.role !== 'work',
+    ),
   );
   return { ack, hasFailed };
 }

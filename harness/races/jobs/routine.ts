@@ -23,8 +23,10 @@ export interface Poll extends Placed {
   readonly senders: Set<string>;
   /** The longest time between two of one sender. */
   intervalMs: number;
-  /** Whether it has stayed away for much longer, so that no trial should wait for it. */
+  /** Whether it may stay away for much longer, so that no trial should wait for it. */
   isRare?: boolean;
+  /** Whether it is a blocking command that only wakes its worker, which then takes the job with a script. */
+  isSignal?: boolean;
 }
 
 export class Routine {
@@ -47,6 +49,8 @@ export class Routine {
       );
       const poll = getOrInsert(this.#polls, key, () => toPoll(own[0]));
       poll.intervalMs = gaps.length === 0 ? watchedMs : gaps.reduce((a, b) => Math.max(a, b));
+      // One that has come once, and has found something, is unlikely to be waiting for work.
+      poll.isRare = gaps.length === 0 && !foundNothing(own[0].outcome);
       for (const sender of senders.keys()) poll.senders.add(sender);
     }
   }
@@ -64,19 +68,44 @@ export class Routine {
 
   findRole(statement: Statement): Role {
     const { wire, template, outcome, isOpen, footprint } = statement;
-    if (PROTOCOLS[wire].isSql ? EMPTY_SQL.test(template) : /^(?:PING|INFO)/.test(template)) return 'routine';
+    if (
+      PROTOCOLS[wire].isSql
+        ? EMPTY_SQL.test(template)
+        : /^(?:PING|INFO|HELLO|CLIENT|AUTH|SELECT)/.test(template)
+    )
+      return 'routine';
     const outcomes = this.#outcomes.size === 0 ? undefined : this.#outcomes.get(identify(statement));
     if (outcomes === undefined && !isBlocking(statement)) return 'work';
     const hasNoReply = isOpen || outcome === 'no reply' || outcome === 'never arrived';
     const isUsual = isBlocking(statement) ? foundNothing(outcome) : outcomes?.has(summarize(outcome));
     if (hasNoReply || isUsual === true) return 'routine';
-    return footprint.hasFailed || foundNothing(outcome) || !touchesData(statement) ? 'work' : 'claim';
+    if (footprint.hasFailed || foundNothing(outcome) || !touchesData(statement)) return 'work';
+    const poll = this.findPoll(statement);
+    if (poll?.isBlocking === false)
+      for (const other of this.polls) if (other.isBlocking && sharesQueue(other, poll)) other.isSignal = true;
+    return poll?.isSignal === true ? 'routine' : 'claim';
   }
 }
 
 /** Where a poll takes its jobs from. It may join further tables. */
 export function listPolled({ footprint: { reads, writes } }: Placed): readonly string[] {
   return writes.length > 0 ? writes : reads.slice(0, 1);
+}
+
+/** The schema of the poll's tables, or what the keys of its script begin with: `pgboss.`, `bull:mail:`. */
+export function findPrefix(poll: Poll): string | undefined {
+  const names = listPolled(poll);
+  const isScript = poll.name.startsWith('EVALSHA') && names.length > 1;
+  const prefix = (isScript ? /^.*:/ : /^[^:]*\./).exec(names.at(0) ?? '')?.[0];
+  return names.every((name) => name.startsWith(prefix ?? '')) ? prefix : undefined;
+}
+
+/** Whether they are the same poll, or a blocking command and a script of one queue. */
+export function sharesQueue(one: Poll, other: Poll): boolean {
+  if (one.isBlocking === other.isBlocking || one.service !== other.service) return one === other;
+  const [command, script] = one.isBlocking ? [one, other] : [other, one];
+  const prefix = findPrefix(script);
+  return prefix !== undefined && listPolled(command).some((key) => key.startsWith(prefix));
 }
 
 /** Whether the statement may give the poll something to find. */
@@ -93,7 +122,7 @@ function toPoll(statement: Statement): Poll {
   return { service, footprint, name, isBlocking: isBlocking(statement), senders: new Set(), intervalMs: 0 };
 }
 
-function touchesData({ footprint: { kind } }: Statement): boolean {
+export function touchesData({ footprint: { kind } }: Placed): boolean {
   return kind === 'read' || kind === 'write';
 }
 

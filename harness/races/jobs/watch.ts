@@ -11,10 +11,12 @@ import { nameStatement } from '../observation.ts';
 import { type Seen, type Traffic, now } from '../traffic.ts';
 import { PATIENT_MS } from './idle.ts';
 import type { Job, Jobs } from './jobs.ts';
-import { type Poll, feeds, listPolled } from './routine.ts';
+import { type Poll, feeds, findPrefix, sharesQueue } from './routine.ts';
 
 /** The silence after which a job that has taken another path counts as over. */
 const DETOUR_MS = 400;
+/** The same for a job that has told its queue that it is done. */
+const ACKNOWLEDGED_MS = 25;
 /** After this long without a statement, whoever is running may be waiting for a poll at the gate. */
 const STALL_MS = 2000;
 /** What a busy machine may add to the interval of a poll. */
@@ -22,7 +24,7 @@ const POLL_DELAY_MS = 5000;
 
 export interface WatchOptions {
   readonly names: readonly string[];
-  /** The silence after which the work of a request is over. */
+  /** The least silence after which the work of a request is over. */
   readonly quietMs: number;
   /** The longest usual pause within a job. */
   readonly lagMs: number;
@@ -85,7 +87,7 @@ export class JobWatch {
     const polls = isPatient && this.#known.length === 0 ? routine.polls : this.#polls;
     this.#isGated = polls.length > 0 && !names.some((name) => ungated.has(name));
     if (!this.#isGated) return;
-    await this.#application.gate(polls.map(({ name }) => name));
+    await this.#application.gate(polls.filter(({ isSignal }) => !isSignal).map(({ name }) => name));
     // A poll that has just passed could still find the request's job.
     const isUnderWay = ({ poll, isOpen, isGated }: Seen): boolean =>
       isOpen && isGated !== true && poll?.isBlocking === false && polls.includes(poll);
@@ -130,26 +132,45 @@ export class JobWatch {
     const isQuiet = (ms: number): boolean =>
       this.#traffic.isQuiet(ms, sinceMs - performance.timeOrigin, turn);
     if (!isQuiet(quietMs)) return false;
-    if (this.#known.length + this.#jobs.routine.polls.length === 0) return true;
+    if (this.#known.length + this.#jobs.routine.polls.length === 0) return isQuiet(lagMs);
+    if (this.#traffic.all.some(({ isGated, poll }) => isGated === true && poll?.isBlocking === true))
+      return false;
     const statements = this.#traffic.statements.filter((one) => turn === undefined || one.turn === turn);
     const jobs = names.flatMap((name) => this.#jobs.find(name) ?? []);
     const hasEnded = jobs.every(
       ({ ending }) =>
         countCompleted(statements, ending) >= sum(jobs.map(({ all }) => countCompleted(all, ending))),
     );
-    const isRunning = this.#isJobRunning(statements);
-    if (isRunning && isPatient && !isQuiet(POLL_DELAY_MS)) return false;
-    if ((isRunning || !hasEnded) && !isQuiet(lagMs + (isCareful ? PATIENT_MS : DETOUR_MS))) return false;
+    const state = this.#findJobState(statements);
+    if (state === 'running' && isPatient && !isQuiet(POLL_DELAY_MS)) return false;
+    const isDetour = state === 'running' || !hasEnded;
+    const isAcknowledged =
+      state === 'ended' && this.#known.every(({ ending, acks }) => acks.includes(ending));
+    const usualMs = isAcknowledged ? ACKNOWLEDGED_MS : lagMs;
+    if (!isQuiet(isDetour ? lagMs + (isCareful ? PATIENT_MS : DETOUR_MS) : usualMs)) return false;
     const isUsual = hasEnded && !isDisturbed && !isPatient;
     const writes = this.#listNewWrites(statements);
-    const fed = this.#jobs.routine.polls.filter(
-      (poll) => !poll.isRare && writes.some((one) => feeds(one, poll)),
-    );
-    const due = [...fed, ...(isUsual ? [] : this.#polls)];
+    const due = [...this.#listFedPolls(writes, statements), ...(isUsual ? [] : this.#polls)];
     if (!due.every((poll) => this.#isDrained(poll, statements, phase))) return false;
     if (!isDisturbed && !statements.some(({ role }) => role === 'claim'))
       for (const one of writes) this.#jobs.jobless.add(this.#nameWrite(one));
     return true;
+  }
+
+  /** Once it is known which statement takes the jobs from a table, the others that look there are only chores. */
+  #listFedPolls(writes: readonly Seen[], statements: readonly Seen[]): Poll[] {
+    const { polls, routine, queues } = this.#jobs;
+    const takers = [
+      ...polls,
+      ...statements.flatMap(({ role, poll }) => (role === 'claim' ? (poll ?? []) : [])),
+    ];
+    const isChore = (poll: Poll): boolean =>
+      !takers.some(({ name }) => name === poll.name) &&
+      (queues.isMaintenance(poll) ||
+        takers.some((one) => findPrefix(one) !== undefined && findPrefix(one) === findPrefix(poll)));
+    return routine.polls.filter(
+      (poll) => !poll.isRare && writes.some((one) => feeds(one, poll)) && !isChore(poll),
+    );
   }
 
   /** The writes of which it is still unknown whether they make a job. */
@@ -176,18 +197,23 @@ export class JobWatch {
       one.role === 'work' && this.#known.some(({ ending }) => ending === nameStatement(one));
     const last = statements.findLast((one) => !isEnding(one) && one.footprint.kind !== 'read');
     const fedMs = Math.max(sinceMs, last?.endedMs ?? 0);
+    // Another worker finds the queue empty while this one is still at its job.
+    const taker = statements.findLast(
+      (one) => one.role === 'claim' && one.poll === poll && one.from !== busy,
+    )?.from;
     const showsEmpty = (one: Seen): boolean => {
+      if (one.from !== (taker ?? one.from)) return false;
       if (one.role !== 'routine' || one.isGated === true) return false;
       if (one.poll?.isBlocking === true) return one.isOpen && sharesQueue(one.poll, poll);
       return one.poll === poll && !one.isOpen && one.atMs >= fedMs && one.received !== undefined;
     };
     const { all } = this.#traffic;
-    if (all.some((one) => one.isGated === true && one.poll?.isBlocking === true)) return false;
+    const isPrompt = this.#jobs.routine.polls.some((one) => one.isBlocking && sharesQueue(one, poll));
+    if (isPrompt && all.some((one) => one.poll === poll && one.isOpen && !poll.isBlocking)) return false;
     if (all.some(showsEmpty)) return true;
     const canPoll = [...poll.senders].some((sender) => sender !== busy);
-    const isPrompt = this.#polls.some((one) => one.isBlocking && sharesQueue(one, poll));
     const intervalMs = isPrompt ? 0 : poll.intervalMs;
-    if (now() - fedMs < (canPoll ? 2 * intervalMs + POLL_DELAY_MS : intervalMs + DETOUR_MS)) return false;
+    if (now() - fedMs < intervalMs + (canPoll ? POLL_DELAY_MS : DETOUR_MS)) return false;
     if (busy !== undefined) return true;
     if (this.#polls.includes(poll)) this.hasLostWorker = true;
     else poll.isRare = true;
@@ -204,22 +230,25 @@ export class JobWatch {
       isOpen && isGated !== true && poll?.isBlocking === false;
     if (traffic.all.some(isPolling)) return false;
     if (!statements.some(({ role, isCued }) => role === 'claim' || isCued)) return true;
-    const pauseMs = this.#known.length === 0 ? DETOUR_MS : lagMs;
-    return traffic.isQuiet(this.#isJobRunning(statements) ? lagMs + PATIENT_MS : pauseMs, 0, turn);
+    const pausesMs = {
+      ended: 0,
+      unclear: this.#known.length === 0 ? DETOUR_MS : lagMs,
+      running: lagMs + PATIENT_MS,
+    };
+    return traffic.isQuiet(pausesMs[this.#findJobState(statements)], 0, turn);
   }
 
-  /** Whether a worker has taken a job, and has neither finished it nor asked for the next. */
-  #isJobRunning(statements: readonly Seen[]): boolean {
-    const at = statements.findLastIndex(({ role }) => role === 'claim');
-    const { poll, from, atMs } = statements[at] ?? {};
-    if (poll === undefined) return false;
-    const ends = this.#known.flatMap(({ ending, acks }) => [ending, ...acks]);
+  /** Of the job that was taken last. A worker that asks for the next one may run several at once. */
+  #findJobState(statements: readonly Seen[]): 'ended' | 'unclear' | 'running' {
+    const claim = statements.findLast(({ role }) => role === 'claim');
+    if (claim?.poll === undefined) return 'unclear';
+    const { poll, from, atMs } = claim;
+    const lasts = this.#known.flatMap((job) => [job.ending, ...job.lasts]);
+    const isLast = (one: Seen): boolean => one.atMs >= atMs && lasts.includes(nameStatement(one));
+    if (statements.slice(-1).some(isLast)) return 'ended';
     const pollsAgain = (one: Seen): boolean =>
       one.from === from && one.atMs > atMs && one.poll !== undefined && sharesQueue(one.poll, poll);
-    return (
-      !statements.slice(at).some((one) => ends.includes(nameStatement(one))) &&
-      !this.#traffic.all.some(pollsAgain)
-    );
+    return statements.some(isLast) || this.#traffic.all.some(pollsAgain) ? 'unclear' : 'running';
   }
 
   /** A statement that waits for the lock of a gated poll is open, but makes no progress. */
@@ -227,10 +256,4 @@ export class JobWatch {
     const last = this.#traffic.statements.at(-1);
     return (last?.endedMs ?? last?.atMs ?? 0) - performance.timeOrigin;
   }
-}
-
-function sharesQueue(one: Poll, other: Poll): boolean {
-  if (one === other) return true;
-  const isShared = listPolled(one).some((key) => listPolled(other).includes(key));
-  return (one.isBlocking || other.isBlocking) && one.service === other.service && isShared;
 }

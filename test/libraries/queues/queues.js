@@ -29,7 +29,14 @@ export const QUEUES = {
 
   async 'graphile-worker'({ db }, handle) {
     const { run } = await import('graphile-worker');
-    const runner = await run({ connectionString: db.url, pollInterval: 500, taskList: { bill: handle } });
+    // Only in batches does it retry an acknowledgement. Otherwise, a broken connection there ends the process.
+    const preset = { worker: { completeJobBatchDelay: 0, failJobBatchDelay: 0 } };
+    const runner = await run({
+      connectionString: db.url,
+      preset,
+      pollInterval: 500,
+      taskList: { bill: handle },
+    });
     return (data) => runner.addJob('bill', data);
   },
 };

@@ -4,10 +4,11 @@ import { chmodSync, symlinkSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { placeRoles } from '../../../../harness/external/roles.ts';
 import { loadRaceSubject } from '../../../../harness/plan/races.ts';
+import { Habits } from '../../../../harness/races/habits.ts';
 import { Noise } from '../../../../harness/races/judge/noise.ts';
 import { Points } from '../../../../harness/races/points.ts';
 import { prepareRequests } from '../../../../harness/races/send.ts';
-import { Habits, Stage } from '../../../../harness/races/stage.ts';
+import { Stage } from '../../../../harness/races/stage.ts';
 import {
   BETTER_AUTH,
   GITEA,
