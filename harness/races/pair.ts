@@ -4,7 +4,7 @@
  */
 import { getOrInsert } from '../base/collections.ts';
 import { type Case, type Findings, isHold, listOrders } from './findings.ts';
-import { runOtherOrders } from './jobs/orders.ts';
+import { planBetween, runOtherOrders } from './jobs/orders.ts';
 import { findMaskedContest } from './judge/masked.ts';
 import type { Plan } from './sending.ts';
 import type { Care, Stage, Trial } from './stage.ts';
@@ -67,7 +67,8 @@ async function attempt(
     return [];
   }
 
-  const { plans, trials } = await runSchedules(orders, care, context);
+  const between = await planBetween(orders, care, stage, context.points);
+  const { plans, trials } = await runSchedules(orders, between.plans, care, context);
   const later: Trial[] = [];
   const repetition = {
     stage,
@@ -103,7 +104,7 @@ async function attempt(
       (hold === 'queued' || (hold === 'missed' && lasting.includes(identify(plans[at]))))
     )
       tally.doubt(names, `${names.join(' and ')} ${OBSTACLES[hold]}`);
-  return orders;
+  return [...orders, ...between.runs];
 }
 
 /**
@@ -112,12 +113,13 @@ async function attempt(
  */
 async function runSchedules(
   orders: readonly Trial[],
+  further: readonly Plan[],
   care: Care,
   context: PairContext,
 ): Promise<{ plans: Plan[]; trials: Trial[] }> {
   const { stage, points, tally } = context;
   const names = orders[0].requests;
-  const plans = planSchedules(orders, context);
+  const plans = [...planSchedules(orders, context), ...further];
   const trials: Trial[] = [];
   for (const [at, plan] of plans.entries()) {
     const trial = await runToPoint(names, plan, care, stage);

@@ -37,7 +37,10 @@ export interface Plan {
   /** Where the first request is held, or where a single one meets the fault. */
   readonly point?: Point;
   readonly fault?: Fault;
-  /** Whether the jobs begin only after the responses of both requests. */
+  /**
+   * Whether the jobs begin only after the responses of both requests. With a point, the other request runs before the
+   * one that is held, and its jobs run during the hold.
+   */
   readonly defersJobs?: boolean;
   /** The ids that the sequences leave out, so that the run gets other ones than the run that it repeats. */
   readonly skips?: readonly IdRange[];
@@ -65,8 +68,10 @@ export interface Sendings extends Pick<Traced, 'sent'> {
   /** Of the slowest request. */
   readonly tookMs: number;
   readonly isSettled: boolean;
-  /** Whether a statement, or a transaction that has written, is still open, or a worker has stopped. */
+  /** Whether a statement, or a transaction that has written, is still open. */
   readonly isStuck: boolean;
+  /** Whether a worker has stopped polling. */
+  readonly hasLostWorker: boolean;
   /** Whether the statements of a single request came from another instance than its own. */
   readonly isPinned: boolean;
   /** Whether a process has exited in a job, and has been started again. */
@@ -130,17 +135,21 @@ export class Sending {
     const successes = responses.flatMap((one) => one.successes);
     const tookMs = Math.max(...this.#running.map(({ begunMs, endedMs = begunMs }) => endedMs - begunMs));
     const isSettled = this.#isSettled;
-    const isStuck = this.#watch.hasLostWorker || (!isSettled && !(await traffic.settle(0, STUCK_MS)));
+    const isStuck = !isSettled && !(await traffic.settle(0, STUCK_MS));
     const described = this.#describe();
-    const hasRebooted = this.#hasRebooted;
+    const workers = { hasRebooted: this.#hasRebooted, hasLostWorker: this.#watch.hasLostWorker };
     traffic.clear();
-    return { responses, successes, hold, unfinished, tookMs, isSettled, isStuck, hasRebooted, ...described };
+    return { responses, successes, hold, unfinished, tookMs, isSettled, isStuck, ...workers, ...described };
   }
 
   async #perform(): Promise<Pick<Sendings, 'hold' | 'unfinished'>> {
     const { application } = this.#site;
     const { order, point, fault, defersJobs = false } = this.#plan;
     let hold: Hold | undefined;
+    if (point !== undefined && defersJobs) {
+      this.#begin(order[1]);
+      await this.#awaitResponses();
+    }
     if (point !== undefined) {
       await application.steer({ ...point, action: fault === undefined || fault === 'kill' ? 'hold' : fault });
       hold = await this.#follow(point).finally(() => application.steer());
@@ -150,7 +159,7 @@ export class Sending {
       this.#begin(position);
       await (defersJobs ? this.#awaitResponses() : this.#finish(position));
     }
-    if (defersJobs) await this.#finish();
+    if (defersJobs && point === undefined) await this.#finish();
     return { hold, unfinished: hold === 'reached' ? await this.#awaitRedelivery() : undefined };
   }
 
@@ -163,6 +172,7 @@ export class Sending {
     const isHeld = point !== undefined && fault === undefined;
     const access = system.access(instance, isHeld ? 2 * timeoutMs + this.#watch.allowanceMs : timeoutMs);
     traffic.turn = position;
+    this.#watch.noteProgress();
     const running: Running = {
       instance,
       begunMs: now(),
@@ -257,7 +267,7 @@ export class Sending {
   /** Ends when the point has played its part. */
   async #follow({ service, isInside }: Point): Promise<Hold> {
     const { traffic, application, log } = this.#site;
-    const { order, fault } = this.#plan;
+    const { order, fault, defersJobs = false } = this.#plan;
     const { timeoutMs, settleLimitMs } = this.#options;
     this.#begin(order[0]);
     const isReached = (): boolean => traffic.cued !== undefined && !(fault === 'lose' && traffic.cued.isOpen);
@@ -269,8 +279,9 @@ export class Sending {
     if (cued === undefined || (fault === 'lose' && cued.fault === '')) return 'missed';
     if (fault === 'kill') await this.#reboot(cued.from);
     if (fault !== undefined) return 'reached';
-    if (order.length === 1) return this.#runJobs();
-    if (!isInside) return this.#runSecond();
+    const runOthers = (): Promise<Hold> =>
+      order.length === 1 || defersJobs ? this.#runJobs() : this.#runSecond();
+    if (!isInside) return runOthers();
     const sql = log.sql.get(service);
     const { backend } = cued;
     if (sql === undefined || backend === undefined) return 'missed';
@@ -279,23 +290,25 @@ export class Sending {
       await application.steer();
       const isOver = (): boolean => traffic.cued?.isOpen !== true;
       await traffic.until(async () => isOver() || sql.isBlocked([backend]), timeoutMs);
-      return isOver() ? 'missed' : await this.#runSecond();
+      return isOver() ? 'missed' : await runOthers();
     } finally {
       await release();
     }
   }
 
-  /** Lets the other workers run while a single request, or one of its jobs, is held. */
+  /** Lets the other workers run while a request, or one of its jobs, is held. */
   async #runJobs(): Promise<Hold> {
     const { traffic } = this.#site;
     const { names, timeoutMs } = this.#options;
-    traffic.turn = 1;
-    const phase = this.#describePhase(this.#plan.point?.isLate === true ? [] : names, 1, now());
+    const [held, other = held] = this.#plan.order;
+    const turn = 1 - held;
+    traffic.turn = turn;
+    const phase = this.#describePhase(this.#plan.point?.isLate === true ? [] : [names[other]], turn, now());
     await this.#until(
-      async () => this.#watch.isOver(phase) || this.#waits(1),
+      async () => this.#watch.isOver(phase) || this.#waits(turn),
       () => timeoutMs + this.#watch.allowanceMs,
     );
-    traffic.turn = 0;
+    traffic.turn = held;
     return 'reached';
   }
 
@@ -356,7 +369,8 @@ export class Sending {
 
   #describe(): Pick<Sendings, 'sent' | 'statements' | 'instances' | 'isPinned'> {
     const { traffic, system, jobs } = this.#site;
-    const { order, point, defersJobs } = this.#plan;
+    const { point, defersJobs } = this.#plan;
+    const order = this.#plan.order.toSorted((a, b) => this.#running[a].begunMs - this.#running[b].begunMs);
     const parties = this.#running.map((one, at) => ({
       ...one,
       usual: jobs.listUsual(this.#options.names[at]),

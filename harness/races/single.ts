@@ -95,6 +95,10 @@ export class SingleSearch {
     const plan = { order: [0], point, usual: alone, ...(fault && { fault }) };
     const trial = await runToPoint([this.#name], plan, {}, stage);
     if (fault !== undefined && trial.awaitsRedelivery) tally.noteUnawaited(this.#name, describeFault(fault));
+    if (fault !== undefined && trial.hasLostWorker)
+      tally.note(
+        `A worker stopped polling after ${describeFault(fault)} in ${this.#name}, so it was restarted.`,
+      );
     return { plan, care: {}, trial, orders: [], alone };
   }
 }

@@ -66,7 +66,14 @@ export interface Trial
     Traced,
     Pick<
       Sendings,
-      'hold' | 'tookMs' | 'isSettled' | 'statements' | 'instances' | 'successes' | 'unfinished'
+      | 'hold'
+      | 'tookMs'
+      | 'isSettled'
+      | 'statements'
+      | 'instances'
+      | 'successes'
+      | 'unfinished'
+      | 'hasLostWorker'
     > {
   /** One for each request. */
   readonly redirects: readonly (Redirect | undefined)[];
@@ -334,7 +341,7 @@ export class Stage {
       );
     const violations = await this.#findViolations(plan, responses, awaitsRedelivery);
     // A request that is still at work would spoil the next trial, and its locks would block the undo.
-    if (hasCrashed || isStuck || hasTimedOut) await this.restart();
+    if (hasCrashed || isStuck || hasTimedOut || performed.hasLostWorker) await this.restart();
     else await this.log.undo(start);
     return {
       requests: names,

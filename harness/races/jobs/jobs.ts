@@ -29,8 +29,8 @@ export interface Job {
 export class Jobs {
   readonly routine = new Routine();
   queues = new Queues();
-  /** The requests that wait for their own jobs, or that send the same statement as a poll. */
-  readonly ungated = new Set<string>();
+  /** For each request: how often it has come to a halt while the polls were gated. */
+  readonly stalls = new Map<string, number>();
   /** The writes, with their requests, after which a trial has waited for the polls, and none has found a job. */
   readonly jobless = new Set<string>();
   /** The kinds of redelivery that a trial has waited for in vain. */
@@ -47,6 +47,11 @@ export class Jobs {
 
   find(request: string): Job | undefined {
     return this.#jobs.get(request);
+  }
+
+  /** Not if one waits for its own job, or sends the same statement as a poll. A first run may only have been slow. */
+  mayGate(requests: readonly string[]): boolean {
+    return requests.every((name) => (this.stalls.get(name) ?? 0) < 2);
   }
 
   listUsual(request: string): readonly Attributed[] {

@@ -1,10 +1,11 @@
 /**
  * With jobs, there are more serial orders than "each request with its jobs, and then the other". A request may come
  * between another one and its job, as when an order is cancelled before it is shipped. And the jobs of one request may
- * run in any order. These runs cost polls, so they are only made for a trial that fits no plain order.
+ * run in any order. These runs cost polls, so they are only made where they can matter.
  */
-import { writes } from '../judge/bookkeeping.ts';
+import { reads, writes } from '../judge/bookkeeping.ts';
 import type { Noise } from '../judge/noise.ts';
+import { type InTable, listTables } from '../judge/state.ts';
 import { nameStatement } from '../observation.ts';
 import { Points } from '../points.ts';
 import type { Plan } from '../sending.ts';
@@ -32,7 +33,7 @@ export async function runOtherOrders(
     // If both have jobs, a hold would let the later job overtake the earlier one.
     const held =
       jobs[1 - first] === undefined ? starts.map((point) => ({ order, point, usual: orders })) : [];
-    return jobs[first]?.polls.length ? [{ order, defersJobs: true }, ...held] : held;
+    return canDefer(orders[first], first, stage) ? [{ order, defersJobs: true }, ...held] : held;
   };
   const runs: Trial[] = [];
   for (const [first, plain] of (orders.length === 0 ? alone : orders).entries())
@@ -43,6 +44,42 @@ export async function runOtherOrders(
       if ((await repeat(run, plan, care, { stage, noise })) === undefined) runs.push(run);
     }
   return runs;
+}
+
+/**
+ * The schedules in which a request sees what the other has written, and is then held while the other's job runs. Also
+ * returns the serial runs that they come from.
+ */
+export async function planBetween(
+  orders: readonly Trial[],
+  care: Care,
+  stage: Stage,
+  points: Points,
+): Promise<{ runs: Trial[]; plans: Plan[] }> {
+  const { jobs } = stage;
+  const found = { runs: [] as Trial[], plans: [] as Plan[] };
+  for (const [first, plain] of orders.entries()) {
+    const { requests, sent, changes } = plain;
+    if (!canDefer(plain, first, stage)) continue;
+    const [own, other] = [first, 1 - first].map((by) => sent.filter((one) => one.by === by && !one.isLate));
+    const sees = (table: InTable): boolean =>
+      other.some((one) => reads(one, table) || (writes(one, table) && !one.template.startsWith('insert')));
+    const written = own.filter((one) => !jobs.queues.owns(one));
+    if (!listTables(changes).some((table) => sees(table) && written.some((one) => writes(one, table))))
+      continue;
+    const run = await stage.run(requests, { order: [first, 1 - first], defersJobs: true }, care);
+    const usual = [...orders, run];
+    const holds = points.listHolds([run, plain], 1 - first).filter(({ isLate }) => !isLate);
+    found.runs.push(run);
+    found.plans.push(
+      ...holds.map((point) => ({ order: [1 - first, first], point, usual, defersJobs: true })),
+    );
+  }
+  return found;
+}
+
+function canDefer({ requests }: Trial, first: number, { jobs }: Stage): boolean {
+  return (jobs.find(requests[first])?.polls.length ?? 0) > 0 && jobs.mayGate(requests);
 }
 
 /** There are more if a second worker has taken the job that was held. */

@@ -3,10 +3,11 @@
  * is what a worker has taken a job from, with the rest of its schema or of its prefix of keys, unless the application
  * writes there too. A table that is polled may still be the application's, as `orders` is with a column `state`.
  */
+import type { Json } from '../../base/json.ts';
 import type { Change } from '../../external/databases/change.ts';
 import type { Attributed } from '../attribution.ts';
 import { reads, writes } from '../judge/bookkeeping.ts';
-import { type InTable, isRedisKey, isSameTable, listTables } from '../judge/state.ts';
+import { type InTable, expires, isRedisKey, isSameTable, listTables } from '../judge/state.ts';
 import { parseTime, splitWords } from '../judge/words.ts';
 import type { Placed } from '../observation.ts';
 import { type Poll, findPrefix, listPolled, sharesQueue } from './routine.ts';
@@ -17,6 +18,10 @@ export interface Usual {
   readonly changed: readonly Change[];
 }
 
+const OPERAND = /\S+(?= (?:[-+=<>]|is ))|(?<= [-<>] (?:= )?)\S+/g;
+
+const listTimes = (value: Json): number[] =>
+  splitWords(JSON.stringify(value)).flatMap((word) => parseTime(word) ?? []);
 const place = (service: string, tables: readonly string[]): InTable[] =>
   tables.map((table) => ({ service, table }));
 const listNamed = ({ service, footprint }: Placed): InTable[] =>
@@ -86,27 +91,34 @@ export class Queues {
 
   /**
    * Whether a queue has a time at which it may deliver an unfinished job again: the end of a lease, or that of a
-   * backoff. In SQL, that is a time which a poll sets or compares.
+   * backoff. In SQL, that is a time which the workers set or compare.
    *
    * @param afterMs earlier times do not count
    */
   hasDeadline(changes: readonly Change[], afterMs = 0): boolean {
-    const listTimes = (value: unknown): number[] =>
-      splitWords(JSON.stringify(value)).flatMap((word) => parseTime(word) ?? []);
+    // A stream has its leases in its consumer group, which no change shows.
+    if (this.#routine.some(({ name }) => /^X(?:AUTOCLAIM|PENDING)/.test(name))) return true;
     return changes.some((change) => {
-      if (change.after === null || !this.has(change)) return false;
-      if (isRedisKey(change)) return change.after['expires'] === true || listTimes(change.after).length > 0;
-      const polls = this.#routine.filter(
-        (poll) => this.#isPolled(change) && listPolled(poll).includes(change.table),
-      );
-      const words = polls.flatMap(
-        ({ name }) => name.match(/\S+(?= (?:[-+=<>]|is ))|(?<= [-<>] (?:= )?)\S+/g) ?? [],
-      );
-      return Object.entries(change.after).some(
+      const { after } = change;
+      if (after === null || !this.has(change)) return false;
+      if (isRedisKey(change)) return expires(change) || listTimes(after).length > 0;
+      const operands = this.#listOperands(change);
+      return Object.entries(after).some(
         ([column, value]) =>
-          words.includes(column.toLowerCase()) && listTimes(value).some((ms) => ms > afterMs),
+          operands.includes(column.toLowerCase()) && listTimes(value).some((ms) => ms > afterMs),
       );
     });
+  }
+
+  /** The columns that the workers set or compare in the table. One that only orders the jobs is not among them. */
+  #listOperands(table: InTable): string[] {
+    if (!this.#isPolled(table)) return [];
+    const polls = this.#routine.filter((poll) => listPolled(poll).includes(table.table));
+    const jobs = [...this.#usual.values()].flatMap(({ sent }) =>
+      sent.filter((one) => one.isLate && writes(one, table)),
+    );
+    const templates = [...polls.map(({ name }) => name), ...jobs.map(({ template }) => template)];
+    return templates.flatMap((template) => template.match(OPERAND) ?? []);
   }
 
   #isPolled(table: InTable): boolean {

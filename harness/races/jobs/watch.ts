@@ -17,7 +17,7 @@ import { type Poll, feeds, findPrefix, sharesQueue } from './routine.ts';
 const DETOUR_MS = 400;
 /** The same for a job that has told its queue that it is done. */
 const ACKNOWLEDGED_MS = 25;
-/** After this long without a statement, whoever is running may be waiting for a poll at the gate. */
+/** After this long without a new kind of statement, whoever is running may be waiting for a poll at the gate. */
 const STALL_MS = 2000;
 /** What a busy machine may add to the interval of a poll. */
 const POLL_DELAY_MS = 5000;
@@ -83,15 +83,20 @@ export class JobWatch {
 
   async closeGate(): Promise<void> {
     const { names, isPatient } = this.#options;
-    const { routine, ungated } = this.#jobs;
+    const { routine } = this.#jobs;
     const polls = isPatient && this.#known.length === 0 ? routine.polls : this.#polls;
-    this.#isGated = polls.length > 0 && !names.some((name) => ungated.has(name));
+    this.#isGated = polls.length > 0 && this.#jobs.mayGate(names);
     if (!this.#isGated) return;
     await this.#application.gate(polls.filter(({ isSignal }) => !isSignal).map(({ name }) => name));
     // A poll that has just passed could still find the request's job.
     const isUnderWay = ({ poll, isOpen, isGated }: Seen): boolean =>
       isOpen && isGated !== true && poll?.isBlocking === false && polls.includes(poll);
     await this.#traffic.until(() => !this.#traffic.all.some(isUnderWay), STALL_MS);
+  }
+
+  /** Call when a request begins. */
+  noteProgress(): void {
+    this.#admittedMs = performance.now();
   }
 
   async openGate(): Promise<void> {
@@ -115,7 +120,8 @@ export class JobWatch {
     if (waiting.length === 0) return;
     const stalledMs = performance.now() - Math.max(this.#admittedMs, this.#findProgressMs());
     if (running !== undefined && stalledMs > STALL_MS) {
-      if (!this.#options.isDisturbed) this.#jobs.ungated.add(running);
+      const { stalls } = this.#jobs;
+      if (!this.#options.isDisturbed) stalls.set(running, (stalls.get(running) ?? 0) + 1);
       return this.openGate();
     }
     const isFree = running === undefined && (stalledMs > STALL_MS || this.#isBetweenJobs());
@@ -251,9 +257,9 @@ export class JobWatch {
     return statements.some(isLast) || this.#traffic.all.some(pollsAgain) ? 'unclear' : 'running';
   }
 
-  /** A statement that waits for the lock of a gated poll is open, but makes no progress. */
+  /** Whoever asks again and again whether a job is done makes no progress. */
   #findProgressMs(): number {
-    const last = this.#traffic.statements.at(-1);
+    const last = [...Map.groupBy(this.#traffic.statements, nameStatement).values()].at(-1)?.[0];
     return (last?.endedMs ?? last?.atMs ?? 0) - performance.timeOrigin;
   }
 }

@@ -29,14 +29,14 @@ export const QUEUES = {
 
   async 'graphile-worker'({ db }, handle) {
     const { run } = await import('graphile-worker');
-    // Only in batches does it retry an acknowledgement. Otherwise, a broken connection there ends the process.
+    // A broken connection in an acknowledgement ends the process. With batches, it only ends the runner.
     const preset = { worker: { completeJobBatchDelay: 0, failJobBatchDelay: 0 } };
-    const runner = await run({
-      connectionString: db.url,
-      preset,
-      pollInterval: 500,
-      taskList: { bill: handle },
-    });
+    let runner;
+    const keepRunning = async () => {
+      runner = await run({ connectionString: db.url, preset, pollInterval: 500, taskList: { bill: handle } });
+      runner.promise.catch(keepRunning);
+    };
+    await keepRunning();
     return (data) => runner.addJob('bill', data);
   },
 };

@@ -79,10 +79,11 @@ export function readCommand({ name, words, count }: Command, shown: readonly str
   const isScript = SCRIPTS.test(name);
   const isKey = KEYS.find(([names]) => names.test(name))?.[1];
   const isUnlisted = isScript || (isKey === undefined && UNLISTED.some((names) => names.test(name)));
+  const firstKey = name.startsWith('XREAD') ? words.findIndex((word) => /^streams$/i.test(word)) + 1 : 0;
   // A script that declares no keys may have them among its other arguments.
   const keys = isScript
     ? shown.slice(2, 2 + (Number(words[1]) || Infinity))
-    : shown.filter((_, at) => isKey?.(at, count) ?? at === 0);
+    : shown.filter((_, at) => isKey?.(at, count) ?? at === firstKey);
   const isHash = name.startsWith('H') && shown.length > 1;
   return {
     kind: isRead ? 'read' : 'write',
