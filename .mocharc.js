@@ -62,7 +62,7 @@ export const TIERS = {
       ...named(
         // False passes.
         'corpus/*',
-        'e2e/alone/{races-{doubts,generated,in-tests,in-tests-traps,verdicts},verdicts}',
+        'e2e/alone/{races-{doubts,generated,in-tests,in-tests-traps,jobs,verdicts},verdicts}',
         'e2e/check/*',
         'e2e/commands/{claims,target-mistakes,unruly-code}',
         'e2e/gate/{false-passes,gate,gate-base,gate-shards,kept-races,races,regressions,requirements,verdicts}',

@@ -241,7 +241,7 @@ export class Sending {
     return (this.#hasRebooted = down.length > 0);
   }
 
-  /** Returns the job that has not ended in time. Each kind of wait is in vain only once, unless the trial is careful. */
+  /** Returns the job that has not ended in time. Only a careful trial repeats a wait that was in vain. */
   async #awaitRedelivery(): Promise<Unfinished | undefined> {
     const { traffic, jobs } = this.#site;
     const { names, timeoutMs, isCareful } = this.#options;

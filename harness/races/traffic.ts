@@ -48,6 +48,7 @@ export class Traffic {
   readonly #working = new Set<string>();
   /** The claims that have only read, since the last work. */
   readonly #looks = new Set<string>();
+  #held: string | undefined;
   #uncommitted: readonly string[] = [];
 
   /** @param wires of the application's services */
@@ -139,7 +140,10 @@ export class Traffic {
     });
     this.#sent.set(key, seen);
     if (seen.role !== 'routine') this.#working.add(transaction);
-    if (!this.#isRoutine(seen) && !(seen.isCued && seen.isOpen)) this.activeMs = performance.now();
+    // A hold keeps back all that the driver has sent in one piece.
+    if (seen.isCued) this.#held = seen.isOpen ? connection : undefined;
+    if (!this.#isRoutine(seen) && !(seen.isOpen && connection === this.#held))
+      this.activeMs = performance.now();
   }
 
   #findRole(statement: Sent & Pick<Seen, 'footprint'>): Role {

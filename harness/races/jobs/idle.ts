@@ -49,8 +49,8 @@ export async function learnRoutine(
     if (watchedMs < WATCH_MS[hasSqlQueue ? 'sqlQueue' : 'plain']) return false;
     return watchedMs > expected.withinMs || hasShownAll(all, startMs, expected);
   };
-  await traffic.until(() => signal.aborted || isDone(), 2 * POLL_INTERVAL_MAX_MS);
-  startMs = Math.min(startMs, now() - WATCH_MS.plain);
+  if (!(await traffic.until(() => signal.aborted || isDone(), 3 * POLL_INTERVAL_MAX_MS)))
+    startMs = now() - POLL_INTERVAL_MAX_MS;
   const ended = traffic.all.filter(({ isOpen }) => !isOpen).sort((a, b) => a.atMs - b.atMs);
   const isRoutine = (one: Seen): boolean => one.atMs >= startMs || (takesWork(one.template) && isEmpty(one));
   routine.learn(ended.filter(isRoutine), Math.min(POLL_INTERVAL_MAX_MS, now() - begunMs));
@@ -74,14 +74,15 @@ function hasShownAll(all: readonly Seen[], startMs: number, { senders, names }: 
 
 /**
  * When a worker last took a job that was left from before the watch. Such a poll finds work, and then none. One that
- * finds work again after that is a chore.
+ * finds work again after that, or the same each time, is a chore.
  */
 function findEndOfBacklog(all: readonly Seen[]): number {
   const ended = all.filter((one) => !one.isOpen && touchesData(one));
   const ends = [...Map.groupBy(ended, name).values()].map((own) => {
     const first = own.findIndex((one) => !isEmpty(one));
     const last = own.findLastIndex((one) => !isEmpty(one));
-    const isPoll = own.some(isEmpty) || takesWork(own[0].template) || isBlocking(own[0]);
+    const isEachNew = new Set(own.map(({ footprint }) => footprint.reply)).size === own.length;
+    const isPoll = own.some(isEmpty) || isBlocking(own[0]) || (takesWork(own[0].template) && isEachNew);
     return isPoll && first >= 0 && !own.slice(first, last).some(isEmpty) ? own[last].atMs : 0;
   });
   return Math.max(0, ...ends);

@@ -94,7 +94,7 @@ export class Jobs {
     const last = own.findLast(
       ({ poll, footprint }) => poll?.isBlocking !== true && footprint.kind !== 'other',
     );
-    const acks = own.filter((one) => one.role === 'work' && this.queues.isWrittenBy(one)).map(nameStatement);
+    const acks = own.filter((one) => one.role === 'work' && this.queues.isToldBy(one)).map(nameStatement);
     for (const { from } of own) this.workers.add(from);
     if (own.length === 0) this.#jobs.delete(request);
     else {

@@ -11,6 +11,7 @@ import { Points } from '../points.ts';
 import type { Plan } from '../sending.ts';
 import type { Care, Stage, Trial } from '../stage.ts';
 import { repeat } from '../survey.ts';
+import { touchesData } from './routine.ts';
 
 interface Plain {
   /** Empty for a single request. */
@@ -89,7 +90,10 @@ function countClaims({ sent }: Trial): number {
 
 /** Whether the job has written where the other request has, and nothing in its replies has told it of that request. */
 function overwritesBlindly(run: Trial, plain: Trial, first: number, { jobs }: Stage): boolean {
-  const job = plain.sent.filter((one) => one.by === first && one.isLate && !jobs.queues.owns(one));
+  const job = plain.sent.filter(
+    (one) =>
+      one.by === first && one.isLate && one.role === 'work' && touchesData(one) && !jobs.queues.owns(one),
+  );
   const other = run.sent.filter(({ by, isLate }) => by !== first && !isLate);
   const hasSameReply = (usual: Trial['sent'][number]): boolean =>
     run.sent.some(
@@ -98,5 +102,5 @@ function overwritesBlindly(run: Trial, plain: Trial, first: number, { jobs }: St
   const isShared = run.changes.some(
     (row) => row.before !== null && [job, other].every((own) => own.some((one) => writes(one, row))),
   );
-  return isShared && job.every(hasSameReply);
+  return isShared && countClaims(run) === countClaims(plain) && job.every(hasSameReply);
 }

@@ -37,6 +37,8 @@ export class Queues {
   readonly #prefixes: readonly InTable[];
   /** The polled tables that hold data of the application. */
   readonly #shared: readonly InTable[];
+  /** The keys that a job writes and leaves as they were, such as a list of the jobs in progress. */
+  readonly #transient: readonly InTable[];
 
   /** @param claims the polls that have taken a job */
   constructor(claims: readonly Poll[] = [], routine: readonly Poll[] = [], usual = new Map<string, Usual>()) {
@@ -45,6 +47,7 @@ export class Queues {
     const polls = routine.filter((poll) => claims.some((claim) => sharesQueue(claim, poll)));
     const prefixes = polls.flatMap((poll) => place(poll.service, [findPrefix(poll) ?? []].flat()));
     this.#polled = listTables(polls.flatMap((poll) => place(poll.service, listPolled(poll))));
+    this.#transient = [...usual.values()].flatMap(listTransient);
     this.#prefixes = listTables(prefixes).filter((prefix) => !this.#hasOtherData(prefix));
     this.#shared = this.#polled.filter((table) => !this.#hasPrefix(table) && this.#isShared(table));
   }
@@ -66,6 +69,11 @@ export class Queues {
 
   isWrittenBy(statement: Placed): boolean {
     return this.#polled.some((table) => writes(statement, table));
+  }
+
+  /** Whether the statement may tell a queue how far a job has come. */
+  isToldBy(statement: Placed): boolean {
+    return this.isWrittenBy(statement) || this.#transient.some((key) => writes(statement, key));
   }
 
   /** Whether the statement names nothing but a queue's own data. */
@@ -100,7 +108,9 @@ export class Queues {
     if (this.#routine.some(({ name }) => /^X(?:AUTOCLAIM|PENDING)/.test(name))) return true;
     return changes.some((change) => {
       const { after } = change;
-      if (after === null || !this.has(change)) return false;
+      if (after === null) return false;
+      if (!this.has(change))
+        return this.#transient.some((key) => isSameTable(key, change)) && listTimes(after).length > 0;
       if (isRedisKey(change)) return expires(change) || listTimes(after).length > 0;
       const operands = this.#listOperands(change);
       return Object.entries(after).some(
@@ -173,4 +183,13 @@ export class Queues {
         changed.some((change) => isSameTable(change, table) && isData(change)),
     );
   }
+}
+
+function listTransient({ sent, changed }: Usual): InTable[] {
+  const services = sent.flatMap(({ role, wire, service }) =>
+    role === 'claim' && wire === 'redis' ? service : [],
+  );
+  const late = sent.filter(({ isLate, service }) => isLate && services.includes(service));
+  const written = listTables(late.flatMap(({ service, footprint }) => place(service, footprint.writes)));
+  return written.filter((key) => !changed.some((one) => isSameTable(one, key)));
 }

@@ -23,6 +23,8 @@ export interface Poll extends Placed {
   readonly senders: Set<string>;
   /** The longest time between two of one sender. */
   intervalMs: number;
+  /** Whether it finds nothing while the application is idle, unlike a heartbeat or a chore. */
+  isEmpty: boolean;
   /** Whether it may stay away for much longer, so that no trial should wait for it. */
   isRare?: boolean;
   /** Whether it is a blocking command that only wakes its worker, which then takes the job with a script. */
@@ -49,8 +51,8 @@ export class Routine {
       );
       const poll = getOrInsert(this.#polls, key, () => toPoll(own[0]));
       poll.intervalMs = gaps.length === 0 ? watchedMs : gaps.reduce((a, b) => Math.max(a, b));
-      // One that has come once, and has found something, is unlikely to be waiting for work.
-      poll.isRare = gaps.length === 0 && !foundNothing(own[0].outcome);
+      poll.isEmpty = own.every(({ outcome }) => foundNothing(outcome));
+      poll.isRare = gaps.length === 0 && !poll.isEmpty;
       for (const sender of senders.keys()) poll.senders.add(sender);
     }
   }
@@ -89,7 +91,8 @@ export class Routine {
 
 /** Where a poll takes its jobs from. It may join further tables. */
 export function listPolled({ footprint: { reads, writes } }: Placed): readonly string[] {
-  return writes.length > 0 ? writes : reads.slice(0, 1);
+  // That is also the pattern of all keys without a word.
+  return (writes.length > 0 ? writes : reads.slice(0, 1)).filter((table) => table !== ANY);
 }
 
 /** The schema of the poll's tables, or what the keys of its script begin with: `pgboss.`, `bull:mail:`. */
@@ -112,14 +115,23 @@ export function sharesQueue(one: Poll, other: Poll): boolean {
 export function feeds({ service, footprint }: Placed, poll: Placed): boolean {
   const written = footprint.writes.length > 0 ? footprint.writes : footprint.mayWrite;
   const polled = listPolled(poll);
+  const isOpaque = polled.length === 0 && poll.footprint.mayRead.includes(ANY);
   if (service !== poll.service || footprint.hasMissed || footprint.hasFailed) return false;
-  return written.some((table) => table === ANY || polled.length === 0 || polled.includes(table));
+  return written.some((table) => table === ANY || isOpaque || polled.includes(table));
 }
 
 function toPoll(statement: Statement): Poll {
   const { service, footprint, wire } = statement;
   const name = namePoll(wire, statement);
-  return { service, footprint, name, isBlocking: isBlocking(statement), senders: new Set(), intervalMs: 0 };
+  return {
+    service,
+    footprint,
+    name,
+    isBlocking: isBlocking(statement),
+    senders: new Set(),
+    intervalMs: 0,
+    isEmpty: true,
+  };
 }
 
 export function touchesData({ footprint: { kind } }: Placed): boolean {

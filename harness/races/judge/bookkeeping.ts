@@ -4,6 +4,7 @@
  * a request writes there.
  */
 import { getOrInsert } from '../../base/collections.ts';
+import { ANY } from '../footprint.ts';
 import {
   type Observation,
   type ObservedStatement,
@@ -113,6 +114,12 @@ export function isEntryOrCount({ found, expected, columns }: Mismatch): boolean 
 
 export function writes({ service, footprint }: Placed, place: InTable): boolean {
   return service === place.service && footprint.writes.includes(place.table);
+}
+
+/** Also through a function, a trigger or a script. */
+export function mayWrite(statement: Placed, place: InTable): boolean {
+  const { service, footprint } = statement;
+  return writes(statement, place) || (service === place.service && footprint.mayWrite.includes(ANY));
 }
 
 export function reads({ service, footprint }: Placed, place: InTable): boolean {

@@ -21,6 +21,8 @@ const OTHER_DATA = 'other data after an error';
 export interface Broken {
   /** How its sentences begin: `with a broken connection, pay`. */
   readonly lead: string;
+  /** Whether the fault has met a job, and not the request itself. */
+  readonly isInJob: boolean;
   readonly trial: Observation;
   readonly alone: Observation;
   readonly found: State;

@@ -6,7 +6,7 @@
 import { addTo, getOrInsert } from '../../base/collections.ts';
 import { type Json, canonical, equal } from '../../base/json.ts';
 import type { Change } from '../../external/databases/change.ts';
-import type { Observation, Placed } from '../observation.ts';
+import { type Observation, type ObservedStatement, type Placed, nameStatement } from '../observation.ts';
 import { Ignored } from './ignored.ts';
 import { describeMismatch, describeOutcome, toLine } from './show.ts';
 import {
@@ -125,9 +125,20 @@ export class Noise {
     return [...tables.values()].flatMap(joinUpdate);
   }
 
+  #lacksJob(run: Observation, ...others: readonly Observation[]): boolean {
+    const isOfJob = (one: ObservedStatement): boolean => one.isLate && this.queues?.owns(one) !== true;
+    const count = ({ sent }: Observation, name: string): number =>
+      sent.filter((one) => nameStatement(one) === name).length;
+    const writes = others[0].sent.filter((one) => isOfJob(one) && one.footprint.writes.length > 0);
+    return [...new Set(writes.map(nameStatement))].some((name) =>
+      others.every((other) => count(run, name) < count(other, name)),
+    );
+  }
+
   #learn(runs: readonly Observation[], isCacheRuledOut: boolean): void {
     const { requests, ids } = runs[0];
-    const hasOtherIds = ids.length > 0 && runs.length >= 3;
+    // If the second run has missed a job, what that job adds to an amount would seem to follow the ids.
+    const hasOtherIds = ids.length > 0 && runs.length >= 3 && !this.#lacksJob(runs[1], runs[0], runs[2]);
     const own = getOrInsert(this.#scopes, nameScope(requests), (): Places => new Map());
     const scopes = this.#listScopes(requests);
     const cells = runs.map((run) => groupCells(this.#listChanges(run, requests)));

@@ -1,7 +1,13 @@
 /** One search, on real servers, for the rules that go beyond comparing the data. */
 import assert from 'node:assert/strict';
 import { dirname, join } from 'node:path';
-import { type Searched, TEN_RACES, listPairs, searchRaces } from '../../fixtures/external/races/search.ts';
+import {
+  type Searched,
+  TEN_RACES,
+  listFindings,
+  listPairs,
+  searchRaces,
+} from '../../fixtures/external/races/search.ts';
 import { requirePrograms } from '../../support/programs.ts';
 
 const TARGET = join(dirname(TEN_RACES), 'verdicts.ts');
@@ -25,11 +31,6 @@ const EXPECTED = {
   formThatLies: ['failure: lost write [comment]'],
   form: [],
 };
-
-function listFindings({ findings }: Searched, pair: string): string[] {
-  const own = findings.filter(({ pairs }) => pairs.some((requests) => requests.join() === pair));
-  return own.map(({ severity, kind, origin }) => `${severity}: ${kind} [${origin}]`).sort();
-}
 
 describe('the verdicts of a search for races', () => {
   let search: Searched;

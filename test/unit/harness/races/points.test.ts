@@ -27,7 +27,12 @@ function runOf(requests, changes = []) {
       const reading = { ...findReading(statement, wire), ...(source.endsWith('…') && { isPartial: true }) };
       steerings[service].begin(
         statement,
-        { reading, source, backend: wire === 'redis' ? undefined : 1, bytes: [count, ++count] },
+        {
+          reading,
+          source: wire === 'redis' ? undefined : source,
+          backend: wire === 'redis' ? undefined : 1,
+          bytes: [count, ++count],
+        },
         connection,
       );
       steerings[service].end(statement);

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { judgeBreak } from '../../../../../harness/races/judge/break.ts';
+import { judgeFault } from '../../../../../harness/races/judge/fault.ts';
 import { call, createKnowledge, insert, name, run, setKey, update } from './runs.ts';
 
 const balance = (value) => update('account', { balance: 100 }, { balance: value });
@@ -14,10 +14,10 @@ function judgeLast(write, texts, ...trials) {
     run(`pay:${outcome}`, changes, toStatements(sent)),
   );
   for (const trial of runs) knowledge.bookkeeping.learnFailure(trial, alone());
-  return judgeBreak(runs.at(-1), alone(), knowledge).map(name);
+  return judgeFault(runs.at(-1), alone(), knowledge, 'break').map(name);
 }
 
-describe('judgeBreak', () => {
+describe('a request with a broken connection', () => {
   const cached = setKey('cache:*', 'cache:1', 'x', true);
   const all = () => [balance(90), insert('payment'), cached];
   const judgeBroken = (outcome, changes) => judgeLast(all, [], [outcome, changes]);

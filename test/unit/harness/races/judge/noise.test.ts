@@ -12,6 +12,18 @@ const isAlike = (noise, ...runs) => isSameState(...noise.mask(runs));
 const at = (offsetMs) => new Date(NOW + offsetMs).toISOString();
 const TOKENS = ['k3J9xQ2mZ8pL', 'Zq81LmN0a7Rt', 'p0Wd7Yh2Kc5V', 'B6nT4sX9eG1u'];
 
+describe('a number that differs only in the run with other ids', () => {
+  const ADD = ['job', 'UPDATE stats SET total = total + 10'];
+  const ids = [{ service: 'db', sequence: 'job_id_seq', first: 1, last: 2 }];
+  const leave = (total, ...sent) => run('a:ok', [update('stats', { total: 0 }, { total })], sent, { ids });
+
+  it('should be noise, unless that run has missed a job', () => {
+    const compare = (second) => new Noise().compare([leave(20, ADD, ADD), second, leave(20, ADD, ADD)]);
+    assert.equal(compare(leave(10, ADD, ADD)), undefined);
+    assert.match(compare(leave(10, ADD)), /`stats.total` at 20, and then 10/);
+  });
+});
+
 describe('Noise', () => {
   it('should learn ids, tokens and times, and name their columns', () => {
     const noise = new Noise();

@@ -26,7 +26,7 @@ export const NOW = Math.round(performance.timeOrigin) + 3_600_000;
 
 /**
  * `outcomes` is like `pay:ok cancel:refused`, with an optional message. Statements are `[by, text, outcome]`, and the
- * one that is held or broken begins with `!`.
+ * one that is held or broken begins with `!`. `by` is `job` for a job of the first request.
  */
 export function run(outcomes, changes = [], statements = [], more = {}) {
   const parts = outcomes.split(' ').map((part) => part.split(':'));
@@ -50,7 +50,8 @@ function toStatement([by, given, outcome = 'ok']) {
   const schema = wire === 'http' ? undefined : { tables, views: [], functions: [], triggered: [] };
   const template = text.toLowerCase().replaceAll('(', ' (');
   const footprint = findFootprint({ wire, reading, template, outcome }, schema);
-  return { by, service, template, isCued: text !== given, footprint };
+  const isLate = by === 'job';
+  return { by: isLate ? 0 : by, isLate, service, template, isCued: text !== given, footprint };
 }
 
 export function createKnowledge(ignore) {

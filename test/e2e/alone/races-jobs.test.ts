@@ -1,0 +1,59 @@
+/** Searches of an application with jobs, on a real server. */
+import assert from 'node:assert/strict';
+import { join } from 'node:path';
+import { listFindings, listPairs, searchRaces } from '../../fixtures/external/races/search.ts';
+import { requirePrograms } from '../../support/programs.ts';
+
+const TARGET = join(import.meta.dirname, '../../fixtures/external/race-jobs/target.ts');
+
+/** @param expected what each pair, or each single request, must give */
+function describeSearch(title, expected, flags = []) {
+  describe(title, () => {
+    let search;
+    before(async function () {
+      requirePrograms(this, 'pg_createcluster');
+      search = await searchRaces(TARGET, [
+        ...flags,
+        ...Object.keys(expected).map((pair) => `--only=${pair}`),
+      ]);
+      assert.deepEqual(search.doubts, [], search.output);
+    });
+
+    for (const [pair, names] of Object.entries(expected))
+      it(`should give ${pair} ${names.join(' and ') || 'no finding'}`, () => {
+        assert.deepEqual(listFindings(search, pair), names, search.output);
+        if (!pair.includes(',')) assert.ok(search.lostReplies > 0, search.output);
+        else if (names.length === 0) assert.ok(listPairs(search, 'passed').includes(pair), search.output);
+      });
+  });
+}
+
+describeSearch('races and faults of jobs', {
+  join: [],
+  write: [
+    'failure: concurrent jobs [postage]',
+    'failure: repeated effect [postage]',
+    'warning: repeated job [postage]',
+  ],
+  'pay,cancel': [],
+  'pay,cancelLate': ['failure: write skew [parcel]'],
+});
+
+describeSearch('further races and faults of jobs @full', {
+  joinEarly: ['failure: early job [guest]'],
+  'joinEarly,joinEarly': [],
+  'addInterest,deposit': ['failure: lost update [account.balance]'],
+  'signUp,signUp': ['failure: duplicate row [member]'],
+  'printAndWait,printAndWait': [],
+  invoiceTwo: [],
+  payOut: [],
+  payOutBlindly: ['failure: repeated effect [payout]'],
+  vote: [],
+  book: ['warning: commits in parts [book]'],
+});
+
+describeSearch(
+  'workers inside instances that first poll after 6 s @full',
+  { joinEarly: ['failure: early job [guest]'] },
+  ['--param=pollMs=6000', '--param=backlog=false'],
+);

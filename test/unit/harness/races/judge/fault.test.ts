@@ -1,0 +1,93 @@
+import assert from 'node:assert/strict';
+import { judgeFault } from '../../../../../harness/races/judge/fault.ts';
+import { call, createKnowledge, insert, name, run, update } from './runs.ts';
+
+/** `usual` and `trial` are the arguments of `run`. The first is a function, so that each run gets fresh ids. */
+function judge(fault, usual, ...trial) {
+  const knowledge = createKnowledge();
+  const alone = () => run('pay:ok', ...usual());
+  knowledge.noise.compare([alone(), alone()]);
+  return judgeFault(run(...trial), alone(), knowledge, fault).map(name);
+}
+
+const withRetry = (by, text) => [
+  [by, `!${text}`],
+  [by, text],
+];
+
+describe('a request whose reply is lost', () => {
+  const UPDATE = 'UPDATE account SET value = $1';
+  const judgeRetry = (before, usual, found) => {
+    const set = (value) => [update('account', { value: before }, { value })];
+    return judge('lose', () => [set(usual), [[0, UPDATE]]], 'pay:ok', set(found), withRetry(0, UPDATE));
+  };
+
+  it('should fail a retry that moves an amount or extends a list again', () => {
+    for (const values of [
+      [100, 90, 80],
+      ['1.50', '2.50', '3.50'],
+      [[], ['a'], ['a', 'a']],
+      [{ n: 0 }, { n: 1 }, { n: 2 }],
+    ])
+      assert.deepEqual(judgeRetry(...values), ['failure: repeated effect [account]'], String(values));
+  });
+
+  it('should accept a retry that sets the same value, or another status', () => {
+    assert.deepEqual(judgeRetry(100, 90, 90), []);
+    assert.deepEqual(judgeRetry('new', 'paid', 'retried'), []);
+    assert.deepEqual(judgeRetry('new', 'paid', 'paid late'), []);
+  });
+
+  it('should fail a second call, but not a request that gives up or logs its error', () => {
+    const charge = call('POST /charges', 'tea');
+    const usual = () => [[charge, insert('payment')], [[0, 'POST /charges']]];
+    const retried = withRetry(0, 'POST /charges');
+    assert.deepEqual(judge('lose', usual, 'pay:ok', [charge, charge, insert('payment')], retried), [
+      'failure: repeated effect [POST /charges]',
+    ]);
+    assert.deepEqual(
+      judge('lose', usual, 'pay:ok', [charge, insert('payment'), insert('error')], retried),
+      [],
+    );
+    assert.deepEqual(judge('lose', usual, 'pay:failed', [charge], retried.slice(0, 1)), []);
+  });
+});
+
+describe('a job that meets a fault', () => {
+  const ORDER = [0, 'INSERT INTO orders VALUES (1)'];
+  const mail = call('POST /mails', 'hello');
+  const usual = () => [
+    [insert('orders'), mail],
+    [ORDER, ['job', 'POST /mails']],
+  ];
+  const judgeMissing = (more) =>
+    judge('kill', usual, 'pay:ok', [insert('orders')], [ORDER, ['job', '!POST /mails']], more);
+
+  it('should tell a lost job from a stuck one, and from one that may still come', () => {
+    const unfinished = { hasFailed: false };
+    assert.deepEqual(judgeMissing({}), ['warning: lost job [pay]']);
+    assert.deepEqual(judgeMissing({ unfinished }), ['warning: stuck job [pay]']);
+    assert.deepEqual(judgeMissing({ unfinished, awaitsRedelivery: true }), []);
+  });
+
+  it('should fail an effect that is repeated after a lost reply, and warn after a kill', () => {
+    const judgeMails = (fault, ...mails) =>
+      judge(
+        fault,
+        usual,
+        'pay:ok',
+        [insert('orders'), ...mails],
+        [ORDER, ...withRetry('job', 'POST /mails')],
+      );
+    assert.deepEqual(judgeMails('lose', mail, mail), ['failure: repeated effect [POST /mails]']);
+    assert.deepEqual(judgeMails('kill', mail, mail), ['warning: repeated job [POST /mails]']);
+    assert.deepEqual(judgeMails('kill', mail), []);
+  });
+
+  it('should owe a job to a killed request only if that has left data, whatever a start writes', () => {
+    assert.deepEqual(judge('kill', usual, 'pay:failed', [insert('orders')], [ORDER]), [
+      'warning: lost job [pay]',
+    ]);
+    assert.deepEqual(judge('kill', usual, 'pay:failed', [insert('instance')], []), []);
+  });
+});
