@@ -38,7 +38,8 @@ Examples:
   splitbrain races ./shop.ts --strict --shard 1/4           a quarter of the pairs; warnings fail too
 
 Two requests that run at once must leave the data as one of their serial orders does. The search holds one request
-before each of its writes while the other runs. Except inside tests, it also breaks each request's connections.
+before each of its writes while the other runs, and does the same with their jobs. Except inside tests, it also breaks
+connections, loses replies and kills processes.
 
 Exit codes: 0 pass, 1 fail, 2 unknown, 254 bad usage or configuration, 255 the harness failed.`;
 

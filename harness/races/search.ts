@@ -4,6 +4,7 @@
  *
  * - The target's `requests` (written.ts), or a recording (record/, in-tests/), give starting states with their pairs.
  * - scene.ts and pair.ts try them on a running application (stage.ts), with the holds that points.ts has picked.
+ * - single.ts adds the faults, and jobs/ follows the work that requests leave to workers.
  * - judge/ compares each trial with the serial runs, and findings.ts repeats what differs after a fresh start.
  */
 import { formatDuration } from '../base/time.ts';

@@ -22,6 +22,8 @@ export interface Job {
   readonly acks: readonly string[];
   /** If there are several jobs: the names of the last statement of each. */
   readonly lasts: readonly string[];
+  /** The longest time that has passed before one of its statements. */
+  readonly silenceMs: number;
   /** With those of its request. */
   readonly all: readonly Attributed[];
 }
@@ -90,19 +92,24 @@ export class Jobs {
       noise.leaveOut(this.queues);
     }
     const own = statements.filter((one) => !this.queues.isMaintenance(one));
-    // Each idle worker may wake up, so the number of blocking commands varies.
-    const last = own.findLast(
-      ({ poll, footprint }) => poll?.isBlocking !== true && footprint.kind !== 'other',
-    );
-    const acks = own.filter((one) => one.role === 'work' && this.queues.isToldBy(one)).map(nameStatement);
     for (const { from } of own) this.workers.add(from);
     if (own.length === 0) this.#jobs.delete(request);
-    else {
-      const ending = nameStatement(last ?? own[0]);
-      const steps = own.filter(({ footprint }) => footprint.kind !== 'other');
-      const lasts = steps.filter((_, at) => steps.at(at + 1)?.role === 'claim').map(nameStatement);
-      this.#jobs.set(request, { polls: [...polls], statements: own, ending, acks, lasts, all: usual.sent });
-    }
+    else this.#jobs.set(request, { polls: [...polls], ...this.#describe(own, usual.sent) });
+  }
+
+  #describe(statements: readonly Attributed[], all: readonly Attributed[]): Omit<Job, 'polls'> {
+    const steps = statements.filter(({ footprint }) => footprint.kind !== 'other');
+    // Each idle worker may wake up, so the number of blocking commands varies.
+    const last = steps.findLast(({ poll }) => poll?.isBlocking !== true) ?? statements[0];
+    const silences = all.slice(1).map(({ isLate, atMs }, at) => (isLate ? atMs - all[at].atMs : 0));
+    return {
+      statements,
+      all,
+      ending: nameStatement(last),
+      acks: steps.filter((one) => one.role === 'work' && this.queues.isToldBy(one)).map(nameStatement),
+      lasts: steps.filter((_, at) => steps.at(at + 1)?.role === 'claim').map(nameStatement),
+      silenceMs: silences.reduce((a, b) => Math.max(a, b), 0),
+    };
   }
 }
 

@@ -24,6 +24,11 @@ export function findUnfinished(
     usual.every((run) => countCompleted(statements, name) < countCompleted(run, name)),
   );
   if (ack === undefined || !statements.some(({ role }) => role === 'claim')) return undefined;
+  const enqueues = names.flatMap((name) =>
+    jobs.listUsual(name).filter((one) => !one.isLate && jobs.queues.isWrittenBy(one)),
+  );
+  if (enqueues.length > 0 && enqueues.every((one) => countCompleted(statements, nameStatement(one)) === 0))
+    return undefined;
   const known = new Set(usual.flat().map(nameStatement));
   // The renewal of a lease is unusual too, but the job goes on after it.
   const hasFailed = [...Map.groupBy(statements, ({ from }) => from).values()].some((own) =>

@@ -25,6 +25,8 @@ export interface Poll extends Placed {
   intervalMs: number;
   /** Whether it finds nothing while the application is idle, unlike a heartbeat or a chore. */
   isEmpty: boolean;
+  /** Whether its text has come again, apart from ids and times. */
+  repeats?: boolean;
   /** Whether it may stay away for much longer, so that no trial should wait for it. */
   isRare?: boolean;
   /** Whether it is a blocking command that only wakes its worker, which then takes the job with a script. */
@@ -52,6 +54,7 @@ export class Routine {
       const poll = getOrInsert(this.#polls, key, () => toPoll(own[0]));
       poll.intervalMs = gaps.length === 0 ? watchedMs : gaps.reduce((a, b) => Math.max(a, b));
       poll.isEmpty = own.every(({ outcome }) => foundNothing(outcome));
+      poll.repeats = own.length > 1;
       poll.isRare = gaps.length === 0 && !poll.isEmpty;
       for (const sender of senders.keys()) poll.senders.add(sender);
     }
@@ -63,7 +66,10 @@ export class Routine {
     const key = identifyQueue(statement);
     if (isBlocking(statement)) getOrInsert(this.#polls, key, () => toPoll(statement));
     const name = namePoll(statement.wire, statement);
-    const poll = this.#polls.get(key) ?? this.polls.find((one) => one.name === name);
+    // The poll of another queue must not show this one as empty. But the text of some polls never repeats.
+    const isEmpty = !statement.isOpen && foundNothing(statement.outcome);
+    const poll =
+      this.#polls.get(key) ?? this.polls.find((one) => one.name === name && !(isEmpty && one.repeats));
     poll?.senders.add(statement.from);
     return poll;
   }

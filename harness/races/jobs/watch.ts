@@ -154,7 +154,12 @@ export class JobWatch {
     const isAcknowledged =
       state === 'ended' && this.#known.every(({ ending, acks }) => acks.includes(ending));
     const usualMs = isAcknowledged ? ACKNOWLEDGED_MS : lagMs;
-    if (!isQuiet(isDetour ? lagMs + (isCareful ? PATIENT_MS : DETOUR_MS) : usualMs)) return false;
+    // A job with a delay is not in its queue yet.
+    const pauseMs = Math.max(
+      lagMs,
+      ...jobs.map(({ silenceMs }) => Math.min(2 * PATIENT_MS, 1.5 * silenceMs)),
+    );
+    if (!isQuiet(isDetour ? pauseMs + (isCareful ? PATIENT_MS : DETOUR_MS) : usualMs)) return false;
     const isUsual = hasEnded && !isDisturbed && !isPatient;
     const writes = this.#listNewWrites(statements);
     const due = [...this.#listFedPolls(writes, statements), ...(isUsual ? [] : this.#polls)];
@@ -203,8 +208,7 @@ export class JobWatch {
     const isEnding = (one: Seen): boolean =>
       one.role === 'work' && this.#known.some(({ ending }) => ending === nameStatement(one));
     const last = statements.findLast((one) => !isEnding(one) && one.footprint.kind !== 'read');
-    const fedMs = Math.max(sinceMs, last?.endedMs ?? 0) + this.#findDelay(poll, statements);
-    if (now() < fedMs) return false;
+    const fedMs = Math.max(sinceMs, last?.endedMs ?? 0);
     // Another worker finds the queue empty while this one is still at its job.
     const taker = statements.findLast(
       (one) => one.role === 'claim' && one.poll === poll && one.from !== busy,
@@ -216,7 +220,8 @@ export class JobWatch {
       return one.poll === poll && !one.isOpen && one.atMs >= fedMs && one.received !== undefined;
     };
     const { all } = this.#traffic;
-    const isPrompt = this.#isPrompt(poll);
+    // Where a blocking command wakes the worker, the poll's interval does not matter.
+    const isPrompt = this.#jobs.routine.polls.some((one) => one.isBlocking && sharesQueue(one, poll));
     if (isPrompt && all.some((one) => one.poll === poll && one.isOpen && !poll.isBlocking)) return false;
     if (all.some(showsEmpty)) return true;
     const canPoll = [...poll.senders].some((sender) => sender !== busy);
@@ -226,29 +231,6 @@ export class JobWatch {
     if (this.#polls.includes(poll)) this.hasLostWorker = true;
     else poll.isRare = true;
     return true;
-  }
-
-  /**
-   * How much longer to wait, if fewer jobs were taken than the writes usually give. A job may have a delay, and a poll
-   * may skip it because of a lock.
-   */
-  #findDelay(poll: Poll, statements: readonly Seen[]): number {
-    const isClaim = (one: Seen): boolean => one.role === 'claim' && one.poll === poll;
-    const delays = this.#known.flatMap(({ all }) => {
-      const at = all.findIndex(isClaim);
-      const feeder = at < 0 ? undefined : all.slice(0, at).findLast((one) => feeds(one, poll));
-      if (feeder === undefined) return [];
-      const isOwed = countCompleted(statements, nameStatement(feeder)) > statements.filter(isClaim).length;
-      return isOwed
-        ? Math.max(all[at].atMs - feeder.atMs, this.#isPrompt(poll) ? 0 : poll.intervalMs / 2)
-        : [];
-    });
-    return Math.min(2 * PATIENT_MS, 1.5 * Math.max(0, ...delays));
-  }
-
-  /** Whether a blocking command wakes the worker, so that the poll's interval does not matter. */
-  #isPrompt(poll: Poll): boolean {
-    return this.#jobs.routine.polls.some((one) => one.isBlocking && sharesQueue(one, poll));
   }
 
   #isBetweenJobs(): boolean {

@@ -22,7 +22,10 @@ import { type Benchmark, type Measurement, medianOf } from '../benchmark.ts';
 import { unpackRelease } from '../simulator/version.ts';
 
 const RELEASE = '5d2d113';
-const GOAL = { findMs: 20_000, ofRelease: 1.3, ratio: 2 };
+const BEFORE_JOBS = '208a9b26';
+const ROUNDS = 3;
+/** `ofBeforeJobs` allows for what differs between two runs of one version. */
+const GOAL = { findMs: 20_000, ofBeforeJobs: 1.05, ofRelease: 1.3, ratio: 2 };
 const IMPORTED_ROWS = [25_000, 100_000];
 const ROWS = { small: 10, large: 1_000_000 };
 const TRIALS = 100;
@@ -44,14 +47,19 @@ async function timeSearch(target: string, flags: readonly string[] = [], root = 
   return { report, suspectedMs, foundMs, ms: performance.now() - begunMs };
 }
 
+function unpackWithLibraries(commit: string, directory: string): string {
+  // Gitea runs as another user.
+  chmodSync(directory, 0o755);
+  const root = unpackRelease(commit, directory);
+  symlinkSync(join(ROOT, 'test/libraries/node_modules'), join(root, 'test/libraries/node_modules'));
+  return root;
+}
+
 /** Each pair that fails with the release must still fail. */
 async function compareWithRelease(target: string, pair: string, findGoalMs?: number): Promise<Measurement[]> {
   const scratch = temporaryDirectory();
   try {
-    // Gitea runs as another user.
-    chmodSync(scratch.path, 0o755);
-    const release = unpackRelease(RELEASE, scratch.path);
-    symlinkSync(join(ROOT, 'test/libraries/node_modules'), join(release, 'test/libraries/node_modules'));
+    const release = unpackWithLibraries(RELEASE, scratch.path);
     // The first run of each version migrates, and fills the caches.
     for (const root of [release, ROOT]) await timeSearch(target, [`--only=${pair}`], root);
     const before = await timeSearch(target, [], release);
@@ -76,6 +84,34 @@ async function compareWithRelease(target: string, pair: string, findGoalMs?: num
         ms: foundMs ?? ms,
         goalMs: findGoalMs,
         wrong: foundMs === undefined ? 'nothing was found' : undefined,
+      },
+    ];
+  } finally {
+    scratch.remove();
+  }
+}
+
+/** Only the pairs, because further kinds of faults add trials of their own. The two versions take turns. */
+async function comparePairs(target: string): Promise<Measurement[]> {
+  const scratch = temporaryDirectory();
+  try {
+    const roots = [unpackWithLibraries(BEFORE_JOBS, scratch.path), ROOT];
+    const { pairs } = (await timeSearch(target, [], roots[0])).report;
+    const only = pairs.map(({ requests }) => `--only=${requests.join()}`);
+    await timeSearch(target, [only[0]]);
+    const searches = roots.map(() => []);
+    for (let round = 0; round < ROUNDS; round++)
+      for (const [at, root] of roots.entries()) searches[at].push(await timeSearch(target, only, root));
+    const [beforeMs, ms] = searches.map((own) => medianOf(own.map((one) => one.ms)));
+    const [before, after] = searches.map(([{ report }]) => JSON.stringify(report.pairs));
+    return [
+      {
+        name: `${pairs.length} pairs without jobs`,
+        operations: pairs.length,
+        ms,
+        goalMs: GOAL.ofBeforeJobs * beforeMs,
+        outcome: `${(ms / beforeMs).toFixed(2)} of ${BEFORE_JOBS}`,
+        wrong: before === after ? undefined : 'the pairs have other results, or other numbers of schedules',
       },
     ];
   } finally {
@@ -189,6 +225,7 @@ async function compareTables(): Promise<Measurement[]> {
 
 export const races: readonly Benchmark[] = [
   { name: 'races-better-auth', run: () => compareWithRelease(BETTER_AUTH, 'rename,rename', GOAL.findMs) },
+  { name: 'races-pairs', run: () => comparePairs(BETTER_AUTH) },
   // conda-forge has Gitea and MLflow.
   { name: 'races-gitea', run: () => (isInstalled('gitea') ? compareWithRelease(GITEA, 'star,follow') : []) },
   { name: 'races-mlflow', run: () => (isInstalled('mlflow') ? findEarly('mlflow', 'tag,tag') : []) },
