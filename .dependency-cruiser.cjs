@@ -27,7 +27,7 @@ const LAYERS = {
   'harness/history': 'findings',
   'harness/history/formats': 'entries',
   'harness/external': 'http databases statements strace origins app invariants cluster pods compose',
-  'harness/races': 'judge record',
+  'harness/races': 'judge statements jobs record',
   'harness/simulator/builtins': 'files modules',
   'harness/run': 'faults checks application phases repro',
   'harness/simulator': 'guard builtins',

@@ -65,7 +65,7 @@ export function racesCommand(): Command {
     .option(
       '--only <requests>',
       "try only this pair, such as pay,cancel or 'POST /orders/:id/pay,DELETE /orders/:id'; " +
-        "with one name, only break that request's connections; can be repeated",
+        "with one name, only that request's faults and jobs; can be repeated",
       collect,
     )
     .option('--strict', 'fail on warnings too')

@@ -1,9 +1,9 @@
 /** What a statement does to the data, as far as its reading and the schema tell. */
 import { getOrInsert } from '../base/collections.ts';
+import type { TracedStatement, Wire } from '../cluster/application.ts';
 import type { Schema } from '../external/databases/change.ts';
 import { toKeyPattern, toRoute } from '../external/databases/route.ts';
 import type { TableUse } from '../history/external/statement.ts';
-import type { Sent } from './traffic.ts';
 
 /** Stands for every table of a service. */
 export const ANY = '*';
@@ -32,6 +32,7 @@ export interface Footprint {
   readonly reply: string;
 }
 
+type Sent = TracedStatement & { readonly wire: Wire };
 type Reach = Omit<Footprint, 'hasFailed' | 'hasMissed' | 'reply'>;
 
 /** By database, template and tables. */

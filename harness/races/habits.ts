@@ -2,7 +2,7 @@
 import { PATIENT_MS } from './jobs/idle.ts';
 import { Jobs } from './jobs/jobs.ts';
 import type { Noise } from './judge/noise.ts';
-import type { Traced } from './points.ts';
+import type { Traced } from './statements/statement.ts';
 
 const LAG_MIN_MS = 25;
 

@@ -4,7 +4,7 @@
  * them writes (footprint.ts).
  */
 import type { Cue } from '../cluster/application.ts';
-import type { Attributed } from './attribution.ts';
+import type { Traced } from './statements/statement.ts';
 import { ANY } from './footprint.ts';
 import { Jobs } from './jobs/jobs.ts';
 import { matchStatements, reads as readsFrom } from './judge/bookkeeping.ts';
@@ -24,11 +24,6 @@ export interface Point extends Omit<Cue, 'action'> {
   readonly isRead: boolean;
   /** Whether it lies in a job. */
   readonly isLate: boolean;
-}
-
-/** A run with its statements as they were sent. */
-export interface Traced extends Observation {
-  readonly sent: readonly Attributed[];
 }
 
 /** Tables are written as `service table`. */

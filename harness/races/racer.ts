@@ -184,7 +184,8 @@ export class Racer {
     await this.#noteWorkers(stage);
   }
 
-  async #noteWorkers({ application, workers, jobs }: Stage): Promise<void> {
+  async #noteWorkers({ application, background, jobs }: Stage): Promise<void> {
+    const { workers } = background;
     const { tally } = this;
     const callers = await application.listCallers();
     for (const worker of workers.filter((node) => !callers.includes(node)))

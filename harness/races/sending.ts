@@ -9,15 +9,16 @@ import type { Application } from '../cluster/application.ts';
 import type { IdRange } from '../external/databases/change.ts';
 import type { ChangeLog } from '../external/databases/change-log.ts';
 import type { RaceStatement } from '../history/external/races.ts';
-import { attribute } from './attribution.ts';
+import { attribute } from './statements/attribution.ts';
 import type { Jobs } from './jobs/jobs.ts';
 import { type Unfinished, findUnfinished } from './jobs/redelivery.ts';
 import { JobWatch, type Phase, type WatchOptions } from './jobs/watch.ts';
 import type { Fault } from './observation.ts';
-import type { Point, Traced } from './points.ts';
+import { type Sent, type Traced, now } from './statements/statement.ts';
+import type { Point } from './points.ts';
 import type { RaceRequest } from './requests.ts';
 import { type Response, type Success, send } from './send.ts';
-import { type Sent, type Traffic, now } from './traffic.ts';
+import type { Traffic } from './statements/traffic.ts';
 
 /** Nothing shows a wait for a mutex, or for a pool. A request that only hashes slowly must not look like one. */
 const SILENCE = { ms: 2000, perUsualMs: 5 };
@@ -63,7 +64,7 @@ export interface Sendings extends Pick<Traced, 'sent'> {
   readonly responses: readonly Response[];
   readonly successes: readonly Success[];
   readonly hold: Hold | undefined;
-  /** Present if a queue still has a job. */
+  /** Present if a job may still come. */
   readonly unfinished: Unfinished | undefined;
   /** Of the slowest request. */
   readonly tookMs: number;
@@ -251,15 +252,10 @@ export class Sending {
     const unfinished = find();
     // Without a fault, an acknowledgement may only be missing because there were fewer jobs.
     if (unfinished === undefined || (fault === undefined && !unfinished.hasFailed)) return undefined;
-    const kind = `${fault} ${unfinished.hasFailed} ${unfinished.ack}`;
+    const kind = `${fault} ${unfinished.hasFailed} ${unfinished.missing}`;
     if (jobs.overdue.has(kind) && !isCareful) return unfinished;
-    if (
-      !(await this.#until(
-        () => find() === undefined,
-        () => timeoutMs,
-      ))
-    )
-      jobs.overdue.add(kind);
+    const hasEnded = (): boolean => find() === undefined;
+    if (!(await this.#until(hasEnded, () => timeoutMs))) jobs.overdue.add(kind);
     await this.#finish();
     return find();
   }

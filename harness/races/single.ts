@@ -71,7 +71,6 @@ export class SingleSearch {
     const { tally } = this.#context;
     const found = await this.#try(point, 'kill');
     if (found.trial.hold === 'reached') tally.counts.kills++;
-    else tally.note(`Untested: a kill in ${this.#name}, which did not get as far as before.`);
     await judge(found, this.#context);
   }
 
@@ -98,6 +97,10 @@ export class SingleSearch {
     if (fault !== undefined && trial.hasLostWorker)
       tally.note(
         `A worker stopped polling after ${describeFault(fault)} in ${this.#name}, so it was restarted.`,
+      );
+    if (trial.hold === 'missed' && (point.isLate || fault === 'kill'))
+      tally.note(
+        `Untested: a kill or a step of a job of ${this.#name}, because its statement did not come again.`,
       );
     return { plan, care: {}, trial, orders: [], alone };
   }

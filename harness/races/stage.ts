@@ -12,25 +12,18 @@ import type { Cluster } from '../cluster/cluster.ts';
 import { ChangeLog } from '../external/databases/change-log.ts';
 import type { DataInvariant } from '../external/invariants/invariant.ts';
 import type { RequestOutcome } from '../history/external/races.ts';
-import type { Reading } from '../history/external/statement.ts';
 import type { Habits } from './habits.ts';
 import { Invariants, type Violation } from './invariants.ts';
-import { PATIENT_MS, POLL_INTERVAL_MAX_MS, learnRoutine, listSleepers, wakesSoon } from './jobs/idle.ts';
+import { Background, GAP_MS, SETTLE_LIMIT_MS } from './jobs/background.ts';
+import { PATIENT_MS } from './jobs/idle.ts';
 import type { Jobs } from './jobs/jobs.ts';
 import type { Noise } from './judge/noise.ts';
-import type { Traced } from './points.ts';
+import type { Seen, Traced } from './statements/statement.ts';
 import type { Scene } from './requests.ts';
 import type { Redirect, Response, Success } from './send.ts';
-import { type Seen, Traffic, now } from './traffic.ts';
+import { Traffic } from './statements/traffic.ts';
 import { type Plan, Sending, type Sendings } from './sending.ts';
 
-/** Longer than a second, so that times in whole seconds differ. */
-export const GAP_MS = 1100;
-/** How long work may go on after a response. */
-const SETTLE_LIMIT_MS = 5000;
-/** A scheduler may run each of its jobs once, at a random time soon after its start. */
-const SCHEDULER = { quietMs: 7000, limitMs: 30_000 };
-const START_QUIET_MS = 100;
 const EXIT_MS = 100;
 const LEAK_TRIES = 3;
 /** A request's deadline is set a moment before it begins. */
@@ -61,20 +54,7 @@ export interface Care {
   readonly restarts?: boolean;
 }
 
-export interface Trial
-  extends
-    Traced,
-    Pick<
-      Sendings,
-      | 'hold'
-      | 'tookMs'
-      | 'isSettled'
-      | 'statements'
-      | 'instances'
-      | 'successes'
-      | 'unfinished'
-      | 'hasLostWorker'
-    > {
+export interface Trial extends Traced, Omit<Sendings, 'responses' | 'isPinned' | 'isStuck' | 'hasRebooted'> {
   /** One for each request. */
   readonly redirects: readonly (Redirect | undefined)[];
   readonly source: Scene['source'];
@@ -92,10 +72,9 @@ export class Stage {
   readonly log: ChangeLog;
   readonly traffic: Traffic;
   readonly jobs: Jobs;
+  readonly background: Background;
   readonly #options: StageOptions;
   readonly #invariants: Invariants;
-  /** When the tracing of statements began. */
-  readonly #openedMs: number;
   #scene: Scene | undefined;
   #successes: readonly Success[] = [];
   #violatedAtStart: Violation[] = [];
@@ -113,9 +92,10 @@ export class Stage {
     this.system = system;
     this.application = system.application;
     this.log = log;
-    this.#openedMs = openedMs;
     this.jobs = options.habits.jobs;
     this.traffic = new Traffic(system.application, wires, log, this.jobs);
+    const { application, traffic, jobs } = this;
+    this.background = new Background({ ...options, system, application, log, traffic, jobs, openedMs });
     this.#options = options;
     this.#invariants = new Invariants(options.invariants, databases);
   }
@@ -147,87 +127,6 @@ export class Stage {
     await this.log.close();
   }
 
-  /** Waits until no time in the data that is there now can be taken for the present. */
-  async letStateAge(): Promise<void> {
-    await this.traffic.until(() => this.#options.signal.aborted, this.#openedMs + GAP_MS - performance.now());
-  }
-
-  /** The nodes that only run jobs. */
-  get workers(): string[] {
-    return this.application.instances.filter((node) => !this.system.entries.includes(node));
-  }
-
-  /**
-   * Watches the application while no request runs, to tell its routine from the work of requests.
-   *
-   * @param suspects nodes that may poll, although nothing has shown it yet
-   */
-  async watchIdle(suspects: readonly string[] = []): Promise<void> {
-    const { habits, noise, signal } = this.#options;
-    const { traffic, application } = this;
-    const begunMs = now();
-    await this.letStateAge();
-    const callers = await application.listCallers();
-    const isFirst = this.jobs.routine.polls.every(({ isBlocking }) => isBlocking);
-    const declared = [...this.workers.filter((node) => isFirst && callers.includes(node)), ...suspects];
-    const names = isFirst ? await application.listEarlyPolls() : [];
-    const isExpected = declared.length + names.length > 0 || traffic.all.some(wakesSoon);
-    habits.hasBackground ||= isExpected || traffic.statements.length + this.jobs.routine.polls.length > 0;
-    if (!isExpected && traffic.statements.length === 0) return;
-    const isSilent = !isExpected && (await traffic.settle(PATIENT_MS, PATIENT_MS));
-    const senders = [...declared, ...listSleepers(traffic.statements)];
-    if (isSilent && senders.length === 0) return;
-    this.#options.say?.('watching how often the workers poll', 'routine');
-    // A single query is a weak sign of a worker.
-    const withinMs = isExpected ? POLL_INTERVAL_MAX_MS : POLL_INTERVAL_MAX_MS / 3;
-    await learnRoutine(traffic, this.jobs.routine, { senders, names, withinMs, begunMs, signal });
-    let since = await this.log.mark();
-    if (!(await this.staysSilent(PATIENT_MS))) {
-      habits.hasScheduler = true;
-      await this.awaitCalm();
-      since = await this.log.mark();
-      await this.staysSilent(2 * PATIENT_MS);
-    }
-    noise.learnTimers(await this.log.read(since));
-  }
-
-  /** Waits for the work that follows a start of the application. */
-  async awaitCalm(): Promise<void> {
-    const { hasBackground, hasScheduler } = this.#options.habits;
-    await this.#awaitPolls(this.application.instances);
-    if (hasScheduler) await this.settle(SCHEDULER.quietMs, SCHEDULER.limitMs);
-    else await this.settle(hasBackground ? PATIENT_MS : START_QUIET_MS);
-  }
-
-  /** A worker has no port that would show when it is ready. */
-  async #awaitPolls(nodes: readonly string[]): Promise<void> {
-    const { traffic, jobs } = this;
-    const sinceMs = now();
-    const isReady = (node: string): boolean => {
-      const polls = jobs.polls.filter(({ senders }) => senders.has(node));
-      const isPolling = ({ from, poll, isOpen, atMs }: Seen): boolean =>
-        from === node && poll !== undefined && polls.includes(poll) && (isOpen || atMs > sinceMs);
-      return polls.length === 0 || traffic.all.some(isPolling);
-    };
-    await traffic.until(() => this.#options.signal.aborted || nodes.every(isReady), 2 * POLL_INTERVAL_MAX_MS);
-  }
-
-  /** Waits, and returns whether nothing but the routine has come meanwhile. */
-  async staysSilent(ms: number): Promise<boolean> {
-    await this.traffic.poll();
-    this.traffic.clear();
-    await this.traffic.until(() => this.#options.signal.aborted, ms);
-    return this.traffic.statements.length === 0;
-  }
-
-  /** Waits for the work of requests that were sent outside a trial, and returns what their statements say. */
-  async settle(quietMs: number, limitMs = SETTLE_LIMIT_MS): Promise<Reading[]> {
-    await this.traffic.settle(quietMs, limitMs);
-    const { statements } = this.traffic;
-    this.traffic.clear();
-    return statements.map(({ reading }) => reading);
-  }
-
   /** Takes the data to the scene's starting state. Returns the invariants that are violated there. */
   async enter(scene: Scene, successes: readonly Success[] = []): Promise<Violation[]> {
     this.#scene = scene;
@@ -252,7 +151,7 @@ export class Stage {
       await this.application.resetConnections(this.system.entries[0]);
     await log.undo(start);
     await this.#start(instances);
-    await this.awaitCalm();
+    await this.background.awaitCalm();
     await log.undo(start);
     this.#isFresh = true;
   }
@@ -263,7 +162,7 @@ export class Stage {
     await this.application.drop(instance);
     await onDown();
     await this.#start([instance]);
-    await this.#awaitPolls([instance]);
+    await this.background.awaitPolls([instance]);
   }
 
   async listDown(): Promise<string[]> {
@@ -290,7 +189,7 @@ export class Stage {
       const isChore = (one: Seen): boolean => one.role === 'work' && this.jobs.queues.owns(one);
       if (this.traffic.statements.every(isChore)) return trial;
       habits.lengthenLags(names);
-      await this.settle(habits.findLag(names));
+      await this.background.settle(habits.findLag(names));
       await this.undo();
       if (tries === LEAK_TRIES) return { ...trial, isSettled: false };
     }
@@ -333,12 +232,10 @@ export class Stage {
     const changes = await this.log.read(start);
     const ids = this.log.listIds(start);
     const { unfinished } = performed;
+    // The statements of a start look like the report of a failure.
+    const afterMs = unfinished?.hasFailed === true && plan.fault !== 'kill' ? span[1] - GAP_MS : 0;
     const awaitsRedelivery =
-      unfinished !== undefined &&
-      this.jobs.queues.hasDeadline(
-        changes,
-        unfinished.hasFailed && plan.fault !== 'kill' ? span[1] - GAP_MS : 0,
-      );
+      unfinished !== undefined && (unfinished.isSwept || this.jobs.queues.hasDeadline(changes, afterMs));
     const violations = await this.#findViolations(plan, responses, awaitsRedelivery);
     // A request that is still at work would spoil the next trial, and its locks would block the undo.
     if (hasCrashed || isStuck || hasTimedOut || performed.hasLostWorker) await this.restart();

@@ -7,12 +7,13 @@
  * background work. A request that still does not repeat gets instances that have just started for each of its trials.
  */
 import type { Habits } from './habits.ts';
+import { GAP_MS } from './jobs/background.ts';
 import { listSleepers } from './jobs/idle.ts';
 import type { Knowledge } from './judge/comparison.ts';
 import type { Noise } from './judge/noise.ts';
 import type { Points } from './points.ts';
 import type { Plan } from './sending.ts';
-import { type Care, GAP_MS, type Stage, type Trial } from './stage.ts';
+import type { Care, Stage, Trial } from './stage.ts';
 
 /** The second pass and the pause after it are together at least `GAP_MS` long. */
 const PAUSE_MIN_MS = 300;
@@ -103,7 +104,7 @@ async function lookForPolls(
   if (habits.hasWatchedAgain || (!isAwaited && sleepers.length === 0)) return false;
   habits.hasWatchedAgain = true;
   const { length } = stage.jobs.routine.polls;
-  await stage.watchIdle(isAwaited ? stage.system.entries : sleepers);
+  await stage.background.watchIdle(isAwaited ? stage.system.entries : sleepers);
   await stage.undo();
   return stage.jobs.routine.polls.length > length;
 }
@@ -135,7 +136,7 @@ async function runPasses(
   for (const at of positions.toReversed())
     runs[at].push(await stage.run([names[at]], { order: [0], instance: 1, skips: runs[at][0].ids }));
   const pauseMs = Math.max(PAUSE_MIN_MS, GAP_MS - (performance.now() - firstEndedMs));
-  const wasSilent = !pauses || (await stage.staysSilent(pauseMs));
+  const wasSilent = !pauses || (await stage.background.staysSilent(pauseMs));
   const sleepers = listSleepers(stage.traffic.statements);
   if (!wasSilent) await stage.undo();
   for (const at of positions) runs[at].push(await stage.run([names[at]], { order: [0] }));
@@ -230,5 +231,5 @@ async function hasStrayWrites(runs: readonly Trial[][], stage: Stage, points: Po
     others.some((other) => listWrites(run).some((template) => !listWrites(other).includes(template)));
   if (!runs.some((own) => own.some((run) => hasStray(run, own)))) return false;
   for (const own of runs) if (hasStray(await stage.run(own[0].requests, { order: [0] }), own)) return true;
-  return !(await stage.staysSilent(PAUSE_MIN_MS));
+  return !(await stage.background.staysSilent(PAUSE_MIN_MS));
 }

@@ -61,7 +61,9 @@ export class WrittenSearch {
       Math.max(PREPARE_MS, timeoutMs),
     );
     await this.#racer.withStage(cluster, async (stage) => {
-      await (isFirst ? stage.watchIdle() : stage.letStateAge().then(() => stage.awaitCalm()));
+      await (isFirst
+        ? stage.background.watchIdle()
+        : stage.background.letStateAge().then(() => stage.background.awaitCalm()));
       const names = Object.keys(requests);
       const pairs = names.flatMap((first, at) => names.slice(at).map((second) => [first, second] as const));
       const scene = { start: await stage.log.mark(), requests, pairs };

@@ -12,7 +12,7 @@ import { join, resolve } from 'node:path';
 import { UsageError } from '../../base/errors.ts';
 import { fromHere } from '../../base/shell.ts';
 import { formatList } from '../../base/words.ts';
-import { PATIENT_MS } from '../jobs/idle.ts';
+import { PATIENT_MS, wakesSoon } from '../jobs/idle.ts';
 import type { Racer } from '../racer.ts';
 import { Coverage, type RecordedSelection } from '../record/coverage.ts';
 import type { RecordedScene } from '../record/scenes.ts';
@@ -156,7 +156,9 @@ class TestsSearch {
   async #watchIdle(stage: Stage, ms: number): Promise<void> {
     if (ms <= this.#watchedMs) return;
     this.#watchedMs = ms;
-    if (!(await stage.staysSilent(ms))) await stage.watchIdle();
+    const isSilent = await stage.background.staysSilent(ms);
+    const hasUnwatchedWorker = !this.#racer.habits.hasBackground && stage.traffic.all.some(wakesSoon);
+    if (!isSilent || hasUnwatchedWorker) await stage.background.watchIdle();
   }
 
   async #race(stage: Stage, selection: RecordedSelection): Promise<void> {

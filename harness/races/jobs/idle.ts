@@ -1,6 +1,7 @@
 /** Watches an application while no request runs, for as long as its workers need to show their routine. */
 import { foundNothing, isBlocking, namePoll, takesWork } from '../../external/statements/polls.ts';
-import { type Seen, type Traffic, now } from '../traffic.ts';
+import { type Seen, now } from '../statements/statement.ts';
+import type { Traffic } from '../statements/traffic.ts';
 import { type Routine, touchesData } from './routine.ts';
 
 /** Work that begins later than this after a response, or after the work before it, shows only through a poll. */

@@ -3,13 +3,12 @@
  * statements of rare timers stray into trials, so only what comes in most runs of a request alone counts.
  */
 import { getOrInsert } from '../../base/collections.ts';
-import type { Attributed } from '../attribution.ts';
+import type { Attributed, Poll, Traced } from '../statements/statement.ts';
 import type { Noise } from '../judge/noise.ts';
 import { listTables, nameTable } from '../judge/state.ts';
 import { nameStatement } from '../observation.ts';
-import type { Traced } from '../points.ts';
 import { Queues, type Usual } from './queues.ts';
-import { type Poll, Routine, feeds } from './routine.ts';
+import { Routine, feeds } from './routine.ts';
 
 const RUNS_KEPT = 3;
 

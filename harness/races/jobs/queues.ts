@@ -5,12 +5,12 @@
  */
 import type { Json } from '../../base/json.ts';
 import type { Change } from '../../external/databases/change.ts';
-import type { Attributed } from '../attribution.ts';
+import type { Attributed, Poll } from '../statements/statement.ts';
 import { reads, writes } from '../judge/bookkeeping.ts';
 import { type InTable, expires, isRedisKey, isSameTable, listTables } from '../judge/state.ts';
 import { parseTime, splitWords } from '../judge/words.ts';
 import type { Placed } from '../observation.ts';
-import { type Poll, findPrefix, listPolled, sharesQueue } from './routine.ts';
+import { findPrefix, listPolled, sharesQueue } from './routine.ts';
 
 /** What a request does alone. `changed` has a row of each table. */
 export interface Usual {

@@ -5,33 +5,12 @@
 import { getOrInsert } from '../../base/collections.ts';
 import { PROTOCOLS } from '../../external/databases/protocols.ts';
 import { foundNothing, isBlocking, namePoll, withoutIds } from '../../external/statements/polls.ts';
-import { ANY, type Footprint } from '../footprint.ts';
+import { ANY } from '../footprint.ts';
 import type { Placed } from '../observation.ts';
-import type { Sent } from '../traffic.ts';
+import type { Poll, Role, Sent } from '../statements/statement.ts';
 
 /** Checks of a connection, and statements that are only prepared. */
 const EMPTY_SQL = /^(?:select \?)? ?;?$/;
-
-export type Role = 'routine' | 'claim' | 'work';
-type Statement = Sent & { readonly footprint: Footprint };
-
-/** One statement of the routine. */
-export interface Poll extends Placed {
-  /** For `Application.gate`. The polls of several queues may share it. */
-  readonly name: string;
-  readonly isBlocking: boolean;
-  readonly senders: Set<string>;
-  /** The longest time between two of one sender. */
-  intervalMs: number;
-  /** Whether it finds nothing while the application is idle, unlike a heartbeat or a chore. */
-  isEmpty: boolean;
-  /** Whether its text has come again, apart from ids and times. */
-  repeats?: boolean;
-  /** Whether it may stay away for much longer, so that no trial should wait for it. */
-  isRare?: boolean;
-  /** Whether it is a blocking command that only wakes its worker, which then takes the job with a script. */
-  isSignal?: boolean;
-}
 
 export class Routine {
   /** By service and name. */
@@ -43,7 +22,7 @@ export class Routine {
   }
 
   /** @param watchedMs stands for the interval of a statement that has come only once */
-  learn(statements: readonly Statement[], watchedMs: number): void {
+  learn(statements: readonly Sent[], watchedMs: number): void {
     for (const one of statements)
       getOrInsert(this.#outcomes, identify(one), () => new Set()).add(summarize(one.outcome));
     for (const [key, own] of Map.groupBy(statements.filter(touchesData), identifyQueue)) {
@@ -60,7 +39,7 @@ export class Routine {
     }
   }
 
-  findPoll(statement: Statement): Poll | undefined {
+  findPoll(statement: Sent): Poll | undefined {
     const isKnown = this.#outcomes.size > 0 && this.#outcomes.has(identify(statement));
     if (!isKnown && !isBlocking(statement)) return undefined;
     const key = identifyQueue(statement);
@@ -74,7 +53,7 @@ export class Routine {
     return poll;
   }
 
-  findRole(statement: Statement): Role {
+  findRole(statement: Sent): Role {
     const { wire, template, outcome, isOpen, footprint } = statement;
     if (
       PROTOCOLS[wire].isSql
@@ -126,7 +105,7 @@ export function feeds({ service, footprint }: Placed, poll: Placed): boolean {
   return written.some((table) => table === ANY || isOpaque || polled.includes(table));
 }
 
-function toPoll(statement: Statement): Poll {
+function toPoll(statement: Sent): Poll {
   const { service, footprint, wire } = statement;
   const name = namePoll(wire, statement);
   return {
@@ -149,7 +128,7 @@ function identify(statement: Sent): string {
 }
 
 /** The name of a queue is among the values. Some workers list their queues in a random order. */
-function identifyQueue(statement: Statement): string {
+function identifyQueue(statement: Sent): string {
   const { wire, text } = statement;
   const words = wire === 'redis' ? listPolled(statement) : withoutIds(text).split(' ');
   return `${identify(statement)} ${words.toSorted().join(' ')}`;

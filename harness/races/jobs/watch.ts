@@ -8,10 +8,11 @@
 import { sum } from '../../base/collections.ts';
 import type { Application } from '../../cluster/application.ts';
 import { nameStatement } from '../observation.ts';
-import { type Seen, type Traffic, now } from '../traffic.ts';
+import { type Poll, type Seen, now } from '../statements/statement.ts';
+import type { Traffic } from '../statements/traffic.ts';
 import { PATIENT_MS } from './idle.ts';
 import type { Job, Jobs } from './jobs.ts';
-import { type Poll, feeds, findPrefix, sharesQueue } from './routine.ts';
+import { feeds, findPrefix, sharesQueue } from './routine.ts';
 
 /** The silence after which a job that has taken another path counts as over. */
 const DETOUR_MS = 400;

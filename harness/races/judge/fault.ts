@@ -15,7 +15,7 @@ const REMEDIES = {
 
 /** See `Trial`. */
 interface Faulted extends Observation {
-  readonly unfinished: { readonly hasFailed: boolean } | undefined;
+  readonly unfinished: { readonly isClaimed: boolean } | undefined;
   readonly awaitsRedelivery: boolean;
 }
 
@@ -38,13 +38,12 @@ export function judgeFault(
   const isInJob = trial.sent.some(({ isCued, isLate }) => isCued && isLate);
   const broken = { trial, alone, found, expected, mismatches, lead, isInJob };
   const repeated = isInJob || fault === 'lose' ? judgeRepeated(broken, fault, noise) : [];
-  if (repeated.length > 0 || (trial.awaitsRedelivery && (isInJob || fault === 'kill')))
-    return toLines(repeated);
+  if (repeated.length > 0 || trial.awaitsRedelivery) return toLines(repeated);
 
   const hasSucceeded = isOk(trial.outcomes[0]);
   const kept = bookkeeping.strip(found, trial.requests);
   const isOwed = (isInJob || fault === 'kill') && (hasSucceeded || kept.some((row) => !expires(row)));
-  const isStuck = isInJob && trial.unfinished?.hasFailed === false;
+  const isStuck = isInJob && trial.unfinished?.isClaimed === true;
   const lost = isOwed ? judgeLostJob(broken, fault, isStuck ? 'stuck job' : 'lost job') : [];
   if (isInJob || lost.length > 0) return toLines(lost);
   const anomalies = hasSucceeded ? judgeSuccess(broken) : judgeFailure(broken, kept);

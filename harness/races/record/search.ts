@@ -5,8 +5,9 @@
  */
 import { join } from 'node:path';
 import { fromHere } from '../../base/shell.ts';
+import { GAP_MS } from '../jobs/background.ts';
 import type { Racer } from '../racer.ts';
-import { GAP_MS, type Stage } from '../stage.ts';
+import type { Stage } from '../stage.ts';
 import { Coverage, type RecordedSelection, withRedo } from './coverage.ts';
 import { recordRequests } from './record.ts';
 import { Recorder } from './recorder.ts';
@@ -43,7 +44,7 @@ export async function searchRecorded(racer: Racer, command: string | true): Prom
 async function recordAndRace(run: Run, command: string | true): Promise<Set<string>> {
   const { racer, coverage, stage } = run;
   const { directory, say, signal, onCredentials } = racer.search;
-  await stage.watchIdle();
+  await stage.background.watchIdle();
   const begunMs = performance.now();
   const lost = new Set<string>();
   const recorder = createRecorder(run, lost);
@@ -59,7 +60,7 @@ async function recordAndRace(run: Run, command: string | true): Promise<Set<stri
   if (command === true) racer.deadlineMs += performance.now() - begunMs;
   for (const doubt of doubts) racer.tally.doubt([], doubt);
   for (const note of notes) racer.tally.note(note);
-  await stage.settle(GAP_MS);
+  await stage.background.settle(GAP_MS);
   const selections = coverage.plan(await recorder.cut());
   coverage.assertOnlyIsKnown();
   say('running each request alone', 'routine');
@@ -71,7 +72,7 @@ async function raceInPauses(run: Run, command: string, ends: Set<string>): Promi
   const { racer, coverage, stage } = run;
   const { directory, say, onCredentials } = racer.search;
   say('running the tests again, to race their requests before they change the schema');
-  await stage.awaitCalm();
+  await stage.background.awaitCalm();
   const recorder = createRecorder(run);
   const done = new AbortController();
   await recordRequests({
@@ -85,7 +86,7 @@ async function raceInPauses(run: Run, command: string, ends: Set<string>): Promi
       if (!ends.delete(recorder.end)) return;
       onCredentials([...recorder.secrets]);
       await whilePaused(group, async () => {
-        await stage.settle(GAP_MS);
+        await stage.background.settle(GAP_MS);
         await withRedo(stage, coverage.plan(await recorder.cut()), (one) => raceScene(run, one));
       });
       if (ends.size === 0) done.abort();
@@ -99,7 +100,7 @@ function createRecorder({ racer, coverage, stage }: Run, lost?: Set<string>): Re
   return new Recorder({
     log: stage.log,
     noise: racer.noise,
-    settle: () => stage.settle(quietMs),
+    settle: () => stage.background.settle(quietMs),
     onLost(segment, reason) {
       lost?.add(segment.end);
       coverage.noteLost(segment, reason);

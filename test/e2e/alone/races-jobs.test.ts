@@ -49,6 +49,8 @@ describeSearch('further races and faults of jobs @full', {
   payOut: [],
   payOutBlindly: ['failure: repeated effect [payout]'],
   vote: [],
+  joinLate: ['warning: lost job [joinLate]'],
+  report: [],
   book: ['warning: commits in parts [book]'],
 });
 

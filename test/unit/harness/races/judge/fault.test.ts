@@ -64,7 +64,7 @@ describe('a job that meets a fault', () => {
     judge('kill', usual, 'pay:ok', [insert('orders')], [ORDER, ['job', '!POST /mails']], more);
 
   it('should tell a lost job from a stuck one, and from one that may still come', () => {
-    const unfinished = { hasFailed: false };
+    const unfinished = { isClaimed: true };
     assert.deepEqual(judgeMissing({}), ['warning: lost job [pay]']);
     assert.deepEqual(judgeMissing({ unfinished }), ['warning: stuck job [pay]']);
     assert.deepEqual(judgeMissing({ unfinished, awaitsRedelivery: true }), []);

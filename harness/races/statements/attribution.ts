@@ -3,14 +3,9 @@
  * tells. Otherwise a transaction keeps its owner, a request has its instance, and a worker has the job that it has
  * claimed last. Queues hand out jobs in the order in which they got them.
  */
-import { getOrInsert } from '../base/collections.ts';
-import { type ObservedStatement, nameStatement } from './observation.ts';
-import type { Seen } from './traffic.ts';
-
-export interface Attributed extends Seen, ObservedStatement {
-  /** The silence before it, but not before the response of its request. The wait for a poll does not count. */
-  readonly pauseMs: number;
-}
+import { getOrInsert } from '../../base/collections.ts';
+import { type ObservedStatement, nameStatement } from '../observation.ts';
+import type { Attributed, Seen } from './statement.ts';
 
 export interface Party {
   readonly instance: string;

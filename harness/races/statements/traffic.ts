@@ -2,34 +2,21 @@
  * The statements that an application sends, as the search sees them. They tell when a request is held, when it waits,
  * and when its work is over, which may be long after its response.
  */
-import { sleep } from '../base/time.ts';
-import type { Application, TracedStatement, Wire } from '../cluster/application.ts';
-import type { ChangeLog } from '../external/databases/change-log.ts';
-import { type Footprint, findFootprint } from './footprint.ts';
-import type { Jobs } from './jobs/jobs.ts';
-import type { Poll, Role } from './jobs/routine.ts';
+import { sleep } from '../../base/time.ts';
+import type { Application, TracedStatement, Wire } from '../../cluster/application.ts';
+import type { ChangeLog } from '../../external/databases/change-log.ts';
+import { findFootprint } from '../footprint.ts';
+import type { Poll, Role, Seen, Sent } from './statement.ts';
 
 const POLL_MS = 2;
 /** Long waits need no precision. */
 const SLOW_POLL = { afterMs: 100, ms: 10 };
 
-export interface Sent extends TracedStatement {
-  readonly service: string;
-  readonly wire: Wire;
-  /** The request that was running when the statement came. Absent if both were. */
-  readonly turn: number | undefined;
+/** See jobs/jobs.ts. */
+interface Jobs {
+  readonly routine: { findRole(statement: Sent): Role; findPoll(statement: Sent): Poll | undefined };
+  readonly queues: { isMaintenance(statement: Sent): boolean };
 }
-
-export interface Seen extends Sent {
-  readonly footprint: Footprint;
-  readonly role: Role;
-  readonly poll: Poll | undefined;
-  /** Equal for the statements of one transaction. */
-  readonly transaction: string;
-}
-
-/** The clock of the statements. */
-export const now = (): number => performance.timeOrigin + performance.now();
 
 export class Traffic {
   /** See `Sent.turn`. Poll before you change it. */
@@ -146,7 +133,7 @@ export class Traffic {
       this.activeMs = performance.now();
   }
 
-  #findRole(statement: Sent & Pick<Seen, 'footprint'>): Role {
+  #findRole(statement: Sent): Role {
     const { routine, queues } = this.#jobs;
     const { from, template, footprint } = statement;
     const role = queues.isMaintenance(statement) ? 'routine' : routine.findRole(statement);
