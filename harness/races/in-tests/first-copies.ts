@@ -56,6 +56,10 @@ function findObstacle(
   if (type === 'failed') return `its copy failed (${message})`;
   if (type === 'refused') return stage.explainUnrepeated(`its copy was refused (${message})`);
   const written = new Set(changes.map(({ service, table }) => `${service} ${table}`));
-  const lost = tables.find((table) => !written.has(table))?.replace(/^\S+ /, '');
+  const missing = tables
+    .filter((name) => !written.has(name))
+    .map((name) => ({ service: name.split(' ', 1)[0], table: name.replace(/^\S+ /, '') }));
+  // The test's own request may have been recorded while its job was still in the queue.
+  const lost = missing.find((one) => !stage.jobs.queues.has(one))?.table;
   return lost && stage.explainUnrepeated(`its copy did not write to \`${lost}\``);
 }

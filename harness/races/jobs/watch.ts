@@ -85,8 +85,9 @@ export class JobWatch {
   async closeGate(): Promise<void> {
     const { names, isPatient } = this.#options;
     const { routine } = this.#jobs;
+    const isNew = isPatient || names.some((name) => this.#jobs.listUsual(name).length === 0);
     const polls =
-      isPatient && this.#known.length === 0 ? routine.polls.filter(({ isEmpty }) => isEmpty) : this.#polls;
+      isNew && this.#known.length === 0 ? routine.polls.filter(({ isEmpty }) => isEmpty) : this.#polls;
     this.#isGated = polls.length > 0 && this.#jobs.mayGate(names);
     if (!this.#isGated) return;
     await this.#application.gate(polls.filter(({ isSignal }) => !isSignal).map(({ name }) => name));

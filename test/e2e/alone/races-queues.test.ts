@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { listFindings, searchRaces } from '../../fixtures/external/races/search.ts';
+import { copyProject } from '../../support/e2e/in-tests.ts';
 import { LIBRARIES, requireLibraries } from '../../support/libraries.ts';
 import { requirePrograms } from '../../support/programs.ts';
 
@@ -36,3 +37,22 @@ for (const queue of ['bullmq', 'pg-boss', 'graphile-worker'])
         assert.ok(listFindings(searched, requests).includes(name), searched.output);
       });
   });
+
+describe('a BullMQ worker inside tests @full', () => {
+  let project;
+  before(function () {
+    requireLibraries(this);
+    requirePrograms(this, 'pg_createcluster', 'redis-server');
+    project = copyProject('guests');
+  });
+  after(() => project?.remove());
+
+  it('should fail a job that is enqueued before the commit, and pass one that is enqueued after it', async () => {
+    const search = (env) =>
+      searchRaces('./package.json', ['--tests=node --test'], { cwd: project.path, env });
+    const early = await search({ EARLY: '1' });
+    assert.deepEqual(listFindings(early, 'POST /guests'), ['failure: early job [guest]'], early.output);
+    const fixed = await search({});
+    assert.deepEqual([fixed.code, fixed.jobSchedules], [0, 3], fixed.output);
+  });
+});
