@@ -8,7 +8,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { buffer, json as readJson } from 'node:stream/consumers';
 import { tryParseJson } from '../../base/attempt.ts';
 import { UsageError } from '../../base/errors.ts';
-import type { Json } from '../../base/json.ts';
+import { defined } from '../../base/json.ts';
 import { describeValue } from '../../base/mistake.ts';
 import { UNCAUGHT } from '../../history/external/background.ts';
 import { RECEIVED_PATH, type ReceivedRequest } from '../databases/http/received.ts';
@@ -75,8 +75,7 @@ async function respond(
   const headers = Object.fromEntries(
     Object.entries(incoming.headersDistinct).map(([name, values = []]) => [name, values.join(', ')]),
   );
-  const query = Object.fromEntries(url.searchParams);
-  received.push({ method, path: url.pathname, query, headers, body: parseBody(String(bytes), headers) });
+  received.push({ method, path: url.pathname, headers, ...parseContent(url, String(bytes), headers) });
   const hasBody = bytes.length > 0 && method !== 'GET' && method !== 'HEAD';
   const response: unknown = await handler(
     new Request(url, { method, headers, ...(hasBody && { body: bytes }) }),
@@ -90,10 +89,25 @@ async function respond(
   outgoing.end(body);
 }
 
-function parseBody(text: string, headers: ReceivedRequest['headers']): Json {
-  if (text === '') return null;
-  const json = tryParseJson(text);
-  if (json !== undefined) return json;
+function parseContent(
+  { searchParams }: URL,
+  text: string,
+  headers: ReceivedRequest['headers'],
+): Pick<ReceivedRequest, 'query' | 'body' | 'repeated'> {
+  const json = text === '' ? null : tryParseJson(text);
   const isForm = headers['content-type']?.startsWith('application/x-www-form-urlencoded') === true;
-  return isForm ? Object.fromEntries(new URLSearchParams(text)) : text;
+  const form = isForm && json === undefined ? new URLSearchParams(text) : undefined;
+  const repeated = defined({ query: findRepeated(searchParams), body: form && findRepeated(form) });
+  return {
+    query: Object.fromEntries(searchParams),
+    body: form === undefined ? (json === undefined ? text : json) : Object.fromEntries(form),
+    ...(Object.keys(repeated).length > 0 && { repeated }),
+  };
+}
+
+function findRepeated(fields: URLSearchParams): Record<string, string[]> | undefined {
+  const repeated = [...Map.groupBy(fields, ([name]) => name)]
+    .filter(([, own]) => own.length > 1)
+    .map(([name, own]) => [name, own.map(([, value]) => value)] as const);
+  return repeated.length === 0 ? undefined : Object.fromEntries(repeated);
 }

@@ -3,7 +3,7 @@
  * invariants do not see them. What the user's handler remembers is out of its reach.
  */
 import { HarnessError, messageOf } from '../../../base/errors.ts';
-import { defined } from '../../../base/json.ts';
+import { type JsonObject, canonical, defined } from '../../../base/json.ts';
 import { asPromise, oneAtATime } from '../../../base/settle.ts';
 import type { DatabaseAddress } from '../../../cluster/application.ts';
 import { HttpClient } from '../../http/client.ts';
@@ -13,7 +13,16 @@ import { RECEIVED_PATH, type ReceivedRequest } from './received.ts';
 
 const TIMEOUT_MS = 60_000;
 const READING_METHODS = ['GET', 'HEAD', 'OPTIONS'];
+const IDEMPOTENT_METHODS = ['PUT', 'DELETE'];
 const IDEMPOTENCY_HEADERS = ['idempotency-key', 'x-idempotency-key', 'paypal-request-id'];
+
+interface Effect {
+  readonly change?: Change;
+  /** The route and the idempotency key. */
+  readonly identity?: string | undefined;
+  /** Of a PUT or DELETE: what a repetition has in common with it. */
+  readonly content?: string | undefined;
+}
 
 export function findIdempotencyKey(headers: ReceivedRequest['headers']): string | undefined {
   return IDEMPOTENCY_HEADERS.map((header) => headers[header]).find(Boolean);
@@ -23,7 +32,7 @@ export function openMockLog({ name, address }: DatabaseAddress): Promise<Service
   const client = new HttpClient();
   const inTurn = oneAtATime();
   /** One for each call that the mock knows, so that both count alike. Some calls have no effect. */
-  const effects: { readonly change?: Change; readonly identity?: string | undefined }[] = [];
+  const effects: Effect[] = [];
   /** Those of the calls with an idempotency key. A provider carries out only the first, whatever the bodies. */
   const identities = new Set<string | undefined>();
 
@@ -40,9 +49,14 @@ export function openMockLog({ name, address }: DatabaseAddress): Promise<Service
     }
   }
 
-  function add({ method, path, query, headers, body }: ReceivedRequest): void {
+  function add({ method, path, query, headers, body, repeated }: ReceivedRequest): void {
     const idempotencyKey = findIdempotencyKey(headers);
-    const after = { path, query, body, ...defined({ idempotencyKey }) };
+    const call = {
+      path,
+      query: { ...query, ...repeated?.query },
+      body: repeated?.body === undefined ? body : { ...(body as JsonObject), ...repeated.body },
+    };
+    const after = { ...call, ...defined({ idempotencyKey }) };
     const table = `${method} ${toRoute(path)}`;
     const identity = idempotencyKey === undefined ? undefined : `${table} ${idempotencyKey}`;
     if (READING_METHODS.includes(method) || identities.has(identity)) {
@@ -50,7 +64,8 @@ export function openMockLog({ name, address }: DatabaseAddress): Promise<Service
       return;
     }
     if (identity !== undefined) identities.add(identity);
-    effects.push({ identity, change: { service: name, table, key: [], before: null, after } });
+    const content = IDEMPOTENT_METHODS.includes(method) ? canonical([method, call]) : undefined;
+    effects.push({ identity, content, change: { service: name, table, key: [], before: null, after } });
   }
 
   const mark = (): Promise<number> =>
@@ -61,7 +76,7 @@ export function openMockLog({ name, address }: DatabaseAddress): Promise<Service
 
   return Promise.resolve({
     mark,
-    read: (since) => mark().then((end) => effects.slice(since, end).flatMap(({ change }) => change ?? [])),
+    read: (since) => mark().then((end) => listChanges(effects.slice(since, end))),
     undo: (to) =>
       inTurn(async () => {
         await send('DELETE', to);
@@ -75,4 +90,10 @@ export function openMockLog({ name, address }: DatabaseAddress): Promise<Service
     },
     close: () => asPromise(() => client.close()),
   });
+}
+
+/** A PUT or DELETE from before the position hides no later one, because another call may have reversed it. */
+function listChanges(effects: readonly Effect[]): Change[] {
+  const alike = Map.groupBy(effects, (effect) => effect.content ?? effect);
+  return [...alike.values()].flatMap(([{ change }]) => change ?? []);
 }

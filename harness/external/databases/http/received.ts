@@ -16,4 +16,9 @@ export interface ReceivedRequest<Body = Json> {
   readonly headers: Readonly<Partial<Record<string, string>>>;
   /** The value of JSON, the fields of a URL-encoded form, null if there is no body, and otherwise the text. */
   readonly body: Body;
+  /**
+   * All values of each field that the query or the form repeats, such as `{ query: { id: ['1', '2'] } }`.
+   * `query` and `body` have only the last value. Absent if no field is repeated.
+   */
+  readonly repeated?: Readonly<Partial<Record<'query' | 'body', Readonly<Record<string, string[]>>>>>;
 }

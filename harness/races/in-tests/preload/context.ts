@@ -6,7 +6,7 @@ import { wrapMethod } from '../../../external/origins/wrap-method.ts';
 export interface Copy {
   /** The first thing that the guard has refused it. */
   obstacle?: string;
-  /** Ends it with an error that nobody has caught. */
+  /** Ends the copy with an error that the application has not caught. */
   readonly fail: (error: unknown) => void;
 }
 

@@ -14,7 +14,7 @@ import { Tap } from './tap.ts';
 
 // Tests may fake it.
 const { queueMicrotask } = globalThis;
-/** Node drops a channel that nobody refers to. */
+/** Node drops a channel, with its subscribers, unless a variable refers to it. */
 const FASTIFY = channel('fastify.initialization');
 const CLIENTS = [channel('http.client.request.start'), channel('undici:request:create')];
 

@@ -40,6 +40,39 @@ describe('the log of changes of a mock', () => {
     ]);
   });
 
+  it('should keep all values of a repeated field, and the last one in `query` and `body`', async () => {
+    await send('/mails?tag=a&tag=b&n=1', {
+      method: 'POST',
+      body: new URLSearchParams('to=ann&to=bob&cc=cy'),
+    });
+    await send('/mails?tag=a', { method: 'POST', body: new URLSearchParams('to=ann') });
+    const [{ query, body, repeated }, plain] = await send(`${RECEIVED_PATH}0`);
+    assert.deepEqual([query.tag, body.to, plain.repeated], ['b', 'bob', undefined]);
+    assert.deepEqual(repeated, { query: { tag: ['a', 'b'] }, body: { to: ['ann', 'bob'] } });
+    assert.deepEqual((await log.read(0))[0].after, {
+      path: '/mails',
+      query: { tag: ['a', 'b'], n: '1' },
+      body: { to: ['ann', 'bob'], cc: 'cy' },
+    });
+  });
+
+  it('should count a PUT or DELETE once only if its path, query and body are the same', async () => {
+    for (const [effects, ...calls] of [
+      [1, 'PUT /files/1 {"a":1,"b":2}', 'PUT /files/1 {"b":2,"a":1}'],
+      [1, 'DELETE /files/1', 'DELETE /files/1'],
+      [2, 'PUT /files/1 a', 'PUT /files/1 b'],
+      [2, 'PUT /files/1', 'DELETE /files/1'],
+      [2, 'DELETE /files/1', 'DELETE /files/2'],
+      [2, 'DELETE /files?id=1&id=3', 'DELETE /files?id=2&id=3'],
+      [2, 'PATCH /files/1 a', 'PATCH /files/1 a'],
+    ]) {
+      const position = await log.mark();
+      for (const [method, path, body] of calls.map((call) => call.split(' ')))
+        await send(path, { method, body });
+      assert.equal((await log.read(position)).length, effects, calls.join());
+    }
+  });
+
   it('should redo the calls that it has undone', async () => {
     const position = await log.mark();
     await charge('a');
