@@ -31,6 +31,7 @@ export const LIMITS = {
   keys: limit(1_000_000, 'keys'),
   steps: limit(10_000, 'steps in a transaction'),
   changes: limit(500_000, 'changed rows in a trial'),
+  mysqlRows: limit(1_000_000, 'rows in MySQL'),
   /** In bytes. A longer text does not fit into a string. */
   text: limit(500, 'MiB of JSON', 2 ** 20),
   nesting: limit(500, 'levels of nesting'),

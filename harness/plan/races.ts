@@ -3,7 +3,7 @@ import { dirname, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { UsageError } from '../base/errors.ts';
 import type { DatabaseAddress } from '../cluster/application.ts';
-import { findKind, lacksLog } from '../external/databases/databases.ts';
+import { findKind } from '../external/databases/databases.ts';
 import { isMock, placeRoles } from '../external/roles.ts';
 import type { System } from '../external/system.ts';
 import { RACES, type RaceSettings } from '../history/external/races.ts';
@@ -123,11 +123,8 @@ function findObstacle(system: System | undefined): string | undefined {
   const services = listServices(system);
   if (services.length === 0)
     return 'races needs an application, as in system: app({ uses: { db: postgres() }, … }); use splitbrain test';
-  const refused = services.find((service) => lacksLog(findKind(service)));
-  if (refused !== undefined)
-    return `${refused.name}: races does not support ${refused.wire}(); use postgres(), or splitbrain test`;
   if (services.some((service) => findKind(service).openLog !== undefined)) return undefined;
-  return 'races compares the data of postgres(), redis() and httpMock(…), and this application uses none of them';
+  return 'races compares the data of postgres(), mysql(), redis() and httpMock(…); this application uses none of them';
 }
 
 function listServices(system: System | undefined): Omit<DatabaseAddress, 'address'>[] {

@@ -8,7 +8,7 @@ import type { Sent } from './traffic.ts';
 /** Stands for every table of a service. */
 export const ANY = '*';
 /** The outcome of a write in SQL that has changed no row. */
-const NO_ROWS = /^(?:INSERT 0|UPDATE|DELETE|MERGE) 0$/;
+const NO_ROWS = /^(?:INSERT(?: 0)?|UPDATE|DELETE|MERGE|REPLACE|LOAD) 0$/;
 /** The same for a command of Redis, with its name. */
 const NO_KEYS = /^(?:(?:\w*(?:DEL|UNLINK|REM|POP|NX)|SADD) (?:0|nil)|SET nil)$/;
 const NONE = { reads: [], writes: [], mayRead: [], mayWrite: [], isConditional: false };
@@ -77,13 +77,16 @@ function findReach({ wire, database, reading }: Sent): Reach {
 }
 
 function findSqlReach({ reading, database }: Sent, schema: Schema): Reach {
-  const { kind, tables = [], calls = [], isPartial = false } = reading;
+  const { kind, calls = [], isPartial = false } = reading;
+  const tables = (reading.tables ?? []).map((use) => schema.normalize?.(use, database) ?? use);
   const isTable = (name: string): boolean => Object.hasOwn(schema.tables, name);
   const isRead = ([action]: TableUse): boolean => action === 'read' || action === 'lock';
   /** The connection's search path is unknown, so a name without a schema may mean any table of that name. */
   const resolve = (name: string, given?: string): string[] =>
     schema.names?.flatMap((one) =>
-      one.name === name && one.database === database && (given ?? one.schema) === one.schema ? one.table : [],
+      one.name === name && (one.database ?? database) === database && (given ?? one.schema) === one.schema
+        ? one.table
+        : [],
     ) ?? [name].filter(isTable);
   const listPossible = (uses: readonly TableUse[], others: readonly string[]): string[] =>
     unique([

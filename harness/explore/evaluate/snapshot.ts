@@ -12,7 +12,7 @@ export interface Snapshot {
   close(): Promise<void>;
 }
 
-/** Undefined if a service has no log of changes, as MySQL. */
+/** Undefined if a service has no log of changes, or if that cannot be opened. */
 export async function takeSnapshot(system: SystemAccess): Promise<Snapshot | undefined> {
   const services = system.databases?.() ?? [];
   const log = await ChangeLog.open(services).catch(ignoreRefusal);

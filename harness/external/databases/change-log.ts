@@ -1,8 +1,7 @@
 /** The log of changes of a whole application: one log for each of its services (change.ts), moved together. */
-import { UsageError } from '../../base/errors.ts';
 import type { DatabaseAddress } from '../../cluster/application.ts';
 import type { Change, IdRange, LogOptions, ServiceLog, SqlLog } from './change.ts';
-import { findKind, lacksLog } from './databases.ts';
+import { findKind } from './databases.ts';
 
 /** A moment, as a position in the log of each service. */
 export type Position = readonly number[];
@@ -64,11 +63,8 @@ export class ChangeLog {
   }
 
   async #add(service: DatabaseAddress, options?: LogOptions): Promise<void> {
-    const { name, wire } = service;
-    const kind = findKind(service);
-    if (lacksLog(kind))
-      throw new UsageError(`${name}: changes to ${wire}() cannot be logged; use postgres()`);
-    const log = await kind.openLog?.(service, options);
+    const { name } = service;
+    const log = await findKind(service).openLog?.(service, options);
     if (log === undefined) this.unlogged.push(name);
     else this.#logs.push(log);
     if (log !== undefined && 'schema' in log) this.sql.set(name, log);

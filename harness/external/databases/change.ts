@@ -3,6 +3,7 @@
  * services look like tables, so that one comparison serves rows, keys of Redis and the calls that a mock has received.
  */
 import type { JsonObject } from '../../base/json.ts';
+import type { TableUse } from '../../history/external/statement.ts';
 
 /**
  * What the catalogue says about a column. `generated`: its default is a sequence or is random. `reference`: it has a
@@ -15,8 +16,9 @@ export interface Change {
   /** The name in the application's `uses`. */
   readonly service: string;
   /**
-   * PostgreSQL: `payment`, `billing.payment` outside `public`, and for a partition the name of its root. Redis: the key
-   * without its ids, such as `cart:*`. A mock: the method and the route, such as `POST /charges/:id/refund`.
+   * PostgreSQL: `payment`, `billing.payment` outside `public`, and for a partition the name of its root. MySQL: the
+   * same outside `app`. Redis: the key without its ids, such as `cart:*`. A mock: the method and the
+   * route, such as `POST /charges/:id/refund`.
    */
   readonly table: string;
   /** The columns that identify a row. Without any, an update is a deletion and an insertion. */
@@ -39,6 +41,8 @@ export interface IdRange {
 export interface LogOptions {
   /** Leaves databases and generated schemas out of the names of tables, because tests name those anew in each run. */
   readonly hasShortNames?: boolean;
+  /** How long the log of an SQL database waits for a transaction of the application. */
+  readonly lockTimeoutMs?: number;
 }
 
 export interface ServiceLog {
@@ -70,14 +74,21 @@ export interface Schema {
   /** The tables that have triggers or rules of the application. A write to them may read and write any table. */
   readonly triggered: readonly string[];
   /** Where each of `tables` lies, and its name as `Change.table`. Without this, the two names are the same. */
-  readonly names?: readonly Readonly<Record<'database' | 'schema' | 'name' | 'table', string>>[];
+  readonly names?: readonly TablePlace[];
+  /** Spells a statement's table as this schema does, given the database of its connection. */
+  readonly normalize?: (use: TableUse, database: string | undefined) => TableUse;
+}
+
+interface TablePlace extends Readonly<Record<'schema' | 'name' | 'table', string>> {
+  /** Absent in MySQL, whose databases are schemas: any connection reaches them all. */
+  readonly database?: string;
 }
 
 /** The log of a database with tables and transactions. A *backend* is the server's id for one connection. */
 export interface SqlLog extends ServiceLog {
   readonly schema: Schema;
   /** Leaves the databases that the statement names, so that it can drop or copy them. The next `mark` returns. */
-  release(statement: string): Promise<void>;
+  release?(statement: string): Promise<void>;
   /** Whether one of these backends waits for a lock. */
   isBlocked(backends: readonly number[]): Promise<boolean>;
   /** Makes the backend wait after its next write, before it can commit, until the returned function is called. */

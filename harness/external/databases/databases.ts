@@ -17,8 +17,3 @@ export const DATABASES = {
 export function findKind({ wire, isMock }: Pick<DatabaseAddress, 'wire' | 'isMock'>): DatabaseKind {
   return isMock === true ? MOCK : DATABASES[wire];
 }
-
-/** Whether the harness knows that the service holds data, but cannot take it back. */
-export function lacksLog(kind: DatabaseKind): boolean {
-  return kind.createReaders !== undefined && kind.openLog === undefined;
-}

@@ -14,7 +14,7 @@ export interface Framed {
   /** Shortened, and without passwords. */
   readonly text: string;
   readonly reading: Reading;
-  /** PostgreSQL: the SQL as it was sent, so it may hold secrets. */
+  /** The whole SQL, with the quotes of PostgreSQL. It may hold secrets. */
   readonly source?: string | undefined;
   /** See `TracedStatement.database`. */
   readonly database?: string | undefined;
@@ -44,7 +44,7 @@ export interface Framing {
   received(bytes: Buffer, wantsChecksums?: boolean): Reply[];
   /** Whether the replies so far leave the connection inside a transaction. */
   readonly isInTransaction: boolean;
-  /** PostgreSQL: the id of the server's process. */
+  /** The id that an SQL server has for the connection. */
   readonly backend?: number | undefined;
 }
 

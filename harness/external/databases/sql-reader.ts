@@ -68,6 +68,10 @@ interface Level {
   isRecursive?: boolean;
   /** Those of an INSERT. */
   columns?: readonly string[];
+  /** MySQL changes several tables at once. These are their names or aliases; an unknown one may mean any table. */
+  readonly targets: string[];
+  /** Its own tables, each with its name and the word after it, which may be an alias. */
+  readonly joined: { readonly use: TableUse; readonly names: readonly (string | undefined)[] }[];
 }
 
 /** @param isCut whether the text goes on after its last token */
@@ -165,10 +169,29 @@ class Reader {
       kind === undefined || /^(?:prepare|explain|show|savepoint|release|listen|notify)$/.test(verb);
     for (; this.#at < end && !isSkipped; this.#at++) this.#readToken();
     this.#at = end;
+    if (this.#isMysql) this.#addTargets(this.#levels[0]);
+  }
+
+  /** As in `UPDATE a JOIN b SET b.x = 1` and `DELETE b FROM a JOIN b`. */
+  #addTargets({ verb, targets, joined }: Level): void {
+    if ((verb !== 'update' && verb !== 'delete') || targets.length === 0) return;
+    const isUnclear = targets.some((target) => !joined.some(({ names }) => names.includes(target)));
+    for (const { use, names } of joined) {
+      const [, ...name] = use;
+      const isTarget = isUnclear || targets.some((target) => names.includes(target));
+      this.tables[this.tables.indexOf(use)] = [isTarget ? verb : 'read', ...name];
+    }
   }
 
   #enter(): void {
-    this.#levels.push({ verb: '', clause: '', start: this.tables.length, aliases: [] });
+    this.#levels.push({
+      verb: '',
+      clause: '',
+      start: this.tables.length,
+      aliases: [],
+      targets: [],
+      joined: [],
+    });
   }
 
   #readToken(): void {
@@ -295,8 +318,14 @@ class Reader {
       schema === undefined && this.#levels.some(({ aliases }) => aliases.includes(name.toLowerCase()));
     level.next = undefined;
     if (action === 'read' && this.#text(1) === '(' && level.verb !== 'copy') this.#readName();
-    else if (action !== 'read' || !isAlias)
-      this.tables.push(schema === undefined ? [action, name] : [action, name, schema]);
+    else if (action !== 'read' || !isAlias) {
+      const use: TableUse = schema === undefined ? [action, name] : [action, name, schema];
+      this.tables.push(use);
+      level.joined.push({
+        use,
+        names: [name.toLowerCase(), this.#token(this.#keyword(1) === 'as' ? 2 : 1)?.word],
+      });
+    }
     if (action !== 'insert') return;
     this.#part.kind = 'write';
     level.clause = '';
@@ -313,6 +342,8 @@ class Reader {
     if (level.clause === 'with' && /^(?:with|recursive|,)$/i.test(this.#text(-1))) {
       level.pending = name;
       if (level.isRecursive === true) level.aliases.push(name);
+    } else if (level.verb === 'delete' && level.listed === undefined) {
+      if (!BEFORE_TABLE.test(this.#keyword(0))) level.targets.push(name);
     } else if (next === '(') {
       if (!BEFORE_BRACKET.test(this.#keyword(0)) && this.#keyword(-1) !== 'as')
         this.#part.functions.push(name);
@@ -320,6 +351,7 @@ class Reader {
       let start = 0;
       while (this.#text(start - 1) === '.') start -= 2;
       const isAssigned = level.clause === 'set' && /^(?:set|update|,)$/i.test(this.#text(start - 1));
+      if (isAssigned) level.targets.push(start === 0 ? '' : (this.#token(-2)?.word ?? ''));
       if (isAssigned || level.clause !== 'set') this.#addValue(isAssigned ? 'sets' : 'picks', name, 2);
     } else if (this.#keyword(1) === 'in' && name !== 'not')
       for (const item of this.#listItems(2)) this.#addValue('picks', name, item);

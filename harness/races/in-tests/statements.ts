@@ -25,8 +25,8 @@ export class TestStatements {
     const { traffic, log } = this.#stage;
     await traffic.poll();
     for (const { service, template, text, isOpen, outcome } of traffic.statements) {
-      if (isOpen && DATABASE_COMMAND.test(template)) await log.sql.get(service)?.release(text);
-      this.missingTable ??= /^error: (relation .* does not exist)/.exec(outcome)?.[1];
+      if (isOpen && DATABASE_COMMAND.test(template)) await log.sql.get(service)?.release?.(text);
+      this.missingTable ??= /^error: (relation .* does not exist|Table .* doesn't exist)/.exec(outcome)?.[1];
     }
     traffic.clear();
   }

@@ -1,6 +1,6 @@
 /**
  * The harness's own connections to MySQL and MariaDB. Few projects need the driver, so it is not a dependency: it
- * comes from the user's project, and only `setup`, invariants and the catalog use it.
+ * comes from the user's project, and only `setup`, invariants, the catalog and the log of changes use it.
  */
 import { once } from 'node:events';
 import { createRequire } from 'node:module';
@@ -16,6 +16,8 @@ const DRIVER = 'mysql2/promise';
 /** The database that `mysql()` creates, and that its `url` names. */
 export const MYSQL_DATABASE = 'app';
 export const SYSTEM_SCHEMAS = "('mysql', 'sys', 'information_schema', 'performance_schema')";
+/** MySQL would otherwise report the state of a table as it was up to a day ago. MariaDB skips this comment. */
+export const FRESH_STATISTICS = 'SET autocommit = 1 /*!80003 , information_schema_stats_expiry = 0 */';
 
 /** What is used of the driver. Its own types would make every user's compiler look for it. */
 export interface MysqlClient {
@@ -55,18 +57,29 @@ export function withMysql<T>(
   timeoutMs: number,
   work: (client: MysqlClient) => Promise<T>,
 ): Promise<T> {
-  const loaded = loadMysqlDriver();
+  loadMysqlDriver();
   return withSocket(address, timeoutMs, async (stream) => {
-    const client = await loaded.createConnection({
-      stream,
-      user: 'root',
-      supportBigNumbers: true,
-      connectTimeout: 0,
-    });
-    client.on('error', () => undefined);
+    const client = await logIn(stream);
     // The server logs a warning for each connection that ends without this.
     return work(client).finally(() => void client.end().catch(() => undefined));
   });
+}
+
+export function dial(address: string): Socket {
+  return connect({ ...hostAndPort(address), noDelay: true }).on('error', () => undefined);
+}
+
+/** @param options further ones of the driver */
+export async function logIn(stream: Socket, options?: object): Promise<MysqlClient> {
+  const own = { stream, user: 'root', supportBigNumbers: true, connectTimeout: 0 };
+  const client = await loadMysqlDriver().createConnection({ ...own, ...options });
+  client.on('error', () => undefined);
+  return client;
+}
+
+/** A name, or a name inside others: `quoteName('app', 'order')`. */
+export function quoteName(...parts: string[]): string {
+  return parts.map((part) => `\`${part.replaceAll('`', '``')}\``).join('.');
 }
 
 /** The server greets a client only when it has recovered its data. */
@@ -82,7 +95,7 @@ async function withSocket<T>(
   timeoutMs: number,
   work: (socket: Socket) => Promise<T>,
 ): Promise<T> {
-  const socket = connect({ ...hostAndPort(address), noDelay: true }).on('error', () => undefined);
+  const socket = dial(address);
   try {
     return await within(timeoutMs, work(socket));
   } finally {

@@ -15,4 +15,5 @@ export const MYSQL: DatabaseKind = {
     return { reads: [], writes: (functions as { name: string }[]).map(({ name }) => name) };
   },
   createReaders: () => ({ create: (options) => new MysqlReader(options) }),
+  openLog: async (service, options) => (await import('./log/server.ts')).openMysqlLog(service, options),
 };

@@ -1,28 +1,39 @@
 /**
  * The framing of the protocol of MySQL and MariaDB. A statement is a command that gets a response, other than a login.
- * Of the handshake, only the capabilities are read, because they change the layout of later packets.
+ * Of the handshake, it reads the connection's id, the database, and the capabilities, which change later packets.
  *
  * Packets have no types. What one means depends on the command and on the packets before it, so each response is read
  * by a generator that gets one packet at each `yield`.
  */
+import { crc32 } from 'node:zlib';
 import { HIDDEN, hidePasswords } from '../../../base/passwords.ts';
 import type { Framed, Framing, GetEffects, Reply } from '../framing.ts';
 import type { Part } from '../sql-reader.ts';
 import { toFramed } from '../sql-statement.ts';
 import { FULL_BYTES, Fields, PROTOCOL_VERSION, type Packet, Packets, UNSIGNED, hasBit } from './packets.ts';
-import { type Prepared, type Request, Requests } from './requests.ts';
+import { type Prepared, type Request, Requests, readDatabase } from './requests.ts';
+import type { Sql } from './sql.ts';
 import { MysqlWrites, countsRows, isProcedural } from './writes.ts';
 
 const HEAD = { ok: 0x00, upload: 0xfb, end: 0xfe, error: 0xff };
 // prettier-ignore
 const CAPABILITY = {
-  compress: 1 << 5, protocol41: 1 << 9, tls: 1 << 11, deprecateEof: 1 << 24, zstd: 1 << 26, attributes: 1 << 27,
+  database: 1 << 3, compress: 1 << 5, protocol41: 1 << 9, tls: 1 << 11, deprecateEof: 1 << 24, zstd: 1 << 26,
+  attributes: 1 << 27,
 };
 const STATUS = { inTransaction: 0x01, moreResults: 0x08, cursor: 0x40 };
 /** MariaDB reports the progress of a statement as errors with this code. */
 const PROGRESS = 0xff_ff;
 /** A deadlock, and a row that has changed since the snapshot. Other errors undo only their statement. */
 const ROLLED_BACK = [1213, 1020];
+/** Inside a transaction, these do what COMMIT does. */
+const IMPLICIT_COMMIT =
+  /^(?:unlock tables?|set (?:session |@@(?:session\.)?)?autocommit ?= ?(?:1|on|true)) ?;?$/i;
+/** The server commits before it runs one of these, so also if that fails. */
+const SCHEMA_CHANGE = /^(?:create|alter|drop|rename|truncate) (?!(?:or replace )?temporary|prepare)/;
+const SYNTAX_ERROR = 1064;
+/** Where the user's name begins in a client's first packet. */
+const USER_OFFSET = 32;
 const UNSIGNED_COLUMN = 0x20;
 const VALUES_MAX = 4;
 /** Columns are not read by name, so any other value could be a secret. */
@@ -50,6 +61,7 @@ class Refused extends Error {
 }
 
 export class MysqlFraming implements Framing {
+  backend: number | undefined;
   readonly #client = new Packets();
   readonly #server = new Packets();
   readonly #requests = new Requests();
@@ -60,6 +72,9 @@ export class MysqlFraming implements Framing {
   #offered: number | undefined;
   #agreed: number | undefined;
   #isUploading = false;
+  #database: string | undefined;
+  /** Of the rows of the present response. */
+  #checksum = 0;
 
   constructor(getEffects: GetEffects = () => undefined) {
     this.#writes = new MysqlWrites(getEffects);
@@ -73,28 +88,36 @@ export class MysqlFraming implements Framing {
     if (this.#offered === undefined) throw new RangeError('the server of MySQL speaks first');
     const statements: Framed[] = [];
     for (const packet of this.#client.read(bytes)) {
-      if (this.#agreed === undefined) this.#agree(this.#offered, packet.body.readUInt32LE());
+      if (this.#agreed === undefined) this.#agree(this.#offered, packet.body);
       // The numbers of a file's packets wrap around to 0.
       else if (this.#isUploading) this.#isUploading = packet.length > 0;
       else if (packet.sequence === 0) {
         const request = this.#requests.read(packet);
         if (request !== undefined) this.#waiting.push(request);
-        if (request?.sql !== undefined) statements.push(toFramed(request.sql));
+        if (request?.sql !== undefined) statements.push(this.#frame(request.sql));
       }
     }
     return statements;
   }
 
-  received(bytes: Buffer): Reply[] {
+  received(bytes: Buffer, wantsChecksums = false): Reply[] {
+    this.#server.hasChecksums = wantsChecksums;
     return [...this.#server.read(bytes)].flatMap((packet) => {
       if (this.#offered !== undefined) return this.#receive(packet) ?? [];
-      this.#offered = readGreeting(packet);
+      ({ capabilities: this.#offered, id: this.backend } = readGreeting(packet));
       return [];
     });
   }
 
-  #agree(offered: number, wanted: number): void {
-    const agreed = offered & wanted;
+  #frame(sql: Sql): Framed {
+    const framed = { ...toFramed(sql), source: sql.source, database: sql.database ?? this.#database };
+    if (!this.isInTransaction) return framed;
+    if (sql.reading.kind === 'begin') return { ...framed, reading: { kind: 'commit', control: 'begin' } };
+    return IMPLICIT_COMMIT.test(sql.text) ? { ...framed, reading: { kind: 'commit' } } : framed;
+  }
+
+  #agree(offered: number, login: Buffer): void {
+    const agreed = offered & login.readUInt32LE();
     if (
       agreed & (CAPABILITY.tls | CAPABILITY.compress | CAPABILITY.zstd) ||
       !(agreed & CAPABILITY.protocol41)
@@ -102,6 +125,7 @@ export class MysqlFraming implements Framing {
       throw new RangeError('the connection is encrypted or compressed');
     this.#agreed = agreed;
     this.#requests.hasAttributes = (agreed & CAPABILITY.attributes) !== 0;
+    if (agreed & CAPABILITY.database) this.#database = readDatabase(new Fields(login, USER_OFFSET));
     this.#waiting.push({ awaits: 'login' });
   }
 
@@ -121,12 +145,15 @@ export class MysqlFraming implements Framing {
     this.#response = undefined;
     this.#waiting.shift();
     const verdict = this.#writes.judge();
-    return request.sql && { outcome: step.value, ...verdict };
+    if (refused === undefined) this.#database = (request.sql ?? request).database ?? this.#database;
+    const checksum = this.#server.hasChecksums && { checksum: this.#checksum };
+    return request.sql && { outcome: step.value, ...verdict, ...checksum };
   }
 
   /** Returns the outcome. */
   *#readResponse({ awaits, sql, prepared, rollsBack }: Request): Reading<string> {
     const parts = [...(sql?.parts ?? [])];
+    this.#checksum = 0;
     if (rollsBack === true) this.#writes.rollBack();
     try {
       if (awaits === 'results') return yield* this.#readResults(parts, prepared);
@@ -138,6 +165,7 @@ export class MysqlFraming implements Framing {
     } catch (error) {
       if (!(error instanceof Refused)) throw error;
       this.#writes.fail(parts.at(0) ?? NO_SQL, ROLLED_BACK.includes(error.code));
+      if (error.code !== SYNTAX_ERROR && SCHEMA_CHANGE.test(sql?.source ?? '')) this.#writes.commit();
       return `error: ${hideQuotedSecrets(error.message, sql?.secrets ?? [])}`;
     }
   }
@@ -177,7 +205,10 @@ export class MysqlFraming implements Framing {
     let rows = 0;
     let packet = first;
     // A row begins with the same byte as the end if its first value is that long.
-    for (; packet.body[0] !== HEAD.end || packet.length >= FULL_BYTES; packet = yield) rows++;
+    for (; packet.body[0] !== HEAD.end || packet.length >= FULL_BYTES; packet = yield) {
+      rows++;
+      this.#checksum = crc32(String(packet.checksum), this.#checksum);
+    }
     return { ...this.#readEnd(packet.body), rows, values: rows === 0 ? [] : readValues(first.body) };
   }
 
@@ -204,11 +235,14 @@ export class MysqlFraming implements Framing {
   }
 }
 
-/** Returns the server's capabilities. A server with too many connections greets with an error. */
-function readGreeting({ sequence, body }: Packet): number {
+/** A server with too many connections greets with an error. */
+function readGreeting({ sequence, body }: Packet): { id: number; capabilities: number } {
   if (sequence !== 0 || body[0] !== PROTOCOL_VERSION) throw new RangeError('not a greeting of MySQL');
   const versionEnd = body.indexOf(0, 1);
-  return body.readUInt16LE(versionEnd + 14) | (body.readUInt16LE(versionEnd + 19) << 16);
+  return {
+    id: body.readUInt32LE(versionEnd + 1),
+    capabilities: body.readUInt16LE(versionEnd + 14) | (body.readUInt16LE(versionEnd + 19) << 16),
+  };
 }
 
 /** The definition of a column ends with its type, its flags and three more bytes. */

@@ -1,10 +1,11 @@
 /** Cuts one direction of MySQL's protocol into packets, and reads their fields. */
+import { crc32 } from 'node:zlib';
 import { showValue } from '../framing.ts';
 
 /** The first byte of a server's greeting. */
 export const PROTOCOL_VERSION = 10;
 /** Bytes of a packet that are read. The rest is only counted. */
-export const KEPT_BYTES = 4096;
+export const KEPT_BYTES = 32_768;
 /** A packet of this length goes on in the next one. */
 export const FULL_BYTES = 0xff_ff_ff;
 const HEADER_BYTES = 4;
@@ -27,12 +28,15 @@ export interface Packet {
   readonly body: Buffer;
   /** Of the whole body, with its continuations. */
   readonly length: number;
+  /** Of the whole body, or 0 without `hasChecksums`. */
+  readonly checksum: number;
 }
 
 export class Packets {
+  hasChecksums = false;
   #buffer: Buffer = Buffer.alloc(0);
   /** The packet whose bytes are being skipped, and how many are left until the next header. */
-  #open: { sequence: number; body: Buffer; length: number } | undefined;
+  #open: { sequence: number; body: Buffer; length: number; checksum: number } | undefined;
   #left = 0;
   #goesOn = false;
 
@@ -40,10 +44,12 @@ export class Packets {
     this.#buffer = this.#buffer.length === 0 ? bytes : Buffer.concat([this.#buffer, bytes]);
     for (;;) {
       const skipped = Math.min(this.#left, this.#buffer.length);
+      const packet = this.#open;
+      if (packet !== undefined && this.hasChecksums && skipped > 0)
+        packet.checksum = crc32(this.#buffer.subarray(0, skipped), packet.checksum);
       this.#buffer = this.#buffer.subarray(skipped);
       this.#left -= skipped;
       if (this.#left > 0) return;
-      const packet = this.#open;
       if (packet !== undefined && !this.#goesOn) {
         this.#open = undefined;
         yield packet;
@@ -58,7 +64,7 @@ export class Packets {
     const length = buffer.readUIntLE(0, 3);
     const end = HEADER_BYTES + (this.#goesOn ? 0 : Math.min(length, KEPT_BYTES));
     if (buffer.length < end) return false;
-    this.#open ??= { sequence: buffer[3], body: buffer.subarray(HEADER_BYTES, end), length: 0 };
+    this.#open ??= { sequence: buffer[3], body: buffer.subarray(HEADER_BYTES, end), length: 0, checksum: 0 };
     this.#open.length += length;
     this.#buffer = buffer.subarray(HEADER_BYTES);
     this.#left = length;
@@ -98,6 +104,12 @@ export class Fields {
 
   string(): Buffer {
     return this.bytes(this.number());
+  }
+
+  /** A name that ends with a zero byte. Undefined if it is empty. */
+  name(): string | undefined {
+    const [name] = this.#body.toString('latin1', this.#at).split('\0', 1);
+    return this.bytes(name.length + 1).toString('utf8', 0, name.length) || undefined;
   }
 
   /** A value of the text protocol. */

@@ -9,7 +9,15 @@
  * text, and in the views and functions that it names.
  */
 import { UsageError, messageOf } from '../../../base/errors.ts';
-import { MYSQL_DATABASE, type MysqlClient, SYSTEM_SCHEMAS, loadMysqlDriver, withMysql } from './client.ts';
+import {
+  FRESH_STATISTICS,
+  MYSQL_DATABASE,
+  type MysqlClient,
+  SYSTEM_SCHEMAS,
+  loadMysqlDriver,
+  quoteName,
+  withMysql,
+} from './client.ts';
 import { tokenizeMysql } from './sql.ts';
 import { type Reader, type ReaderOptions, Unreachable, connect } from '../reader.ts';
 
@@ -28,8 +36,6 @@ const ROUTINES = `
   SELECT routine_schema AS db, routine_name AS name, routine_definition AS code
   FROM information_schema.routines WHERE routine_schema NOT IN ${SYSTEM_SCHEMAS}`;
 const RENAMES = "SHOW GLOBAL STATUS WHERE variable_name IN ('Com_rename_table', 'Com_alter_table')";
-/** MySQL would otherwise report the state of a table as it was up to a day ago. MariaDB skips this comment. */
-const FRESH_STATISTICS = 'SET autocommit = 1 /*!80003 , information_schema_stats_expiry = 0 */';
 /** A lack of disk, memory or connections, a shutdown, conflicts, interruptions and timeouts. */
 const UNAVAILABLE = [1021, 1030, 1037, 1040, 1041, 1053, 1114, 1205, 1213, 1317, 1927, 1969, 3024];
 /** `SIGNAL` in a function of the database. */
@@ -172,6 +178,4 @@ function listNames(sql: string): string[] {
   );
 }
 
-function quote({ db, name }: SchemaObject): string {
-  return [db, name].map((part) => `\`${part.replaceAll('`', '``')}\``).join('.');
-}
+const quote = ({ db, name }: SchemaObject): string => quoteName(db, name);

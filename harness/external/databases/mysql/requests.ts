@@ -33,6 +33,8 @@ export interface Request {
   /** Present in the binary protocol. */
   readonly prepared?: Prepared;
   readonly rollsBack?: boolean;
+  /** The one that a login chooses. */
+  readonly database?: string | undefined;
 }
 
 export class Requests {
@@ -59,8 +61,12 @@ export class Requests {
       case COMMAND.close:
         this.#prepared.delete(fields.integer(4));
         return undefined;
-      case COMMAND.use:
-        return { awaits: 'results', sql: readSql(`USE ${fields.bytes().toString()}`) };
+      case COMMAND.use: {
+        const database = fields.bytes().toString();
+        return { awaits: 'results', sql: { ...readSql(`USE ${database}`), database } };
+      }
+      case COMMAND.changeUser:
+        return { awaits: 'login', rollsBack: true, database: readDatabase(fields) };
       default:
         return readPlainCommand(body[0]);
     }
@@ -77,7 +83,7 @@ export class Requests {
     this.#prepared.set(LAST_PREPARED, prepared);
     return {
       awaits: 'prepared',
-      sql: { ...sql, ...label(`(prepare) ${sql.text}`), secrets: sql.secrets, parts: [] },
+      sql: { ...label(`(prepare) ${sql.text}`), secrets: sql.secrets, parts: [], parameters },
       prepared,
     };
   }
@@ -91,12 +97,17 @@ export class Requests {
   }
 }
 
+/** In a login, the database follows the user and the proof of the password. */
+export function readDatabase(fields: Fields): string | undefined {
+  fields.name();
+  fields.string();
+  return fields.name();
+}
+
 function readPlainCommand(command: number): Request | undefined {
   switch (command) {
     case COMMAND.quit:
       return undefined;
-    case COMMAND.changeUser:
-      return { awaits: 'login', rollsBack: true };
     case COMMAND.reset:
       return { awaits: 'results', sql: describe('reset connection'), rollsBack: true };
     case COMMAND.ping:

@@ -13,9 +13,12 @@ export const QUOTED = [`'`, `"`]
   .map((quote) => String.raw`${quote}[^${quote}\\]*(?:(?:\\[^]?|${quote}{2})[^${quote}\\]*)*(?:${quote}|$)`)
   .join('|');
 const TOKEN = new RegExp(
-  String.raw`(?<comment>${COMMENT})|(?<quoted>${QUOTED})|\x60(?<name>[^\x60]*)\x60|(?<word>[\p{L}_][\p{L}\w$]*)|\d+|\S`,
+  String.raw`(?<comment>${COMMENT})|(?<quoted>${QUOTED})|\x60(?<name>[^\x60]*)\x60|(?<word>[\p{L}_][\p{L}\w$]*)|0x[\da-fA-F]+|\d+|\S`,
   'gu',
 );
+/** A value in a translated text, with its sign or prefix. */
+const VALUE =
+  /(?:(?<=[=(,<>] )- )?(?<!\S)(?:(?:[xbn] |_binary )?''|\d\w*(?: \. \d\w*)?|null|true|false)(?!\S)/g;
 
 /** The verb of a statement that was cut off. */
 export const UNSEEN = 'a long statement';
@@ -25,6 +28,10 @@ export interface Sql extends SqlStatement {
   readonly parameters: number;
   /** The names of each `?`, if any may be a secret. */
   readonly names?: readonly string[];
+  /** See `Framed.source`. */
+  readonly source?: string;
+  /** The one that it chooses with USE. */
+  readonly database?: string | undefined;
 }
 
 export const readWhole = cacheByText((sql) => parse(sql, false));
@@ -32,7 +39,7 @@ export const readCut = cacheByText((sql) => parse(sql, true));
 
 function parse(sql: string, isCut: boolean): Sql {
   const tokens = tokenizeMysql(sql);
-  const shown = hideSecrets(sql, tokens);
+  const shown = { ...hideSecrets(sql, tokens), source: toSource(tokens), database: findDatabase(tokens) };
   const own = readSql(tokens, 'mysql', isCut);
   const read =
     shown.text === sql ? own : withShownLiterals(own, readSql(tokenizeMysql(shown.text), 'mysql', isCut));
@@ -50,6 +57,17 @@ export function tokenizeMysql(sql: string): SqlToken[] {
     const literal = quoted?.slice(1).replace(/['"]$/, '');
     return comment === undefined ? { text, index, word: (name ?? word)?.toLowerCase(), literal } : [];
   });
+}
+
+/** Most drivers write the values into the text, so `-1.5`, `NULL` and `X'ff'` must give one template. */
+function toSource(tokens: readonly SqlToken[]): string {
+  return tokens.map(translate).join(' ').replaceAll(VALUE, "''");
+}
+
+function findDatabase(tokens: readonly SqlToken[]): string | undefined {
+  const isUse = (at: number): boolean =>
+    tokens[at]?.word === 'use' && (at === 0 || tokens[at - 1].text === ';');
+  return tokens.findLast((_, at) => isUse(at - 1))?.text.replaceAll('`', '');
 }
 
 function hideSecrets(sql: string, tokens: readonly SqlToken[]): Pick<Sql, 'text' | 'secrets' | 'names'> {

@@ -45,7 +45,11 @@ export class MysqlWrites {
     // A view can hide a function that writes, so even a transaction of reads gets a turn.
     if (kind === 'commit' && wasInside && this.#doubts.size === 0) this.#doubts.add('COMMIT');
     // These end the open transaction, also if the next one begins at once.
-    if (isInside && kind !== 'commit' && kind !== 'begin') return;
+    if (!isInside || kind === 'commit' || kind === 'begin') this.commit(isInside);
+  }
+
+  commit(beginsNext = false): void {
+    this.isInTransaction = beginsNext;
     this.#isCommit ||= this.#hasWritten;
     for (const doubt of this.#doubts) this.#committedDoubts.add(doubt);
     this.#forget();

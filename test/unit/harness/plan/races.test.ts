@@ -55,18 +55,14 @@ describe('the plan of a search for races', () => {
     const other = service({ command: 'queue', ports: ['client'] });
     for (const [parts, flags, message] of [
       [{}, { runtime: 'sim' }, /--runtime: races does not work in the simulator/],
-      [
-        { system: using({ db: postgres(), old: mysql() }) },
-        {},
-        /shop: old: races does not support mysql\(\)/,
-      ],
       [{ system: running({ nodes: { n1: { client: '127.0.0.1:1' } } }) }, {}, /refuses running\(…\)/],
       [{ system: other }, {}, /races needs an application/],
       [{ system: using({ other }) }, {}, /uses none of them/],
       [{ requests: undefined }, {}, /shop has no requests to race; .* --record/],
-      [{ variants: { old: { system: using({ db: mysql() }) } } }, { variant: 'old' }, /mysql\(\)/],
+      [{ variants: { old: { system: using({ other }) } } }, { variant: 'old' }, /uses none of them/],
     ])
       assert.throws(() => assertCanRace(shop(parts), flags, SEARCH), { name: 'UsageError', message });
+    assertCanRace(shop({ system: using({ db: mysql() }) }), {}, SEARCH);
     assertCanRace(shop({ requests: undefined }), {}, { ...SEARCH, record: true });
     assertCanRace(shop({ system: using({ bank: httpMock(() => ({})) }) }), { runtime: 'docker' }, SEARCH);
   });

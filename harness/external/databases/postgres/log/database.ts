@@ -6,7 +6,9 @@ import { LIMITS } from '../../../../base/limits.ts';
 import { oneAtATime } from '../../../../base/settle.ts';
 import { formatCount } from '../../../../base/words.ts';
 import type { Change } from '../../change.ts';
-import { type Entry, invert, listChanges, sumEffect } from './rows.ts';
+import { listChanges, sumEffect } from '../../rows.ts';
+import { SCHEMA_REMEDY, UNDO_ATTEMPTS } from '../../sql-log.ts';
+import { type Entry, invert, parseRow } from './rows.ts';
 import * as sequences from './sequences.ts';
 import { SHAPES, type Shape, type Shapes, listAltered } from './shapes.ts';
 import * as sql from './sql.ts';
@@ -14,8 +16,6 @@ import { type Table, Undoer } from './undo.ts';
 
 const LOCK_TIMEOUT = '55P03';
 const DEADLOCK = '40P01';
-/** How often an undo begins again because the application has written meanwhile. */
-const UNDO_ATTEMPTS = 10;
 
 export class DatabaseLog {
   relations: ReadonlyMap<number, sql.Relation> = new Map();
@@ -114,7 +114,7 @@ export class DatabaseLog {
         roles,
         ...(await sumEffect(entries)),
       });
-    return listChanges(effects);
+    return listChanges(effects, parseRow);
   }
 
   async undo(to: number): Promise<void> {
@@ -173,9 +173,7 @@ export class DatabaseLog {
     const altered = [...listAltered(this.#shapes, await this.#readShapes()), ...rewritten];
     if (altered.length === 0) return;
     const { text } = commands.findLast(({ relation }) => altered.includes(relation)) ?? commands[0];
-    const rest =
-      'which cannot be undone; create and alter tables in a migration, or leave out the request that does it';
-    this.#barrier = { position: this.#position, deed: `ran ${text}`, rest };
+    this.#barrier = { position: this.#position, deed: `ran ${text}`, rest: SCHEMA_REMEDY };
   }
 
   #listEntries(since: number): Map<Table, Entry[]> {

@@ -3,11 +3,12 @@
  * or database that appears later is logged from the next position on, and no read or undo may reach back beyond that.
  */
 import type pg from 'pg';
-import { HarnessError, UsageError, messageOf } from '../../../../base/errors.ts';
+import { UsageError } from '../../../../base/errors.ts';
 import { asPromise, oneAtATime, settleAll } from '../../../../base/settle.ts';
 import type { DatabaseAddress } from '../../../../cluster/application.ts';
 import type { Change, IdRange, LogOptions, Schema, SqlLog } from '../../change.ts';
 import { toKeyPattern } from '../../route.ts';
+import { LOCK_TIMEOUT_MS, explainFailure, startLog } from '../../sql-log.ts';
 import { createClient, disconnect } from '../client.ts';
 import { DatabaseLog } from './database.ts';
 import { INSTALL_ORDER } from './order.ts';
@@ -20,19 +21,11 @@ const GONE: readonly unknown[] = ['57P01', '3F000'];
 const IS_BLOCKED = `
   SELECT FROM unnest($1::int[]) pid WHERE pg_blocking_pids(pid) || pg_safe_snapshot_blocking_pids(pid) <> '{}'`;
 
-/** `lockTimeoutMs` is how long the log waits for a transaction of the application. */
-export async function openPostgresLog(
+export function openPostgresLog(
   service: DatabaseAddress,
-  { lockTimeoutMs = 10_000, hasShortNames = false }: LogOptions & { readonly lockTimeoutMs?: number } = {},
+  { lockTimeoutMs = LOCK_TIMEOUT_MS, hasShortNames = false }: LogOptions = {},
 ): Promise<SqlLog> {
-  const log = new ServerLog(service, lockTimeoutMs, hasShortNames ? shorten : qualify);
-  try {
-    await log.mark();
-  } catch (error) {
-    await log.close();
-    throw error;
-  }
-  return log;
+  return startLog(new ServerLog(service, lockTimeoutMs, hasShortNames ? shorten : qualify));
 }
 
 class ServerLog implements SqlLog {
@@ -151,13 +144,12 @@ class ServerLog implements SqlLog {
           'create it in a migration, or leave out the request that does it',
       );
     }).catch((error: unknown) => {
-      if (error instanceof UsageError) throw error;
-      const reason =
-        (error as Partial<pg.DatabaseError>).code === '55P03'
-          ? `a transaction of the application still holds a lock after ${this.#lockTimeoutMs} ms; ` +
-            'look for a path on which it neither commits nor rolls back'
-          : messageOf(error);
-      throw new HarnessError(`${name}: could not ${purpose}: ${reason}`, { cause: error });
+      const isLocked = (error as Partial<pg.DatabaseError>).code === '55P03';
+      throw explainFailure(
+        `${name}: could not ${purpose}`,
+        error,
+        isLocked ? this.#lockTimeoutMs : undefined,
+      );
     });
   }
 

@@ -4,8 +4,9 @@
  * needs neither a key nor a scan.
  */
 import type pg from 'pg';
+import { mapInSlices, sumEffect } from '../../rows.ts';
 import { ORDERED, writeSort } from './order.ts';
-import { type Entry, type Row, mapInSlices, sumEffect } from './rows.ts';
+import type { Entry, Row } from './rows.ts';
 import { type Shape, writeUnpublished } from './shapes.ts';
 import * as sql from './sql.ts';
 

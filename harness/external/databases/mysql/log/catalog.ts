@@ -1,0 +1,175 @@
+/** Reads the tables of all databases of a MySQL server from information_schema. */
+import { createHash } from 'node:crypto';
+import type { ColumnRoles, Schema } from '../../change.ts';
+import { SYSTEM_SCHEMAS, quoteName } from '../client.ts';
+import type { Session } from './session.ts';
+import { type Column, findForm } from './values.ts';
+
+/** The log's database, and the beginning of the names of its triggers. */
+export const OWN = '_splitbrain';
+
+export const isUsers = (column: string): string =>
+  `${column} NOT IN ${SYSTEM_SCHEMAS} AND ${column} <> '${OWN}'`;
+
+/** Without an alias, MySQL returns the name of a column in capitals. */
+const select = (columns: string, view: string, db = 'table_schema', table = 'table_name'): string =>
+  `SELECT ${db} AS db, ${table} AS owner, ${columns} FROM information_schema.${view} WHERE ${isUsers(db)}`;
+
+const TABLES = `${select('table_type AS type, engine AS engine', 'tables')} ORDER BY 1, 2`;
+const COLUMNS = `${select(
+  'column_name AS name, column_type AS type, extra AS extra, column_default AS initial, is_nullable, collation_name',
+  'columns',
+)} ORDER BY ordinal_position`;
+const UNIQUE = `${select('index_name AS id, column_name AS name, nullable AS nullable', 'statistics')}
+  AND non_unique = 0 ORDER BY index_name <> 'PRIMARY', index_name, seq_in_index`;
+const REFERENCES = `${select(
+  `constraint_name AS id, column_name AS name, referenced_table_schema AS parentDb, referenced_table_name AS parent,
+    referenced_column_name AS target`,
+  'key_column_usage',
+)} AND referenced_table_name IS NOT NULL ORDER BY 1, 2, 3, 4`;
+const CASCADES = `${select('constraint_name AS id', 'referential_constraints', 'constraint_schema')}
+  AND CONCAT(update_rule, delete_rule) RLIKE 'CASCADE|SET'`;
+const TRIGGERS = `${select(
+  'trigger_name AS name, action_statement AS body',
+  'triggers',
+  'event_object_schema',
+  'event_object_table',
+)} ORDER BY action_order`;
+const ROUTINES = select('1', 'routines', 'routine_schema', 'routine_name');
+const GENERATED = /auto_increment|\b(?:uuid\w*|sys_guid|rand|random_bytes|nextval)\(/i;
+/** Other engines cannot delete rows, or keep them elsewhere. */
+const ENGINES = ['InnoDB', 'MyISAM', 'Aria', 'MEMORY'];
+
+type Row<Field extends string> = Readonly<Record<'db' | 'owner' | Field, string>>;
+type ColumnRow = Row<'name' | 'type' | 'extra' | 'initial'>;
+type KeyRow = Row<'id' | 'nullable'> & { readonly name: string | null };
+type Reference = Row<'id' | 'name' | 'parentDb' | 'parent' | 'target'>;
+
+export interface Table {
+  /** A digest of its name, engine, columns and keys. DDL that keeps it does not matter to an undo. */
+  readonly id: string;
+  readonly db: string;
+  readonly name: string;
+  /** Qualified and quoted. */
+  readonly sqlName: string;
+  readonly columns: readonly Column[];
+  /** As `Change.key`. */
+  readonly key: readonly string[];
+  /** The key, if its text finds the row again in any session. Otherwise empty. */
+  readonly lookup: readonly Column[];
+  readonly roles: ColumnRoles;
+  readonly hasTransactions: boolean;
+  /** What keeps an undo from restoring its rows: `the engine ARCHIVE`. */
+  readonly obstacle: string | undefined;
+  /** The names of the tables that its foreign keys refer to. */
+  readonly parents: readonly string[];
+  /** The `sqlName` of each table that the server changes along with this one, and the column that it refers to. */
+  readonly cascades: readonly { readonly child: string; readonly column: string }[];
+  /** Ours too, in the order in which they fire. */
+  readonly triggers: readonly Row<'name' | 'body'>[];
+}
+
+export interface Catalog {
+  readonly tables: readonly Table[];
+  readonly views: readonly string[];
+  readonly routines: readonly string[];
+}
+
+export const digest = (text: string): string => createHash('sha256').update(text).digest('hex').slice(0, 16);
+
+const nameOwner = ({ db, owner }: Row<never>): string => quoteName(db, owner);
+
+export async function readCatalog(session: Session): Promise<Catalog> {
+  const readByTable = async <Own extends Row<never>>(sql: string): Promise<(table: Row<never>) => Own[]> => {
+    const groups = Map.groupBy(await session.query<Own>(sql), nameOwner);
+    return (table) => groups.get(nameOwner(table)) ?? [];
+  };
+  const relations = await session.query<Row<'type' | 'engine'>>(TABLES);
+  const listColumns = await readByTable<ColumnRow>(COLUMNS);
+  const listKeys = await readByTable<KeyRow>(UNIQUE);
+  const listReferences = await readByTable<Reference>(REFERENCES);
+  const listCascades = await readByTable<Row<'id'>>(CASCADES);
+  const listTriggers = await readByTable<Row<'name' | 'body'>>(TRIGGERS);
+  const cascading = relations
+    .flatMap(listReferences)
+    .filter((one) => listCascades(one).some(({ id }) => id === one.id));
+  const tables = relations
+    .filter(({ type }) => type !== 'VIEW' && type !== 'SEQUENCE')
+    .map((table) => ({
+      ...describeTable(table, listColumns(table), listKeys(table), listReferences(table)),
+      cascades: cascading
+        .filter(({ parentDb, parent }) => parentDb === table.db && parent === table.owner)
+        .map((one) => ({ child: nameOwner(one), column: one.target })),
+      triggers: listTriggers(table),
+    }));
+  return {
+    tables,
+    views: relations.filter(({ type }) => type === 'VIEW').map(({ owner }) => owner),
+    routines: (await session.query<Row<never>>(ROUTINES)).map(({ owner }) => owner),
+  };
+}
+
+function describeTable(
+  table: Row<'type' | 'engine'>,
+  definitions: readonly ColumnRow[],
+  keys: readonly KeyRow[],
+  references: readonly Reference[],
+): Omit<Table, 'cascades' | 'triggers'> {
+  const columns = definitions.map(({ name, type, extra }) => ({
+    name,
+    form: findForm(type),
+    isComputed: /(?:VIRTUAL|STORED) GENERATED/.test(extra),
+  }));
+  // A part of an index has no name if it is an expression.
+  const index = [...Map.groupBy(keys, ({ id }) => id).values()].find((parts) =>
+    parts.every(({ name, nullable }) => name !== null && nullable !== 'YES'),
+  );
+  const key = columns.filter(({ name }) => index?.some((part) => part.name === name));
+  const roles = definitions.flatMap(({ name, type, extra, initial }): [string, ColumnRoles[string]][] => {
+    if (GENERATED.test(`${extra} ${initial}`)) return [[name, 'generated']];
+    if (references.some((one) => one.name === name)) return [[name, 'reference']];
+    return ['decimal', 'float'].includes(findForm(type)) ? [[name, 'amount']] : [];
+  });
+  const oddEngine = ENGINES.includes(table.engine) ? undefined : `the engine ${table.engine}`;
+  return {
+    id: digest(JSON.stringify([table, definitions, keys, references])),
+    db: table.db,
+    name: table.owner,
+    sqlName: nameOwner(table),
+    columns,
+    key: key.map(({ name }) => name),
+    lookup: key.some(({ form }) => form === 'timestamp' || form === 'float') ? [] : key,
+    roles: Object.fromEntries(roles),
+    hasTransactions: table.engine === 'InnoDB',
+    obstacle: table.type === 'SYSTEM VERSIONED' ? 'system versioning' : oddEngine,
+    parents: references.map(({ parent }) => parent),
+  };
+}
+
+/** Names are in lower case, because a reading has lost the case of those without quotes. */
+export function describeSchema(
+  { tables, views, routines }: Catalog,
+  nameTable: (table: Table) => string,
+): Schema {
+  const lower = (name: string): string => name.toLowerCase();
+  const parents = [...Map.groupBy(tables, ({ name }) => lower(name))].map(
+    ([name, alike]) => [name, [...new Set(alike.flatMap((table) => table.parents.map(lower)))]] as const,
+  );
+  return {
+    tables: Object.fromEntries(parents),
+    views: views.map(lower),
+    functions: routines,
+    triggered: tables
+      .filter(({ triggers }) => triggers.some(({ name }) => !name.startsWith(OWN)))
+      .map(({ name }) => lower(name)),
+    names: tables.map((table) => ({
+      schema: lower(table.db),
+      name: lower(table.name),
+      table: nameTable(table),
+    })),
+    normalize([action, name, given], current) {
+      const db = given ?? current;
+      return db === undefined ? [action, lower(name)] : [action, lower(name), lower(db)];
+    },
+  };
+}

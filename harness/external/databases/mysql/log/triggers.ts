@@ -1,0 +1,99 @@
+/**
+ * The triggers of MySQL's log. They add the key of each written row to a queue, and read no table, so they take no lock
+ * that another transaction could wait for. The queue has no AUTO_INCREMENT, which leaves LAST_INSERT_ID alone.
+ */
+import { quoteName } from '../client.ts';
+import { tokenizeMysql } from '../sql.ts';
+import { OWN, type Table, digest } from './catalog.ts';
+import { IS_HARNESS, SQL_MODE, type Session } from './session.ts';
+import { writeKey } from './values.ts';
+
+export const QUEUE = quoteName(OWN, 'queue');
+/** Followed by a connection's id: the lock that holds that connection after its next write. */
+export const HOLD_LOCK = `${OWN} hold `;
+const INSTALL = `
+  CREATE DATABASE IF NOT EXISTS ${quoteName(OWN)} CHARACTER SET ascii;
+  CREATE TABLE IF NOT EXISTS ${QUEUE} (
+    id bigint unsigned PRIMARY KEY, tableId char(16), oldKey longtext, newKey longtext, mayCascade bool
+  ) ENGINE = InnoDB`;
+const GUARD = `IF ${IS_HARNESS} IS NULL THEN`;
+const UNKNOWN_COLUMN = 1054;
+const EVENTS = ['INSERT', 'UPDATE', 'DELETE'] as const;
+
+export interface QueueEntry {
+  readonly id: string | number;
+  readonly tableId: string;
+  readonly oldKey: string | null;
+  readonly newKey: string | null;
+  readonly mayCascade: number;
+}
+
+type Definition = Record<'Trigger' | 'sql_mode' | 'SQL Original Statement' | 'collation_connection', string>;
+
+export async function installTriggers(session: Session, tables: readonly Table[]): Promise<void> {
+  await session.query(INSTALL);
+  const missing: string[] = [];
+  for (const table of tables) {
+    const wanted = new Map(EVENTS.map((event) => writeTrigger(table, event)));
+    for (const { db, name } of table.triggers)
+      if (name.startsWith(OWN) && !wanted.delete(name))
+        await session.query(`DROP TRIGGER ${quoteName(db, name)}`);
+    missing.push(...wanted.values());
+    await guardTriggers(session, table);
+  }
+  // A renamed table has taken its triggers along, so their names are free only now.
+  for (const statement of missing) await session.query(statement);
+}
+
+/** The handler lets the application go on after it has renamed a column. All tables are read anew after DDL. */
+function writeTrigger(table: Table, event: (typeof EVENTS)[number]): [name: string, statement: string] {
+  const oldKey = event === 'INSERT' ? 'NULL' : writeKey(table.lookup, 'OLD.');
+  const newKey = event === 'DELETE' ? 'NULL' : writeKey(table.lookup, 'NEW.');
+  const referred = [...new Set(table.cascades.map(({ column }) => quoteName(column)))];
+  const differences = referred.map(
+    (name) => `NOT (CAST(OLD.${name} AS BINARY) <=> CAST(NEW.${name} AS BINARY))`,
+  );
+  const mayCascade = { INSERT: 'FALSE', UPDATE: differences.join(' OR ') || 'FALSE', DELETE: 'TRUE' }[event];
+  const lock = `CONCAT('${HOLD_LOCK}', CONNECTION_ID())`;
+  const definition = `AFTER ${event} ON ${table.sqlName} FOR EACH ROW BEGIN
+    DECLARE CONTINUE HANDLER FOR ${UNKNOWN_COLUMN} BEGIN END;
+    ${GUARD}
+      INSERT INTO ${QUEUE} VALUES (UUID_SHORT(), '${table.id}', ${oldKey}, ${newKey}, ${mayCascade});
+      IF IS_USED_LOCK(${lock}) THEN DO GET_LOCK(${lock}, 86400), RELEASE_LOCK(${lock}); END IF;
+    END IF;
+  END`;
+  const name = `${OWN}_${digest(definition)}`;
+  return [name, `CREATE TRIGGER ${quoteName(table.db, name)} ${definition}`];
+}
+
+/**
+ * MySQL cannot switch a trigger off, so those of the application get a condition that is false during an undo. All of
+ * the table's are created anew, which keeps their order.
+ */
+async function guardTriggers(session: Session, { db, sqlName, triggers }: Table): Promise<void> {
+  const theirs = triggers.filter(({ name }) => !name.startsWith(OWN));
+  if (theirs.every(({ body }) => body.includes(GUARD))) return;
+  const definitions: Definition[] = [];
+  for (const { name } of theirs)
+    definitions.push(...(await session.query<Definition>(`SHOW CREATE TRIGGER ${quoteName(db, name)}`)));
+  await session.query(`USE ${quoteName(db)}; LOCK TABLES ${sqlName} WRITE`);
+  try {
+    for (const one of definitions) {
+      await session.query('SET sql_mode = ?, collation_connection = ?', [
+        one.sql_mode,
+        one.collation_connection,
+      ]);
+      await session.query(`DROP TRIGGER ${quoteName(db, one.Trigger)}`);
+      await session.query(addGuard(one['SQL Original Statement']));
+    }
+  } finally {
+    await session.query(`UNLOCK TABLES; USE ${quoteName(OWN)}; SET NAMES utf8mb4, sql_mode = '${SQL_MODE}'`);
+  }
+}
+
+function addGuard(statement: string): string {
+  if (statement.includes(GUARD)) return statement;
+  const tokens = tokenizeMysql(statement);
+  const { index } = tokens[tokens.findIndex(({ text }) => /^each$/i.test(text)) + 2];
+  return `${statement.slice(0, index)} BEGIN ${GUARD} ${statement.slice(index).replace(/;\s*$/, '')}\n; END IF; END`;
+}
