@@ -175,6 +175,8 @@ class Reader {
   /** As in `UPDATE a JOIN b SET b.x = 1` and `DELETE b FROM a JOIN b`. */
   #addTargets({ verb, targets, joined }: Level): void {
     if ((verb !== 'update' && verb !== 'delete') || targets.length === 0) return;
+    // The tables stand in brackets.
+    this.isOpaque ||= joined.length === 0;
     const isUnclear = targets.some((target) => !joined.some(({ names }) => names.includes(target)));
     for (const { use, names } of joined) {
       const [, ...name] = use;

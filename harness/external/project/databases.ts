@@ -1,7 +1,8 @@
 /** Finds a project's databases and their variables, from its dependencies and its example of `.env`. */
 import type { Variable } from './variables.ts';
 
-export type Database = 'postgres' | 'mysql' | 'redis';
+export type SqlDatabase = 'postgres' | 'mysql';
+export type Database = SqlDatabase | 'redis';
 
 const DATABASES = {
   postgres: {
@@ -59,16 +60,21 @@ export interface Parsed extends Variable {
 
 export interface FoundDatabases {
   readonly kinds: readonly Database[];
-  readonly sql: Database | undefined;
+  readonly sql: SqlDatabase | undefined;
   readonly all: readonly Parsed[];
   /** For each of `all`: the database that it is about. */
   readonly owners: readonly (Database | undefined)[];
 }
 
-export function findDatabases(packages: readonly string[], variables: readonly Variable[]): FoundDatabases {
+/** @param given the database that names such as `DB_HOST` mean, if it is known */
+export function findDatabases(
+  packages: readonly string[],
+  variables: readonly Variable[],
+  given?: SqlDatabase,
+): FoundDatabases {
   const all = variables.map(parse);
   const installed = KINDS.filter((kind) => packages.some((name) => DATABASES[kind].packages.test(name)));
-  const sql = chooseSqlDatabase(all, installed);
+  const sql = given ?? chooseSqlDatabase(all, installed);
   const owners = all.map((variable) => findDatabase(variable, all, sql));
   // A flag such as REDIS_ENABLED alone is no reason to start a server.
   const addressed = owners.filter((_, at) => isAddress(all[at]) && !all[at].isOptional);
@@ -120,7 +126,7 @@ function findNamedDatabase({ scheme, words, group }: Parsed, all: readonly Parse
 }
 
 /** A project may have the drivers of several databases. Its example shows which one it uses. */
-function chooseSqlDatabase(all: readonly Parsed[], installed: readonly Database[]): Database | undefined {
+function chooseSqlDatabase(all: readonly Parsed[], installed: readonly Database[]): SqlDatabase | undefined {
   const active = all.filter(({ isOptional }) => !isOptional);
   const dialects = active.filter(({ words }) => DIALECT.test(words)).map(({ value }) => findKind(value));
   const named = active.filter(isAddress).map((variable) => findNamedDatabase(variable, all));

@@ -16,9 +16,10 @@ export interface Foreign {
 /** `greeting` matches the first bytes of a client, in hexadecimal: a login or a request for TLS, and any command. */
 const KINDS = [
   { kind: 'PostgreSQL', port: 5432, scheme: /^postgres(?:ql)?:/, greeting: /^0000.{4}(?:0003000.|04d2162f)/ },
+  { kind: 'MySQL', port: 3306, scheme: /^(?:mysql2?|mariadb):/, greeting: /^.{4}0001.{18}0{38}/ },
   { kind: 'Redis', port: 6379, scheme: /^rediss?:/, greeting: /^2a(?:3\d)+0d0a24/ },
 ];
-const GREETING_BYTES = 8;
+const GREETING_BYTES = 32;
 
 /** Jest gives each test file its own globals, with a copy of the variables. */
 export const tests = { global: globalThis };
@@ -65,15 +66,16 @@ export function suggestRemedy(
   const isRedis = kind === 'Redis';
   const url = isRedis ? 'REDIS_URL' : 'DATABASE_URL';
   const name = variables.find((one) => given.includes(one)) ?? variables.at(0);
-  if (!given.includes(url))
+  const [scheme, portName] = kind === 'MySQL' ? ['mysql', 'MYSQL_TCP_PORT'] : ['postgres', 'PGPORT'];
+  if (!given.includes(isRedis ? url : portName))
     return `Name a target that has this database in \`uses\`, and sets ${name ?? url}`;
   const canMove = !isRedis && /^(?:localhost|127\.0\.0\.1):/.test(address);
   const orMove = canMove
-    ? `, or let splitbrain listen there: --database postgres://<user>@${address}/<name>`
+    ? `, or let splitbrain listen there: --database ${scheme}://<user>@${address}/<name>`
     : '';
   if (name === undefined) return `No variable has that address. Read it from ${url}${orMove}`;
   if (given.includes(name))
     return `A script or an env file overwrites ${name}, or the host. Let it keep what is set${orMove}`;
-  const port = isRedis ? '${REDIS_URL##*:}' : '$PGPORT';
+  const port = isRedis ? '${REDIS_URL##*:}' : `$${portName}`;
   return `Set ${name}, as in: ${quoted(`${name}=${/port/i.test(name) ? port : `$${url}`} ${command}`)}`;
 }

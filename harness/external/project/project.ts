@@ -3,29 +3,40 @@
  * suites can name it as they name any target.
  */
 import { existsSync, statSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { z } from 'zod';
 import { UsageError } from '../../base/errors.ts';
 import { readJson } from '../../base/files/json-file.ts';
 import { app } from '../app/app.ts';
 import type { UsedService } from '../app/place.ts';
+import { lookForDriverFrom } from '../databases/mysql/client.ts';
+import { mysql } from '../databases/mysql/service.ts';
 import { postgres } from '../databases/postgres/service.ts';
 import { redis } from '../databases/redis/service.ts';
 import type { System } from '../system.ts';
-import { type Database, type FoundDatabases, findDatabases, findFixedValue } from './databases.ts';
+import {
+  type Database,
+  type FoundDatabases,
+  type SqlDatabase,
+  findDatabases,
+  findFixedValue,
+} from './databases.ts';
 import type { Login } from './login.ts';
 import { findExampleFile, parseVariables, readProjectFile } from './variables.ts';
 
 export const MANIFEST = 'package.json';
 /** No search for races kills the server. Tests may leave a pool open for each file. */
-const SETTINGS = { fsync: 'off', synchronous_commit: 'off', max_connections: 300 };
+const SERVERS = {
+  postgres: () => postgres({ settings: { fsync: 'off', synchronous_commit: 'off', max_connections: 300 } }),
+  mysql: () => mysql({ settings: { innodb_flush_log_at_trx_commit: 0, max_connections: 300 } }),
+};
 /**
  * A variable that is left out could lead the tests to a real database. Of the values, only the name of a test
  * database is used.
  */
 const ENV_FILES = ['.env.test.local', '.env.test', '.env.test.example', '.env.local', '.env'];
 const USUAL_VARIABLES = parseVariables(
-  '#DATABASE_URL=postgresql://\n#REDIS_URL=redis://\n#PGHOST=\n#PGPORT=\n#PGUSER=\n#PGDATABASE=',
+  '#DATABASE_URL=\n#REDIS_URL=redis://\n#PGHOST=\n#PGPORT=\n#PGUSER=\n#PGDATABASE=\n#MYSQL_HOST=\n#MYSQL_TCP_PORT=',
 );
 
 const PACKAGES = z.record(z.string(), z.unknown()).catch({});
@@ -33,19 +44,19 @@ const FIELDS = z.object({ name: z.string().catch(''), dependencies: PACKAGES, de
 
 export function describeProject(directory: string): { name: string; system: System } {
   const found = readDatabases(directory);
-  if (found.sql === 'mysql')
-    throw new UsageError(
-      `${join(directory, MANIFEST)}: this project seems to use MySQL, which races does not support. ` +
-        'If its tests run on PostgreSQL, name a target with system: app({ uses: { db: postgres() }, env })',
-    );
-  const db = postgres({ settings: SETTINGS });
+  lookForDriverFrom(resolve(directory, MANIFEST));
+  const db = SERVERS[found.sql]();
   const system = app<string>({
     uses: { db, ...(found.kinds.includes('redis') && { redis: redis() }) },
   });
   return { name: /\w[\w.-]*$/.exec(readManifest(directory).name)?.[0] ?? 'app', system };
 }
 
-export function readDatabases(directory: string): FoundDatabases {
+/** @param given the server that a target has chosen */
+export function readDatabases(
+  directory: string,
+  given?: SqlDatabase,
+): FoundDatabases & { readonly sql: SqlDatabase } {
   const { dependencies, devDependencies } = readManifest(directory);
   const files = [ENV_FILES, findExampleFile(directory) ?? []].flat();
   const variables = files
@@ -53,17 +64,14 @@ export function readDatabases(directory: string): FoundDatabases {
     .flatMap((name) => parseVariables(readProjectFile(directory, name)));
   const packages = Object.keys({ ...dependencies, ...devDependencies });
   // A project that shows no database gets PostgreSQL, and so do names such as DB_HOST.
-  const { sql = 'postgres' } = findDatabases(packages, variables);
-  return findDatabases(sql === 'postgres' ? [...packages, 'pg'] : packages, [
-    ...variables,
-    ...USUAL_VARIABLES,
-  ]);
+  const { sql = 'postgres' } = findDatabases(packages, variables, given);
+  return { ...findDatabases(packages, [...variables, ...USUAL_VARIABLES], sql), sql };
 }
 
 /** Tests may drop their database, and some refuse any but the one that they have named for tests. */
-export function nameTestDatabase({ all, owners }: FoundDatabases): string {
+export function nameTestDatabase({ all, owners, sql }: FoundDatabases): string {
   const names = all.flatMap(({ part, value }, at) => {
-    if (owners[at] !== 'postgres') return [];
+    if (owners[at] !== sql) return [];
     return part === 'name' ? value : (URL.parse(value)?.pathname.slice(1) ?? []);
   });
   return names.find((name) => /^[\w-]*test[\w-]*$/i.test(name)) ?? 'splitbrain_test';
@@ -80,14 +88,15 @@ export function pointVariables(
     const service = kind && services[kind];
     if (kind === undefined || service === undefined || part === undefined) return [];
     const { host } = service;
-    const port = (kind === 'postgres' && login.port) || service.port;
+    const port = (kind === login.kind && login.port) || service.port;
+    // A project may check that the URL begins as its example does.
+    const ownScheme = scheme ?? (kind === 'postgres' ? 'postgresql' : kind);
     const own: Partial<Record<typeof part, string | number>> = {
       url: service.url,
       port,
       hostAndPort: `${host}:${port}`,
-      // A project may check that the URL begins as its example does.
-      ...(kind === 'postgres' && {
-        url: `${scheme === 'postgres' ? scheme : 'postgresql'}://${login.user}@${host}:${port}/${login.name}`,
+      ...(kind === login.kind && {
+        url: `${ownScheme}://${login.user}@${host}:${port}/${login.name}`,
         user: login.user,
         name: login.name,
       }),

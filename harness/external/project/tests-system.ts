@@ -15,6 +15,7 @@ import { launchOf } from '../launch.ts';
 import { bundlePreload } from '../origins/tracer.ts';
 import { listPorts } from '../roles.ts';
 import type { Placement, Role, System } from '../system.ts';
+import { findFixedValue } from './databases.ts';
 import { addLogin, assertUnused, parseLogin } from './login.ts';
 import { MANIFEST, nameTestDatabase, pointVariables, readDatabases } from './project.ts';
 
@@ -35,13 +36,14 @@ export async function adaptToTests(
   if (application === undefined)
     throw new UsageError('--tests: only an app(…) can run inside tests; use --record for this system');
   const [name, own] = application;
-  const found = readDatabases(dirname(targetFile));
+  const server = roles.find(([, { protocol }]) => protocol === 'postgres' || protocol === 'mysql')?.[1];
+  const found = readDatabases(dirname(targetFile), server?.protocol === 'mysql' ? 'mysql' : 'postgres');
   const login = parseLogin(
     database,
-    basename(targetFile) === MANIFEST ? nameTestDatabase(found) : 'postgres',
+    basename(targetFile) === MANIFEST ? nameTestDatabase(found) : String(findFixedValue(found.sql, 'name')),
+    found.sql,
   );
   if (login.port !== undefined) await assertUnused(login.port);
-  const server = roles.find(([, { protocol }]) => protocol === 'postgres')?.[1];
   const services = roles
     .filter(([, { protocol }]) => protocol !== undefined)
     .map(([service, role]) => [service, role === server ? addLogin(role, login) : role] as const);

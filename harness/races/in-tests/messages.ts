@@ -27,7 +27,9 @@ export function explainRun(result: RunResult, { migrate, tests = '' }: RaceSetti
     const when = hasRaced ? 'in every run' : 'with no copy sent';
     const remedy = migrate === undefined ? "; create the tables with --migrate '<command>'" : '';
     const hint =
-      missingTable === undefined || recorder.writes > 0 ? '' : `PostgreSQL said: ${missingTable}${remedy}. `;
+      missingTable === undefined || recorder.writes > 0
+        ? ''
+        : `The database said: ${missingTable}${remedy}. `;
     return [
       `The tests' command ${describeExit(exit)} ${when}, so requests may be missing. ` +
         `${hint}Its output is in ${outputFile}`,

@@ -68,7 +68,7 @@ export interface RunResult {
   readonly hasEndedTest: boolean;
   readonly failedTests: readonly string[];
   readonly hasRaced: boolean;
-  /** The first error of PostgreSQL about a table that is missing. */
+  /** The first error of the database about a table that is missing. */
   readonly missingTable: string | undefined;
 }
 

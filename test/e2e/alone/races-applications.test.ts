@@ -73,6 +73,28 @@ describe('races in an application with ten of them', () => {
   });
 });
 
+describe('races in that application on MySQL', () => {
+  before(function () {
+    requirePrograms(this, 'mariadb-install-db', 'redis-server');
+  });
+
+  it('should find each once, with its line, and nothing in the other pairs @full', async () => {
+    const search = await searchRaces(TEN_RACES, ['--param=sql=mysql']);
+    const expected = Object.entries(RACES).map(([pair, name]) => `${pair}: ${name}`);
+    assert.deepEqual(listFindings(search, 'failure'), expected.sort(), search.output);
+    assert.deepEqual([search.code, search.doubts], [1, []], search.output);
+    assert.match(search.output, /\[wallet.balance] at \S+server.js:\d+/);
+  });
+
+  it('should pass with the same remedies @full', async () => {
+    const pairs = Object.keys(RACES);
+    assertPassed(
+      await searchRaces(TEN_RACES, ['--param=sql=mysql', '--param=fix=all', ...only(...pairs)]),
+      pairs,
+    );
+  });
+});
+
 describe('races in small cases', () => {
   before(function () {
     requirePrograms(this, 'pg_createcluster');

@@ -41,9 +41,17 @@ describe('races --record', () => {
       ...['--record', `${NODE} ${FIXTURES}/${file}`, ...options],
     ]);
 
+  const expected = 'POST /charges,booking,cart,comment,handle,orders,shift,subscriber,voucher,wallet'.split(
+    ',',
+  );
+
   it('finds all ten races from ordinary API tests', async () => {
-    const expected = 'POST /charges,booking,cart,comment,handle,orders,shift,subscriber,voucher,wallet';
-    assert.deepEqual(await record('api-tests.js'), expected.split(','));
+    assert.deepEqual(await record('api-tests.js'), expected);
+  });
+
+  it('finds them on MySQL too @full', async function () {
+    requirePrograms(this, 'mariadb-install-db');
+    assert.deepEqual(await record('api-tests.js', '--param=sql=mysql'), expected);
   });
 
   it('finds the races of a page from a Playwright test, and shows no credential', async function () {

@@ -15,7 +15,9 @@ import { PROTOCOL_VERSION } from './packets.ts';
 const DRIVER = 'mysql2/promise';
 /** The database that `mysql()` creates, and that its `url` names. */
 export const MYSQL_DATABASE = 'app';
-export const SYSTEM_SCHEMAS = "('mysql', 'sys', 'information_schema', 'performance_schema')";
+/** The database of the log of changes, and the beginning of the names of its triggers. */
+export const LOG_NAME = '_splitbrain';
+export const SYSTEM_SCHEMAS = `('mysql', 'sys', 'information_schema', 'performance_schema', '${LOG_NAME}')`;
 /** MySQL would otherwise report the state of a table as it was up to a day ago. MariaDB skips this comment. */
 export const FRESH_STATISTICS = 'SET autocommit = 1 /*!80003 , information_schema_stats_expiry = 0 */';
 

@@ -13,7 +13,8 @@ export const QUOTED = [`'`, `"`]
   .map((quote) => String.raw`${quote}[^${quote}\\]*(?:(?:\\[^]?|${quote}{2})[^${quote}\\]*)*(?:${quote}|$)`)
   .join('|');
 const TOKEN = new RegExp(
-  String.raw`(?<comment>${COMMENT})|(?<quoted>${QUOTED})|\x60(?<name>[^\x60]*)\x60|(?<word>[\p{L}_][\p{L}\w$]*)|0x[\da-fA-F]+|\d+|\S`,
+  String.raw`(?<comment>${COMMENT})|(?<quoted>${QUOTED})|\x60(?<name>[^\x60]*)\x60|` +
+    String.raw`(?<word>[\p{L}_][\p{L}\w$]*)|0x[\da-fA-F]+|\d+|\S`,
   'gu',
 );
 /** A value in a translated text, with its sign or prefix. */

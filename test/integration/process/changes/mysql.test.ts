@@ -280,6 +280,13 @@ describe('the log of changes of MySQL', () => {
     assert.equal(await held, 6);
   });
 
+  it('should fail, and not wait, once the server has ended its connection', async () => {
+    const log = await open(ITEM);
+    const [[id]] = await app('SELECT max(id) FROM information_schema.processlist');
+    await app('KILL ?', [id]);
+    await assert.rejects(log.mark(), { name: 'HarnessError', message: /^db: could not log changes/ });
+  });
+
   it('should tell the key and the roles of the columns', async () => {
     const log = await open(`${ITEM} CREATE TABLE t (a int UNIQUE, id serial, token char(36) DEFAULT (uuid()),
       price decimal(5, 2), FOREIGN KEY (a) REFERENCES item (id))`);
@@ -308,6 +315,7 @@ describe('the log of changes of MySQL', () => {
       ['DELETE u FROM item JOIN Users u USING (n)', 'item,Users', 'Users'],
       ['DELETE IGNORE FROM item WHERE n IN (SELECT n FROM Users)', 'item,Users', 'item'],
       ['SELECT * FROM `Few`', '*', ''],
+      ['UPDATE (item JOIN Users) SET id = 1', '*', '*'],
       ['SELECT take()', '*', '*'],
     ])
       assert.deepEqual([find(sql).mayRead.join(), find(sql).mayWrite.join()], [reads, writes], sql);

@@ -51,19 +51,22 @@ describe('a real MySQL', () => {
   });
 
   describe('with mysql2 behind the framing', () => {
+    /** The statements of the last `record`, with their replies. */
+    let seen;
+
     /** Runs each call of the driver, and returns a line for each statement. */
     async function record(...calls) {
       const { writes } = await DATABASES.mysql.readCatalog(server.address, TIMEOUT_MS);
       const framing = new MysqlFraming(() => new Map(writes.map((name) => [name, 'write'])));
-      const texts = [];
+      seen = [];
       const lines = [];
       const tap = (see) => new Transform({ transform: (bytes, _, done) => done(void see(bytes), bytes) });
-      const writable = tap((bytes) => texts.push(...framing.sent(bytes).map(({ text }) => text)));
+      const writable = tap((bytes) => seen.push(...framing.sent(bytes)));
       const readable = tap((bytes) => {
-        for (const reply of framing.received(bytes))
-          lines.push(
-            `${texts.shift()} → ${reply.outcome} (${framing.isInTransaction ? 'inside' : judge(reply)})`,
-          );
+        for (const reply of framing.received(bytes, true)) {
+          const { text } = Object.assign(seen[lines.length], reply, { backend: framing.backend });
+          lines.push(`${text} → ${reply.outcome} (${framing.isInTransaction ? 'inside' : judge(reply)})`);
+        }
       });
       const socket = connect(server.port, LOOPBACK);
       writable.pipe(socket).pipe(readable);
@@ -84,6 +87,52 @@ describe('a real MySQL', () => {
     }
     const assertLines = async (...lines) =>
       assert.deepEqual(await record(...lines.map((line) => line.split(' → ')[0])), lines);
+
+    it('should know the connection and follow its database', async () => {
+      const logInAgain = (client) => client.changeUser({ database: 'sys' });
+      await record('SELECT CONNECTION_ID()', 'USE `mysql`', 'USE nothing', 'DO 1', logInAgain, 'DO 1');
+      assert.equal(seen[0].outcome, `SELECT 1: ${seen[0].backend}`);
+      assert.deepEqual(
+        [0, 3, 4].map((at) => seen[at].database),
+        ['app', 'mysql', 'sys'],
+      );
+    });
+
+    it('should give equal checksums only to equal rows, also long ones', async () => {
+      await record(...['a', 'a', 'b'].map((end) => `SELECT concat(repeat('x', 99999), '${end}')`));
+      assert.equal(seen[0].checksum, seen[1].checksum);
+      assert.notEqual(seen[0].checksum, seen[2].checksum);
+    });
+
+    it('should give one source to all values, and none to a statement that is only prepared', async () => {
+      const values = ['1', '-1.5', 'NULL', "X'ff'", '0xab', '"a"', String.raw`'it\'s'`];
+      await record(
+        (client) => client.execute('SELECT `id` = ? FROM item', [1]),
+        ...values.map((value) => `SELECT \`id\` = ${value} FROM item # ${value}`),
+      );
+      assert.deepEqual(
+        [...new Set(seen.map(({ source }) => source))],
+        [undefined, `select "id" = '' from item`],
+      );
+    });
+
+    it('should see implicit commits, but only inside a transaction', async () => {
+      const write = 'UPDATE item SET stock = stock + 1';
+      for (const [last, kind, ending] of [
+        ['SET autocommit=1', 'commit', '(write)'],
+        ['BEGIN', 'commit', '(inside)'],
+        ['DROP TABLE nothing', 'write', '(write)'],
+        ['DROP TEMPORARY TABLE nothing', 'write', '(inside)'],
+        ['SAVEPOINT `a-1`', 'other', '(inside)'],
+      ]) {
+        const lines = await record('SET autocommit=1', 'SET autocommit=0', write, last);
+        assert.deepEqual(
+          seen.map(({ reading }) => reading.kind),
+          ['other', 'other', 'write', kind],
+        );
+        assert.ok(lines[3].endsWith(ending), lines[3]);
+      }
+    });
 
     it('should tell writes from reads, and from what may be either', () =>
       assertLines(

@@ -1,19 +1,13 @@
 /** Reads the tables of all databases of a MySQL server from information_schema. */
 import { createHash } from 'node:crypto';
 import type { ColumnRoles, Schema } from '../../change.ts';
-import { SYSTEM_SCHEMAS, quoteName } from '../client.ts';
+import { LOG_NAME, SYSTEM_SCHEMAS, quoteName } from '../client.ts';
 import type { Session } from './session.ts';
 import { type Column, findForm } from './values.ts';
 
-/** The log's database, and the beginning of the names of its triggers. */
-export const OWN = '_splitbrain';
-
-export const isUsers = (column: string): string =>
-  `${column} NOT IN ${SYSTEM_SCHEMAS} AND ${column} <> '${OWN}'`;
-
 /** Without an alias, MySQL returns the name of a column in capitals. */
 const select = (columns: string, view: string, db = 'table_schema', table = 'table_name'): string =>
-  `SELECT ${db} AS db, ${table} AS owner, ${columns} FROM information_schema.${view} WHERE ${isUsers(db)}`;
+  `SELECT ${db} AS db, ${table} AS owner, ${columns} FROM information_schema.${view} WHERE ${db} NOT IN ${SYSTEM_SCHEMAS}`;
 
 const TABLES = `${select('table_type AS type, engine AS engine', 'tables')} ORDER BY 1, 2`;
 const COLUMNS = `${select(
@@ -160,7 +154,7 @@ export function describeSchema(
     views: views.map(lower),
     functions: routines,
     triggered: tables
-      .filter(({ triggers }) => triggers.some(({ name }) => !name.startsWith(OWN)))
+      .filter(({ triggers }) => triggers.some(({ name }) => !name.startsWith(LOG_NAME)))
       .map(({ name }) => lower(name)),
     names: tables.map((table) => ({
       schema: lower(table.db),

@@ -2,13 +2,12 @@
  * The counters of AUTO_INCREMENT, which are MySQL's sequences. An insertion that fails or is rolled back moves one
  * without a trace in the queue, so all are read each time.
  */
-import { quoteName } from '../client.ts';
-import { isUsers } from './catalog.ts';
+import { SYSTEM_SCHEMAS, quoteName } from '../client.ts';
 import type { Session } from './session.ts';
 
 const COUNTERS = `
   SELECT table_schema AS db, table_name AS name, auto_increment AS next FROM information_schema.tables
-  WHERE ${isUsers('table_schema')} AND auto_increment IS NOT NULL`;
+  WHERE table_schema NOT IN ${SYSTEM_SCHEMAS} AND auto_increment IS NOT NULL`;
 
 /** The next value, by `Table.sqlName`. */
 export type Counters = ReadonlyMap<string, bigint>;

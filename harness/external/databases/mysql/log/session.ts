@@ -58,10 +58,10 @@ export class Session {
     }
   }
 
-  /** Does nothing if an open transaction has used the table. MySQL waits for a second all the same. */
+  /** Does nothing if a transaction that has used the table stays open for a second. */
   async alterUnlessUsed(sql: string): Promise<void> {
     try {
-      await this.query(`SET lock_wait_timeout = 0; ${sql}`);
+      await this.query(`SET lock_wait_timeout = 1; ${sql}`);
     } catch (error) {
       if (findErrno(error) !== LOCK_TIMEOUT) throw error;
     } finally {

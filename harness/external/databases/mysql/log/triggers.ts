@@ -2,17 +2,17 @@
  * The triggers of MySQL's log. They add the key of each written row to a queue, and read no table, so they take no lock
  * that another transaction could wait for. The queue has no AUTO_INCREMENT, which leaves LAST_INSERT_ID alone.
  */
-import { quoteName } from '../client.ts';
+import { LOG_NAME, quoteName } from '../client.ts';
 import { tokenizeMysql } from '../sql.ts';
-import { OWN, type Table, digest } from './catalog.ts';
+import { type Table, digest } from './catalog.ts';
 import { IS_HARNESS, SQL_MODE, type Session } from './session.ts';
 import { writeKey } from './values.ts';
 
-export const QUEUE = quoteName(OWN, 'queue');
+export const QUEUE = quoteName(LOG_NAME, 'queue');
 /** Followed by a connection's id: the lock that holds that connection after its next write. */
-export const HOLD_LOCK = `${OWN} hold `;
+export const HOLD_LOCK = `${LOG_NAME} hold `;
 const INSTALL = `
-  CREATE DATABASE IF NOT EXISTS ${quoteName(OWN)} CHARACTER SET ascii;
+  CREATE DATABASE IF NOT EXISTS ${quoteName(LOG_NAME)} CHARACTER SET ascii;
   CREATE TABLE IF NOT EXISTS ${QUEUE} (
     id bigint unsigned PRIMARY KEY, tableId char(16), oldKey longtext, newKey longtext, mayCascade bool
   ) ENGINE = InnoDB`;
@@ -36,7 +36,7 @@ export async function installTriggers(session: Session, tables: readonly Table[]
   for (const table of tables) {
     const wanted = new Map(EVENTS.map((event) => writeTrigger(table, event)));
     for (const { db, name } of table.triggers)
-      if (name.startsWith(OWN) && !wanted.delete(name))
+      if (name.startsWith(LOG_NAME) && !wanted.delete(name))
         await session.query(`DROP TRIGGER ${quoteName(db, name)}`);
     missing.push(...wanted.values());
     await guardTriggers(session, table);
@@ -62,7 +62,7 @@ function writeTrigger(table: Table, event: (typeof EVENTS)[number]): [name: stri
       IF IS_USED_LOCK(${lock}) THEN DO GET_LOCK(${lock}, 86400), RELEASE_LOCK(${lock}); END IF;
     END IF;
   END`;
-  const name = `${OWN}_${digest(definition)}`;
+  const name = `${LOG_NAME}_${digest(definition)}`;
   return [name, `CREATE TRIGGER ${quoteName(table.db, name)} ${definition}`];
 }
 
@@ -71,7 +71,7 @@ function writeTrigger(table: Table, event: (typeof EVENTS)[number]): [name: stri
  * the table's are created anew, which keeps their order.
  */
 async function guardTriggers(session: Session, { db, sqlName, triggers }: Table): Promise<void> {
-  const theirs = triggers.filter(({ name }) => !name.startsWith(OWN));
+  const theirs = triggers.filter(({ name }) => !name.startsWith(LOG_NAME));
   if (theirs.every(({ body }) => body.includes(GUARD))) return;
   const definitions: Definition[] = [];
   for (const { name } of theirs)
@@ -87,7 +87,9 @@ async function guardTriggers(session: Session, { db, sqlName, triggers }: Table)
       await session.query(addGuard(one['SQL Original Statement']));
     }
   } finally {
-    await session.query(`UNLOCK TABLES; USE ${quoteName(OWN)}; SET NAMES utf8mb4, sql_mode = '${SQL_MODE}'`);
+    await session.query(
+      `UNLOCK TABLES; USE ${quoteName(LOG_NAME)}; SET NAMES utf8mb4, sql_mode = '${SQL_MODE}'`,
+    );
   }
 }
 

@@ -26,19 +26,33 @@ describe('a project without a target', () => {
   function listVariables(url) {
     const found = readDatabases(project.path);
     const services = {
-      postgres: describeService(['127.0.0.1:1'], 'postgres'),
+      [found.sql]: describeService(['127.0.0.1:1'], found.sql),
       redis: describeService(['127.0.0.1:2'], 'redis'),
     };
-    return pointVariables(found, services, parseLogin(url, nameTestDatabase(found)));
+    return pointVariables(found, services, parseLogin(url, nameTestDatabase(found), found.sql));
   }
 
-  it('should get Redis only if it uses it, and be refused on MySQL', () => {
+  it('should get Redis only if it uses it', () => {
     depend('prisma');
     assert.deepEqual(listRoles(), ['db', 'app']);
     depend('pg', 'mysql2', 'ioredis');
     assert.deepEqual(listRoles(), ['db', 'redis', 'app']);
+  });
+
+  it('should get MySQL if it uses that, and refuse a --database of another kind', () => {
     depend('mysql2');
-    assert.throws(listRoles, /seems to use MySQL/);
+    write('.env.test', 'DB_NAME=shop_test\nDB_PASSWORD=hunter22');
+    assert.equal(describeProject(project.path).system.roles.db.protocol, 'mysql');
+    const { DATABASE_URL, DB_PASSWORD, MYSQL_TCP_PORT } = listVariables();
+    assert.deepEqual(
+      [DATABASE_URL, DB_PASSWORD, MYSQL_TCP_PORT],
+      ['mysql://root@127.0.0.1:1/shop_test', '', 1],
+    );
+    assert.equal(
+      listVariables('mysql://ann@localhost:3307/shop').DATABASE_URL,
+      'mysql://ann@127.0.0.1:3307/shop',
+    );
+    assert.throws(() => listVariables('postgres://localhost/shop'), /the tests get mysql\(\)/);
   });
 
   it('should get every variable of its databases, no other, and no value of its own', () => {
