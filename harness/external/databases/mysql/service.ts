@@ -67,7 +67,7 @@ const START_MYSQL = `
 
 /**
  * Defines a real MySQL or MariaDB server: a local process if this machine has either, and otherwise a container. A
- * `version` from 10 to 19 means MariaDB. `setup` and invariants need the package `mysql2` in your project.
+ * `version` from 10 to 19 means MariaDB. `setup`, invariants and `races` need the package `mysql2` in your project.
  */
 export function mysql(options: MysqlOptions = {}): System<'db'> {
   assertOptions('mysql', { ...OPTIONS, setup: SETUP }, options);

@@ -56,7 +56,10 @@ describe('the log of changes of MySQL', () => {
 
   before(async function () {
     requirePrograms(this, 'mariadb-install-db');
-    server = await startServer(mysql({ settings: { innodb_flush_log_at_trx_commit: 0 } }));
+    // With one cache of tables, all connections share the compiled triggers.
+    server = await startServer(
+      mysql({ settings: { innodb_flush_log_at_trx_commit: 0, table_open_cache_instances: 1 } }),
+    );
     await server.ready();
   });
   beforeEach(async () => {
@@ -76,6 +79,12 @@ describe('the log of changes of MySQL', () => {
       ['item', { id: 1, n: 1 }, { id: 1, n: 2 }],
       ['item', null, { id: 6, n: 6 }],
     ]);
+  });
+
+  it('should log a write whose trigger has first fired in an undo', async () => {
+    const log = await open('CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1)');
+    assert.equal(await listTables(log, 'INSERT INTO t VALUES (2)'), 't');
+    assert.equal(await listTables(log, 'DELETE FROM t'), 't');
   });
 
   it('should undo cascades of any depth, also in another database and from a row that ends as it was', async () => {

@@ -16,7 +16,8 @@ const INSTALL = `
   CREATE TABLE IF NOT EXISTS ${QUEUE} (
     id bigint unsigned PRIMARY KEY, tableId char(16), oldKey longtext, newKey longtext, mayCascade bool
   ) ENGINE = InnoDB`;
-const GUARD = `IF ${IS_HARNESS} IS NULL THEN`;
+/** MySQL would decide `IS NULL` once, and keep the result for other sessions. */
+const GUARD = `IF NOT (${IS_HARNESS} <=> 1) THEN`;
 const UNKNOWN_COLUMN = 1054;
 const EVENTS = ['INSERT', 'UPDATE', 'DELETE'] as const;
 
