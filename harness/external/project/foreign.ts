@@ -36,14 +36,17 @@ export function watchForDatabase(socket: Socket, to: Destination, onFound: (fore
   const values = findVariables(port).map((name) => String(tests.global.process.env[name]));
   report(KINDS.find((one) => one.port === port || values.some((value) => one.scheme.test(value))));
   let hasWritten = false;
-  wrapMethod(socket, 'write', (_, [chunk], write) => {
-    if (hasWritten) return write();
-    hasWritten = true;
-    const first =
-      attempt(() => Buffer.from((chunk as string).slice(0, GREETING_BYTES)).toString('hex')) ?? '';
-    report(KINDS.find(({ greeting }) => greeting.test(first)));
-    return write();
-  });
+  // Node's `connect` puts the original `write` back, so this wraps what lies below it.
+  for (const name of ['_write', '_writev'])
+    wrapMethod(socket, name, (_, [data], write) => {
+      if (hasWritten) return write();
+      hasWritten = true;
+      const chunk = Array.isArray(data) ? (data[0] as { chunk: unknown }).chunk : data;
+      const first =
+        attempt(() => Buffer.from((chunk as string).slice(0, GREETING_BYTES)).toString('hex')) ?? '';
+      report(KINDS.find(({ greeting }) => greeting.test(first)));
+      return write();
+    });
 }
 
 export function findVariables(port: number): string[] {
