@@ -17,8 +17,8 @@ export interface Change {
   readonly service: string;
   /**
    * PostgreSQL: `payment`, `billing.payment` outside `public`, and for a partition the name of its root. MySQL: the
-   * same outside `app`. Redis: the key without its ids, such as `cart:*`. A mock: the method and the
-   * route, such as `POST /charges/:id/refund`.
+   * same outside `app`. Redis: the key without its ids, such as `cart:*`. A mock: the method and the route, such as
+   * `POST /charges/:id/refund`.
    */
   readonly table: string;
   /** The columns that identify a row. Without any, an update is a deletion and an insertion. */

@@ -249,6 +249,7 @@ describe('the log of changes of MySQL', () => {
 
   for (const [lock, take, wait] of [
     ['a row', 'BEGIN; UPDATE item SET n = 2', 'SELECT * FROM item WHERE id = 1 FOR UPDATE'],
+    ['a shared lock', 'BEGIN; UPDATE item SET n = 2', 'SELECT * FROM item LOCK IN SHARE MODE'],
     ['a gap', 'BEGIN; SELECT * FROM item WHERE id = 3 FOR UPDATE', 'INSERT INTO item VALUES (2, 2)'],
     ['metadata', 'LOCK TABLES item WRITE', 'SELECT * FROM item'],
     ['GET_LOCK', "DO GET_LOCK('a', 0)", "DO GET_LOCK('a', 600)"],

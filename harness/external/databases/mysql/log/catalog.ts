@@ -7,7 +7,8 @@ import { type Column, findForm } from './values.ts';
 
 /** Without an alias, MySQL returns the name of a column in capitals. */
 const select = (columns: string, view: string, db = 'table_schema', table = 'table_name'): string =>
-  `SELECT ${db} AS db, ${table} AS owner, ${columns} FROM information_schema.${view} WHERE ${db} NOT IN ${SYSTEM_SCHEMAS}`;
+  `SELECT ${db} AS db, ${table} AS owner, ${columns} FROM information_schema.${view}
+  WHERE ${db} NOT IN ${SYSTEM_SCHEMAS}`;
 
 const TABLES = `${select('table_type AS type, engine AS engine', 'tables')} ORDER BY 1, 2`;
 const COLUMNS = `${select(

@@ -1,6 +1,8 @@
 /** The connection of MySQL's log, and what it can tell about the other connections. */
 import type { Socket } from 'node:net';
 import { sum } from '../../../../base/collections.ts';
+import { oneAtATime } from '../../../../base/settle.ts';
+import { sleep } from '../../../../base/time.ts';
 import { FRESH_STATISTICS, type MysqlClient, dial, logIn } from '../client.ts';
 
 export const LOCK_TIMEOUT = 1205;
@@ -17,7 +19,11 @@ const DDL_COUNTS = `STATUS WHERE variable_name RLIKE '^Com_${DDL}'`;
 const RUNNING_DDL = new RegExp(String.raw`^(?:\s|/\*[^]*?\*/|(?:--|#).*\n)*${DDL}\s`, 'i');
 /** The states of a wait for GET_LOCK, for metadata and for a whole table. */
 const WAITING = /^User lock|^Waiting for .*lock/;
-const WAITING_IN_INNODB = /^LOCK WAIT .*\n\w+ thread id (\d+)/gm;
+const ROW_WAITS = "SHOW GLOBAL STATUS LIKE 'Innodb_row_lock_current_waits'";
+const ROW_WAITERS = `
+  SELECT trx_mysql_thread_id AS Id FROM information_schema.innodb_trx WHERE trx_state = 'LOCK WAIT'`;
+/** The server refreshes innodb_trx only after 100 ms in which that table was not read. */
+const REFRESH_MS = 110;
 
 interface Process {
   readonly Id: number;
@@ -31,6 +37,8 @@ export class Session {
   readonly #socket: Socket;
   readonly #client: Promise<MysqlClient>;
   readonly #lockTimeoutS: number;
+  readonly #inTurn = oneAtATime();
+  #refreshesAtMs = 0;
 
   constructor(address: string, lockTimeoutMs: number) {
     const seconds = (this.#lockTimeoutS = Math.ceil(lockTimeoutMs / 1000));
@@ -84,16 +92,22 @@ export class Session {
     );
   }
 
-  /** InnoDB's tables in information_schema would not do: they stay as they are for as long as they are polled. */
-  async listBlocked(): Promise<number[]> {
-    const processes = await this.query<Process>('SHOW PROCESSLIST');
-    const [{ Status }] = await this.query<{ Status: string }>('SHOW ENGINE INNODB STATUS');
-    // The report of the last deadlock comes before this heading, and has the same lines.
-    const transactions = Status.slice(Status.indexOf('\nTRANSACTIONS\n'));
-    return [
-      ...processes.filter(({ State }) => WAITING.test(State ?? '')).map(({ Id }) => Id),
-      ...[...transactions.matchAll(WAITING_IN_INNODB)].map(([, id]) => Number(id)),
-    ];
+  listBlocked(): Promise<number[]> {
+    return this.#inTurn(async () => {
+      const forRows = await this.#listRowWaiters();
+      const processes = await this.query<Process>('SHOW PROCESSLIST');
+      return [...forRows, ...processes.filter(({ State }) => WAITING.test(State ?? ''))].map(({ Id }) => Id);
+    });
+  }
+
+  /** SHOW ENGINE INNODB STATUS has no cache, but MySQL leaves out the transactions that have not written yet. */
+  async #listRowWaiters(): Promise<Pick<Process, 'Id'>[]> {
+    const [waits] = await this.query<{ Value: string }>(ROW_WAITS);
+    if (waits.Value === '0') return [];
+    await sleep(Math.max(0, this.#refreshesAtMs - performance.now()));
+    const waiters = await this.query<Pick<Process, 'Id'>>(ROW_WAITERS);
+    this.#refreshesAtMs = performance.now() + REFRESH_MS;
+    return waiters;
   }
 
   close(): void {
