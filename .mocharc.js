@@ -62,11 +62,10 @@ export const TIERS = {
       ...named(
         // False passes.
         'corpus/*',
-        'e2e/alone/{races-{doubts,generated,in-tests,in-tests-traps,jobs,verdicts},verdicts}',
+        'e2e/alone/{races-{doubts,generated,in-tests,jobs,verdicts},verdicts}',
         'e2e/check/*',
-        'e2e/commands/{claims,target-mistakes,unruly-code}',
-        'e2e/gate/{false-passes,gate,gate-base,gate-shards,kept-races,races,regressions,requirements,verdicts}',
-        'integration/explore/red-suite',
+        'e2e/commands/{claims,target-mistakes}',
+        'e2e/gate/{false-passes,gate,gate-base,kept-races,races,regressions}',
         'integration/process/{application/invariants,servers/replica-reads}',
         'integration/sim/{application/verdicts,assertions,claims,damage/damage,deaths,evidence,progress}',
         // Runtimes.
@@ -82,7 +81,7 @@ export const TIERS = {
         'integration/sim/servers/{postgres,redis}',
         // Fault families.
         'integration/docker/{nemesis,pods/operator}',
-        'integration/process/{app,faults,power,servers/file-calls}',
+        'integration/process/{faults,power,servers/file-calls}',
         // The browser, an installation, and the runner of these tests.
         'e2e/{reports/report-page,project/{groups,package}}',
       ),

@@ -82,11 +82,11 @@ export interface TracedStatement extends Statement, Position {
   /** The text without its values (external/statements/steering.ts). Empty if the statement runs nothing. */
   readonly template: string;
   readonly reading: Reading;
-  /** Equal for replies with equal data. Absent while it is open, and for MySQL. */
+  /** Equal for replies with equal data. Absent while it is open. */
   readonly checksum?: number | undefined;
   /** The database that its connection has chosen within the service. Absent for the default of Redis. */
   readonly database?: string | undefined;
-  /** PostgreSQL's process for the connection. */
+  /** The id that an SQL server has for the connection. */
   readonly backend?: number | undefined;
   readonly isCued: boolean;
   /** Whether it awaits its reply. */

@@ -8,8 +8,8 @@ import { type Mismatch, type State, listMismatches, nameTable } from './state.ts
 
 const KINDS = {
   'early job': {
-    how: 'with its job before its own end',
-    usual: 'with the job afterwards',
+    how: 'when its job overtook it',
+    usual: 'when the job runs afterwards',
     remedy:
       'Let the job become visible only with the last write: store it in the same transaction (an outbox).',
   },

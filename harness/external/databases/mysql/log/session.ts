@@ -103,7 +103,8 @@ export class Session {
   /** SHOW ENGINE INNODB STATUS has no cache, but MySQL leaves out the transactions that have not written yet. */
   async #listRowWaiters(): Promise<Pick<Process, 'Id'>[]> {
     const [waits] = await this.query<{ Value: string }>(ROW_WAITS);
-    if (waits.Value === '0') return [];
+    // That counter leaves out a wait for the lock of AUTO_INCREMENT, so it only decides whether to wait for a refresh.
+    if (waits.Value === '0' && performance.now() < this.#refreshesAtMs) return [];
     await sleep(Math.max(0, this.#refreshesAtMs - performance.now()));
     const waiters = await this.query<Pick<Process, 'Id'>>(ROW_WAITERS);
     this.#refreshesAtMs = performance.now() + REFRESH_MS;
