@@ -18,7 +18,7 @@ import { feeds, findPrefix, sharesQueue } from './routine.ts';
 const DETOUR_MS = 400;
 /** The same for a job that has told its queue that it is done. */
 const ACKNOWLEDGED_MS = 25;
-/** After this long without a new kind of statement, whoever is running may be waiting for a poll at the gate. */
+/** After this long without a new kind of statement, a request or job may be waiting for a poll at the gate. */
 const STALL_MS = 2000;
 /** What a busy machine may add to the interval of a poll. */
 const POLL_DELAY_MS = 5000;
@@ -266,7 +266,7 @@ export class JobWatch {
     return statements.some(isLast) || this.#traffic.all.some(pollsAgain) ? 'unclear' : 'running';
   }
 
-  /** Whoever asks again and again whether a job is done makes no progress. */
+  /** A request that asks again and again whether a job is done makes no progress. */
   #findProgressMs(): number {
     const last = [...Map.groupBy(this.#traffic.statements, nameStatement).values()].at(-1)?.[0];
     return (last?.endedMs ?? last?.atMs ?? 0) - performance.timeOrigin;
