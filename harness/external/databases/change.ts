@@ -80,7 +80,7 @@ export interface Schema {
 }
 
 interface TablePlace extends Readonly<Record<'schema' | 'name' | 'table', string>> {
-  /** Absent in MySQL, whose databases are schemas: any connection reaches them all. */
+  /** Absent in MySQL, where one connection can use every database, so those count as schemas. */
   readonly database?: string;
 }
 

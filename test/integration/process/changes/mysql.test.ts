@@ -58,7 +58,13 @@ describe('the log of changes of MySQL', () => {
     requirePrograms(this, 'mariadb-install-db');
     // With one cache of tables, all connections share the compiled triggers.
     server = await startServer(
-      mysql({ settings: { innodb_flush_log_at_trx_commit: 0, table_open_cache_instances: 1 } }),
+      mysql({
+        settings: {
+          innodb_flush_log_at_trx_commit: 0,
+          table_open_cache_instances: 1,
+          innodb_autoinc_lock_mode: 1,
+        },
+      }),
     );
     await server.ready();
   });
@@ -85,6 +91,15 @@ describe('the log of changes of MySQL', () => {
     const log = await open('CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1)');
     assert.equal(await listTables(log, 'INSERT INTO t VALUES (2)'), 't');
     assert.equal(await listTables(log, 'DELETE FROM t'), 't');
+  });
+
+  it('should log writes under LOCK TABLES', async () => {
+    const log = await open(`${ITEM} CREATE TABLE t (id serial)`);
+    const writes = 'INSERT INTO t VALUES (); DELETE FROM item WHERE id = 1; UPDATE item SET n = 0';
+    assert.equal(
+      await listTables(log, `LOCK TABLES t WRITE, item WRITE; ${writes}; UNLOCK TABLES`),
+      'item item t',
+    );
   });
 
   it('should undo cascades of any depth, also in another database and from a row that ends as it was', async () => {
@@ -265,6 +280,19 @@ describe('the log of changes of MySQL', () => {
       await waiting;
       assert.equal(await log.isBlocked([other.backend]), false);
     });
+
+  it('should see a wait for the lock of AUTO_INCREMENT', async () => {
+    const log = await open(ITEM);
+    const other = await connect();
+    const release = await log.holdCommit(app.backend);
+    const held = app('INSERT INTO item (n) SELECT 0');
+    await until(() => log.isBlocked([app.backend]));
+    const waiting = other('INSERT INTO item (n) SELECT 0');
+    await until(() => log.isBlocked([other.backend]));
+    await release();
+    await Promise.all([held, waiting]);
+    assert.equal(await log.isBlocked([other.backend]), false);
+  });
 
   it('should not take a past deadlock over a gap for a wait', async () => {
     const log = await open(ITEM);

@@ -5,17 +5,26 @@
 import { LOG_NAME, quoteName } from '../client.ts';
 import { tokenizeMysql } from '../sql.ts';
 import { type Table, digest } from './catalog.ts';
-import { IS_HARNESS, SQL_MODE, type Session } from './session.ts';
+import { IS_HARNESS, SQL_MODE, type Session, findErrno } from './session.ts';
 import { writeKey } from './values.ts';
 
 export const QUEUE = quoteName(LOG_NAME, 'queue');
 /** Followed by a connection's id: the lock that holds that connection after its next write. */
 export const HOLD_LOCK = `${LOG_NAME} hold `;
+const OWN_LOCK = `CONCAT('${HOLD_LOCK}', CONNECTION_ID())`;
+/** Under LOCK TABLES, MariaDB may refuse a write if several triggers name one table. So only this procedure does. */
+const ENQUEUE = quoteName(LOG_NAME, 'enqueue');
 const INSTALL = `
   CREATE DATABASE IF NOT EXISTS ${quoteName(LOG_NAME)} CHARACTER SET ascii;
   CREATE TABLE IF NOT EXISTS ${QUEUE} (
     id bigint unsigned PRIMARY KEY, tableId char(16), oldKey longtext, newKey longtext, mayCascade bool
-  ) ENGINE = InnoDB`;
+  ) ENGINE = InnoDB;
+  CREATE PROCEDURE ${ENQUEUE} (tableId char(16), oldKey longtext, newKey longtext, mayCascade bool) BEGIN
+    INSERT INTO ${QUEUE} VALUES (UUID_SHORT(), tableId, oldKey, newKey, mayCascade);
+    IF IS_USED_LOCK(${OWN_LOCK}) THEN DO GET_LOCK(${OWN_LOCK}, 86400), RELEASE_LOCK(${OWN_LOCK}); END IF;
+  END`;
+/** MySQL has IF NOT EXISTS for procedures only since 8.0.29. */
+const PROCEDURE_EXISTS = 1304;
 /** MySQL would decide `IS NULL` once, and keep the result for other sessions. */
 const GUARD = `IF NOT (${IS_HARNESS} <=> 1) THEN`;
 const UNKNOWN_COLUMN = 1054;
@@ -32,7 +41,9 @@ export interface QueueEntry {
 type Definition = Record<'Trigger' | 'sql_mode' | 'SQL Original Statement' | 'collation_connection', string>;
 
 export async function installTriggers(session: Session, tables: readonly Table[]): Promise<void> {
-  await session.query(INSTALL);
+  await session.query(INSTALL).catch((error: unknown) => {
+    if (findErrno(error) !== PROCEDURE_EXISTS) throw error;
+  });
   const missing: string[] = [];
   for (const table of tables) {
     const wanted = new Map(EVENTS.map((event) => writeTrigger(table, event)));
@@ -55,13 +66,9 @@ function writeTrigger(table: Table, event: (typeof EVENTS)[number]): [name: stri
     (name) => `NOT (CAST(OLD.${name} AS BINARY) <=> CAST(NEW.${name} AS BINARY))`,
   );
   const mayCascade = { INSERT: 'FALSE', UPDATE: differences.join(' OR ') || 'FALSE', DELETE: 'TRUE' }[event];
-  const lock = `CONCAT('${HOLD_LOCK}', CONNECTION_ID())`;
   const definition = `AFTER ${event} ON ${table.sqlName} FOR EACH ROW BEGIN
     DECLARE CONTINUE HANDLER FOR ${UNKNOWN_COLUMN} BEGIN END;
-    ${GUARD}
-      INSERT INTO ${QUEUE} VALUES (UUID_SHORT(), '${table.id}', ${oldKey}, ${newKey}, ${mayCascade});
-      IF IS_USED_LOCK(${lock}) THEN DO GET_LOCK(${lock}, 86400), RELEASE_LOCK(${lock}); END IF;
-    END IF;
+    ${GUARD} CALL ${ENQUEUE}('${table.id}', ${oldKey}, ${newKey}, ${mayCascade}); END IF;
   END`;
   const name = `${LOG_NAME}_${digest(definition)}`;
   return [name, `CREATE TRIGGER ${quoteName(table.db, name)} ${definition}`];
