@@ -5,11 +5,13 @@
  */
 import { getOrInsert } from '../base/collections.ts';
 import { withOrigins } from '../external/origins/tracer.ts';
+import type { CodePlace } from '../history/code-place.ts';
 import type { Anomaly, RaceDoubt, RaceFinding } from '../history/external/races.ts';
 import { withExceptions } from './exception.ts';
 import { type Sighting, findCause, isFailure, nameAnomaly } from './grouping.ts';
 import { describeViolation } from './invariants.ts';
 import { runOtherOrders } from './jobs/orders.ts';
+import { matchStatements } from './judge/bookkeeping.ts';
 import type { Knowledge } from './judge/comparison.ts';
 import { judgeFault } from './judge/fault.ts';
 import { judgeSchedule } from './judge/judge.ts';
@@ -163,7 +165,7 @@ export class Findings {
       const exception = outcome.type === 'failed' ? exceptions.get(trial.instances[at]) : undefined;
       return { ...outcome, ...(exception !== undefined && { exception }) };
     });
-    const places = locate(trial.sent);
+    const places = plan.fault === 'kill' ? await locateUsual(trial, care, stage) : locate(trial.sent);
     const statements = trial.statements.map((statement, at) => {
       const place = places.at(at);
       return { ...statement, ...(place && { place }) };
@@ -257,6 +259,17 @@ export function listOrders([first, second]: readonly string[]): number[][] {
         [0, 1],
         [1, 0],
       ];
+}
+
+/** A statement gets its line with its reply, which a killed process never reads. So a run without the kill tells. */
+async function locateUsual(
+  { requests, sent }: Trial,
+  care: Care,
+  stage: Stage,
+): Promise<(CodePlace | undefined)[]> {
+  const [usual, locate] = await withOrigins(stage.cluster, () => stage.run(requests, { order: [0] }, care));
+  const places = new Map(locate(usual.sent).map((place, at) => [usual.sent[at], place]));
+  return matchStatements(sent, usual.sent).map((one) => one && places.get(one));
 }
 
 /** Undefined if one of the runs does not repeat. */

@@ -65,7 +65,15 @@ export class Points {
     const single = writing.filter(isAutocommit);
     const inside = single.filter((step) => before.length === 0 || decides(step));
     const reading = this.#listChangedReads(orders, held, own, written);
-    return [...toPoints(before, false), ...toPoints(inside, true), ...toPoints(reading, false)];
+    // The lock of a whole table also stops the other's reads, so a later hold would be a serial order.
+    const locking = own.filter(
+      ({ statement }, at) => first >= 0 && at > first && statement.template.startsWith('lock '),
+    );
+    return [
+      ...toPoints([...before, ...locking], false),
+      ...toPoints(inside, true),
+      ...toPoints(reading, false),
+    ];
   }
 
   /**

@@ -12,7 +12,7 @@ import { Points } from './points.ts';
 import type { Requests } from './requests.ts';
 import { SceneSearch } from './scene.ts';
 import { type Selection, isNamed } from './selection.ts';
-import { Stage } from './stage.ts';
+import { FailedRestart, Stage } from './stage.ts';
 import { Tally } from './tally.ts';
 
 const PROGRESS_MS = 1000;
@@ -142,10 +142,10 @@ export class Racer {
     await repeat().finally(() => (this.#isConfirming = false));
   }
 
-  /** Confirms what the work has found, also if the budget ends it. */
+  /** Confirms what the work has found, also if the budget or a failed restart ends it. */
   async confirmAfter(work: Promise<void>, repeat: () => Promise<void>): Promise<void> {
     await work.catch(async (error: unknown) => {
-      if (error instanceof OutOfTime) await this.confirm(repeat);
+      if (error instanceof OutOfTime || error instanceof FailedRestart) await this.confirm(repeat);
       throw error;
     });
     await this.confirm(repeat);

@@ -12,6 +12,7 @@ import type { RaceReport } from '../history/external/races.ts';
 import { searchInTests } from './in-tests/search.ts';
 import { OutOfTime, type RaceSearch, Racer } from './racer.ts';
 import { searchRecorded } from './record/search.ts';
+import { FailedRestart } from './stage.ts';
 import { WrittenSearch } from './written.ts';
 
 /** Rejects with a UsageError if the target's `requests` or invariants are wrong. */
@@ -32,6 +33,12 @@ export async function searchRaces(search: RaceSearch): Promise<RaceReport> {
       tally.doubt(
         [],
         `${budget} ended with ${tally.describeRest()}; the start took ${start} of it. Raise --budget`,
+      );
+    else if (error instanceof FailedRestart)
+      tally.doubt(
+        [],
+        `The application did not start again after a kill, so the search ended with ${tally.describeRest()}. ` +
+          `Let its start clear what a crash leaves, such as a lock. ${error.message}`,
       );
     else throw error;
   }

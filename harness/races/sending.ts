@@ -3,7 +3,6 @@
  * The second runs until it ends or has to wait for the first. Then both go on freely. A single request is held
  * while its own jobs run, or meets a fault at its point.
  */
-import { sum } from '../base/collections.ts';
 import type { SystemAccess } from '../cluster/access.ts';
 import type { Application } from '../cluster/application.ts';
 import type { IdRange } from '../external/databases/change.ts';
@@ -19,13 +18,10 @@ import type { Point } from './points.ts';
 import type { RaceRequest } from './requests.ts';
 import { type Response, type Success, send } from './send.ts';
 import type { Traffic } from './statements/traffic.ts';
+import { findBlocked, isSpinning } from './statements/waits.ts';
 
 /** Nothing shows a wait for a mutex, or for a pool. A request that only hashes slowly must not look like one. */
 const SILENCE = { ms: 2000, perUsualMs: 5 };
-/** A statement that is younger is not worth asking the database about. */
-const BLOCKED_MS = 3;
-/** A request that has sent one statement this much more often than usual is retrying for a lock. */
-const SPINS = 3;
 /** Work that merely keeps coming has a pause in this time. */
 const STUCK_MS = 500;
 const EVENTS = { break: 'broken', lose: 'reply lost', kill: 'killed' } as const;
@@ -342,25 +338,16 @@ export class Sending {
     return { names, turn, sinceMs, busy: this.#site.traffic.cued?.from };
   }
 
-  /** Whether the request waits for a lock, in the database or by trying again and again. */
   async #waits(position: number): Promise<boolean> {
     const { traffic, log } = this.#site;
-    const own = traffic.statements.filter(({ turn }) => turn === position);
-    const last = own.at(-1);
-    const count = (all: readonly Sent[]): number =>
-      sum(all.map(({ template }) => Number(template === last?.template)));
-    const usual = Math.max(...(this.#plan.usual ?? []).map(({ sent }) => count(sent)));
-    if (count(own) >= usual + SPINS) return true;
-    const open = traffic.all.filter((one) => one.turn === position && one.isOpen && one.isGated !== true);
-    for (const statement of open.filter(({ atMs }) => now() - atMs > BLOCKED_MS)) {
-      // A poll that waits keeps only the job from running.
-      if (statement.role === 'routine' && this.#isRunning(position)) continue;
-      const { service, backend } = statement;
-      if (backend === undefined || (await log.sql.get(service)?.isBlocked([backend])) !== true) continue;
-      this.#waited.add(identify(statement));
-      return true;
-    }
-    return false;
+    if (isSpinning(traffic, position, this.#plan.usual ?? [])) return true;
+    // A poll that waits keeps only the job from running.
+    const own = traffic.all.filter(
+      ({ turn, role }) => turn === position && !(role === 'routine' && this.#isRunning(position)),
+    );
+    const blocked = await findBlocked(own, log);
+    if (blocked !== undefined) this.#waited.add(identify(blocked));
+    return blocked !== undefined;
   }
 
   #describe(): Pick<Sendings, 'sent' | 'statements' | 'instances' | 'isPinned'> {

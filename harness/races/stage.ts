@@ -33,6 +33,9 @@ export const USUAL_CAUSES =
   'The usual causes are background work, and files or other stores that splitbrain cannot take back';
 const CAUSES_IN_TESTS = 'The usual causes are a cache, a rate limit, and a mock that responds only once';
 
+/** No further trial can run on the stage, but what the search has found still holds. */
+export class FailedRestart extends HarnessError {}
+
 export interface StageOptions {
   readonly invariants: readonly (readonly [string, DataInvariant])[];
   readonly timeoutMs: number;
@@ -176,7 +179,7 @@ export class Stage {
     await settleAll(instances.map((instance) => this.cluster.restart(instance)));
     const trouble = await this.cluster.awaitReady?.(signal);
     signal.throwIfAborted();
-    if (trouble !== undefined) throw new HarnessError(`the application did not start again: ${trouble}`);
+    if (trouble !== undefined) throw new FailedRestart(trouble);
   }
 
   /** Runs a trial, and repeats it if some of its work came only after its data was read. */

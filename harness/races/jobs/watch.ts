@@ -53,6 +53,18 @@ export function countCompleted(statements: readonly Seen[], name: string): numbe
   return statements.filter((one) => nameStatement(one) === name && hasReply(one)).length;
 }
 
+/**
+ * A transaction may have its snapshot and its `now()` from its start, which the gate does not hold back. But a worker
+ * that polls twice in one transaction must expect to see new jobs there.
+ */
+function looksAfter(ms: number, poll: Seen, all: readonly Seen[]): boolean {
+  const isStart = (one: Seen): boolean => !one.continues || (one.poll === poll.poll && one.id < poll.id);
+  return (
+    poll.atMs >= ms &&
+    all.some((one) => one.transaction === poll.transaction && one.atMs >= ms && isStart(one))
+  );
+}
+
 export class JobWatch {
   /** Whether a worker has stopped polling. */
   hasLostWorker = false;
@@ -215,13 +227,13 @@ export class JobWatch {
     const taker = statements.findLast(
       (one) => one.role === 'claim' && one.poll === poll && one.from !== busy,
     )?.from;
+    const { all } = this.#traffic;
     const showsEmpty = (one: Seen): boolean => {
       if (one.from !== (taker ?? one.from)) return false;
       if (one.role !== 'routine' || one.isGated === true) return false;
       if (one.poll?.isBlocking === true) return one.isOpen && sharesQueue(one.poll, poll);
-      return one.poll === poll && !one.isOpen && one.atMs >= fedMs && one.received !== undefined;
+      return one.poll === poll && !one.isOpen && one.received !== undefined && looksAfter(fedMs, one, all);
     };
-    const { all } = this.#traffic;
     // Where a blocking command wakes the worker, the poll's interval does not matter.
     const isPrompt = this.#jobs.routine.polls.some((one) => one.isBlocking && sharesQueue(one, poll));
     if (isPrompt && all.some((one) => one.poll === poll && one.isOpen && !poll.isBlocking)) return false;

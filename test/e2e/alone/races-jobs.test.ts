@@ -5,14 +5,15 @@ import { listFindings, listPairs, searchRaces } from '../../fixtures/external/ra
 import { requirePrograms } from '../../support/programs.ts';
 
 const TARGET = join(import.meta.dirname, '../../fixtures/external/race-jobs/target.ts');
+const MYSQL_TARGET = join(TARGET, '../mysql.ts');
 
 /** @param expected what each pair, or each single request, must give */
-function describeSearch(title, expected, flags = []) {
+function describeSearch(title, expected, { flags = [], target = TARGET, program = 'pg_createcluster' } = {}) {
   describe(title, () => {
     let search;
     before(async function () {
-      requirePrograms(this, 'pg_createcluster');
-      search = await searchRaces(TARGET, [
+      requirePrograms(this, program);
+      search = await searchRaces(target, [
         ...flags,
         ...Object.keys(expected).map((pair) => `--only=${pair}`),
       ]);
@@ -57,5 +58,46 @@ describeSearch('further races and faults of jobs @full', {
 describeSearch(
   'workers inside instances that first poll after 6 s @full',
   { joinEarly: ['failure: early job [guest]'] },
-  ['--param=pollMs=6000', '--param=backlog=false'],
+  { flags: ['--param=pollMs=6000', '--param=backlog=false'] },
 );
+
+describeSearch(
+  'jobs and locked tables on MySQL @full',
+  {
+    join: [],
+    joinEarly: ['failure: early job [guest]'],
+    'credit,credit': [],
+    'creditStale,creditStale': ['failure: lost update [account.balance]'],
+    payOut: [],
+    payOutBlindly: ['failure: repeated effect [payout]'],
+    'reserve,reserve': [],
+    'reserveStale,reserveStale': ['failure: duplicate row [seat]'],
+  },
+  { target: MYSQL_TARGET, program: 'mariadb-install-db' },
+);
+
+describe('a kill between two effects @full', () => {
+  before(function () {
+    requirePrograms(this, 'pg_createcluster');
+  });
+
+  it('should name the line before which the process died', async () => {
+    const { findings, output } = await searchRaces(TARGET, ['--only=book']);
+    const killed = findings[0].statements.find(({ event }) => event === 'killed');
+    assert.match(killed.place.file, /race-jobs\/target\.ts$/, output);
+  });
+
+  it('should keep the findings of an application that does not start again, and doubt the rest', async () => {
+    const search = await searchRaces(TARGET, [
+      '--param=recovers=false',
+      '--only=book',
+      '--only=payOutBlindly',
+    ]);
+    assert.deepEqual(
+      listFindings(search, 'payOutBlindly'),
+      ['failure: repeated effect [payout]'],
+      search.output,
+    );
+    assert.match(search.doubts[0].sentence, /did not start again after a kill.*a booking is half done/s);
+  });
+});

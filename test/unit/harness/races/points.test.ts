@@ -66,6 +66,12 @@ describe('the points at which a request is held', () => {
     ]);
   });
 
+  it('should lie before the lock of a whole table, unless the request begins with it', () => {
+    const list = (...steps) => listHolds(['BEGIN', ...steps, write, 'COMMIT'], [read, write], deposited);
+    assert.ok(list(read, 'LOCK TABLE wallet').includes('lock 1'));
+    assert.deepEqual(list('LOCK TABLE wallet', read), ['update 1', 'commit 1']);
+  });
+
   it('should lie before the write of a request whose repetition is refused before it writes', () => {
     assert.deepEqual(points.listHolds([runOf([[read, write], [read]], deposited)], 0).map(show), [
       'update 1',
