@@ -35,29 +35,30 @@ export interface Footprint {
 type Sent = TracedStatement & { readonly wire: Wire };
 type Reach = Omit<Footprint, 'hasFailed' | 'hasMissed' | 'reply'>;
 
-/** By database, template and tables. */
-const known = new WeakMap<Schema, Map<string, Reach>>();
+/** By template, and then by database and tables. A key that joined them would be hashed anew for each statement. */
+type Cache = Map<string, Map<string, Reach>>;
+const known = new WeakMap<Schema, Cache>();
 
 export function findFootprint(statement: Sent, schema: Schema | undefined): Footprint {
   const { wire, database, template, reading, outcome, checksum = 0 } = statement;
   const reach =
     schema === undefined || template === ''
       ? findReach(statement)
-      : getOrInsert(findCache(schema), `${database} ${template} ${reading.tables?.join()}`, () =>
+      : getOrInsert(findCache(schema, template), `${database} ${reading.tables?.join()}`, () =>
           findSqlReach(statement, schema),
         );
   const [name] = template.split(' ', 1);
   return {
-    ...reach,
     hasFailed: outcome.startsWith('error'),
     hasMissed: wire === 'redis' ? NO_KEYS.test(`${name} ${outcome}`) : NO_ROWS.test(outcome),
     reply: `${outcome} ${checksum}`,
+    ...reach,
   };
 }
 
-function findCache(schema: Schema): Map<string, Reach> {
-  if (!known.has(schema)) known.set(schema, new Map());
-  return known.get(schema) as Map<string, Reach>;
+function findCache(schema: Schema, template: string): Map<string, Reach> {
+  const cache = getOrInsert(known, schema, (): Cache => new Map());
+  return getOrInsert(cache, template, () => new Map<string, Reach>());
 }
 
 /** For a service without a schema. A mock may remember anything about any call. */

@@ -100,7 +100,7 @@ export class Steering {
     const template = kind === 'commit' && this.#isSql ? nameCommit(earlierWrite) : own;
     const cue = this.#cue;
     const isCued = cue?.isClaim !== true && this.#meetsCue(template);
-    const extra = { ...sent, id: ++this.#count, template, isCued, isOpen: true };
+    const extra = { id: ++this.#count, template, isCued, isOpen: true, ...sent };
     this.#pending.set(statement, extra);
     // Redis has MULTI only for writes.
     const isMulti = kind === 'begin' && !this.#isSql;
@@ -136,8 +136,7 @@ export class Steering {
 
   end(statement: Statement, position?: Position, checksum?: number): void {
     const extra = this.#pending.get(statement);
-    if (extra !== undefined)
-      this.#pending.set(statement, { ...extra, ...position, checksum, isOpen: false, endedMs: now() });
+    if (extra !== undefined) Object.assign(extra, position, { checksum, isOpen: false, endedMs: now() });
   }
 
   forget(connection: Steerable): void {
@@ -153,7 +152,7 @@ export class Steering {
       if (this.#gated.has(statement)) return { ...statement, ...extra, isOpen: true, isGated: true };
       if (!extra.isOpen) this.#pending.delete(statement);
       const atMs = isBlocking(statement) ? extra.endedMs : undefined;
-      return { ...statement, ...extra, atMs: atMs ?? statement.atMs };
+      return Object.assign({}, statement, extra, { atMs: atMs ?? statement.atMs });
     });
     const uncommitted = [...this.#latest].flatMap(([{ isInTransaction }, { id, write }]) =>
       isInTransaction && write !== undefined ? id : [],

@@ -26,7 +26,7 @@ export interface Cast {
 
 type Owner = Pick<ObservedStatement, 'by' | 'isLate'>;
 
-/** @param statements in the order in which they have arrived */
+/** @param statements in the order in which they have arrived; they are extended in place, because copies are slow */
 export function attribute(statements: readonly Seen[], cast: Cast): Attributed[] {
   const { parties, order, entries, isSerial } = cast;
   const instances = parties.map(({ instance }) => instance);
@@ -82,7 +82,7 @@ export function attribute(statements: readonly Seen[], cast: Cast): Attributed[]
     const { endedMs = Infinity } = parties[owner.by];
     const isPoll = role !== 'work' && claiming.has(transaction);
     const pauseMs = isPoll ? 0 : statement.atMs - Math.max(at === 0 ? 0 : statements[at - 1].atMs, endedMs);
-    return { ...statement, ...owner, pauseMs: Math.max(0, pauseMs) };
+    return Object.assign(statement, owner, { pauseMs: Math.max(0, pauseMs) });
   });
 }
 

@@ -11,6 +11,7 @@ import type { Poll, Role, Seen, Sent } from './statement.ts';
 const POLL_MS = 2;
 /** Long waits need no precision. */
 const SLOW_POLL = { afterMs: 100, ms: 10 };
+const CONTROLS = ['begin', 'commit', 'rollback'];
 
 /** See jobs/jobs.ts. */
 interface Jobs {
@@ -35,6 +36,7 @@ export class Traffic {
   readonly #working = new Set<string>();
   /** The claims that have only read, since the last work. */
   readonly #looks = new Set<string>();
+  #cued = '';
   #held: string | undefined;
   #uncommitted: readonly string[] = [];
 
@@ -61,7 +63,7 @@ export class Traffic {
   }
 
   get cued(): Seen | undefined {
-    return this.all.find(({ isCued }) => isCued);
+    return this.#sent.get(this.#cued);
   }
 
   /** Whether the statement belongs to a transaction that has more than the routine. */
@@ -93,12 +95,12 @@ export class Traffic {
 
   /** Whether no statement or transaction of this turn, or of any, is open, and nothing has come for a while. */
   isQuiet(quietMs: number, sinceMs: number, turn?: number): boolean {
+    if (performance.now() - Math.max(this.activeMs, sinceMs) < quietMs) return false;
     const open = [
       ...this.all.filter(({ isOpen }) => isOpen),
       ...this.#uncommitted.flatMap((key) => this.#sent.get(key) ?? []),
     ];
-    const isBusy = open.some((one) => (turn === undefined || one.turn === turn) && !this.#isRoutine(one));
-    return !isBusy && performance.now() - Math.max(this.activeMs, sinceMs) >= quietMs;
+    return !open.some((one) => (turn === undefined || one.turn === turn) && !this.#isRoutine(one));
   }
 
   /** Waits until it is quiet. Returns false if that takes longer than the limit. */
@@ -117,7 +119,8 @@ export class Traffic {
     this.#transactions.set(connection, transaction);
     // A poll belongs to the turn in which it finds its job.
     const { turn } = earlier === undefined || earlier.role === 'routine' ? this : earlier;
-    const sent = { ...statement, service, wire: this.#wires[at], turn, transaction };
+    // Each trace has its own objects, and copies would slow a request with hundreds of statements.
+    const sent = Object.assign(statement, { service, wire: this.#wires[at], turn, transaction });
     const placed = Object.assign(sent, {
       footprint: findFootprint(sent, this.#log.sql.get(service)?.schema),
     });
@@ -127,6 +130,7 @@ export class Traffic {
     });
     this.#sent.set(key, seen);
     if (seen.role !== 'routine') this.#working.add(transaction);
+    if (seen.isCued) this.#cued = key;
     // A hold keeps back all that the driver has sent in one piece.
     if (seen.isCued) this.#held = seen.isOpen ? connection : undefined;
     if (!this.#isRoutine(seen) && !(seen.isOpen && connection === this.#held))
@@ -148,7 +152,7 @@ export class Traffic {
 
   /** A job begins and ends its transaction with the same statements as an empty poll. */
   #isRoutine(statement: Seen): boolean {
-    const isControl = ['begin', 'commit', 'rollback'].includes(statement.reading.kind);
-    return statement.role === 'routine' && !(isControl && this.isAtWork(statement));
+    if (statement.role !== 'routine') return false;
+    return !(CONTROLS.includes(statement.reading.kind) && this.isAtWork(statement));
   }
 }

@@ -1,5 +1,4 @@
 /** Tells whether a request waits for a lock, in the database or by trying again and again. */
-import { sum } from '../../base/collections.ts';
 import type { ChangeLog } from '../../external/databases/change-log.ts';
 import { type Sent, type Traced, now } from './statement.ts';
 import type { Traffic } from './traffic.ts';
@@ -11,11 +10,12 @@ const SPINS = 3;
 
 /** @param usual the serial runs */
 export function isSpinning(traffic: Traffic, turn: number, usual: readonly Pick<Traced, 'sent'>[]): boolean {
-  const own = traffic.statements.filter((one) => one.turn === turn);
+  const own = traffic.all.filter((one) => one.turn === turn && one.role !== 'routine');
   const last = own.at(-1);
   const count = (all: readonly Sent[]): number =>
-    sum(all.map(({ template }) => Number(template === last?.template)));
-  return count(own) >= Math.max(...usual.map(({ sent }) => count(sent))) + SPINS;
+    all.filter(({ template }) => template === last?.template).length;
+  const spare = count(own) - SPINS;
+  return spare >= 0 && usual.every(({ sent }) => count(sent) <= spare);
 }
 
 export async function findBlocked(statements: readonly Sent[], log: ChangeLog): Promise<Sent | undefined> {
