@@ -19,8 +19,8 @@ const HEADLINE_MAX = 400;
 const RULE = `Two requests that run at once must leave the data as they would one after the other, in either order,
   and succeed only as they do in that order. A schedule holds one request before a statement while the other runs.
   Each finding has occurred again after a fresh start.`;
-const BREAKS = `Each request also runs alone with its jobs, and loses a connection before each write and commit, and the
-  reply of each effect. If it has jobs, retries or compensates, its process is also killed between its effects.`;
+const BREAKS = `Each request also runs alone, with its connection broken at each write and commit. A lost reply or a
+  kill must neither repeat its work nor lose its job.`;
 const NOISE =
   'These columns differ between equal serial runs, so a race that shows only in them is not found.';
 const IGNORED = "The target's ignore names this data, so a race that shows only in it is not found.";
