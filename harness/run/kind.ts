@@ -104,7 +104,7 @@ const SIMULATED: NonNullable<Kind['simulator']> = {
     names: ['latencyMs', 'bootMs', 'syncMs', 'loss', 'duplicates', 'splits', 'joins'],
     hint: 'only latency, boot, sync, loss, duplicates, splits and joins apply to an external system',
   },
-  settings: {},
+  settings: { rules: 'linux' },
   // Requests take almost no virtual time, so clients at full speed would cost minutes of CPU time.
   rate: 100,
 };
@@ -136,7 +136,7 @@ const APPLICATION: Kind = {
   generateFaults: generateStretches,
   search: { hasLongRuns: true, hasDefaultFaults: true, keepsGoing: true },
   // TCP hides duplicates, so no report may count them among the faults of a run.
-  simulator: { ...SIMULATED, settings: { duplicates: 0 } },
+  simulator: { ...SIMULATED, settings: { ...SIMULATED.settings, duplicates: 0 } },
 };
 
 /** Only the runtime tells a server from an application, because it has read the roles from any compose file. */

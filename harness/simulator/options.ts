@@ -67,6 +67,8 @@ const settings = z.strictObject({
   splits: share.exactOptional(),
   /** Share of the TCP writes that such a program receives late, in one read with the following ones. Default: none. */
   joins: share.exactOptional(),
+  /** The rules for the files and sockets of such a program. Only older stored runs lack it, and keep their rules. */
+  rules: z.literal('linux').exactOptional(),
 });
 
 /** The settings apply while no fault is in force; faults come on top. */
@@ -82,6 +84,14 @@ export function parseSettings(changes: Json | undefined, name = 'simulator setti
 }
 
 export const DEFAULT_SETTINGS: SimSettings = parseSettings({});
+
+/**
+ * Whether files and sockets follow the rules of runs that were stored without `rules`. A repro depends on the time of
+ * each event, so it would lose its failure under the rules of Linux.
+ */
+export function isLenient({ rules }: SimSettings): boolean {
+  return rules === undefined;
+}
 
 export function drawMs(from: Distribution, random: Random): number {
   if ('constant' in from) return from.constant;

@@ -8,6 +8,7 @@
  * - Changes of names go into one journal, of which a power failure keeps a beginning. A sync of a directory commits
  *   its changes. A sync of a file commits its creation, as on ext4 and XFS, but not a rename.
  * - A sync that fails loses the writes that it was to save, even if a later one succeeds.
+ * - A full disk may take the beginning of a write, up to the end of a block.
  */
 import { getOrInsert } from '../../base/collections.ts';
 import type { Random } from '../../base/random.ts';
@@ -15,17 +16,19 @@ import { NANOS_PER_MS } from '../../base/time.ts';
 import type { DiskProbe } from '../../cluster/probe.ts';
 import { SECTOR_BYTES, perhapsEmptyLastSector } from '../../node/durable-file.ts';
 import type { DiskOperation, DiskTrouble } from '../../node/fault-state.ts';
-import type { Disk, DiskWait, NameChange } from '../builtins/files/disk.ts';
+import { BLOCK_BYTES, type Disk, type DiskWait, type NameChange } from '../builtins/files/disk.ts';
 import { Failure, type Inode, S_IFDIR, fail } from '../builtins/files/node-files.ts';
 import type { SimDiskPlan } from '../disk.ts';
 import type { MomentRandom } from '../moment-random.ts';
-import { drawMs } from '../options.ts';
+import { drawMs, isLenient } from '../options.ts';
 import { DiskContents } from './disk-contents.ts';
 
 /** Linux writes a dirty page back at this age. */
 const WRITE_BACK_NS = 30_000 * NANOS_PER_MS;
 /** The share of files, and of journals, that a power failure leaves as they were synced. */
 const LOSES_ALL = 0.5;
+/** ext4 still fills the blocks that a file has. A file system that copies on write needs a new block for any write. */
+const FILLS_BLOCK = 0.5;
 
 interface Change {
   readonly number: number;
@@ -68,6 +71,10 @@ export class DataDisk implements Disk {
     this.contents = new DiskContents(plan.root, () => this.flush());
   }
 
+  get isLenient(): boolean {
+    return isLenient(this.#plan.settings);
+  }
+
   holds(path: string): boolean {
     return `${path}/`.startsWith(`${this.#plan.path}/`);
   }
@@ -77,8 +84,17 @@ export class DataDisk implements Disk {
     return { ms: this.#slowMs };
   }
 
+  reserve(start: number, length: number): number {
+    const restBytes = BLOCK_BYTES - (start % BLOCK_BYTES);
+    // A write of several blocks may get the last free one.
+    const mayFit = restBytes < BLOCK_BYTES || length > BLOCK_BYTES;
+    if (this.trouble.full === true && !this.isLenient && mayFit && this.random.chance(FILLS_BLOCK))
+      return Math.min(length, restBytes);
+    this.#admit('write');
+    return length;
+  }
+
   write(inode: Inode, path: string, start: number, bytes: Buffer | undefined, apply: () => void): void {
-    if (bytes !== undefined) this.#admit('write');
     const file = this.#name(path);
     const { size } = inode;
     const end = bytes === undefined ? Infinity : start + bytes.length;
@@ -142,7 +158,7 @@ export class DataDisk implements Disk {
       world.note({ time: world.now, what: 'disk', node, action: 'sync', file });
       passed('disk', 'synced', inode.type === S_IFDIR && file === '.' ? 'data' : file);
     };
-    return { ms: drawMs(settings.syncMs, this.#random) + this.#slowMs, finish };
+    return { ms: drawMs(settings.syncMs, this.random) + this.#slowMs, finish };
   }
 
   block(): void {
@@ -157,7 +173,7 @@ export class DataDisk implements Disk {
 
   /** Call when the program is dead. Returns the changes that were lost or torn, in words. */
   cutPower(): string[] {
-    const random = this.#random;
+    const random = this.random;
     const lose = <Kind extends Change>(changes: Kind[]): Kind[] => {
       this.#writeBack(changes);
       const lost = changes.slice(random.chance(LOSES_ALL) ? 0 : random.int(changes.length + 1));
@@ -191,7 +207,7 @@ export class DataDisk implements Disk {
   }
 
   /** Making a place draws a number, which a run that uses no disk must not do. */
-  get #random(): Random {
+  get random(): Random {
     return (this.#place ??= this.#plan.world.place(`disk/${this.#plan.node}`)).here();
   }
 
@@ -202,7 +218,7 @@ export class DataDisk implements Disk {
   #admit(operation: DiskOperation): void {
     const { full = false, failing = 0, failingOn } = this.trouble;
     if (full && operation === 'write') fail('ENOSPC');
-    if (failing > 0 && failingOn?.includes(operation) !== false && this.#random.chance(failing)) fail('EIO');
+    if (failing > 0 && failingOn?.includes(operation) !== false && this.random.chance(failing)) fail('EIO');
   }
 
   #name(path: string): string {

@@ -39,6 +39,7 @@ export class SimHost implements Host {
     const { id, world } = options;
     this.id = id;
     this.tcp = options.tcp;
+    this.tcp?.boot(id);
     this.sent = options.sent;
     this.#options = options;
     this.#subject = subjectOf(id);

@@ -18,6 +18,8 @@ export interface Route extends LinkRoute {
 export class Routes {
   readonly world: World;
   readonly settings: SimSettings;
+  /** The machines without power. */
+  readonly silent = new Set<string>();
   readonly #network: SimNetwork;
   readonly #routes = new Map<string, Route>();
 

@@ -46,8 +46,14 @@ export class Simulation {
   readonly #ended = Promise.withResolvers<undefined>();
 
   readonly links: Parts['links'] = {
-    cut: (links) => asPromise(() => this.#network.cut(links)),
-    shape: (links, shape) => asPromise(() => this.#network.shape(links, shape)),
+    cut: (links) => {
+      this.#network.cut(links);
+      return asPromise(() => this.tcp.watch());
+    },
+    shape: (links, shape) => {
+      this.#network.shape(links, shape);
+      return asPromise(() => this.tcp.watch());
+    },
     heal: (links) => {
       this.#network.heal(links);
       return asPromise(() => this.tcp.retransmit(links));
@@ -138,7 +144,7 @@ export function testSimulator(): Promise<string | undefined> {
 
 async function findNetworkObstacle(): Promise<string | undefined> {
   try {
-    const simulation = new Simulation({ seed: 'self-test', nodes: [] });
+    const simulation = new Simulation({ seed: 'self-test', nodes: [], settings: { rules: 'linux' } });
     await simulation.enter(() => within(SELF_TEST_MS, checkNetwork())).finally(() => simulation.end());
     if (simulation.world.refusal !== undefined) throw simulation.world.refusal;
     return undefined;

@@ -1,27 +1,33 @@
 /**
  * One end of a TCP connection. The faults stay within what TCP can show: a cut holds back bytes, SYN, FIN and RST until
- * it heals, a lost segment is sent again later, a doubled one is not seen, and no delay reorders a connection.
+ * it heals, a lost segment is sent again later, a doubled one is not seen, and no delay reorders a connection. Only
+ * a kernel that still has the connection sends again, so what is held back dies with a reset, a timeout or the machine.
  */
 import { NANOS_PER_MS } from '../../base/time.ts';
 import type { Endpoint } from '../builtins/network/endpoint.ts';
-import type { Segment, SocketEnd } from '../builtins/network/stream-end.ts';
+import type { KeepAliveOptions, Segment, SocketEnd } from '../builtins/network/stream-end.ts';
+import type { SimEvent } from '../event-queue.ts';
 import { EVENT, type World } from '../world.ts';
+import { KeepAlive } from './keep-alive.ts';
 import type { Pieces } from './pieces.ts';
 import { LOCAL_MS, type Route } from './routes.ts';
 import type { EndTap, PacketLabel } from './tap.ts';
 
 /** Node.js reads at most this much at once, so a program must expect longer messages in pieces. */
 const SEGMENT_BYTES = 65_536;
-/** The buffers of both ends together. A sender that is further ahead has to wait. */
+/** The send buffer. A sender that is further ahead has to wait. */
 const WINDOW_BYTES = 4 * SEGMENT_BYTES;
 /** It doubles with each loss. Linux goes on to two minutes, which would outlast the recovery from the fault. */
 const RETRANSMISSION_MS = { first: 200, most: 3200 };
+/** How long Linux sends again by default: a SYN, the rest of a closed socket, and other segments. */
+const TIMEOUT_MS = { dialling: 127_000, closed: 102_000, open: 925_000 };
 
 export interface Direction extends Route {
   /** The ends that send this way, and are open or have segments left. */
   readonly senders: Set<TcpEnd>;
   /** Undefined unless the settings split or join writes. */
   readonly pieces: Pieces | undefined;
+  readonly isLenient: boolean;
 }
 
 /** A segment or datagram on its way. It is the content of an event, so two runs can be compared by their bytes. */
@@ -29,6 +35,8 @@ export class Packet {
   segment: Segment;
   /** Whether this packet is lost or damaged. A number is the milliseconds that it waits to join later writes. */
   fate: 'lost' | 'damaged' | number = 0;
+  /** Whether its sender has lost the connection, and cannot send it again. */
+  isAbandoned = false;
   readonly sentNs: number;
 
   constructor(segment: Segment, sentNs: number, label: PacketLabel | undefined) {
@@ -47,9 +55,9 @@ export class TcpEnd implements SocketEnd {
   drained: (() => void) | undefined;
   peer: TcpEnd = this;
   tap: EndTap | undefined;
-  keepAliveMs: number | undefined;
   hasDialled = false;
   isUnreachable = false;
+  hasTimedOut = false;
   /** Whether a node's program reads this end, and not the harness or a database server. */
   isOfProgram = false;
   readonly local: Endpoint;
@@ -67,6 +75,9 @@ export class TcpEnd implements SocketEnd {
   #isReading = true;
   #isClosed = false;
   #hasVanished = false;
+  #keepAlive: KeepAlive | undefined;
+  /** Present while the oldest packet does not get through. */
+  #timeout: SimEvent | undefined;
 
   constructor(world: World, direction: Direction, local: Endpoint) {
     this.#world = world;
@@ -79,12 +90,26 @@ export class TcpEnd implements SocketEnd {
     return this.#bytes > WINDOW_BYTES;
   }
 
+  get isLenient(): boolean {
+    return this.#direction.isLenient;
+  }
+
+  get roomBytes(): number {
+    return this.isLenient ? Infinity : Math.max(0, WINDOW_BYTES - this.#bytes);
+  }
+
+  get #isDialling(): boolean {
+    return this.hasDialled && this.#packets.at(0)?.segment === 'open';
+  }
+
   get #pieces(): Pieces | undefined {
     return this.peer.isOfProgram ? this.#direction.pieces : undefined;
   }
 
   send(segment: Segment): void {
-    if (!this.#hasVanished) this.#transmit(segment);
+    if (this.#hasVanished) return;
+    this.#transmit(segment);
+    if (segment === 'reset') this.#abandon();
   }
 
   #transmit(segment: Segment): void {
@@ -122,6 +147,11 @@ export class TcpEnd implements SocketEnd {
     this.#isClosed = true;
     this.drained = undefined;
     this.tap?.closed();
+    if (this.#timeout !== undefined && !this.#hasVanished) {
+      this.#cancelTimeout();
+      if (this.#isDialling) this.#abandon();
+      else this.#startTimeout();
+    }
     this.send('end');
     this.setReading(true);
     this.#forgetIfDone();
@@ -129,15 +159,34 @@ export class TcpEnd implements SocketEnd {
 
   /** Forgets the connection. The peer gets an RST in response to what it sends next, be it only a keep-alive. */
   vanish(): void {
+    this.#abandon();
     if (this.#isClosed) return;
     this.#hasVanished = true;
     this.close();
-    const { keepAliveMs } = this.peer;
-    if (keepAliveMs === undefined) return;
-    const respond = (): void => {
-      if (!this.peer.#isClosed) this.#transmit('reset');
-    };
-    this.#after(keepAliveMs, respond);
+    const idleMs = this.peer.#keepAlive?.options.idleMs;
+    if (this.isLenient && idleMs !== undefined)
+      this.#after(idleMs, () => this.peer.#isClosed || this.#transmit('reset'));
+  }
+
+  setKeepAlive(options: KeepAliveOptions | undefined): void {
+    const keepAlive: KeepAlive | undefined =
+      options &&
+      new KeepAlive(options, {
+        clock: this.#world,
+        after: (ms, run) => this.#after(ms, run),
+        probe: () => (this.#keepAlive === keepAlive && !this.#isClosed ? this.#probe() : 'done'),
+        timeOut: () => this.#timeOut(),
+      });
+    this.#keepAlive = keepAlive;
+    this.watch();
+  }
+
+  /** Call when a fault has changed either direction. */
+  watch(): void {
+    if (this.isLenient || this.#keepAlive === undefined) return;
+    const isDisturbed = (direction: Direction): boolean => direction.isCut() || direction.shape().loss === 1;
+    if (this.peer.#hasVanished || [this.#direction, this.peer.#direction].some(isDisturbed))
+      this.#keepAlive.watch();
   }
 
   /** Takes the connection from its owner, who sees an error. The peer gets a FIN, or nothing. */
@@ -160,6 +209,61 @@ export class TcpEnd implements SocketEnd {
     this.#transmit('reset');
   }
 
+  #probe(): 'done' | 'silent' | 'busy' {
+    if (this.#packets.length > 0) return 'busy';
+    for (const direction of [this.#direction, this.peer.#direction])
+      if (direction.isCut() || direction.happens(direction.shape().loss)) return 'silent';
+    if (this.peer.#hasVanished) this.peer.#transmit('reset');
+    return 'done';
+  }
+
+  #startTimeout(): void {
+    // An RST that waits stands for the responses to all that the peer sends again.
+    if (this.isLenient || this.#packets.at(0)?.segment === 'reset') return;
+    const ms = TIMEOUT_MS[this.#isClosed ? 'closed' : this.#isDialling ? 'dialling' : 'open'];
+    this.#timeout ??= this.#after(ms, () => {
+      this.#timeout = undefined;
+      if (this.#isWaiting || this.#direction.isCut()) this.#timeOut();
+    });
+  }
+
+  #cancelTimeout(): void {
+    if (this.#timeout !== undefined) this.#world.cancel(this.#timeout);
+    this.#timeout = undefined;
+  }
+
+  #timeOut(): void {
+    const hasOwner = !this.#isClosed;
+    this.hasTimedOut = true;
+    this.vanish();
+    if (hasOwner) this.#deliver('reset');
+  }
+
+  /** The kernel drops the connection. Packets that have left the machine still arrive, unless they meet an obstacle. */
+  #abandon(): void {
+    if (this.isLenient || this.#hasVanished) return;
+    this.#hasVanished = true;
+    this.#sending = 'ended';
+    for (const packet of this.#packets) packet.isAbandoned = true;
+    // On a link with a limited rate, packets wait in their sender's queue.
+    if (this.#stalled > 0 || this.#direction.shape().rate !== undefined) this.#dropAbandoned();
+    this.peer.watch();
+  }
+
+  #dropAbandoned(): void {
+    const isCut = this.#direction.isCut();
+    if (this.#isDialling) this.peer.vanish();
+    const isKept = ({ isAbandoned, segment, fate }: Packet): boolean =>
+      !isAbandoned || (segment === 'reset' && fate === 0 && !isCut);
+    this.#packets.push(...this.#packets.splice(0).filter(isKept));
+    for (const packet of this.#packets) packet.isAbandoned = false;
+    this.#bytes = 0;
+    this.#stalled = this.#packets.length;
+    this.#cancelTimeout();
+    this.retransmit();
+    this.#forgetIfDone();
+  }
+
   #enqueue(segment: Segment, label: PacketLabel | undefined, mayWait = false): void {
     const direction = this.#direction;
     const { loss, corrupt, closeMs = 0 } = direction.shape();
@@ -173,8 +277,8 @@ export class TcpEnd implements SocketEnd {
     this.#schedule(direction.travelMs(segment.length) + (isClosing ? closeMs : 0), packet);
   }
 
-  #after(ms: number, run: () => void): void {
-    this.#world.after(ms, EVENT.wait, run, this.#direction.subject);
+  #after(ms: number, run: () => void): SimEvent {
+    return this.#world.after(ms, EVENT.wait, run, this.#direction.subject);
   }
 
   #schedule(ms: number, packet?: Packet): void {
@@ -186,11 +290,18 @@ export class TcpEnd implements SocketEnd {
 
   readonly #arrive = (): void => {
     const { peer } = this;
-    if (this.#isWaiting || this.#direction.isCut() || (!peer.#isReading && this.#sending !== 'reset')) {
+    // The packet of this event may have been dropped.
+    if (this.#packets.length === 0) return;
+    const [{ fate, segment: oldest, isAbandoned }] = this.#packets;
+    const isCut = this.#direction.isCut();
+    const hasRoom = peer.#isReading || oldest === 'reset' || (this.isLenient && this.#sending === 'reset');
+    const isHeld = this.#isWaiting || isCut || !hasRoom;
+    if (isAbandoned && (isHeld || fate === 'lost')) return this.#dropAbandoned();
+    if (isCut || fate === 'lost') this.#startTimeout();
+    if (isHeld) {
       this.#stalled++;
       return;
     }
-    const [{ fate }] = this.#packets;
     if (fate === 'damaged') {
       this.breakOff();
       peer.breakOff();
@@ -203,13 +314,18 @@ export class TcpEnd implements SocketEnd {
     }
     const [{ segment }] = this.#packets.splice(0, 1);
     if (typeof segment !== 'string') this.#bytes -= segment.length;
+    this.#cancelTimeout();
+    peer.#keepAlive?.hear();
+    if (this.#keepAlive !== undefined && !peer.#direction.isCut()) this.#keepAlive.hear();
     if (!this.isFull) this.drained?.();
     this.#forgetIfDone();
     // An RST must get past bytes that the peer does not read, or a peer that only writes would wait for ever.
     if (this.#sending === 'reset') this.retransmit();
     if (!peer.#isClosed) peer.#deliver(segment);
-    else if (typeof segment !== 'string' || (peer.#hasVanished && segment !== 'reset'))
+    else if (typeof segment !== 'string' || (peer.#hasVanished && segment !== 'reset')) {
+      peer.#abandon();
       peer.#transmit('reset');
+    }
   };
 
   /** A retransmission that gets through also repairs the later losses, as with selective ACKs. */
@@ -227,7 +343,7 @@ export class TcpEnd implements SocketEnd {
   /** Adds to the oldest packet those that have arrived while it waited. */
   #join(): void {
     const [oldest] = this.#packets;
-    while (this.#stalled > 1 && typeof oldest.segment !== 'string') {
+    while (this.#stalled > 1 && this.#packets.length > 1 && typeof oldest.segment !== 'string') {
       const next = this.#packets[1];
       const { segment, fate } = next;
       if (typeof segment === 'string' || typeof fate === 'string') break;
@@ -239,7 +355,7 @@ export class TcpEnd implements SocketEnd {
       this.#packets.splice(1, 1);
       this.#stalled--;
     }
-    oldest.fate = 0;
+    if (this.#packets.length > 0) oldest.fate = 0;
     this.#stopWaiting();
   }
 

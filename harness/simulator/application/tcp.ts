@@ -3,6 +3,7 @@ import { getOrInsert } from '../../base/collections.ts';
 import { type Link, linkName } from '../../cluster/cluster.ts';
 import type { NodeId } from '../../node/program.ts';
 import type { SocketEnd } from '../builtins/network/stream-end.ts';
+import { isLenient } from '../options.ts';
 import { Addresses, HARNESS, Ports } from './addresses.ts';
 import { Pieces } from './pieces.ts';
 import type { Routes } from './routes.ts';
@@ -31,6 +32,10 @@ export class SimTcp {
     this.#addresses = new Addresses(nodes);
     this.#ports = new Ports(this.#addresses);
     this.udp = new SimUdp(routes, this.#addresses, () => this.tap);
+  }
+
+  get isLenient(): boolean {
+    return isLenient(this.#routes.settings);
   }
 
   address(node: NodeId): string {
@@ -96,10 +101,22 @@ export class SimTcp {
     return near;
   }
 
-  /** Call just before a power cut ends the node's host. Its connections end without FIN or RST. */
+  /** Call just before a power cut ends the node's host. The machine sends nothing, not even an RST, until it boots. */
   vanish(node: NodeId): void {
+    if (!this.isLenient) this.#routes.silent.add(node);
     for (const { senders } of this.#directions.values())
       for (const end of senders) if (end.local.node === node) end.vanish();
+  }
+
+  boot(node: NodeId): void {
+    if (!this.#routes.silent.delete(node)) return;
+    for (const { senders } of this.#directions.values())
+      for (const end of senders) if (end.peer.local.node === node) end.retransmit();
+  }
+
+  /** Call when links were cut or shaped. */
+  watch(): void {
+    for (const { senders } of this.#directions.values()) for (const end of senders) end.watch();
   }
 
   /** Call when these links have healed. */
@@ -132,10 +149,12 @@ export class SimTcp {
   #findDirection(link: Link): Direction {
     const name = linkName(link);
     return getOrInsert(this.#directions, name, (): Direction => {
-      const { world, settings } = this.#routes;
+      const { world, settings, silent } = this.#routes;
       const pieces =
         settings.splits || settings.joins ? new Pieces(settings, world.place(`reads/${name}`)) : undefined;
-      return { ...this.#routes.find(link), senders: new Set(), pieces };
+      const route = this.#routes.find(link);
+      const isCut = (): boolean => route.isCut() || silent.has(link.to);
+      return { ...route, isCut, senders: new Set(), pieces, isLenient: this.isLenient };
     });
   }
 }

@@ -3,9 +3,15 @@
  * damaged one fails its checksum, and is lost too.
  */
 import type { NodeId } from '../../node/program.ts';
-import type { DatagramNetwork, DatagramSocket } from '../builtins/network/datagram-socket.ts';
+import {
+  type DatagramNetwork,
+  type DatagramSocket,
+  RECORD_BYTES,
+} from '../builtins/network/datagram-socket.ts';
 import { type Endpoint, isBroadcast, isMulticast } from '../builtins/network/endpoint.ts';
 import type { LossReason } from '../observer.ts';
+import { isLenient } from '../options.ts';
+import { EVENT } from '../world.ts';
 import { type Addresses, Ports } from './addresses.ts';
 import type { Route, Routes } from './routes.ts';
 import type { Tap } from './tap.ts';
@@ -16,6 +22,8 @@ export class SimUdp implements DatagramNetwork {
   readonly ports: Ports<Set<DatagramSocket>>;
   readonly #routes: Routes;
   readonly #findTap: () => Tap | undefined;
+  /** The bytes that the running event has sent to each port. */
+  #burst = { event: -1, bytes: new Map<string, number>() };
 
   constructor(routes: Routes, addresses: Addresses, findTap: () => Tap | undefined) {
     this.ports = new Ports(addresses);
@@ -60,19 +68,45 @@ export class SimUdp implements DatagramNetwork {
     const { world } = this.#routes;
     const [near, far] = this.#findTap()?.posted(from, to) ?? [];
     const packet = new Packet(bytes, world.now, near?.sent(bytes));
+    const aheadBytes = this.#joinBurst(to, bytes);
     const arrive = (): void => {
       const sockets = this.#findSockets(to).filter((socket) => socket.accepts(from));
-      const ready = sockets.filter(({ isFull }) => !isFull);
+      const ready = sockets.filter(({ roomBytes }) => roomBytes >= aheadBytes);
       // Each receiver gets a copy, because it may change the bytes.
       const deliver = (): void => ready.forEach((socket) => socket.receive(Buffer.from(bytes), from));
       if (route.isCut()) far?.closed('cut');
       else if (ready.length === 0) far?.closed(sockets.length === 0 ? 'down' : 'overflow');
       else if (far === undefined) deliver();
       else far.receive(bytes, deliver);
+      if (sockets.length === 0 && !route.isCut()) this.#refuse(from, to);
     };
     const obstacle = this.#findObstacle(route);
     if (obstacle !== undefined) far?.closed(obstacle);
     else world.after(route.travelMs(bytes.length), route.kind, arrive, route.subject, packet);
+  }
+
+  /**
+   * Returns the bytes that are ahead of this datagram. A receiver takes no time here, but a real one may read nothing
+   * before a burst is over, and then loses what exceeds its buffer.
+   */
+  #joinBurst({ node, port }: Endpoint, { length }: Buffer): number {
+    const { world, settings } = this.#routes;
+    if (isLenient(settings)) return 0;
+    if (this.#burst.event !== world.events) this.#burst = { event: world.events, bytes: new Map() };
+    const name = `${node}:${port}`;
+    const aheadBytes = this.#burst.bytes.get(name) ?? 0;
+    this.#burst.bytes.set(name, aheadBytes + length + RECORD_BYTES);
+    return aheadBytes;
+  }
+
+  /** Responds with ICMP's "port unreachable". */
+  #refuse(from: Endpoint, to: Endpoint): void {
+    const { world, settings, silent } = this.#routes;
+    if (isLenient(settings) || silent.has(to.node)) return;
+    const back = this.#routes.find({ from: to.node, to: from.node });
+    const arrive = (): void => this.#findSockets(from).at(0)?.refused(to);
+    if (this.#findObstacle(back) === undefined)
+      world.after(back.travelMs(0), EVENT.wait, arrive, back.subject);
   }
 
   #findObstacle(route: Route): LossReason | undefined {

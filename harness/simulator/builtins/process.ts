@@ -8,6 +8,7 @@ import { inspect, parseEnv } from 'node:util';
 import { rejectionNow } from '../guard/blame.ts';
 import { type Host, runOnHost } from '../guard/host.ts';
 import type { Disk } from './files/disk.ts';
+import { FileThreads } from './files/file-threads.ts';
 import { type NodeFiles, systemError } from './files/node-files.ts';
 import { mounts, SystemCalls } from './files/system-calls.ts';
 import { type AnyFunction, refuse, replace } from './replace.ts';
@@ -54,6 +55,13 @@ export class SimProcess {
     this.#host = host;
     this.#plan = plan;
     const calls = new SystemCalls(host, plan.files, plan.cwd, (text) => this.#write(text), plan.disk);
+    const { disk } = plan;
+    if (disk?.isLenient === false)
+      calls.threads = new FileThreads(
+        host,
+        () => disk.random,
+        () => this.process.env['UV_THREADPOOL_SIZE'],
+      );
     const own = { ...this.#createProperties(), ...this.#createMethods(calls) };
     for (const name of Object.keys(process))
       if (!(name in own) && !(name in this.#events) && !NOT_INHERITED.test(name))
@@ -138,6 +146,7 @@ export class SimProcess {
       this.#write(`${inspect(error)}\n`);
       this.process.exitCode ??= 1;
     } finally {
+      mounts.get(this.#host)?.threads?.join();
       this.#end(`exit code ${Number(this.process.exitCode ?? 0) & 0xff}`);
     }
   }

@@ -125,6 +125,11 @@ export function settleLater(host: Host, work: () => unknown): Promise<unknown> {
   });
 }
 
+export function createAbortError(signal: AbortSignal | undefined): Error {
+  const error = new Error('The operation was aborted', { cause: signal?.reason });
+  return Object.assign(error, { name: 'AbortError', code: 'ABORT_ERR' });
+}
+
 function toDelay(given: unknown): number {
   const ms = Number(given);
   return ms >= 1 && ms <= DELAY_MS_MAX ? Math.trunc(ms) : 1;
@@ -139,8 +144,7 @@ function sleep(host: Host, ms: number, value?: unknown, options: unknown = {}): 
     });
     const abort = (): void => {
       timer.close();
-      const error = new Error('The operation was aborted', { cause: signal?.reason });
-      reject(Object.assign(error, { name: 'AbortError', code: 'ABORT_ERR' }));
+      reject(createAbortError(signal));
     };
     if (ref === false) timer.unref();
     if (signal?.aborted === true) abort();

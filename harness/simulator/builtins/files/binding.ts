@@ -6,11 +6,11 @@ import { constants } from 'node:fs';
 import { join } from 'node:path';
 import { NANOS_PER_MS } from '../../../base/time.ts';
 import { asBytes, fillRandomly } from '../randomness.ts';
-import { fail, type Inode, S_IFCHR, S_IFDIR, S_IFLNK, S_IFREG } from './node-files.ts';
+import { BLOCK_BYTES } from './disk.ts';
+import { fail, Failure, type Inode, S_IFCHR, S_IFDIR, S_IFLNK, S_IFREG } from './node-files.ts';
 import type { SystemCalls } from './system-calls.ts';
 
 const { O_RDONLY, O_WRONLY, O_RDWR, O_CREAT, O_EXCL, O_TRUNC, COPYFILE_EXCL, X_OK } = constants;
-const BLOCK_BYTES = 4096;
 /** libuv's numbers for the types of directory entries. */
 const ENTRY_TYPES = { [S_IFREG]: 1, [S_IFDIR]: 2, [S_IFLNK]: 3, [S_IFCHR]: 6 };
 
@@ -39,7 +39,9 @@ function pack(figures: number[], isBig: boolean): Float64Array | BigInt64Array {
   return isBig ? BigInt64Array.from(figures, BigInt) : Float64Array.from(figures);
 }
 
-function packStats({ mode, links, number, size, times }: Inode, isBig: boolean): unknown {
+function packStats(inode: Inode, isBig: boolean): unknown {
+  const { mode, links, number, times } = inode;
+  const size = inode.type === S_IFLNK ? Buffer.byteLength(inode.target) : inode.size;
   const owner = [process.getuid?.() ?? 0, process.getgid?.() ?? 0];
   const stamps = [times.access, times.modify, times.change, times.birth].flatMap((ms) => [
     Math.floor(ms / 1000),
@@ -83,8 +85,16 @@ function transfer(
 ): number {
   const isPosition = (typeof at === 'number' || typeof at === 'bigint') && at >= 0;
   let count = 0;
-  for (const buffer of buffers)
-    count += calls[how](fd, asBytes(buffer), isPosition ? Number(at) + count : undefined);
+  try {
+    for (const bytes of buffers.map(asBytes)) {
+      const moved = calls[how](fd, bytes, isPosition ? Number(at) + count : undefined);
+      count += moved;
+      if (how === 'write' && moved < bytes.length) break;
+    }
+  } catch (error) {
+    // A call that has moved some bytes reports their number, and not the error.
+    if (count === 0 || !(error instanceof Failure) || calls.disk?.isLenient !== false) throw error;
+  }
   return count;
 }
 
@@ -109,22 +119,45 @@ function transferAll(how: 'read' | 'write'): NativeFunction {
 
 function readWhole(calls: SystemCalls, file: string | number, flags: number): Buffer {
   const fd = typeof file === 'number' ? file : calls.open(file, flags);
-  const bytes = Buffer.alloc(calls.file(fd).inode.size);
-  const count = calls.read(fd, bytes);
-  if (fd !== file) calls.close(fd);
-  return bytes.subarray(0, count);
+  try {
+    const bytes = Buffer.alloc(calls.file(fd).inode.size);
+    return bytes.subarray(0, calls.read(fd, bytes));
+  } finally {
+    if (fd !== file) calls.close(fd);
+  }
 }
 
 function writeWhole(
   calls: SystemCalls,
   file: string | number,
   data: string | Buffer,
-  flags: number,
-  mode: number,
+  flags = O_WRONLY,
+  mode?: number,
 ): void {
   const fd = typeof file === 'number' ? file : calls.open(file, flags, mode);
-  calls.write(fd, Buffer.from(data));
-  if (fd !== file) calls.close(fd);
+  try {
+    for (let rest = Buffer.from(data); rest.length > 0;) rest = rest.subarray(calls.write(fd, rest));
+  } finally {
+    if (fd !== file) calls.close(fd);
+  }
+}
+
+/** libuv removes the destination if the copy fails, also one that was there before. */
+function copyFile(calls: SystemCalls, from: string, to: string, how: number): void {
+  const source = calls.find(from);
+  const isExclusive = (how & COPYFILE_EXCL) !== 0;
+  if (!isExclusive && source.type === S_IFREG && calls.tryFind(to) === source) return;
+  const fd = calls.open(to, O_WRONLY | O_CREAT | (isExclusive ? O_EXCL : O_TRUNC));
+  const { inode } = calls.file(fd);
+  try {
+    inode.mode = inode.type | (source.mode & 0o7777);
+    writeWhole(calls, fd, readWhole(calls, from, O_RDONLY));
+  } catch (error) {
+    if (calls.disk?.isLenient !== true) calls.remove(to, 'file');
+    throw error;
+  } finally {
+    calls.close(fd);
+  }
 }
 
 /** Breadth first, and through links. With types, the names come in groups, one for each directory. */
@@ -171,10 +204,7 @@ export const NATIVE_FUNCTIONS: Partial<Record<string, NativeFunction>> = {
     return transfer(calls, 'write', fd, [bytes], at);
   }, 'write'),
   writeFileUtf8: onPath(writeWhole, 'open'),
-  copyFile: onPaths((calls, from: string, to: string, how: number) => {
-    const flags = O_WRONLY | O_CREAT | ((how & COPYFILE_EXCL) === 0 ? O_TRUNC : O_EXCL);
-    writeWhole(calls, to, readWhole(calls, from, O_RDONLY), flags, calls.find(from).mode);
-  }, 'copyfile'),
+  copyFile: onPaths(copyFile, 'copyfile'),
   ftruncate: onDescriptor((calls, fd: number, size: number) => calls.truncate(fd, size)),
   fsync: onDescriptor((calls, fd: number) => calls.sync(fd)),
   fdatasync: onDescriptor((calls, fd: number) => calls.sync(fd)),

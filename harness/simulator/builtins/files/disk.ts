@@ -1,5 +1,8 @@
 /** The contract between the system calls and the disk below a node's data directory (application/disk.ts). */
+import type { Random } from '../../../base/random.ts';
 import type { Inode, Place } from './node-files.ts';
+
+export const BLOCK_BYTES = 4096;
 
 /** The time that a call waits for the disk, and what happens at the end of it. `finish` may fail. */
 export interface DiskWait {
@@ -15,8 +18,13 @@ export interface NameChange {
 
 /** A method that fails does so like a system call, and has then not called `apply`. */
 export interface Disk {
+  /** See `isLenient` in simulator/options.ts. */
+  readonly isLenient: boolean;
+  readonly random: Random;
   holds(path: string): boolean;
   read(): DiskWait;
+  /** Call before `write`. Returns how many of the bytes the disk takes. */
+  reserve(start: number, length: number): number;
   /** Without bytes, the file is truncated to `start`. */
   write(inode: Inode, path: string, start: number, bytes: Buffer | undefined, apply: () => void): void;
   /** Creates, removes or moves a name. The changes are atomic. */

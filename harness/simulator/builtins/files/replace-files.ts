@@ -1,6 +1,6 @@
 /**
- * Puts `node:fs` on the simulator. An application gets its node's files, and the harness the real ones. For both, an
- * asynchronous call does its work at once, and completes in an event. Only a sync takes effect when it completes.
+ * Puts `node:fs` on the simulator. An application gets its node's files, and the harness the real ones. An asynchronous
+ * call completes in an event. That of the harness takes effect at once, and that of an application on file-threads.ts.
  */
 import fs from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
@@ -10,11 +10,12 @@ import { asBytes } from '../randomness.ts';
 import { type AnyFunction, refuse, replaceForApplications as replace } from '../replace.ts';
 import { bySyncTwin } from '../thread-pool.ts';
 import { callBackLater, completeLater, settleLater } from '../timers.ts';
-import { NATIVE_FUNCTIONS } from './binding.ts';
+import { NATIVE_FUNCTIONS, type NativeFunction } from './binding.ts';
 import type { DiskWait } from './disk.ts';
 import { fail, Failure, systemError, toPath } from './node-files.ts';
 import { mounts, type SystemCalls } from './system-calls.ts';
 import { replaceWatching } from './watching.ts';
+import { replaceWholeFiles } from './whole-files.ts';
 
 interface Binding {
   readonly FSReqCallback: new () => { oncomplete: AnyFunction };
@@ -25,12 +26,15 @@ interface Binding {
   readonly close: AnyFunction;
 }
 
+interface Called {
+  readonly result: unknown;
+  readonly wait?: DiskWait | undefined;
+}
+
 /** Only Node's module loader calls these, and they only read. */
 const OF_LOADER = new Set(['getFormatOfExtensionlessFile', 'legacyMainResolve']);
 /** These do no work by themselves, or refusals.ts catches it. */
 const HARMLESS_CLASSES = new Set(['FSReqCallback', 'FileHandle', 'StatWatcher']);
-/** Tells the caller of a job that nothing is left to read. */
-const NO_DESCRIPTOR = -1;
 
 export function replaceFiles(): void {
   const binding = withoutWarnings(() => (Reflect.get(process, 'binding') as AnyFunction)('fs')) as Binding;
@@ -40,7 +44,7 @@ export function replaceFiles(): void {
     else refuseClass(binding, name);
   }
   replaceFileHandles(binding);
-  if ('WriteFileJob' in binding) replaceJobs(binding);
+  replaceWholeFiles(binding);
 
   // These reach the kernel in other ways.
   replace(fs, 'opendirSync', (host, [path, options]) => openDirectory(host, path as string, options));
@@ -50,10 +54,10 @@ export function replaceFiles(): void {
       : // Node.js keeps the `opendirSync` of its first copy, which may be the real one.
         runOnHost(undefined, () => real(from, to, options)),
   );
-  for (const name of ['readFile', 'opendir', 'cp']) replace(fs, name, bySyncTwin(fs, name));
+  for (const name of ['opendir', 'cp']) replace(fs, name, bySyncTwin(fs, name));
   for (const name of ['opendir', 'cp'] as const)
     replace(fs.promises, name, (host, args) =>
-      settleLater(host, () => Reflect.apply(fs[`${name}Sync`], fs, args)),
+      promiseCall(host, () => ({ result: Reflect.apply(fs[`${name}Sync`], fs, args) })),
     );
   replace(fs, 'openAsBlob', (host, args) => settleLater(host, () => readBlob(args)));
   replace(fs, 'openAsBlobSync', (_, args) => readBlob(args));
@@ -82,7 +86,7 @@ function replaceFileHandles(binding: Binding): void {
     releaseFD: () => fd,
   });
   replace(binding, 'openFileHandle', (host, [path, flags, mode]) =>
-    settleLater(host, () => createHandle(binding.open(path, flags, mode))),
+    promiseCall(host, () => ({ result: createHandle(binding.open(path, flags, mode)) })),
   );
   replace(binding, 'mkstemp', (host, args, _, real) => {
     if (args[2] !== binding.kUsePromises) return real(...args);
@@ -91,31 +95,6 @@ function replaceFileHandles(binding: Binding): void {
       return [path, createHandle(fd)];
     });
   });
-}
-
-/** Node.js 26 reads or writes a whole file in one job of the thread pool. */
-function replaceJobs(binding: Binding): void {
-  const { readFileSync, writeFileSync } = fs as unknown as Record<string, AnyFunction>;
-  replace(binding, 'ReadFileJob', (host, [path, flag]) =>
-    createJob(host, () => readFileSync(path, { flag })),
-  );
-  replace(binding, 'WriteFileJob', (host, [path, flag, mode, data]) =>
-    createJob(host, () => writeFileSync(path, data, { flag, mode })),
-  );
-  // Unlike `fs.promises`, this one keeps the real class. It starts no job if its signal is already aborted.
-  const write = bySyncTwin(fs, 'writeFile');
-  replace(fs, 'writeFile', (host, args, self, real) => {
-    const { signal } = Object(args[2]) as { signal?: AbortSignal };
-    return signal?.aborted === true ? real(...args) : write(host, args, self, real);
-  });
-}
-
-function createJob(host: Host, work: () => unknown): object {
-  return {
-    run(this: { ondone: AnyFunction }): void {
-      callBackLater(host, (error: unknown, bytes: unknown) => this.ondone(error, bytes, NO_DESCRIPTOR), work);
-    },
-  };
 }
 
 function replaceNative(binding: Binding, name: string): void {
@@ -134,44 +113,60 @@ function replaceNative(binding: Binding, name: string): void {
       return result;
     }
     const request = args[index];
-    let wait: DiskWait | undefined;
-    const work = (): unknown => {
-      if (calls === undefined) return callReal(real.bind(self), name, args, index);
-      const called = callSimulated(calls, name, args.with(index, undefined));
-      wait = called.wait;
-      return called.result;
-    };
-    const call = (done: AnyFunction): void =>
-      callBackLater(host, (...outcome: unknown[]) => awaitDisk(host, wait, done, outcome), work);
-    if (!(request instanceof binding.FSReqCallback))
-      return new Promise((resolve, reject) => {
-        call((error, result) => (error instanceof Error ? reject(error) : resolve(result)));
-      });
-    call((...outcome) => request.oncomplete(...outcome));
-    return undefined;
+    // A refusal can name the caller's line only now.
+    if (calls !== undefined) findNative(host, name);
+    const work = (): Called =>
+      calls === undefined
+        ? { result: callReal(real.bind(self), name, args, index) }
+        : callSimulated(calls, name, args.with(index, undefined));
+    if (!(request instanceof binding.FSReqCallback)) return promiseCall(host, work);
+    return submitCall(host, work, (...outcome) => request.oncomplete(...outcome));
   });
 }
 
-function awaitDisk(host: Host, wait: DiskWait | undefined, done: AnyFunction, outcome: unknown[]): void {
-  if (wait === undefined || (wait.ms === 0 && wait.finish === undefined)) return void done(...outcome);
-  const complete = (): void => {
-    let final = outcome;
-    try {
-      wait.finish?.();
-    } catch (error) {
-      final = [error];
-    }
-    if (!host.hasEnded) done(...final);
-  };
-  completeLater(host, complete, wait.ms);
+function promiseCall(host: Host, work: () => Called): Promise<unknown> {
+  return new Promise((resolve, reject) => {
+    submitCall(host, work, (error, result) => (error instanceof Error ? reject(error) : resolve(result)));
+  });
 }
 
-function callSimulated(
-  calls: SystemCalls,
-  name: string,
-  given: unknown[],
-): { readonly result: unknown; readonly wait: DiskWait | undefined } {
-  const native = NATIVE_FUNCTIONS[name] ?? refuse(calls.host, `${name}() of node:fs`, 'it is not simulated');
+function submitCall(host: Host, work: () => Called, done: AnyFunction): void {
+  const threads = mounts.get(host)?.threads;
+  let called: Called = { result: undefined };
+  let failure: unknown;
+  const perform = (step: () => unknown): void => {
+    try {
+      step();
+    } catch (error) {
+      failure = error;
+    }
+  };
+  const takeEffect = (): void => perform(() => (called = work()));
+  const complete = (release?: () => void): void => {
+    const { result, wait } = called;
+    const finish = (): void => {
+      perform(() => wait?.finish?.());
+      release?.();
+      if (host.hasEnded) return;
+      if (failure !== undefined || result === undefined) done(failure ?? null);
+      else done(null, result);
+    };
+    if (wait === undefined || (wait.ms === 0 && wait.finish === undefined)) finish();
+    else completeLater(host, finish, wait.ms);
+  };
+  if (threads !== undefined) return threads.submit({ takeEffect, complete });
+  takeEffect();
+  // As in Node.js, an invalid argument throws.
+  if (failure instanceof TypeError || failure instanceof RangeError) throw failure;
+  completeLater(host, complete);
+}
+
+function findNative(host: Host, name: string): NativeFunction {
+  return NATIVE_FUNCTIONS[name] ?? refuse(host, `${name}() of node:fs`, 'it is not simulated');
+}
+
+function callSimulated(calls: SystemCalls, name: string, given: unknown[]): Called {
+  const native = findNative(calls.host, name);
   const args = given.map((value, index) =>
     index < native.paths && value instanceof Uint8Array ? asBytes(value).toString() : value,
   );

@@ -5,6 +5,7 @@ import { attempt } from '../../../base/attempt.ts';
 import type { Host } from '../../guard/host.ts';
 import { fillRandomly } from '../randomness.ts';
 import type { Disk, DiskWait, NameChange } from './disk.ts';
+import type { FileThreads } from './file-threads.ts';
 import {
   fail,
   Failure,
@@ -24,6 +25,7 @@ const { O_DSYNC } = constants;
 
 /** Far above all real descriptors, so that one that reaches the real kernel names no file. */
 const FIRST_DESCRIPTOR = 2 ** 24;
+const BYTES_MAX = { name: 255, path: 4095 };
 
 interface OpenFile {
   readonly inode: Inode;
@@ -40,6 +42,8 @@ export class SystemCalls {
   readonly watchers = new Set<(event: 'rename' | 'change', path: string) => void>();
   cwd: string;
   readonly disk: Disk | undefined;
+  /** Without them, asynchronous calls take effect at once. */
+  threads: FileThreads | undefined;
   readonly #files: NodeFiles;
   readonly #print: (text: string) => void;
   readonly #open = new Map<number, OpenFile>();
@@ -80,7 +84,7 @@ export class SystemCalls {
   }
 
   find(path: string, follows = true): Inode {
-    return this.#locate(path, follows).inode ?? fail('ENOENT');
+    return this.#locate(path, follows || path.endsWith('/')).inode ?? fail('ENOENT');
   }
 
   tryFind(path: string, follows = true): Inode | undefined {
@@ -99,11 +103,13 @@ export class SystemCalls {
   open(path: string, flags: number, mode = 0o666): number {
     const has = (flag: number): boolean => (flags & flag) !== 0;
     const place = this.#locate(path, !has(O_NOFOLLOW | O_EXCL));
+    if (has(O_CREAT) && path.endsWith('/')) fail('EISDIR');
     const creates = has(O_CREAT) && (has(O_EXCL) || place.inode === undefined);
     const inode = creates ? this.#create(place, S_IFREG, mode) : (place.inode ?? fail('ENOENT'));
     if (inode.type === S_IFLNK) fail('ELOOP');
     if (inode.type === S_IFDIR && has(O_WRONLY | O_RDWR)) fail('EISDIR');
     if (inode.type !== S_IFDIR && has(O_DIRECTORY)) fail('ENOTDIR');
+    while (this.#open.has(this.#nextDescriptor)) this.#nextDescriptor++;
     const fd = this.#nextDescriptor++;
     this.#open.set(fd, { inode, path: place.path, flags, position: 0 });
     if (has(O_TRUNC) && !creates) this.truncate(fd, 0);
@@ -112,6 +118,9 @@ export class SystemCalls {
 
   close(fd: number): void {
     if (!this.#open.delete(fd)) fail('EBADF');
+    // The lowest free number comes next, so a stale descriptor soon names another file.
+    if (this.disk?.isLenient === false && fd >= FIRST_DESCRIPTOR)
+      this.#nextDescriptor = Math.min(this.#nextDescriptor, fd);
   }
 
   /** Without a position, reads at that of the descriptor and advances it. So does `write`. */
@@ -135,10 +144,11 @@ export class SystemCalls {
     if (inode.target.startsWith('std')) this.#print(bytes.toString());
     if (inode.type === S_IFCHR || bytes.length === 0) return bytes.length;
     const start = (file.flags & O_APPEND) === 0 ? (position ?? file.position) : inode.size;
-    this.#change(file, start, bytes);
-    if (position === undefined) file.position = start + bytes.length;
+    const count = this.#findDisk(file.path)?.reserve(start, bytes.length) ?? bytes.length;
+    this.#change(file, start, bytes.subarray(0, count));
+    if (position === undefined) file.position = start + count;
     if ((file.flags & O_DSYNC) !== 0) this.sync(fd);
-    return bytes.length;
+    return count;
   }
 
   truncate(fd: number, size: number): void {
@@ -167,13 +177,13 @@ export class SystemCalls {
   }
 
   symlink(target: string, path: string): void {
-    this.#create(this.#locate(path, false), S_IFLNK, 0o777).target = target;
+    const inode = this.#create(this.#locateNewFile(path), S_IFLNK, 0);
+    Object.assign(inode, { target, mode: S_IFLNK | 0o777 });
   }
 
   link(from: string, to: string): void {
     const inode = this.find(from, false);
-    const place = this.#locate(to, false);
-    if (place.inode !== undefined) fail('EEXIST');
+    const place = this.#locateNewFile(to);
     if (inode.type === S_IFDIR) fail('EPERM');
     inode.links++;
     this.#put({ place, inode });
@@ -182,7 +192,10 @@ export class SystemCalls {
   remove(path: string, what: 'file' | 'directory' | 'tree'): void {
     const place = this.#locate(path, false);
     const inode = place.inode ?? fail('ENOENT');
+    if (inode.type === S_IFLNK && path.endsWith('/')) fail('ENOTDIR');
     if (what !== 'tree') assertRemovable(inode, what === 'directory');
+    else if (inode.type === S_IFDIR && this.disk?.isLenient === false)
+      for (const [name] of inode.list()) this.remove(`${place.path}/${name}`, 'tree');
     this.#put({ place, inode: undefined });
   }
 
@@ -190,6 +203,7 @@ export class SystemCalls {
     const from = this.#locate(fromPath, false);
     const to = this.#locate(toPath, false);
     const inode = from.inode ?? fail('ENOENT');
+    if (inode.type !== S_IFDIR && [fromPath, toPath].some((path) => path.endsWith('/'))) fail('ENOTDIR');
     if (inode === to.inode) return;
     if (to.path.startsWith(`${from.path}/`)) fail('EINVAL');
     if (from.path.startsWith(`${to.path}/`)) fail('ENOTEMPTY');
@@ -200,8 +214,16 @@ export class SystemCalls {
 
   #locate(path: string, follows: boolean): Place {
     if (path === '') fail('ENOENT');
+    if (Buffer.byteLength(path) > BYTES_MAX.path) fail('ENAMETOOLONG');
     const place = this.#files.locate(isAbsolute(path) ? path : `${this.cwd}/${path}`, follows);
+    if (Buffer.byteLength(place.name) > BYTES_MAX.name) fail('ENAMETOOLONG');
     return path.endsWith('/') && place.inode?.type === S_IFREG ? fail('ENOTDIR') : place;
+  }
+
+  #locateNewFile(path: string): Place {
+    const place = this.#locate(path, false);
+    if (place.inode !== undefined) fail('EEXIST');
+    return path.endsWith('/') ? fail('ENOENT') : place;
   }
 
   #create(place: Place, type: number, mode: number): Inode {

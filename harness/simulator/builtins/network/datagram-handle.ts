@@ -4,7 +4,7 @@ import { isIPv6 } from 'node:net';
 import { constants } from 'node:os';
 import { LOOPBACK } from '../../../cluster/ports.ts';
 import { describeCaller, refuse } from '../replace.ts';
-import type { DatagramSocket } from './datagram-socket.ts';
+import { type DatagramSocket, RECORD_BYTES } from './datagram-socket.ts';
 import { UNDECLARED } from './dns.ts';
 import { type Endpoint, isBroadcast, isMulticast } from './endpoint.ts';
 import type { NetworkHost } from './handle.ts';
@@ -15,18 +15,18 @@ export interface RealHandle {
   close(): void;
 }
 
-const { EACCES, EADDRINUSE, EADDRNOTAVAIL, EBADF, EINVAL, EMSGSIZE } = constants.errno;
+const { EACCES, EADDRINUSE, EADDRNOTAVAIL, EBADF, ECONNREFUSED, EINVAL, EMSGSIZE } = constants.errno;
 const PAYLOAD_BYTES_MAX = { udp4: 65_507, udp6: 65_527 };
-/** The default of Linux, which also counts its own records of each datagram against it. */
+/** The default of Linux. */
 const BUFFER_BYTES = 212_992;
-const RECORD_BYTES = 768;
+const BUFFER_BYTES_MIN = { receive: 2304, send: 4608 };
 const TTL_MAX = 255;
 
 export class DatagramHandle implements DatagramSocket {
   readonly lookup: unknown;
   readonly isShared: boolean;
   readonly groups = new Set<string>();
-  onmessage: ((length: number, handle: RealHandle, bytes: Buffer, from: object) => void) | undefined;
+  onmessage: ((length: number, handle: RealHandle, bytes?: Buffer, from?: object) => void) | undefined;
   readonly #host: NetworkHost;
   readonly #real: RealHandle;
   readonly #type: 'udp4' | 'udp6';
@@ -50,8 +50,8 @@ export class DatagramHandle implements DatagramSocket {
     this.isShared = isShared;
   }
 
-  get isFull(): boolean {
-    return this.#queuedBytes > this.#bufferBytes.receive;
+  get roomBytes(): number {
+    return this.#bufferBytes.receive - this.#queuedBytes;
   }
 
   accepts({ node, port }: Endpoint): boolean {
@@ -65,6 +65,12 @@ export class DatagramHandle implements DatagramSocket {
       // Node.js finds the socket by the handle that it has made.
       if (this.#local !== undefined) this.onmessage?.(bytes.length, this.#real, bytes, this.#describe(from));
     });
+  }
+
+  /** Linux tells only a connected socket. */
+  refused(by: Endpoint): void {
+    if (this.#peer === undefined || !this.accepts(by)) return;
+    this.#host.perform('io', this.#context, () => this.#local && this.onmessage?.(-ECONNREFUSED, this.#real));
   }
 
   bind(address: string, wanted: unknown): number {
@@ -138,7 +144,7 @@ export class DatagramHandle implements DatagramSocket {
   /** Size 0 only reads. Linux doubles what it is asked for. */
   bufferSize(size: number, isForReceiving: boolean): number {
     const which = isForReceiving ? 'receive' : 'send';
-    if (size > 0) this.#bufferBytes[which] = 2 * size;
+    if (size > 0) this.#bufferBytes[which] = Math.max(2 * size, BUFFER_BYTES_MIN[which]);
     return this.#bufferBytes[which];
   }
 

@@ -1,14 +1,20 @@
 /** The contract between simulated UDP (application/udp.ts) and Node's sockets. */
 import type { Endpoint } from './endpoint.ts';
 
+/** Linux counts its own record of each datagram against the receive buffer. */
+export const RECORD_BYTES = 768;
+
 /** A bound socket, as the network sees it. */
 export interface DatagramSocket {
   readonly isShared: boolean;
   /** The multicast addresses that it has joined. */
   readonly groups: ReadonlySet<string>;
-  readonly isFull: boolean;
+  /** What the receive buffer can take. Below 0, it is full. */
+  readonly roomBytes: number;
   accepts(from: Endpoint): boolean;
   receive(bytes: Buffer, from: Endpoint): void;
+  /** ICMP says that a datagram found no socket there. */
+  refused(by: Endpoint): void;
 }
 
 export interface DatagramNetwork {

@@ -37,7 +37,7 @@ function lookUp(host: Host, [asked, options]: unknown[]): LookupAddress | Lookup
   return (options as LookupOptions | null | undefined)?.all === true ? [found] : found;
 }
 
-function findAddress(host: Host, name: string): string | undefined {
+export function findAddress(host: Host, name: string): string | undefined {
   if (isIP(name) !== 0) return name;
   if (isLoopback(name)) return LOOPBACK;
   return hasNetwork(host) ? host.tcp.lookUp(name) : undefined;

@@ -4,25 +4,30 @@
  */
 import { AsyncResource } from 'node:async_hooks';
 import { channel } from 'node:diagnostics_channel';
-import net, { type Server, type Socket } from 'node:net';
+import net, { type BlockList, type Server, type Socket, type TcpSocketConnectOpts } from 'node:net';
 import tls from 'node:tls';
 import type { Host } from '../../guard/host.ts';
 import type { SocketEnd } from './stream-end.ts';
 import { refuse, replace } from '../replace.ts';
-import { UNDECLARED } from './dns.ts';
-import { Handle, type NetworkHost, SocketHandle, createSystemError, hasNetwork } from './handle.ts';
+import { UNDECLARED, findAddress } from './dns.ts';
+import { Handle, type NetworkHost, createSystemError, hasNetwork } from './handle.ts';
 import { prepareHttpServer } from './http.ts';
+import { SocketHandle } from './socket-handle.ts';
 
 export const NO_TLS = 'TLS is not simulated';
 const NO_PIPES = 'only TCP ports are simulated';
 
-type ConnectArguments = [{ host?: string; port?: unknown; path?: string }, (() => void) | null];
+type ConnectArguments = [
+  Partial<TcpSocketConnectOpts> & { path?: string; blockList?: BlockList },
+  (() => void) | null,
+];
 type Chunk = { readonly chunk: string | Uint8Array; readonly encoding: BufferEncoding };
 
 type InnerSocket = Socket & { _handle: unknown; _undestroy(): void; _reset(): void; _onTimeout(): void };
 type InnerServer = Server & {
   _handle: unknown;
   _connections: number;
+  blockList?: BlockList;
   allowHalfOpen: boolean;
   pauseOnConnect: boolean;
   highWaterMark: number;
@@ -51,7 +56,7 @@ export function replaceNet(): void {
     Object.assign(socket as Socket, { _pendingData: null, _pendingEncoding: '' });
     idleTimers.get(socket as Socket)?.refresh();
     handle.write(
-      joinChunks((isList === true ? chunk : [{ chunk, encoding }]) as Chunk[]),
+      ((isList === true ? chunk : [{ chunk, encoding }]) as Chunk[]).map(toBytes),
       done as () => void,
     );
     return undefined;
@@ -81,19 +86,32 @@ function connect(host: Host, args: unknown[], socket: InnerSocket): Socket {
   assertNetwork(host, call);
   if (host.hasEnded) return socket;
   if (options.path) refuse(host, call, NO_PIPES);
-  const end = host.tcp.connect(host.id, port, name) ?? refuse(host, call, UNDECLARED);
   clientSockets.publish({ socket });
   if (connected !== null) socket.once('connect', connected);
   // A socket may be used again, and then has a `write` of its own that fails.
   Reflect.deleteProperty(socket, 'write');
   socket._undestroy();
-  const handle = new SocketHandle(host, end);
-  handle.dialled = name;
-  handle.attach(
-    Object.assign(socket, { _handle: handle, _peername: null, _sockname: null, connecting: true }),
-  );
-  idleTimers.get(socket)?.refresh();
-  socket.emit('connectionAttempt', end.peer.local.address, port, 4);
+  Object.assign(socket, { _peername: null, _sockname: null, connecting: true });
+  const { lookup, blockList, family } = options;
+  const dial = (to: string): void => {
+    const address = findAddress(host, to) ?? to;
+    if (blockList?.check(address) === true) {
+      const error = new Error(`IP(${address}) is blocked by net.BlockList`);
+      return void socket.destroy(Object.assign(error, { code: 'ERR_IP_BLOCKED' }));
+    }
+    const end = host.tcp.connect(host.id, port, to) ?? refuse(host, call, UNDECLARED);
+    const handle = new SocketHandle(host, end);
+    handle.dialled = to;
+    handle.attach(Object.assign(socket, { _handle: handle }));
+    idleTimers.get(socket)?.refresh();
+    socket.emit('connectionAttempt', end.peer.local.address, port, 4);
+  };
+  if (!lookup || net.isIP(name) !== 0 || host.tcp.isLenient) dial(name);
+  else
+    lookup(name, { family, all: !family && options.autoSelectFamily !== false }, (error, found) => {
+      if (error) socket.destroy(error);
+      else if (socket.connecting) dial(typeof found === 'string' ? found : found[0].address);
+    });
   return socket;
 }
 
@@ -122,7 +140,21 @@ function listen(host: Host, [address, wanted]: unknown[], server: InnerServer): 
 }
 
 function accept(server: InnerServer, handle: SocketHandle): void {
-  if (!server.listening || server._connections >= server.maxConnections) {
+  const local = { address: '', port: 0, family: '' };
+  const remote = { ...local };
+  handle.getsockname(local);
+  handle.getpeername(remote);
+  const isFull = server._connections >= server.maxConnections;
+  if (isFull)
+    server.emit('drop', {
+      localAddress: local.address,
+      localPort: local.port,
+      localFamily: local.family,
+      remoteAddress: remote.address,
+      remotePort: remote.port,
+      remoteFamily: remote.family,
+    });
+  if (!server.listening || isFull || server.blockList?.check(remote.address) === true) {
     handle.close();
     return;
   }
@@ -138,11 +170,8 @@ function accept(server: InnerServer, handle: SocketHandle): void {
   server.emit('connection', socket);
 }
 
-/** Always a copy, because a driver may reuse its buffer. */
-function joinChunks(chunks: readonly Chunk[]): Buffer {
-  return Buffer.concat(
-    chunks.map(({ chunk, encoding }) => (typeof chunk === 'string' ? Buffer.from(chunk, encoding) : chunk)),
-  );
+function toBytes({ chunk, encoding }: Chunk): Uint8Array {
+  return typeof chunk === 'string' ? Buffer.from(chunk, encoding) : chunk;
 }
 
 function setIdleTimeout(host: Host, socket: InnerSocket, ms: number, listener?: () => void): Socket {

@@ -13,16 +13,26 @@ export interface StreamEnd {
   close(): void;
 }
 
+export interface KeepAliveOptions {
+  readonly idleMs: number;
+  readonly intervalMs: number;
+  /** The number of probes without a response that end the connection. */
+  readonly count: number;
+}
+
 /** An end with what Node's sockets need besides: addresses and back-pressure. */
 export interface SocketEnd extends StreamEnd {
   readonly local: Endpoint;
   readonly peer: { readonly local: Endpoint };
   /** Whether the dial fails because a fault hides the peer's name. */
   readonly isUnreachable: boolean;
-  /** Set by the owner, if it wants TCP keep-alive. */
-  keepAliveMs: number | undefined;
+  /** Whether the `reset` that it has received stands for a peer that stayed silent. */
+  readonly hasTimedOut: boolean;
+  /** How much the send buffer can take. */
+  readonly roomBytes: number;
   /** Whether the sender should wait until `drained` is called. */
   readonly isFull: boolean;
   drained: (() => void) | undefined;
   setReading(isReading: boolean): void;
+  setKeepAlive(options: KeepAliveOptions | undefined): void;
 }

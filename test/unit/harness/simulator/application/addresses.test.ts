@@ -56,7 +56,7 @@ describe('the addresses of simulated nodes', () => {
       await time.sleep(1000);
       tcp.vanish('a');
       a.kill();
-      await time.sleep(10_000);
+      await time.sleep(20_000);
     }
     const sources = {
       a: 'net.createServer().listen(80)',
@@ -64,6 +64,6 @@ describe('the addresses of simulated nodes', () => {
       c: wait(''),
     };
     const { b, c } = await runNodes(sources, { drive });
-    assert.deepEqual([b.output, c], ['ECONNRESET\n', { output: '', ending: 'it still runs' }]);
+    assert.deepEqual([b.output, c], ['ETIMEDOUT\n', { output: '', ending: 'it still runs' }]);
   });
 });

@@ -10,7 +10,7 @@ describe('simulated TCP', () => {
 
   async function connect(settings = {}, host = 'b') {
     await simulation?.end();
-    simulation = new Simulation({ seed: '1', nodes: ['a', 'b'], settings });
+    simulation = new Simulation({ seed: '1', nodes: ['a', 'b'], settings: { rules: 'linux', ...settings } });
     ({ links } = simulation);
     got = { a: [], b: [] };
     const port = simulation.tcp.declare('b');
@@ -129,6 +129,7 @@ describe('simulated TCP', () => {
     simulation.tcp.vanish('b');
     far.send(Buffer.from('z'));
     far.close();
+    simulation.tcp.boot('b');
     await pass(60_000);
     assert.deepEqual(got.a, ['y']);
     near.send(Buffer.from('x'));

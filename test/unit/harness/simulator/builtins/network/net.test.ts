@@ -48,6 +48,35 @@ const SCRIPTS = {
     const chunks = await peer.toArray();
     log(chunks.length > 1, Buffer.concat(chunks).equals(sent));
     server.close();`,
+  'lose the bytes that a destroyed socket has not sent, and read a buffer only when it is sent': `
+    for (const then of [(socket) => socket.destroy(), (socket, bytes) => bytes.fill(2)]) {
+      const server = net.createServer();
+      const socket = net.connect(await listen(server), '127.0.0.1');
+      const [[peer]] = await Promise.all([once(server, 'connection'), once(socket, 'connect')]);
+      const bytes = Buffer.alloc(32 << 20, 1);
+      then(socket.end(bytes), bytes);
+      const got = Buffer.concat(await peer.toArray());
+      log(got.length === bytes.length, got.at(0), got.at(-1));
+      server.close();
+    }`,
+  'drop and block connections, and use the lookup of the program': `
+    const blockList = new net.BlockList();
+    blockList.addAddress('127.0.0.1');
+    const greet = (s) => s.write('hello');
+    const blocking = await listen(net.createServer({ blockList }, greet).unref());
+    log(await net.connect(blocking, '127.0.0.1').toArray());
+    const server = Object.assign(net.createServer(greet).unref(), { maxConnections: 1 });
+    const port = await listen(server.on('drop', (about) => log(Object.keys(about))));
+    log((await once(net.connect({ port, host: '127.0.0.1', blockList }), 'error'))[0].code);
+    const lookup = (name, _, done) => done(null, [{ address: '127.0.0.1', family: 4 }]);
+    const first = net.connect({ port, host: 'own.invalid', lookup });
+    log(String(await once(first, 'data')), await net.connect(port, '127.0.0.1').toArray());
+    first.end();`,
+  'tell a connected UDP socket of a closed port': `
+    const [gone, socket] = [0, 1].map(() => dgram.createSocket('udp4').bind(0, '127.0.0.1'));
+    await once(socket, 'listening');
+    socket.connect(gone.address().port, '127.0.0.1', () => gone.close(() => socket.send('x')));
+    socket.on('error', ({ syscall, code }) => (log(syscall, code), socket.close()));`,
   'time out an idle socket, and close a server only after its connections': `
     const server = net.createServer(() => {
       server.close(() => log('server closed'));

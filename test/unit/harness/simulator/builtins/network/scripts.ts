@@ -9,7 +9,7 @@ import { SimInstance } from '../../../../../../harness/simulator/application/ins
 import { Simulation } from '../../../../../../harness/simulator/application/simulation.ts';
 
 const PRELUDE = [
-  ...['dgram', 'dns', 'http', 'http2', 'https', 'net', 'os', 'tls'].map(
+  ...['dgram', 'dns', 'fs', 'http', 'http2', 'https', 'net', 'os', 'tls'].map(
     (name) => `import ${name} from 'node:${name}';`,
   ),
   "import { once } from 'node:events';",
@@ -19,8 +19,14 @@ const PRELUDE = [
 ].join(' ');
 
 export async function runForReal(source) {
-  return (await promisify(execFile)(process.execPath, ['--input-type=module', '-e', PRELUDE + source]))
-    .stdout;
+  const DATA = mkdtempSync(join(tmpdir(), 'splitbrain-script-'));
+  const options = { env: { ...process.env, DATA }, maxBuffer: Infinity };
+  try {
+    const args = ['--input-type=module', '-e', PRELUDE + source];
+    return (await promisify(execFile)(process.execPath, args, options)).stdout;
+  } finally {
+    rmSync(DATA, { recursive: true });
+  }
 }
 
 export async function runSimulated(source) {
@@ -32,7 +38,7 @@ export async function runSimulated(source) {
 export async function runNodes(sources, { settings = {}, drive } = {}) {
   const cwd = mkdtempSync(join(tmpdir(), 'splitbrain-script-'));
   const nodes = Object.keys(sources);
-  const simulation = new Simulation({ seed: '1', nodes, settings });
+  const simulation = new Simulation({ seed: '1', nodes, settings: { rules: 'linux', ...settings } });
   const down = new Bell();
   const results = Object.fromEntries(nodes.map((id) => [id, { output: '', ending: 'it still runs' }]));
   const instances = {};
@@ -43,7 +49,13 @@ export async function runNodes(sources, { settings = {}, drive } = {}) {
     instances[id] = new SimInstance({
       id,
       simulation,
-      program: { argv: [], execArgv: [], env: {}, cwd, main: (modules) => modules.runMain(file, []) },
+      program: {
+        argv: [],
+        execArgv: [],
+        env: { DATA: '/data' },
+        cwd,
+        main: (modules) => modules.runMain(file, []),
+      },
       data: '/data',
       dieAt: () => undefined,
       wall: () => simulation.world.wall(),
@@ -56,7 +68,7 @@ export async function runNodes(sources, { settings = {}, drive } = {}) {
   }
   try {
     for (const id of nodes) instances[id].start();
-    await simulation.enter(() => drive?.(simulation, instances) ?? simulation.time.sleep(60_000, down));
+    await simulation.enter(() => drive?.(simulation, instances) ?? simulation.time.sleep(3_600_000, down));
     return { ...structuredClone(results), refusal: simulation.world.refusal?.message };
   } finally {
     for (const id of nodes) instances[id].close();

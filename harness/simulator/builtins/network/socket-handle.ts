@@ -1,0 +1,253 @@
+/**
+ * Stands in for the libuv handle of a `net.Socket`. So Node's own code still ends, destroys and counts sockets, and
+ * drivers meet its real events and errors.
+ */
+import { AsyncResource } from 'node:async_hooks';
+import { type Socket, isIP } from 'node:net';
+import { readSymbol } from '../internals.ts';
+import { completeLater } from '../timers.ts';
+import { isLoopback } from './endpoint.ts';
+import { Handle, type NetworkHost, createLookupError, createSystemError } from './handle.ts';
+import { releaseParser } from './http.ts';
+import type { KeepAliveOptions, Segment, SocketEnd } from './stream-end.ts';
+import { UserBuffer } from './user-buffer.ts';
+
+/** What `shutdown` returns if it has finished at once. */
+const FINISHED = 1;
+/** The defaults of Linux, which libuv leaves alone if the program gives no delay. */
+const KEEP_ALIVE: KeepAliveOptions = { idleMs: 7_200_000, intervalMs: 75_000, count: 9 };
+const RECEIVE_BUFFER_BYTES = 131_072;
+const READ_BYTES = 65_536;
+
+export class SocketHandle extends Handle {
+  reading = false;
+  bytesRead = 0;
+  bytesWritten = 0;
+  /** The host name or address that the program has given to `connect`. */
+  dialled = '';
+  readonly #end: SocketEnd;
+  #context = new AsyncResource('Simulated');
+  /** The receive buffer: what has arrived while the host was paused, or the socket was not reading. */
+  readonly #inbox: Segment[] = [];
+  #unreadBytes = 0;
+  #fin: 'received' | 'read' | undefined;
+  /** Why the connection is broken. A socket that is not reading learns it only when it writes. */
+  #failure: 'ECONNRESET' | 'EPIPE' | 'ETIMEDOUT' | undefined;
+  #socket: Socket | undefined;
+  #userBuffer: UserBuffer | undefined;
+  /** The number of reads that wait for `readStart`. */
+  #heldReads = 0;
+  /** The program's own buffers that the send buffer has not taken. They die with the handle. */
+  #unsent: Uint8Array[] = [];
+  /** Ends the write that waits for the peer to read. */
+  #written: ((error?: Error) => void) | undefined;
+
+  constructor(host: NetworkHost, end: SocketEnd) {
+    super(host, end.local, () => {
+      // The kernel resets a connection that is closed with unread bytes.
+      if (this.#inbox.some((segment) => typeof segment !== 'string')) end.send('reset');
+      end.close();
+      if (host.hasEnded) releaseParser(this.#socket);
+    });
+    this.#end = end;
+    end.receive = (segment) => {
+      this.#inbox.push(segment);
+      if (!host.tcp.isLenient) this.#noteArrival(segment);
+      host.perform('io', this.#context, this.#read);
+    };
+  }
+
+  attach(socket: Socket): void {
+    this.#socket = socket;
+    this.#userBuffer = UserBuffer.find(socket);
+    if (readSymbol(socket, 'kSetKeepAlive') !== true) return;
+    const given = ['InitialDelay', 'Interval', 'Count'].map((name) =>
+      readSymbol(socket, `kSetKeepAlive${name}`),
+    );
+    this.setKeepAlive(true, ...(given as number[]));
+  }
+
+  /** The interval and the count have the defaults of libuv. */
+  setKeepAlive(isOn: boolean, seconds = 0, intervalSeconds = 1, count = 10): number {
+    const isValid = Math.min(seconds, intervalSeconds, count) > 0;
+    const options = { idleMs: 1000 * seconds, intervalMs: 1000 * intervalSeconds, count };
+    this.#end.setKeepAlive(isOn ? (isValid ? options : KEEP_ALIVE) : undefined);
+    return 0;
+  }
+
+  getAsyncId(): number {
+    return this.#context.asyncId();
+  }
+
+  getProviderType(): number {
+    return 0;
+  }
+
+  /** An HTTP agent hands the socket to another request, whose asynchronous context it then has. */
+  asyncReset(): void {
+    this.#context = new AsyncResource('Simulated');
+  }
+
+  getpeername(into: object): number {
+    return this.getsockname(into, this.#end.peer.local);
+  }
+
+  readStart(): number {
+    if (this.host.tcp.isLenient) this.#end.setReading(true);
+    for (; this.#heldReads > 0; this.#heldReads--) this.#readSoon();
+    return 0;
+  }
+
+  readStop(): number {
+    this.reading = false;
+    if (this.host.tcp.isLenient) this.#end.setReading(false);
+    return 0;
+  }
+
+  write(chunks: Uint8Array[], done: (error?: Error) => void): void {
+    if (this.host.hasEnded) return;
+    for (const { length } of chunks) this.bytesWritten += length;
+    this.#unsent = chunks;
+    this.#written = done;
+    this.#flush();
+  }
+
+  shutdown(request: { callback(): void }): number {
+    if (this.host.tcp.isLenient) {
+      this.#end.send('end');
+      return FINISHED;
+    }
+    const finish = (): void => {
+      this.#end.send('end');
+      request.callback();
+    };
+    completeLater(this.host, finish, 0);
+    return 0;
+  }
+
+  reset(closed: () => void): number {
+    if (!this.host.hasEnded) this.#end.send('reset');
+    this.close(closed);
+    return 0;
+  }
+
+  override close(closed?: () => void): void {
+    super.close(() => {
+      if (this.#written !== undefined) this.#finishWrite(createSystemError('write', 'ECANCELED'));
+      closed?.();
+    });
+    // The socket may connect again, with another handle.
+    this.#socket = undefined;
+  }
+
+  #flush(): void {
+    const end = this.#end;
+    if (this.#failure !== undefined) return this.#finishWrite(createSystemError('write', this.#failure));
+    if (this.#unsent.length > 0) {
+      if (this.#socket === undefined) return;
+      if (end.roomBytes > 0) {
+        const bytes = takeBytes(this.#unsent, end.roomBytes);
+        end.send(bytes);
+        this.host.sent?.(end.peer.local.node, bytes);
+      }
+    }
+    if (this.#unsent.length === 0 && !end.isFull) return this.#finishWrite();
+    end.drained = () => {
+      end.drained = undefined;
+      this.#context.runInAsyncScope(() => this.host.after(0, () => this.#flush(), 'io'));
+    };
+  }
+
+  #noteArrival(segment: Segment): void {
+    if (typeof segment !== 'string') this.#countUnread(segment.length);
+    else if (segment === 'end') this.#fin = 'received';
+    else if (segment === 'reset')
+      this.#failure ??= this.#end.hasTimedOut ? 'ETIMEDOUT' : this.#fin ? 'EPIPE' : 'ECONNRESET';
+  }
+
+  #countUnread(change: number): void {
+    const hadRoom = this.#unreadBytes < RECEIVE_BUFFER_BYTES;
+    this.#unreadBytes += change;
+    const hasRoom = this.#unreadBytes < RECEIVE_BUFFER_BYTES;
+    if (hasRoom !== hadRoom) this.#end.setReading(hasRoom);
+  }
+
+  /** One read takes all bytes that have waited, whichever writes they came from. */
+  #takeSegment(): Segment | undefined {
+    const inbox = this.#inbox;
+    let count = 0;
+    let length = 0;
+    for (const segment of this.host.tcp.isLenient ? [] : inbox) {
+      if (typeof segment === 'string' || length >= READ_BYTES) break;
+      count++;
+      length += segment.length;
+    }
+    return count > 1 ? Buffer.concat(inbox.splice(0, count) as Buffer[]) : inbox.shift();
+  }
+
+  #finishWrite(error?: Error): void {
+    const written = this.#written;
+    this.#written = undefined;
+    written?.(error);
+  }
+
+  #createConnectError(): Error {
+    const { isUnreachable, hasTimedOut, peer } = this.#end;
+    const { address, port } = peer.local;
+    if (isUnreachable && isIP(this.dialled) === 0 && !isLoopback(this.dialled))
+      return createLookupError(this.dialled);
+    const error = createSystemError(
+      'connect',
+      isUnreachable ? 'EHOSTUNREACH' : hasTimedOut ? 'ETIMEDOUT' : 'ECONNREFUSED',
+      ` ${address}:${port}`,
+    );
+    return Object.assign(error, { address, port });
+  }
+
+  #readSoon(): void {
+    this.#context.runInAsyncScope(() => this.host.after(0, this.#read, 'io'));
+  }
+
+  readonly #read = (): void => {
+    const socket = this.#socket;
+    const isStopped = !this.reading && (this.#userBuffer !== undefined || !this.host.tcp.isLenient);
+    if ((isStopped || this.#fin === 'read') && socket?.connecting === false) {
+      this.#heldReads++;
+      if (this.#failure !== undefined) this.#flush();
+      return;
+    }
+    const segment = this.#takeSegment();
+    if (socket === undefined || segment === undefined || socket.destroyed) return;
+    (socket as unknown as { _unrefTimer(): void })._unrefTimer();
+    if (typeof segment !== 'string') {
+      const bytes = segment.subarray(0, this.#userBuffer?.size ?? READ_BYTES);
+      if (bytes.length < segment.length) {
+        this.#inbox.unshift(segment.subarray(bytes.length));
+        this.#readSoon();
+      }
+      this.bytesRead += bytes.length;
+      if (!this.host.tcp.isLenient) this.#countUnread(-bytes.length);
+      if (!(this.#userBuffer ?? socket).push(bytes)) this.readStop();
+    } else if (segment === 'open') {
+      Object.assign(socket, { connecting: false });
+      socket.emit('connect');
+      socket.emit('ready');
+      if (!socket.isPaused()) socket.read(0);
+    } else if (segment === 'end') {
+      this.#fin &&= 'read';
+      socket.push(null);
+      socket.read(0);
+    } else if (socket.connecting) socket.destroy(this.#createConnectError());
+    else socket.destroy(createSystemError('read', this.#failure ?? 'ECONNRESET'));
+  };
+}
+
+/** Removes up to this many bytes from the front of the chunks. They are a copy, as a driver may reuse its buffer. */
+function takeBytes(chunks: Uint8Array[], most: number): Buffer {
+  let count = 0;
+  let length = 0;
+  while (count < chunks.length && length < most) length += chunks[count++].length;
+  const taken = chunks.splice(0, count);
+  if (length > most) chunks.unshift(taken[count - 1].subarray(most - length));
+  return Buffer.concat(taken, Math.min(length, most));
+}
