@@ -261,6 +261,8 @@ export interface Cluster extends Partial<Parts> {
   readonly hasBadNetwork?: boolean;
   /** Notes for the run's reports, one sentence each. */
   readonly notes?: readonly string[];
+  /** The runtime's abilities that have turned out not to reach this system, each with the reason and the remedy. */
+  readonly lacks?: Runtime['lacks'] | undefined;
   /** Present if sockets and timers are simulated only for work that is passed to this function. */
   readonly enter?: (<T>(work: () => Promise<T>) => Promise<T>) | undefined;
   /** Present if `start` has loaded a copy of the target, which this run must use. */

@@ -6,7 +6,7 @@
 import { type Json, isJsonObject } from '../base/json.ts';
 import type { NodeId } from '../node/program.ts';
 import type { Random } from '../base/random.ts';
-import type { Abilities, Ability, Way } from './cluster.ts';
+import type { Abilities, Ability, Cluster, Way } from './cluster.ts';
 import type { FaultLedger } from './ledger.ts';
 
 export type { FaultLedger };
@@ -103,6 +103,20 @@ export function requiredAbilities(
 ): readonly Ability[] {
   if (isList(needs)) return needs;
   return needs[splitKind(kind).kind] ?? explicit?.needs ?? [];
+}
+
+/** Why this kind does not reach the system, if so. */
+export function findLack(
+  family: Pick<FaultFamily, 'needs' | 'explicit'>,
+  kind: string,
+  lacks: Cluster['lacks'],
+): string | undefined {
+  return (
+    lacks &&
+    requiredAbilities(family, kind)
+      .map((ability) => lacks[ability])
+      .find(Boolean)
+  );
 }
 
 /** How a runtime provides a kind of fault: emulated if any needed ability is, undefined if one is missing. */

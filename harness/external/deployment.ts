@@ -47,7 +47,10 @@ export interface Site {
 export interface Deployment
   extends
     Partial<Parts>,
-    Pick<Cluster, 'runtime' | 'notes' | 'state' | 'kill' | 'pause' | 'resume' | 'collect' | 'stop'> {
+    Pick<
+      Cluster,
+      'runtime' | 'notes' | 'lacks' | 'state' | 'kill' | 'pause' | 'resume' | 'collect' | 'stop'
+    > {
   /** Services that have addresses but are not nodes, so that no fault strikes them. */
   readonly bystanders?: readonly NodeId[];
   /** The nodes or bystanders that clients talk to. Default: all nodes. */

@@ -61,6 +61,8 @@ export interface Outcome {
   readonly shown?: Shown;
   /** Remarks that change no verdict, if any. */
   readonly notes?: readonly string[];
+  /** The abilities that have turned out not to reach the system, if any. */
+  readonly lacks?: SimulatedRun['lacks'];
   /** The claims that a valid run has tested. */
   readonly tested?: readonly string[];
   /** The assertions that the nodes have reached, if any. */
@@ -296,6 +298,7 @@ export function outcomeOf(
     ...(notPassed.length > 0 && { notPassed }),
     ...(isUnknown && defined({ unknown: outcome.unknown ?? whyUnknown(judgement) })),
     ...(isUnknown && judgement.problems.length > 0 && { harnessFailed: true }),
+    ...defined({ lacks: run.lacks }),
     counts: countOutcomes(run.history),
     simulatedMs: run.simulatedNs / NANOS_PER_MS,
     checksum: run.checksum,

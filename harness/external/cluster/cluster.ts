@@ -132,6 +132,10 @@ export class OutsideCluster implements Cluster {
     return this.#deployment.tracer !== undefined;
   }
 
+  get lacks(): Cluster['lacks'] {
+    return this.#deployment.lacks;
+  }
+
   get notes(): readonly string[] {
     const parts = [this.#deployment, this.#watch, this.#probes, this.#workers];
     return parts.flatMap((part) => part?.notes ?? []).concat(this.#unawaitedNote ?? []);

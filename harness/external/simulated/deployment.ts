@@ -29,6 +29,7 @@ import { SimulatedTracer } from './narration/tracer.ts';
 import { type ProgramHooks, SimulatedNode } from './node.ts';
 import { createInstanceProgram, findDirectories } from './program.ts';
 import { SimulatedServer } from './servers/server.ts';
+import { SqliteUse } from './sqlite-use.ts';
 import type { TargetCopy } from './target-copy.ts';
 
 interface SimulatedOptions {
@@ -55,6 +56,7 @@ export class SimulatedDeployment extends NodeGroup<SimulatedNode> implements Dep
   readonly #site: Site;
   readonly #addresses: SimulatedAddresses;
   readonly #proxies = new Map<NodeId, StatementProxy>();
+  readonly #sqlite = new SqliteUse();
   /** Set when a server has died or hung in its turn. */
   #failure: Error | undefined;
 
@@ -76,6 +78,10 @@ export class SimulatedDeployment extends NodeGroup<SimulatedNode> implements Dep
     this.#addresses = new SimulatedAddresses(roles, simulation.tcp);
     for (const { nodes, spec } of roles)
       for (const id of nodes) if (spec.protocol !== undefined) this.#addProxy(id, spec.protocol);
+  }
+
+  get lacks(): Deployment['lacks'] {
+    return this.#sqlite.lacks;
   }
 
   async start(): Promise<void> {
@@ -221,9 +227,15 @@ export class SimulatedDeployment extends NodeGroup<SimulatedNode> implements Dep
   }
 
   #createInstance(hooks: ProgramHooks, role: PlacedRole<Role>): SimInstance {
-    const { data } = findDirectories(role.spec);
+    const directories = findDirectories(role.spec);
     const program = this.#createProgram(hooks.id, role, FIRST_STAGE);
-    return new SimInstance({ ...hooks, simulation: this.simulation, program, data });
+    return new SimInstance({
+      ...hooks,
+      simulation: this.simulation,
+      program,
+      data: directories.data,
+      opensDatabase: (host, use) => this.#sqlite.add(host, use, directories),
+    });
   }
 
   #createProgram(id: NodeId, role: PlacedRole<Role>, stage: Stage): InstanceProgram {

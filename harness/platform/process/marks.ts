@@ -138,7 +138,7 @@ function removeUnfinished(directory: string): void {
   }
 }
 
-function ownNamespace(): string | undefined {
+export function ownNamespace(): string | undefined {
   return existsSync(NAMESPACE) ? readlinkSync(NAMESPACE) : undefined;
 }
 

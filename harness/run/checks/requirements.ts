@@ -10,9 +10,17 @@
  * Requirements are plain strings, because plans and journals store them.
  */
 import assert from 'node:assert/strict';
+import { UsageError } from '../../base/errors.ts';
 import { capitalized } from '../../base/words.ts';
-import type { Runtime } from '../../cluster/cluster.ts';
-import { type FaultPlan, NO_LEADER, plannedAim } from '../../cluster/fault.ts';
+import type { Cluster, Runtime } from '../../cluster/cluster.ts';
+import {
+  type FaultFamily,
+  type FaultPlan,
+  NO_LEADER,
+  findLack,
+  plannedAim,
+  supportedKinds,
+} from '../../cluster/fault.ts';
 import { SERVICES, type ServiceUse, backgroundEntries } from '../../history/external/background.ts';
 import type { History } from '../../history/operation.ts';
 import { PROGRESS } from '../../history/progress.ts';
@@ -109,6 +117,25 @@ export function requiredFaults(nemesis: string | undefined): Requirement[] {
     const [family, kinds] = part.split(':', 2) as [string, string?];
     return kinds?.split('+').map((kind) => `fault ${family}:${kind}`) ?? `fault ${family}`;
   });
+}
+
+/** Throws a UsageError if a required fault has turned out not to reach the system. More runs would not meet it. */
+export function assertWithinReach(
+  requirements: readonly Requirement[],
+  lacks: Cluster['lacks'],
+  families: readonly FaultFamily[],
+  { abilities }: Pick<Runtime, 'abilities'>,
+): void {
+  if (lacks === undefined) return;
+  for (const fault of requirements.filter(isFault)) {
+    const [name, kind] = fault.slice(`${ANY_FAULT} `.length).split(':', 2) as [string, string?];
+    const family = families.find((one) => one.name === name);
+    if (family === undefined) continue;
+    const kinds = kind === undefined ? supportedKinds(family, abilities) : [kind];
+    const reasons = kinds.map((one) => findLack(family, one, lacks));
+    if (reasons.length > 0 && !reasons.includes(undefined))
+      throw new UsageError(`The ${fault} cannot be tested: ${reasons[0]}.`);
+  }
 }
 
 /** The requirements for the parts of a target: its invariants on data, and an application's operations and services. */

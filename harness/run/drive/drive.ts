@@ -28,6 +28,7 @@ import type { NodeId } from '../../node/program.ts';
 import { BackgroundWork } from '../application/background.ts';
 import { Instances } from '../application/instances.ts';
 import { describeViolation } from '../checks/online-checks.ts';
+import { assertWithinReach } from '../checks/requirements.ts';
 import { type Clients, createClients, createWork } from './clients.ts';
 import { CutWatch } from './cut.ts';
 import { EarlyStopper } from './early-stop.ts';
@@ -151,6 +152,7 @@ class Drive {
       ledger: this.#ledger,
       time: this.#time,
       abilities: runtime.abilities,
+      lacks: () => cluster.lacks,
       probesAside: plan.probesAside,
       // A simulated history must stay as it was released.
       isLone: () => !this.#isSimulated && this.#ledger.members().length === 1,
@@ -184,7 +186,9 @@ class Drive {
   }
 
   async run(): Promise<DriveOutcome> {
-    const { signal, follower, note } = this.#request;
+    const { signal, follower, note, plan, nemesis, runtime } = this.#request;
+    const families = nemesis.map(({ family }) => family);
+    assertWithinReach(plan.requires ?? [], this.#cluster.lacks, families, runtime);
     note?.({ startedMs: this.#startedMs });
     const keyPrefix = this.#cluster.system?.keyPrefix ?? '';
     const stopEarly = (): void => {
@@ -246,14 +250,19 @@ class Drive {
     if (this.#request.signal.aborted)
       this.#addProblem('Interrupted', 'The run was stopped before its time limit.');
     for (const failure of this.#nemesis.failures) this.#addProblem('A fault operation failed', failure);
+    this.#nemesis.maskLacking();
+    const { lacks } = this.#cluster;
+    const leftOut = [...new Set(Object.values(lacks ?? {}))].map(
+      (why) => `Some faults are left out, because ${why}.`,
+    );
     return {
       startedMs: this.#startedMs,
       faults: [...this.#nemesis.records],
       happened: this.#nemesis.happened,
       problems: [...this.#problems],
-      notes: [...clientWarnings, ...(this.#cluster.notes ?? [])],
+      notes: [...clientWarnings, ...(this.#cluster.notes ?? []), ...leftOut],
       keyPrefix: this.#cluster.system?.keyPrefix ?? '',
-      ...defined({ watched: this.#watched, stopped: this.#stopper.violation }),
+      ...defined({ lacks, watched: this.#watched, stopped: this.#stopper.violation }),
     };
   }
 

@@ -67,6 +67,7 @@ export interface DriveOutcome {
   readonly happened: readonly GivenFault[];
   readonly problems: readonly Problem[];
   readonly notes: readonly string[];
+  readonly lacks?: Cluster['lacks'];
   readonly keyPrefix: string;
   /** Present if a violation ended it early. */
   readonly stopped?: EarlyStop;

@@ -8,11 +8,12 @@
  */
 import assert from 'node:assert/strict';
 import { defined, type Json } from '../../base/json.ts';
-import type { Abilities, Ability } from '../../cluster/cluster.ts';
+import type { Abilities, Ability, Cluster } from '../../cluster/cluster.ts';
 import {
   needsPeers,
   plannedAim,
   findInjectionMethod,
+  findLack,
   requiredAbilities,
   type Confirmation,
   type Fault,
@@ -66,6 +67,8 @@ export interface NemesisOptions {
   readonly time: Time;
   /** What the runtime can do, and how. */
   readonly abilities: Abilities;
+  /** What the cluster has found that it cannot do. Such faults are skipped. */
+  readonly lacks?: () => Cluster['lacks'];
   /** Whether the nemesis goes on with other families while a probe confirms a fault; default: it waits. */
   readonly probesAside?: boolean | undefined;
   /** Whether to skip the faults that need a second node. */
@@ -173,6 +176,20 @@ export class Nemesis {
     }
   }
 
+  /** Call at the end. Masks the faults that began before the cluster found that they do not reach the system. */
+  maskLacking(): void {
+    for (const record of this.#records) {
+      const evidence = findLack(
+        this.#families.get(record.family) ?? { needs: [] },
+        record.kind,
+        this.#options.lacks?.(),
+      );
+      if (evidence === undefined) continue;
+      Object.assign(record, { confirmed: false, masked: true, evidence });
+      this.#notifyChanged(record);
+    }
+  }
+
   async #start(id: number): Promise<NemesisOutcome> {
     const scheduled = this.#schedule.get(id);
     const family = this.#families.get(scheduled?.plan.family ?? '');
@@ -180,6 +197,8 @@ export class Nemesis {
     const { ledger, time, probesAside } = this.#options;
     if (this.#options.isLone?.() === true && needsPeers(family, scheduled.plan.kind))
       return skip('this fault needs at least two nodes');
+    const lack = findLack(family, scheduled.plan.kind, this.#options.lacks?.());
+    if (lack !== undefined) return skip(lack);
     const fault = await family.aim(scheduled.plan, ledger);
     if (typeof fault === 'string') return skip(fault);
     const objection = this.#restarts(scheduled.plan)

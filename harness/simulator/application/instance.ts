@@ -1,14 +1,21 @@
 /** One node that runs an ordinary program, across restarts. Each start has its own host, process and modules. */
+import { relative } from 'node:path';
 import { UsageError } from '../../base/errors.ts';
 import type { NodeState } from '../../cluster/cluster.ts';
 import type { NodeId } from '../../node/program.ts';
 import { NodeFiles } from '../builtins/files/node-files.ts';
 import { ModuleRegistry } from '../builtins/modules/registry.ts';
 import { type ProcessPlan, SimProcess } from '../builtins/process.ts';
+import {
+  type DatabaseUse,
+  SUFFIXES,
+  WorkingCopies,
+  workingCopies,
+} from '../builtins/sqlite/working-copies.ts';
 import { type Cause, EventLoop } from '../event-loop.ts';
 import { type Subject, subjectOf } from '../event-queue.ts';
 import { type Culprit, runFor } from '../guard/blame.ts';
-import { runOnHost } from '../guard/host.ts';
+import { type Host, runOnHost } from '../guard/host.ts';
 import { Pace } from '../guard/pace.ts';
 import type { MomentRandom } from '../moment-random.ts';
 import { drawMs } from '../options.ts';
@@ -41,6 +48,8 @@ export interface InstanceOptions {
   readonly exited: (ending: string) => void;
   /** Called at a crash point, in the middle of the program's event. It must kill the instance. */
   readonly dieAt: (moment: string, byPowerFailure: boolean) => void;
+  /** Called before SQLite opens a file, in the program's event. It may throw a refusal. */
+  readonly opensDatabase?: (host: Host, use: DatabaseUse) => void;
 }
 
 export class SimInstance implements Culprit {
@@ -110,6 +119,7 @@ export class SimInstance implements Culprit {
       write: (text) => host.hasEnded || this.#write(text),
       exit: (ending) => host.hasEnded || this.#exit(ending),
     });
+    workingCopies.set(host, new WorkingCopies(host, this.files, (use) => this.#noteDatabase(host, use)));
     this.#current = { host, own };
     this.#pace = new Pace();
     const main = (): void =>
@@ -161,6 +171,15 @@ export class SimInstance implements Culprit {
 
   refuse(error: UsageError): void {
     this.#options.simulation.world.refuse(error);
+  }
+
+  #noteDatabase(host: Host, use: DatabaseUse): void {
+    const { data, opensDatabase } = this.#options;
+    opensDatabase?.(host, use);
+    if (!this.disk.holds(use.path)) return;
+    // A power failure that is already armed must not undo older writes to the file beneath SQLite's.
+    this.disk.flush();
+    for (const suffix of SUFFIXES) this.crashPoints.excludeFile(relative(data, use.path) + suffix);
   }
 
   #take(what: Cause | 'start', run: () => void): void {

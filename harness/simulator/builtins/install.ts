@@ -15,6 +15,8 @@ import { replaceProcess } from './process.ts';
 import { replaceRandomizedCryptography, replaceRandomness } from './randomness.ts';
 import { forbidToPrograms, refuseToAll, refuseToApplications } from './refusals.ts';
 import { isUndone, recordReplacements, type Replacement } from './replace.ts';
+import { replaceBetterSqlite } from './sqlite/better-sqlite3.ts';
+import { replaceNodeSqlite } from './sqlite/node-sqlite.ts';
 import { replaceStorage } from './storage.ts';
 import { replaceThreadPool } from './thread-pool.ts';
 import { replaceTimers } from './timers.ts';
@@ -90,6 +92,8 @@ function replaceRest(): void {
   replaceFiles();
   replaceProcess();
   refuseToApplications();
+  replaceNodeSqlite();
+  replaceBetterSqlite();
 }
 
 /** A test's mock may have put back Node's own function. The next run would then read the real clock, unnoticed. */

@@ -72,7 +72,6 @@ const REFUSED_TO_APPLICATIONS: Readonly<Record<string, Calls>> = {
   'threads are not simulated': THREADS,
   'child processes are not simulated': PROCESSES,
   'it would use real files and real time': {
-    sqlite: 'Database DatabaseSync',
     wasi: 'WASI',
     v8: 'writeHeapSnapshot startCpuProfile startHeapProfile',
     report: 'writeReport',

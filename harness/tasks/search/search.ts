@@ -13,7 +13,7 @@ import { areEnoughJudged } from '../../explore/unjudged.ts';
 import type { Validity } from '../../history/checker.ts';
 import { awaitedChecker, explainLeftOut } from '../../plan/search.ts';
 import { NoteTally } from '../../run/checks/notes.ts';
-import { Checklist, describeMissing } from '../../run/checks/requirements.ts';
+import { Checklist, assertWithinReach, describeMissing } from '../../run/checks/requirements.ts';
 import type { Watch } from '../common/cluster-steps.ts';
 import { writeCoverage } from '../common/coverage-files.ts';
 import { withEvaluator } from '../common/runs.ts';
@@ -61,6 +61,8 @@ async function searchAndJudge(context: SearchContext): Promise<SearchResult> {
   const notes = new NoteTally();
   const triage = flags.keepGoing === true ? createTriage(context) : undefined;
   const exploration = await search(context, triage, (scenario, outcome, ms) => {
+    if (outcome.failure === undefined)
+      assertWithinReach(context.requirements, outcome.lacks, testbed.families, context.runtime);
     tally.see(outcome);
     pairs.add(scenario.workload, outcome);
     checklist.add(outcome.shown, scenario.seed);

@@ -44,7 +44,6 @@ export class Inode {
   readonly number: number;
   mode: number;
   links = 1;
-  size = 0;
   readonly times: { access: number; modify: number; change: number; readonly birth: number };
   /** Where a symbolic link points, or the name of a device. */
   target = '';
@@ -52,6 +51,11 @@ export class Inode {
   source: string | undefined;
   /** The names of a directory that were looked up. Undefined hides a real file. */
   readonly entries = new Map<string, Inode | undefined>();
+  /** Present while SQLite has a working copy of the file (../sqlite). It brings the inode up to date. */
+  refresh: (() => void) | undefined;
+  /** Whether the inode only keeps the place of a file that SQLite may create. */
+  isAbsent = false;
+  #size = 0;
   #buffer: Buffer | undefined;
 
   constructor(number: number, mode: number, ms = REAL_FILES_MS) {
@@ -64,16 +68,35 @@ export class Inode {
     return this.mode & S_IFMT;
   }
 
+  get size(): number {
+    this.refresh?.();
+    return this.#size;
+  }
+
+  set size(size: number) {
+    this.#size = size;
+  }
+
   get bytes(): Buffer {
-    return this.#load().subarray(0, this.size);
+    this.refresh?.();
+    return this.#load().subarray(0, this.#size);
+  }
+
+  /** Makes these bytes the content. If they differ from it, the file counts as changed at this time. */
+  adopt(bytes: Buffer, ms: number): void {
+    if (bytes.equals(this.#load().subarray(0, this.#size))) return;
+    this.#buffer = bytes;
+    this.#size = bytes.length;
+    this.source = undefined;
+    this.times.modify = this.times.change = ms;
   }
 
   resize(size: number): void {
     const buffer = size === 0 ? Buffer.alloc(0) : this.#load();
     // Doubling keeps appending cheap.
     this.#buffer = size > buffer.length ? Buffer.concat([buffer], Math.max(size, 2 * buffer.length)) : buffer;
-    if (size > this.size) this.#buffer.fill(0, this.size, size);
-    this.size = size;
+    if (size > this.#size) this.#buffer.fill(0, this.#size, size);
+    this.#size = size;
     this.source = undefined;
   }
 
@@ -84,7 +107,9 @@ export class Inode {
         name,
         runOnHost(undefined, () => mirror(join(source, name))),
       );
-    return entries.get(name);
+    const inode = entries.get(name);
+    inode?.refresh?.();
+    return inode?.isAbsent === true ? undefined : inode;
   }
 
   /** The entries of a directory, by name. */
@@ -183,7 +208,7 @@ export class NodeFiles {
   /** Copies the files that the node has written into a real directory, each under its absolute path. */
   copyTo(directory: string): void {
     const copy = (inode: Inode | undefined, path: string): void => {
-      for (const [name, child] of inode?.entries ?? []) copy(child, join(path, name));
+      for (const name of inode?.entries.keys() ?? []) copy(inode?.child(name), join(path, name));
       if (inode?.type !== S_IFREG || inode.source !== undefined) return;
       fs.mkdirSync(dirname(path), { recursive: true });
       fs.writeFileSync(path, inode.bytes);

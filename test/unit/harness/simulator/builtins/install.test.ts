@@ -242,7 +242,7 @@ describe('simulator: refusals to an application', () => {
     'child_process.spawnSync()': () => spawnSync('true'),
     'child_process.spawn()': () => promisify(execFile)('true'),
     'new worker_threads.Worker()': () => new Worker('', { eval: true }),
-    'new sqlite.DatabaseSync()': () => new (process.getBuiltinModule('node:sqlite').DatabaseSync)(':memory:'),
+    'v8.writeHeapSnapshot()': () => process.getBuiltinModule('node:v8').writeHeapSnapshot('/dev/null'),
     'crypto.generateKeyPairSync()': () => crypto.generateKeyPairSync('ed25519'),
     'crypto.sign()': () => crypto.sign('sha256', Buffer.from('a'), privateKey),
   };

@@ -103,12 +103,13 @@ describe('simulator: newer versions of Node.js', () => {
       );
   }
 
-  since(26)("should refuse SQLite's new name to an application", () =>
-    assert.rejects(
-      inApplication("new (process.getBuiltinModule('node:sqlite').Database)(':memory:')"),
-      /calls new sqlite\.Database\(\), but/,
-    ),
-  );
+  since(26)('should simulate SQLite under its new name', async () => {
+    const database = "new (process.getBuiltinModule('node:sqlite').Database)(':memory:')";
+    assert.equal(
+      await inApplication(`${database}.prepare('SELECT unixepoch() AS s').get().s`),
+      EPOCH_MS / 1000,
+    );
+  });
 
   since(26)('should refuse the file of an archive to a node program', () =>
     assert.rejects(

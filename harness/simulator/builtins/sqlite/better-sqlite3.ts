@@ -1,0 +1,178 @@
+/**
+ * Puts the native add-on of better-sqlite3 on the simulator. The package's JavaScript runs on each host like any other.
+ * The add-on is loaded only once, because Node.js never unloads one, and each copy would keep its host in memory.
+ */
+import { basename, join } from 'node:path';
+import { tryParseJson, tryReadFile } from '../../../base/attempt.ts';
+import { getOrInsert } from '../../../base/collections.ts';
+import { isJsonObject } from '../../../base/json.ts';
+import { currentHost, type Host, runOnHost } from '../../guard/host.ts';
+import { type AnyFunction, replaceForApplications as replace } from '../replace.ts';
+import { Connection } from './connection.ts';
+import type { Evaluate } from './functions.ts';
+
+/** The add-on's code for "integers are bigints". */
+const SAFE_INTEGERS = 1;
+
+interface Statement {
+  readonly busy: boolean;
+  iterate: AnyFunction;
+  get(args: readonly unknown[]): unknown;
+  pluck(): Statement;
+  safeIntegers(): Statement;
+}
+
+interface Database {
+  prepare(sql: unknown, ...rest: unknown[]): Statement;
+  exec(sql: unknown): unknown;
+  backup(...args: [owner: unknown, attached: unknown, file: string, ...unknown[]]): { close(): unknown };
+  function(...args: unknown[]): unknown;
+  loadExtension(): unknown;
+  close(): unknown;
+}
+
+type ErrorClass = new (...args: unknown[]) => object;
+/** Version 13 has added two descriptors at the end. */
+type Opening = [
+  file: string,
+  given: string,
+  isInMemory: boolean,
+  isReadOnly: boolean,
+  mustExist: boolean,
+  busyTimeoutMs: number,
+  logger: unknown,
+  buffer: unknown,
+  ...descriptors: unknown[],
+];
+
+interface Addon {
+  readonly Database: new (...args: Opening) => Database;
+  readonly Statement: { readonly prototype: Statement };
+  readonly initialize?: AnyFunction;
+  /** The name of `initialize` before version 13. */
+  readonly setErrorConstructor?: AnyFunction;
+}
+
+/** By the add-on's file. Each creates the exports for a host. */
+const addons = new Map<string, (host: Host) => object>();
+/** For each statement, the latest iterators of its connection. An unfinished one keeps that from closing. */
+const iterators = new WeakMap<Statement, Map<Statement, Iterator<unknown>>>();
+
+/** Call after refusals.ts has refused all add-ons. */
+export function replaceBetterSqlite(): void {
+  replace(process, 'dlopen', (host, args, self, real) => {
+    const [module, file] = args as [{ exports: unknown }, string];
+    if (!addons.has(file) && !runOnHost(undefined, () => isBetterSqlite(file))) return real.apply(self, args);
+    module.exports = getOrInsert(addons, file, () => runOnHost(undefined, () => load(file)))(host);
+    return undefined;
+  });
+}
+
+/** A prebuilt add-on is named after its platform. */
+function isBetterSqlite(file: string): boolean {
+  const manifest = tryParseJson(tryReadFile(join(file, '../../package.json')));
+  return (
+    basename(file) === 'better_sqlite3.node' ||
+    (isJsonObject(manifest) && manifest['name'] === 'better-sqlite3')
+  );
+}
+
+function load(file: string): (host: Host) => object {
+  const module = { exports: {} as Addon };
+  process.dlopen(module, file);
+  const addon = module.exports;
+  const evaluate = createEvaluator(addon);
+  const errorClasses = new WeakMap<object, ErrorClass>();
+  function OwnError(...args: unknown[]): object {
+    return Reflect.construct(errorClasses.get(currentHost() ?? {}) ?? Error, args) as object;
+  }
+  replace(addon.Statement.prototype, 'iterate', (_, args, self, real) => {
+    const iterator = real.apply(self, args) as Iterator<unknown>;
+    const latest = iterators.get(self as Statement)?.set(self as Statement, iterator);
+    for (const statement of latest?.keys() ?? []) if (!statement.busy) latest?.delete(statement);
+    return iterator;
+  });
+  const initializer = addon.initialize === undefined ? 'setErrorConstructor' : 'initialize';
+  return (host) => ({
+    ...addon,
+    Database: function Database(...args: Opening) {
+      return openDatabase(host, addon, evaluate, args);
+    },
+    [initializer](SqliteError: ErrorClass, ...factories: unknown[]) {
+      errorClasses.set(host, SqliteError);
+      addon[initializer]?.(OwnError, ...factories);
+    },
+  });
+}
+
+function openDatabase(host: Host, addon: Addon, evaluate: Evaluate, args: Opening): Database {
+  const [file, given, isInMemory, isReadOnly, mustExist, busyTimeoutMs, logger, buffer, ...descriptors] =
+    args;
+  // The add-on reads SQLITE_USE_URI only once, so a node cannot choose whether it has URIs.
+  const connection = new Connection(host, { hasUris: false, isReadOnly, busyTimeoutMs });
+  if (typeof descriptors[0] === 'number')
+    connection.refuse('better-sqlite3 with a file descriptor', 'only paths are simulated');
+  const location = connection.locate(file);
+  const latest = new Map<Statement, Iterator<unknown>>();
+  const real = addon.Database.prototype as Database;
+  const { database } = connection.open(location, () => {
+    const opened = new addon.Database(
+      location.real,
+      given,
+      isInMemory,
+      isReadOnly,
+      mustExist,
+      0,
+      logger,
+      buffer,
+      ...descriptors,
+    );
+    return {
+      database: opened,
+      evaluate,
+      define: ({ name, run, varargs = false, deterministic = false }) =>
+        opened.function(run, name, varargs ? -1 : run.length, SAFE_INTEGERS, deterministic, false),
+      close() {
+        for (const iterator of latest.values()) iterator.return?.();
+        opened.close();
+      },
+    };
+  });
+  const own: Omit<Database, 'function' | 'close'> = {
+    prepare(sql, ...rest) {
+      const statement = real.prepare.call(database, connection.rewrite(sql), ...rest);
+      iterators.set(statement, latest);
+      return statement;
+    },
+    exec: (sql) => real.exec.call(database, connection.rewrite(sql)),
+    backup(owner, attached, name, ...rest) {
+      const destination = connection.locate(name, false);
+      const release = connection.hold(destination);
+      return releaseAfterClose(
+        real.backup.call(database, owner, attached, destination.real, ...rest),
+        release,
+      );
+    },
+    loadExtension: () => connection.refuseExtension(),
+  };
+  return releaseAfterClose(Object.assign(database, own), () => connection.release());
+}
+
+function releaseAfterClose<T extends { close(): unknown }>(resource: T, release: () => void): T {
+  const close = resource.close.bind(resource);
+  resource.close = () => {
+    close();
+    release();
+  };
+  return resource;
+}
+
+function createEvaluator(addon: Addon): Evaluate {
+  const statements = new Map<string, Statement>();
+  let plain: Database | undefined;
+  return (expression, args) =>
+    getOrInsert(statements, expression, () => {
+      plain ??= new addon.Database(':memory:', ':memory:', true, false, false, 0, null, null, null, null);
+      return plain.prepare(`SELECT ${expression}`, {}, false, false).pluck().safeIntegers();
+    }).get(args);
+}

@@ -1,0 +1,148 @@
+/** Puts `node:sqlite` on the simulator. A program gets Node's own objects, each with a connection.ts beside it. */
+import type { DatabaseSync, StatementSync } from 'node:sqlite';
+import { getOrInsert } from '../../../base/collections.ts';
+import { type Host, perHost, runOnHost } from '../../guard/host.ts';
+import { loadBuiltin } from '../internals.ts';
+import { type AnyFunction, replaceForApplications as replace, type Simulated } from '../replace.ts';
+import { completeLater } from '../timers.ts';
+import { Connection } from './connection.ts';
+import { type Evaluate, toText } from './functions.ts';
+import { workingCopies } from './working-copies.ts';
+
+/** How often a backup looks whether the transactions have ended. */
+const BACKUP_RETRY_MS = 1;
+
+interface Known {
+  readonly database: DatabaseSync;
+  readonly connection: Connection;
+  readonly open: () => void;
+}
+
+type Method = (known: Known, args: unknown[], real: (...args: unknown[]) => unknown) => unknown;
+
+const known = new WeakMap<object, Known>();
+const getOpenDatabases = perHost(() => new Set<DatabaseSync>());
+
+const rewriting: Method = ({ connection }, [sql, ...rest], real) => real(connection.rewrite(sql), ...rest);
+
+const closing: Method = ({ database, connection }, _, real) => {
+  real();
+  if (!database.isOpen) connection.release();
+};
+
+const METHODS: Readonly<Record<string | symbol, Method>> = {
+  open: ({ database, open }, _, real) => (database.isOpen ? real() : open()),
+  close: closing,
+  [Symbol.dispose]: closing,
+  exec: rewriting,
+  prepare: rewriting,
+  location: ({ connection }, args, real) => connection.toSimulated(real(...args)),
+  loadExtension: ({ connection }) => connection.refuseExtension(),
+  createTagStore: ({ connection }, args, real) => rewriteTemplates(connection, real(...args) as object),
+};
+
+export function replaceNodeSqlite(): void {
+  const sqlite: { DatabaseSync?: typeof DatabaseSync } = loadBuiltin('sqlite');
+  const Real = sqlite.DatabaseSync;
+  if (Real === undefined) return;
+  const construct = createConstructor(Real);
+  for (const name of ['Database', 'DatabaseSync']) replace(sqlite, name, construct);
+  for (const name of Reflect.ownKeys(METHODS))
+    replace(Real.prototype, name, (_, args, self, real) => {
+      const found = known.get(self as object);
+      return found === undefined ? real.apply(self, args) : METHODS[name](found, args, real.bind(self));
+    });
+  replace(sqlite, 'backup', (host, [source, path, ...rest], _, real) => {
+    const found = known.get(source as object);
+    const name = readPath(path);
+    // Node.js words the error.
+    if (found === undefined || name === undefined) return real(source, undefined);
+    return backUp(host, found, name, Object(rest[0]) as object, real);
+  });
+}
+
+/** Undefined if Node.js would not accept it. */
+function readPath(given: unknown): string | undefined {
+  if (typeof given === 'string' || given instanceof Uint8Array) return toText(given);
+  const { href } = Object(given) as { href?: unknown };
+  return typeof href === 'string' && href.startsWith('file:') ? href : undefined;
+}
+
+function createConstructor(Real: typeof DatabaseSync): Simulated {
+  // A subclass may have methods of the same names.
+  const { open, close, function: define } = Real.prototype as unknown as Record<string, AnyFunction>;
+  const evaluate = createEvaluator(Real);
+  return (host, [path, ...rest], _, real) => {
+    const name = readPath(path);
+    // Node.js checks the arguments, on a database without a file.
+    const trial = real(name === undefined ? undefined : ':memory:', ...rest) as DatabaseSync;
+    const opensNow = trial.isOpen;
+    if (opensNow) close.call(trial);
+    const options = Object(rest[0]) as { readOnly?: boolean; timeout?: number };
+    const { readOnly: isReadOnly = false, timeout: busyTimeoutMs = 0 } = options;
+    const connection = new Connection(host, { hasUris: true, isReadOnly, busyTimeoutMs });
+    const location = connection.locate(name ?? '');
+    const database = real(location.real, { ...options, open: false, timeout: 0 }) as DatabaseSync;
+    const openSimulated = (): void =>
+      void connection.open(location, () => {
+        open.call(database);
+        const databases = getOpenDatabases(host).add(database);
+        for (const other of databases) if (!other.isOpen) databases.delete(other);
+        return {
+          evaluate,
+          define: ({ name: sqlName, run, ...flags }) =>
+            define.call(database, sqlName, { ...flags, useBigIntArguments: true }, run),
+          close: () => close.call(database),
+        };
+      });
+    known.set(database, { database, connection, open: openSimulated });
+    if (opensNow) openSimulated();
+    return database;
+  };
+}
+
+function createEvaluator(Real: typeof DatabaseSync): Evaluate {
+  const statements = new Map<string, StatementSync>();
+  let plain: DatabaseSync | undefined;
+  return (expression, args) => {
+    const statement = getOrInsert(statements, expression, () =>
+      runOnHost(undefined, () => (plain ??= new Real(':memory:')).prepare(`SELECT ${expression} AS value`)),
+    );
+    statement.setReadBigInts(true);
+    return statement.get(...(args as never[]))?.['value'];
+  };
+}
+
+/** A tag store prepares its statements in native code, from a template. A NUL stands for each value here. */
+function rewriteTemplates(connection: Connection, store: object): object {
+  for (const name of ['get', 'all', 'iterate', 'run'])
+    replace(store, name, (_, [texts, ...values], self, real) => {
+      if (!Array.isArray(texts)) return real.call(self, texts, ...values);
+      const sql = connection.rewrite(texts.join('\0'));
+      return real.call(self, String(sql).split('\0'), ...values);
+    });
+  return store;
+}
+
+/** The real backup runs in another thread while time stands still, so it must never have to wait for a lock. */
+async function backUp(
+  host: Host,
+  { database, connection }: Known,
+  name: string,
+  options: { progress?: AnyFunction },
+  real: AnyFunction,
+): Promise<unknown> {
+  const location = connection.locate(name, false);
+  const reports: unknown[] = [];
+  do await new Promise<void>((resolve) => void completeLater(host, resolve, BACKUP_RETRY_MS));
+  while ([...getOpenDatabases(host)].some((one) => one.isOpen && one.isTransaction));
+  if (location.use !== undefined && workingCopies.get(host)?.isOpen(location.use.path) === true)
+    connection.refuse('sqlite.backup()', 'a backup into an open database is not simulated');
+  const release = connection.hold(location);
+  const own = { ...options, progress: (report: unknown) => reports.push(report) };
+  const pages = await host
+    .awaitReal(() => real(database, location.real, own) as Promise<unknown>)
+    .finally(release);
+  for (const report of reports) options.progress?.(report);
+  return pages;
+}

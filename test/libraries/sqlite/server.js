@@ -1,0 +1,39 @@
+/** A set in SQLite, with one commit for all requests of 50 ms. With BUG=early, it responds before that commit. */
+import { createServer } from 'node:http';
+
+const { DRIVER, FILE, PORT, BUG, OPENS_MS } = process.env;
+const driver = await import(DRIVER);
+const waiting = [];
+let db;
+
+function open() {
+  db = new (driver.DatabaseSync ?? driver.default)(FILE);
+  db.exec(`
+    PRAGMA journal_mode = WAL;
+    CREATE TABLE IF NOT EXISTS item (
+      value, id DEFAULT (hex(randomblob(4)) || random()), at DEFAULT (datetime('subsec'))
+    )`);
+}
+
+function commit() {
+  db.exec('COMMIT');
+  for (const respond of waiting.splice(0)) respond();
+}
+
+if (OPENS_MS === '0') open();
+else setTimeout(open, Number(OPENS_MS));
+
+createServer((request, response) => {
+  if (db === undefined) return void response.writeHead(503).end();
+  const value = request.url.slice(1);
+  if (!(db.isTransaction ?? db.inTransaction)) {
+    db.exec('BEGIN');
+    setTimeout(commit, 50);
+  }
+  const rows = value === ''
+    ? db.prepare('SELECT * FROM item ORDER BY random()').all()
+    : db.prepare('INSERT INTO item (value) VALUES (?) RETURNING *').all(Number(value));
+  const respond = () => response.end(JSON.stringify(rows));
+  if (BUG === 'early') respond();
+  else waiting.push(respond);
+}).listen(PORT, '127.0.0.1');
