@@ -45,7 +45,7 @@ export async function awaitMigration(job: NodeId, options: JobOptions): Promise<
   if (seesAll && (await application?.listCallers())?.length === 0)
     throw fail(
       'did not connect to any service in `uses`, so it may have changed another database; make it take the ' +
-        "address from the application's `env`",
+        "address from the application's `env`, or migrate an SQLite file when the application starts",
     );
   await application?.forgetCallers();
 }

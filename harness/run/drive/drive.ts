@@ -8,6 +8,7 @@
 import { messageOf, UsageError } from '../../base/errors.ts';
 import { isJsonObject, defined, type Json, type JsonObject } from '../../base/json.ts';
 import { Bell, NANOS_PER_MS, type Time, fromNow } from '../../base/time.ts';
+import { capitalized } from '../../base/words.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
 import type { FaultLedger } from '../../cluster/fault.ts';
 import { createLedger } from '../../cluster/ledger.ts';
@@ -252,9 +253,7 @@ class Drive {
     for (const failure of this.#nemesis.failures) this.#addProblem('A fault operation failed', failure);
     this.#nemesis.maskLacking();
     const { lacks } = this.#cluster;
-    const leftOut = [...new Set(Object.values(lacks ?? {}))].map(
-      (why) => `Some faults are left out, because ${why}.`,
-    );
+    const leftOut = [...new Set(Object.values(lacks ?? {}))].map((why) => `${capitalized(why)}.`);
     return {
       startedMs: this.#startedMs,
       faults: [...this.#nemesis.records],

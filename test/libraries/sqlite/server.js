@@ -1,4 +1,4 @@
-/** A set in SQLite, with one commit for all requests of 50 ms. With BUG=early, it responds before that commit. */
+/** Registers in SQLite, with one commit for all requests of 50 ms. With BUG=early, it responds before that commit. */
 import { createServer } from 'node:http';
 
 const { DRIVER, FILE, PORT, BUG, OPENS_MS } = process.env;
@@ -11,7 +11,7 @@ function open() {
   db.exec(`
     PRAGMA journal_mode = WAL;
     CREATE TABLE IF NOT EXISTS item (
-      value, id DEFAULT (hex(randomblob(4)) || random()), at DEFAULT (datetime('subsec'))
+      key, value, id DEFAULT (hex(randomblob(4)) || random()), at DEFAULT (datetime('subsec'))
     )`);
 }
 
@@ -25,15 +25,17 @@ else setTimeout(open, Number(OPENS_MS));
 
 createServer((request, response) => {
   if (db === undefined) return void response.writeHead(503).end();
-  const value = request.url.slice(1);
+  const [, key, value] = request.url.split('/');
   if (!(db.isTransaction ?? db.inTransaction)) {
     db.exec('BEGIN');
     setTimeout(commit, 50);
   }
-  const rows = value === ''
-    ? db.prepare('SELECT * FROM item ORDER BY random()').all()
-    : db.prepare('INSERT INTO item (value) VALUES (?) RETURNING *').all(Number(value));
-  const respond = () => response.end(JSON.stringify(rows));
+  const rows =
+    value === undefined
+      ? db.prepare('SELECT * FROM item WHERE key = ? ORDER BY rowid DESC LIMIT 1').all(key)
+      : db.prepare('INSERT INTO item (key, value) VALUES (?, ?) RETURNING *').all(key, Number(value));
+  const body = JSON.stringify({ ...rows[0], nodeMs: Date.now() });
+  const respond = () => response.end(body);
   if (BUG === 'early') respond();
   else waiting.push(respond);
 }).listen(PORT, '127.0.0.1');

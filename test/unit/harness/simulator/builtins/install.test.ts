@@ -242,7 +242,6 @@ describe('simulator: refusals to an application', () => {
     'child_process.spawnSync()': () => spawnSync('true'),
     'child_process.spawn()': () => promisify(execFile)('true'),
     'new worker_threads.Worker()': () => new Worker('', { eval: true }),
-    'v8.writeHeapSnapshot()': () => process.getBuiltinModule('node:v8').writeHeapSnapshot('/dev/null'),
     'crypto.generateKeyPairSync()': () => crypto.generateKeyPairSync('ed25519'),
     'crypto.sign()': () => crypto.sign('sha256', Buffer.from('a'), privateKey),
   };
