@@ -258,6 +258,11 @@ export function replaceProcess(): void {
   redirect(os, 'tmpdir', ({ env }) => env['TMPDIR'] ?? '/tmp');
   // Packages ask for a report to tell glibc from musl. It would look up the names of all real sockets.
   Object.assign(process.report, { excludeNetwork: true });
+  // A report takes longer than a short run, and better-sqlite3 asks for one at each start.
+  let report: string | undefined;
+  replace(process.report, 'getReport', (_, args, self, real): unknown =>
+    args.length > 0 ? real.apply(self, args) : JSON.parse((report ??= JSON.stringify(real.call(self)))),
+  );
   // Node.js opens these streams when they are first used, which would count as a host's real work.
   for (const name of ['stdout', 'stderr']) Reflect.get(process, name);
 }
