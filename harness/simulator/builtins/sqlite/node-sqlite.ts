@@ -3,14 +3,17 @@ import type { DatabaseSync, StatementSync } from 'node:sqlite';
 import { getOrInsert } from '../../../base/collections.ts';
 import { type Host, perHost, runOnHost } from '../../guard/host.ts';
 import { loadBuiltin } from '../internals.ts';
-import { type AnyFunction, replaceForApplications as replace, type Simulated } from '../replace.ts';
-import { completeLater } from '../timers.ts';
+import {
+  type AnyFunction,
+  describeCaller,
+  refuse,
+  replaceForApplications as replace,
+  type Simulated,
+} from '../replace.ts';
+import { settleLater } from '../timers.ts';
 import { Connection } from './connection.ts';
 import { type Evaluate, toText } from './functions.ts';
 import { workingCopies } from './working-copies.ts';
-
-/** How often a backup looks whether the transactions have ended. */
-const BACKUP_RETRY_MS = 1;
 
 interface Known {
   readonly database: DatabaseSync;
@@ -134,10 +137,15 @@ async function backUp(
 ): Promise<unknown> {
   const location = connection.locate(name, false);
   const reports: unknown[] = [];
-  do await new Promise<void>((resolve) => void completeLater(host, resolve, BACKUP_RETRY_MS));
-  while ([...getOpenDatabases(host)].some((one) => one.isOpen && one.isTransaction));
-  if (location.use !== undefined && workingCopies.get(host)?.isOpen(location.use.path) === true)
-    connection.refuse('sqlite.backup()', 'a backup into an open database is not simulated');
+  const caller = describeCaller();
+  // The rest of the caller's event would race with that thread.
+  await settleLater(host, () => undefined);
+  const isIntoOpen =
+    location.use !== undefined && workingCopies.get(host)?.isOpen(location.use.path) === true;
+  if (isIntoOpen || [...getOpenDatabases(host)].some((one) => one.isOpen && one.isTransaction)) {
+    const when = isIntoOpen ? 'into an open database' : 'during a transaction';
+    refuse(host, 'sqlite.backup()', `a backup ${when} is not simulated`, caller);
+  }
   const release = connection.hold(location);
   const own = { ...options, progress: (report: unknown) => reports.push(report) };
   const pages = await host

@@ -64,8 +64,8 @@ function wrap(name: string, expression: readonly Token[]): Token[] {
   if (expression.length === 0) return [];
   const { start } = expression[0];
   const { end } = expression[expression.length - 1];
-  // SQLite takes a lone name in double quotes for a text here, but not as the argument of a function.
-  if (expression.length === 1 && /^"[^'"]*"$/.test(expression[0].text))
+  // ATTACH takes a lone name in double quotes for a text, but a function does not.
+  if (name === 'splitbrain_attach' && expression.length === 1 && /^"[^'"]*"$/.test(expression[0].text))
     return [
       { text: ` ${name}('`, start, end: start + 1 },
       { text: "')", start: end - 1, end },

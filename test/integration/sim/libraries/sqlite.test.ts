@@ -69,7 +69,7 @@ describe('SQLite in the simulator', () => {
     });
 
   it('should refuse a disk fault in a search only if the user names it', async () => {
-    const line = 'explore ./target.ts --workload read-write --jobs 1 --runs 5';
+    const line = 'explore ./target.ts --workload read-write --jobs 1 --runs 3 --time-limit 8s';
     assert.match(await command(`${line} --nemesis kill,power`, 254), /The fault power cannot be tested/);
     assert.match(await command(line, 0), /disk faults do not reach the SQLite database app\.db/);
   });

@@ -19,7 +19,8 @@ const HELPERS = `
   import fs from 'node:fs';
   const show = (db, sql, ...args) => log(JSON.stringify(db.prepare(sql).all(...args).flatMap(Object.values)));
   const tell = (run) => { try { run(); log('done'); } catch (error) { log(error.code, error.message); } };
-  const list = (path = '.') => log(fs.readdirSync(path).map((name) => name + ' ' + fs.statSync(path + '/' + name).size));
+  const list = (path = '.') =>
+    log(fs.readdirSync(path).map((name) => name + ' ' + fs.statSync(path + '/' + name).size));
   const create = (name, mode = 'delete') => {
     const db = new Database(name);
     db.exec('PRAGMA journal_mode = ' + mode + '; CREATE TABLE t (x); INSERT INTO t VALUES (1)');
@@ -56,10 +57,12 @@ const SCRIPTS = {
     db.exec(\`CREATE TABLE d (x CHECK (date(x) IS NOT NULL), y AS (unixepoch(x)) STORED);
       CREATE INDEX i ON d (strftime('%Y', x)); INSERT INTO d VALUES ('2020-02-29 12:00')\`);
     tell(() => db.exec("INSERT INTO d VALUES ('never')")); tell(() => db.exec('CREATE INDEX r ON d (random())'));
-    show(db, \`SELECT y, typeof(y), typeof(julianday(x)), date(x, '+1 year'), time(y, 'unixepoch'), date(NULL), strftime(),
+    show(db, \`SELECT y, typeof(y), typeof(julianday(x)), date(x, '+1 year'), time(y, 'unixepoch'),
+      date(NULL), strftime(),
       timediff(x, '2001-01-01'), typeof(random()), length(randomblob(-1)), length(randomblob('7')) FROM d\`);`,
   'errors of the driver': `
-    tell(() => new Database({})); tell(() => new Database('a.db', 1)); tell(() => new Database('a.db', { timeout: '' }));
+    tell(() => new Database({})); tell(() => new Database('a.db', 1));
+    tell(() => new Database('a.db', { timeout: '' }));
     tell(() => new Database('a.db', { [Database.SqliteError ? 'readonly' : 'readOnly']: true })); list();
     try { create('a.db').exec('nonsense'); } catch (error) { log(error instanceof (Database.SqliteError ?? Error)); }`,
 };
@@ -77,10 +80,7 @@ const OF_NODE = {
     list(); db.open(); tell(() => db.open()); db.exec('CREATE TABLE t (x)'); db[Symbol.dispose]();
     fs.rmSync('a.db'); db.open(); db.exec('CREATE TABLE t (x)'); log(db.own(), db instanceof Database);
     if (db.createTagStore) db.createTagStore().run\`VACUUM INTO \${'b.db'}\`; list();`,
-  'a backup during a transaction': `
-    const db = create('a.db'); const other = new Database('a.db');
-    other.exec('BEGIN EXCLUSIVE; INSERT INTO t VALUES (2)'); setTimeout(() => other.exec('COMMIT'), 5);
-    await backup(db, 'b.db').catch(() => undefined); await sleep(9); log(await backup(db, 'c.db', { rate: 1, progress: log }));`,
+  'the progress of a backup': `log(await backup(create('a.db'), 'b.db', { rate: 1, progress: log }));`,
 };
 
 const REFUSED = {
@@ -91,6 +91,14 @@ const REFUSED = {
   "db.loadExtension('absent')": /script\.mjs:\d+.* calls loadExtension\(\), but/,
   "db.exec('PRAGMA trusted_schema = 0')": /calls PRAGMA trusted_schema = OFF, but/,
   "db.exec('PRAGMA soft_heap_limit(0)')": /calls PRAGMA soft_heap_limit, but/,
+};
+
+const REFUSED_BY_DRIVER = {
+  'node:sqlite': {
+    "db.exec('BEGIN IMMEDIATE'); await backup(db, 'b.db')": /script\.mjs:\d+.* a backup during a transaction/,
+    "create('b.db'); await backup(db, 'b.db')": /a backup into an open database/,
+  },
+  'better-sqlite3': { "new Database('file:b.db')": /URIs are simulated only for node:sqlite/ },
 };
 
 for (const [driver, imports] of Object.entries(DRIVERS))
@@ -115,7 +123,7 @@ for (const [driver, imports] of Object.entries(DRIVERS))
         assert.equal(simulated, await runForReal(complete(script)));
       });
 
-    for (const [script, refusal] of Object.entries(REFUSED))
+    for (const [script, refusal] of Object.entries({ ...REFUSED, ...REFUSED_BY_DRIVER[driver] }))
       it(`should refuse ${script}`, async () => {
         assert.match((await runSimulated(complete(`const db = create('a.db'); ${script}`))).refusal, refusal);
       });
@@ -145,7 +153,9 @@ for (const [driver, imports] of Object.entries(DRIVERS))
     it('should fail at a lock without a real wait', async () => {
       const output = await simulate(`
         const db = create('a.db'); const other = new Database('a.db', { timeout: 2000 });
-        const write = () => { show(other, 'SELECT * FROM pragma_busy_timeout'); tell(() => other.exec('DELETE FROM t')); };
+        const write = () => {
+          show(other, 'SELECT * FROM pragma_busy_timeout'); tell(() => other.exec('DELETE FROM t'));
+        };
         db.exec('BEGIN IMMEDIATE'); show(other, 'PRAGMA busy_timeout'); write();
         show(other, 'PRAGMA main.busy_timeout = 3000'); write(); db.exec('COMMIT'); write();`);
       assert.match(output, /^\[2000\]\n\[0\]\n.*locked\n\[3000\]\n\[0\]\n.*locked\n\[0\]\ndone\n$/);
