@@ -16,7 +16,6 @@ const DRIVERS = {
   'better-sqlite3': `import Database from '${BETTER}/lib/index.js'; const backup = (db, to) => db.backup(to);`,
 };
 const HELPERS = `
-  import fs from 'node:fs';
   const show = (db, sql, ...args) => log(JSON.stringify(db.prepare(sql).all(...args).flatMap(Object.values)));
   const tell = (run) => { try { run(); log('done'); } catch (error) { log(error.code, error.message); } };
   const list = (path = '.') =>
@@ -32,7 +31,7 @@ const SCRIPTS = {
   'files around a database': `
     tell(() => new Database('d/a.db')); fs.mkdirSync('d'); tell(() => new Database('d'));
     log(fs.existsSync('d/a.db'));
-    const db = create('d/a.db'); list('d');
+    const db = create('d/a.db'); list('d'); fs.chmodSync('d/a.db', 0o600); fs.mkdirSync('d', { recursive: true });
     db.exec('BEGIN; INSERT INTO t VALUES (zeroblob(9999))'); log(fs.existsSync('d/a.db-journal'));
     db.exec('COMMIT'); list('d');
     fs.copyFileSync('d/a.db', 'copy.db'); db.close();
