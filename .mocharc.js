@@ -42,7 +42,7 @@ const SLOW_UNIT = named(
   'unit/harness/external/{plan,statements/proxy}',
   'unit/harness/history/formats/{formats,fuzz,stream}',
   'unit/harness/run/{checks/{check-run,check-thread,follow},fail-fast,faults/triggers,names,run}',
-  'unit/harness/simulator/{application/disk,builtins/network/{dgram,install,net}}',
+  'unit/harness/simulator/{application/disk,builtins/{differential,network/{dgram,install,net},sqlite}}',
   'unit/harness/suite/{plan,races}',
   'unit/harness/tasks/{check/{numbers,properties,rereading,source},suite/{base-checkout,kubernetes/job}}',
   'unit/{nemesis/{membership/*,simulated},reports/html/report}',
@@ -74,7 +74,7 @@ export const TIERS = {
         'integration/explore/{determinism,shrink}',
         'integration/process/{cluster,maelstrom,service}',
         'integration/serial/docker',
-        'integration/sim/{application/stored,cluster,clusters/raft,context,instances,trouble}',
+        'integration/sim/{application/stored,cluster,clusters/{raft,stored},context,instances,trouble}',
         // Databases.
         'e2e/alone/races-applications',
         'integration/process/{application/{first-data,mysql},changes/*,statements/*}',

@@ -39,6 +39,7 @@ import { steering } from './search/steering.ts';
 import { simulator } from './simulator.ts';
 import { applications } from './simulator/applications.ts';
 import { idleCluster } from './simulator/idle-cluster.ts';
+import { serverSpeed } from './simulator/server-speed.ts';
 import { suite } from './suite.ts';
 
 const benchmarks = [
@@ -56,6 +57,7 @@ const benchmarks = [
   simulator,
   ...applications,
   idleCluster,
+  serverSpeed,
   exploration,
   shrinking,
   regressions,

@@ -1,0 +1,38 @@
+/**
+ * What commit 5d2d113 stored for a simulated server, whose directory is written as `/`. Never write these files again
+ * to fix this test.
+ */
+import assert from 'node:assert/strict';
+import { join } from 'node:path';
+import { evaluatorHere } from '../../../../harness/explore/evaluate/evaluate.ts';
+import { simulate } from '../../../../harness/explore/evaluate/simulate.ts';
+import { readStoredRun } from '../../../../harness/explore/replay.ts';
+import { loadStoredTestbed } from '../../../../harness/stock/testbed.ts';
+import { loadRun } from '../../../../harness/store/load.ts';
+import { ROOT } from '../../../support/e2e/cli.ts';
+
+const RUN = join(ROOT, 'test/fixtures/stored/server/store/server/1');
+
+const listTimes = (history) => history.map(({ time, type, f }) => `${time} ${type} ${f}`);
+
+describe('the stored files of a simulated server', () => {
+  it('should fail as before, and not without the fault', async () => {
+    const stored = await readStoredRun(join(RUN, 'repro.json'));
+    const evaluator = evaluatorHere(await loadStoredTestbed(stored));
+    assert.equal((await evaluator.evaluate(stored.scenario)).failure?.kind, 'linearizable');
+    assert.equal((await evaluator.evaluate({ ...stored.scenario, faults: [] })).failure, undefined);
+  });
+
+  it('should repeat the run to the nanosecond, which the rules of Linux would not', async () => {
+    const stored = await readStoredRun(RUN);
+    const testbed = await loadStoredTestbed(stored);
+    const { scenario } = stored;
+    const repeat = async (changes) =>
+      listTimes(
+        (await simulate({ ...scenario, settings: { ...scenario.settings, ...changes } }, testbed)).history,
+      );
+    const written = listTimes((await loadRun(RUN)).history);
+    assert.deepEqual(await repeat({}), written);
+    assert.notDeepEqual(await repeat({ rules: 'linux' }), written);
+  });
+});
