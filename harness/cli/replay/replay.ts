@@ -56,7 +56,7 @@ const SIMULATOR_ONLY = ['trace', 'verifyDeterminism', 'breakAt', 'debug'] as con
 /** Returns the exit code. `realTimes` is the least default number of runs on real clusters. */
 export async function replay(path: string, options: ReplayOptions, realTimes: number): Promise<number> {
   const given = parseRuns(options);
-  const stored = pickFindings(await readStoredRun(path), options.finding);
+  let stored = pickFindings(await readStoredRun(path), options.finding);
   const testbed = await loadStoredTestbed(stored);
   const { races, variant } = stored.scenario;
   if (races !== undefined) {
@@ -73,7 +73,11 @@ export async function replay(path: string, options: ReplayOptions, realTimes: nu
     races,
   });
   if (!runtime.simulates) refuseSimulatorFlags(options, testbed.target);
-  else if (!findKind(testbed.target).prefersSimulator) assertRuntimeSupports(stored, testbed, runtime);
+  else if (!findKind(testbed.target).prefersSimulator) {
+    assertRuntimeSupports(stored, testbed, runtime);
+    // A real run has no simulated timing to keep.
+    if ((stored.runtime ?? runtime.name) !== runtime.name) stored = withRulesOfLinux(stored);
+  }
   for (const note of stored.notes) printNote(note);
   if (options.debug === true) return debug(stored, testbed, options);
   const times =
@@ -83,6 +87,11 @@ export async function replay(path: string, options: ReplayOptions, realTimes: nu
   return withWatch({ json: options.json, brief: !options.verbose, runtime }, (watch) =>
     run({ stored, testbed, runtime, times, store: options.out, watch }, options),
   );
+}
+
+function withRulesOfLinux(stored: StoredRun): StoredRun {
+  const { scenario } = stored;
+  return { ...stored, scenario: { ...scenario, settings: { ...scenario.settings, rules: 'linux' } } };
 }
 
 /** Of a search for races that has failed, only the findings are repeated. */

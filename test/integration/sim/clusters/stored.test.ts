@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { evaluatorHere } from '../../../../harness/explore/evaluate/evaluate.ts';
 import { simulate } from '../../../../harness/explore/evaluate/simulate.ts';
 import { readStoredRun } from '../../../../harness/explore/replay.ts';
+import { toScenario } from '../../../../harness/run/repro/scenario.ts';
 import { loadStoredTestbed } from '../../../../harness/stock/testbed.ts';
 import { loadRun } from '../../../../harness/store/load.ts';
 import { ROOT } from '../../../support/e2e/cli.ts';
@@ -24,14 +25,15 @@ describe('the stored files of a simulated server', () => {
   });
 
   it('should repeat the run to the nanosecond, which the rules of Linux would not', async () => {
-    const stored = await readStoredRun(RUN);
+    const stored = await readStoredRun(join(RUN, 'repro.json'));
     const testbed = await loadStoredTestbed(stored);
-    const { scenario } = stored;
+    const { plan, history } = await loadRun(RUN);
+    const scenario = toScenario(plan, 'test.json');
     const repeat = async (changes) =>
       listTimes(
         (await simulate({ ...scenario, settings: { ...scenario.settings, ...changes } }, testbed)).history,
       );
-    const written = listTimes((await loadRun(RUN)).history);
+    const written = listTimes(history);
     assert.deepEqual(await repeat({}), written);
     assert.notDeepEqual(await repeat({ rules: 'linux' }), written);
   });
