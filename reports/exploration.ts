@@ -45,6 +45,8 @@ export interface ExplorationReport extends ExplorationState {
   readonly valid: Validity;
   readonly targetName: string;
   readonly variant?: string;
+  /** The variant's deliberate bug, if it names one. */
+  readonly mistake?: string;
   readonly param?: string;
   readonly jobs: number;
   readonly seeds: { readonly first: number; readonly last: number };

@@ -5,7 +5,7 @@
 import { capitalized, plural, printable, printableLines } from '../harness/base/words.ts';
 import { placeLines, placeWords } from '../harness/history/code-place.ts';
 import { problemSentence } from '../harness/history/problem-kind.ts';
-import { callWords, nodeOf, showKey } from '../harness/history/words.ts';
+import { nodeOf, showKey } from '../harness/history/words.ts';
 import type { Reporter, RunRecord } from '../harness/store/reporter.ts';
 import { formatProblem } from '../harness/store/results.ts';
 import { listRemarks, readSearch, type ShownSearch } from './races/search.ts';
@@ -21,6 +21,7 @@ import {
   buildStory,
   type Story,
 } from './story.ts';
+import { labelCall } from './scene.ts';
 import { claimsInOrder, claimWords, cut, seconds, setupWords, targetWords, verdictWords } from './words.ts';
 import { toShownRecord } from './shown-record.ts';
 
@@ -126,7 +127,12 @@ function storyBlocks(story: Story): string[] {
     const { invoke, completion } = call;
     const times = [seconds(invoke.time), completion === undefined ? 'never' : seconds(completion.time)];
     const key = invoke.key === undefined ? '' : showKey(invoke.key);
-    return [`${call === scene.culprit ? '✗ ' : ''}${callWords(call)}`, key, nodeOf(call) ?? '', ...times];
+    return [
+      `${call === scene.culprit ? '✗ ' : ''}${labelCall(call, scene.labels)}`,
+      key,
+      nodeOf(call) ?? '',
+      ...times,
+    ];
   });
   return [
     `**${escaped(sentence)}** ${escaped(mismatch ?? problem.explanation)}`,

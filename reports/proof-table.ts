@@ -2,9 +2,9 @@
 import { isHttpWrite } from '../harness/history/external/statement.ts';
 import type { Figure } from '../harness/history/figure.ts';
 import type { Call } from '../harness/history/operation.ts';
-import { callWords, nodeOf, showKey } from '../harness/history/words.ts';
+import { nodeOf, showKey } from '../harness/history/words.ts';
 import { plural, printable } from '../harness/base/words.ts';
-import type { Scene } from './scene.ts';
+import { type Scene, labelCall } from './scene.ts';
 import { wrap } from './terminal/layout.ts';
 import { cut, seconds } from './words.ts';
 
@@ -45,13 +45,14 @@ function formatRetry(figure: Figure, room: number): string[] {
   return [];
 }
 
-function formatCalls({ calls, culprit }: Scene, linesMax: number): string[] {
+function formatCalls(scene: Scene, linesMax: number): string[] {
+  const { calls, culprit } = scene;
   const hasRoom = calls.length < linesMax || linesMax > 2;
   if (calls.length === 0 || !hasRoom) return [];
   // The impossible operation and the last ones matter most, because they contradict the earlier ones.
   const ranked = calls.toSorted((a, b) => Number(a === culprit) - Number(b === culprit));
   const kept = calls.length < linesMax ? calls : ranked.slice(2 - linesMax);
-  const rows = calls.filter((call) => kept.includes(call)).map((call) => listCells(call, call === culprit));
+  const rows = calls.filter((call) => kept.includes(call)).map((call) => listCells(call, scene));
   const columns = HEADINGS.flatMap((heading, index) => {
     const width = Math.max(...rows.map((row) => row[index].length));
     return width === 0 ? [] : [{ index, width: Math.max(width, heading.length) }];
@@ -64,14 +65,14 @@ function formatCalls({ calls, culprit }: Scene, linesMax: number): string[] {
   return lines;
 }
 
-function listCells(call: Call, isCulprit: boolean): string[] {
+function listCells(call: Call, { culprit, labels }: Scene): string[] {
   const { invoke, completion } = call;
   return [
-    isCulprit ? '✗' : '',
+    call === culprit ? '✗' : '',
     seconds(invoke.time),
     completion === undefined ? 'never' : seconds(completion.time),
     cut(nodeOf(call) ?? '', NAME_WIDTH_MAX),
     invoke.key === undefined ? '' : cut(showKey(invoke.key), NAME_WIDTH_MAX),
-    callWords(call),
+    labelCall(call, labels),
   ].map((cell) => printable(cell));
 }

@@ -5,7 +5,7 @@
 import type { Problem } from '../harness/history/checker.ts';
 import { callMark, processLanes, type Figure, type Moment } from '../harness/history/figure.ts';
 import { callsAt, type Call } from '../harness/history/operation.ts';
-import { nodeOf } from '../harness/history/words.ts';
+import { callWords, nodeOf } from '../harness/history/words.ts';
 import { canonical, type Json } from '../harness/base/json.ts';
 import type { RunRecord } from '../harness/store/reporter.ts';
 import { NANOS_PER_MS } from '../harness/base/time.ts';
@@ -17,6 +17,7 @@ export interface Scene {
   /** In order of invocation. */
   readonly calls: readonly Call[];
   readonly culprit: Call | undefined;
+  readonly labels?: Problem['labels'];
   readonly key: Json | undefined;
   readonly nodes: readonly string[];
   readonly period: Period | undefined;
@@ -31,13 +32,13 @@ type Run = Pick<RunRecord, 'plan' | 'history'> & {
 const DRAWN_MAX = 5;
 
 export function buildScene(problem: Problem, run: Run): Scene {
-  const { operations = [], culprit: index, window = [] } = problem;
+  const { operations = [], culprit: index, window = [], labels } = problem;
   const calls = callsAt(index === undefined ? operations : [...operations, index], run.history);
   const culprit = calls.find(
     ({ invoke, completion }) =>
       index !== undefined && (invoke.index === index || completion?.index === index),
   );
-  const figures = problem.figures ?? drawn(calls, culprit);
+  const figures = problem.figures ?? drawn(calls, culprit, labels);
   const moments = [...window, ...figures.slice(0, 1).flatMap(momentsIn)];
   // A figure may extend past the wrong answer, but later events cannot have caused that answer.
   const end = Math.max(culprit?.completion?.time ?? window.at(1) ?? Infinity, ...window);
@@ -49,12 +50,17 @@ export function buildScene(problem: Problem, run: Run): Scene {
   return {
     calls,
     culprit,
+    labels,
     key: problem.key ?? (keys.size === 1 ? calls[0].invoke.key : undefined),
     nodes: problem.nodes ?? [...new Set(answering)],
     period: periodOf(times) ?? periodOf(timesOf(calls)),
     figures: problem.statements === undefined ? figures : [...figures, problem.statements],
     remark: problem.remark,
   };
+}
+
+export function labelCall(call: Call, labels: Problem['labels']): string {
+  return labels?.[call.invoke.index] ?? callWords(call);
 }
 
 /** Nanoseconds since the start of the test. */
@@ -89,12 +95,12 @@ export function periodOf(times: readonly number[]): Period | undefined {
 }
 
 /** The default figure. It shows the culprit and the last calls, because they contradict the earlier ones. */
-function drawn(calls: readonly Call[], culprit: Call | undefined): Figure[] {
+function drawn(calls: readonly Call[], culprit: Call | undefined, labels: Problem['labels']): Figure[] {
   if (calls.length === 0) return [];
   const others = calls.filter((call) => call !== culprit);
   const few = (culprit === undefined ? others : [...others, culprit]).slice(-DRAWN_MAX);
   const title =
     few.length < calls.length ? `${few.length} of the ${calls.length} operations` : 'The operations';
-  const lanes = processLanes(few, (call) => callMark(call, call === culprit));
+  const lanes = processLanes(few, (call) => callMark(call, call === culprit, labelCall(call, labels)));
   return [{ shape: 'lanes', title: `${title} that show the problem`, lanes }];
 }

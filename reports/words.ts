@@ -43,9 +43,10 @@ export function verdictWords(valid: Validity): VerdictWords {
 }
 
 /** `raft`, `etcd with batch=10`, `raft, variant local-reads (wrong on purpose)`. */
-export function targetWords(plan: Pick<TestPlan, 'targetName' | 'variant' | 'param'>): string {
+export function targetWords(plan: Pick<TestPlan, 'targetName' | 'variant' | 'mistake' | 'param'>): string {
   const name = plan.param === undefined ? plan.targetName : `${plan.targetName} with ${plan.param}`;
-  return plan.variant === undefined ? name : `${name}, variant ${plan.variant} (wrong on purpose)`;
+  if (plan.variant === undefined) return name;
+  return `${name}, variant ${plan.variant}${plan.mistake === undefined ? '' : ' (wrong on purpose)'}`;
 }
 
 /** `workload kv, 5 nodes on docker, 10 clients, 30.0 s, seed 1`. */

@@ -7,7 +7,7 @@ import type { Problem } from '../../harness/history/checker.ts';
 import { callMark, processLanes, type LanesFigure } from '../../harness/history/figure.ts';
 import { callsAt, type Call, type History } from '../../harness/history/operation.ts';
 import { spanWords } from '../../harness/base/words.ts';
-import { subjectOf } from '../../harness/history/words.ts';
+import { nodeOf, subjectOf } from '../../harness/history/words.ts';
 
 /** The fields of a problem that blames one call. `did` completes the sentence "Read on n5 …". */
 export function blame(kind: string, call: Call, did: string): Pick<Problem, 'kind' | 'culprit' | 'sentence'> {
@@ -24,6 +24,11 @@ export function earlierWords({ invoke, completion = invoke }: Call, later: Call)
 /** A span that exceeds a limit, both in words. Shrinking leaves spans that round to the limit itself. */
 export function overWords(span: string, limit: string): string {
   return span === limit ? `just over ${limit}` : span;
+}
+
+/** A `Problem.labels` that says how the list or set of a read differs. `how` completes "n1 …", as "lacks 40" does. */
+export function labelRead(read: Call, how: string): Record<number, string> {
+  return { [read.invoke.index]: `${read.invoke.f}: ${nodeOf(read) ?? 'the result'} ${how}` };
 }
 
 /** Draws calls with the given labels, for values that are too long to draw. The last call is marked as wrong. */

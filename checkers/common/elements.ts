@@ -7,11 +7,11 @@ import { assert } from './assert.ts';
 import { UsageError } from '../../harness/base/errors.ts';
 import type { Examined, Problem } from '../../harness/history/checker.ts';
 import type { Call, Operation } from '../../harness/history/operation.ts';
-import { isJsonObject, setElements, type Json } from '../../harness/base/json.ts';
+import { equal, isJsonObject, setElements, type Json } from '../../harness/base/json.ts';
 import { entriesOf } from './calls.ts';
 import { Values } from './values.ts';
 import { show } from '../../harness/history/words.ts';
-import { blame } from './blame.ts';
+import { blame, labelRead } from './blame.ts';
 
 /** One element, with the attempts to put it into the object. */
 export class Element {
@@ -76,6 +76,7 @@ export function unexpected(noun: string, element: Element, words: string = show(
     title: `${noun} ${show(value)} was unexpected`,
     explanation: `The ${call.invoke.f} at operation ${call.invoke.index} returned the value, but ${why}.`,
     operations: entriesOf([attempt, call].filter((one) => one !== undefined)),
+    ...(!equal(call.completion?.value ?? null, value) && { labels: labelRead(call, `has ${words}`) }),
   };
 }
 

@@ -16,7 +16,7 @@ import { canonical, equal, type Json } from '../../harness/base/json.ts';
 import { entriesOf } from '../common/calls.ts';
 import { READS, stepsOf, WRITES } from '../isolation/recorder.ts';
 import { nameOfKey } from '../isolation/versions/read-findings.ts';
-import { blame, earlierWords, labelledCalls } from '../common/blame.ts';
+import { blame, earlierWords, labelledCalls, labelRead } from '../common/blame.ts';
 import { returnOf } from '../common/elements.ts';
 import { finding, verdictOn } from '../common/findings.ts';
 import { examinedWrites } from './values.ts';
@@ -177,6 +177,7 @@ function explain({ call, value, key, read }: Loss): Problem {
       expected: key.isList ? `a list with ${show(value)}` : `${show(value)} or a value written later`,
       got,
     },
+    ...(key.isList && { labels: labelRead(read.call, `lacks ${show(value)} in ${name}`) }),
     figures: [
       labelledCalls(
         'An acknowledged write, and the final read of its key',

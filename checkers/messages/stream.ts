@@ -8,7 +8,7 @@
 import type { Json } from '../../harness/base/json.ts';
 import type { Call } from '../../harness/history/operation.ts';
 import { show } from '../../harness/history/words.ts';
-import { earlierWords } from '../common/blame.ts';
+import { earlierWords, labelRead } from '../common/blame.ts';
 import { byKey } from '../common/calls.ts';
 import { type Answered, Element, Elements, callsOf, returnOf } from '../common/elements.ts';
 import {
@@ -44,21 +44,34 @@ function flawIn(read: Answered, shown: readonly Message[]): Found | undefined {
   const before = new Set<Message>();
   /** The publish that began last, among those of the messages so far. */
   let latest: Call | undefined;
-  for (const message of shown) {
+  for (const [place, message] of shown.entries()) {
     const { value, begun, failed, confirmed } = message;
-    const flaw = (kind: Found['kind'], how: string, ...witnesses: Found['witnesses']): Found => ({
+    const flaw = (
+      kind: Found['kind'],
+      how: string,
+      where: string,
+      ...witnesses: Found['witnesses']
+    ): Found => ({
       kind,
       value,
       culprit: read,
       did: `returned ${show(value)}${how}`,
       witnesses,
+      labels: labelRead(read, `has ${show(value)} ${where}`),
     });
     const why = message.whyAbsent(returnOf(read));
-    if (why !== undefined) return flaw('unexpected message', `, but ${why}`, failed ?? begun);
-    if (before.has(message)) return flaw('duplicated message', ' twice', begun);
+    if (why !== undefined)
+      return flaw('unexpected message', `, but ${why}`, `as message ${place + 1}`, failed ?? begun);
+    if (before.has(message))
+      return flaw(
+        'duplicated message',
+        ' twice',
+        `as messages ${shown.indexOf(message) + 1} and ${place + 1}`,
+        begun,
+      );
     if (latest !== undefined && returnOf(confirmed) < latest.invoke.index) {
-      const how = ` after ${show(latest.invoke.value)}, which was published later`;
-      return flaw('reordered message', how, confirmed, latest);
+      const after = `after ${show(latest.invoke.value)}`;
+      return flaw('reordered message', ` ${after}, which was published later`, after, confirmed, latest);
     }
     before.add(message);
     if (begun !== undefined && begun.invoke.index > (latest?.invoke.index ?? -1)) latest = begun;
@@ -72,8 +85,18 @@ function lostIn(final: Answered, kept: ReadonlySet<Message>, message: Message): 
   if (proof === undefined || message.begun === undefined || kept.has(message)) return undefined;
   const known = `${proof === confirmed ? 'acknowledged' : 'read'} ${earlierWords(proof, final)}`;
   const did = `missed message ${show(value)} at the end of the test, which had been ${known}`;
-  const mismatch = { expected: `a list with ${show(value)}`, got: show(messagesIn(final)) };
-  return { kind: 'lost message', value, culprit: final, did, witnesses: [proof], mismatch };
+  const mismatch = { expected: `a list with ${show(value)}`, got: 'a list without it' };
+  const labels = {
+    ...(proof === seen && labelRead(proof, `has ${show(value)}`)),
+    ...labelRead(final, `lacks ${show(value)}`),
+  };
+  return { kind: 'lost message', value, culprit: final, did, witnesses: [proof], mismatch, labels };
+}
+
+/** Whether a list differs from the other at this place because it repeats a message, or has skipped one. */
+function isAtFault(list: readonly Json[], other: readonly Json[], place: number): boolean {
+  if (other.indexOf(other[place]) < place) return false;
+  return list.indexOf(list[place]) < place || (!list.includes(other[place]) && other.includes(list[place]));
 }
 
 /** If each read is a beginning of the longest one, any two agree. */
@@ -84,9 +107,15 @@ function divergence(reads: readonly Answered[]): Found | undefined {
     const place = list.findIndex((value, index) => value !== lists[longest][index]);
     if (place < 0) continue;
     const [first, second] = [Math.min(at, longest), Math.max(at, longest)];
-    const [old, value] = [lists[first][place], lists[second][place]];
-    const did = `returned ${show(value)} as message ${place + 1}, where another read had returned ${show(old)}`;
-    return { kind: 'diverging read', value, culprit: reads[second], did, witnesses: [reads[first]] };
+    const [wrong, other] = isAtFault(lists[first], lists[second], place) ? [first, second] : [second, first];
+    const value = lists[wrong][place];
+    const describe = (read: number): string => `${show(lists[read][place])} as message ${place + 1}`;
+    const did = `returned ${describe(wrong)}, where another read returned ${show(lists[other][place])}`;
+    const labels = {
+      ...labelRead(reads[other], `has ${describe(other)}`),
+      ...labelRead(reads[wrong], `has ${describe(wrong)}`),
+    };
+    return { kind: 'diverging read', value, culprit: reads[wrong], did, witnesses: [reads[other]], labels };
   }
   return undefined;
 }

@@ -31,6 +31,7 @@ export interface Anomaly<Kind extends string> {
   /** The calls that the culprit contradicts. */
   readonly witnesses: readonly (Call | undefined)[];
   readonly mismatch?: Problem['mismatch'];
+  readonly labels?: Problem['labels'];
 }
 
 export interface KeyResult<Kind extends string> {
@@ -133,7 +134,7 @@ export function explainByKind(
 }
 
 function explain(
-  { kind, culprit, did, witnesses, mismatch }: Anomaly<string>,
+  { kind, culprit, did, witnesses, mismatch, labels }: Anomaly<string>,
   rule: string,
   title = `${capitalized(kind)} under key ${show(culprit.invoke.key ?? null)}`,
   label = callWords,
@@ -146,7 +147,13 @@ function explain(
     operations: entriesOf([...calls, culprit]),
     ...blame(kind, culprit, did),
     ...(mismatch && { mismatch }),
-    figures: [labelledCalls(title, ...[...calls, culprit].map((call) => [call, label(call)] as const))],
+    ...(labels && { labels }),
+    figures: [
+      labelledCalls(
+        title,
+        ...[...calls, culprit].map((call) => [call, labels?.[call.invoke.index] ?? label(call)] as const),
+      ),
+    ],
   };
 }
 

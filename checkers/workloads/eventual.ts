@@ -7,6 +7,7 @@ import { compare, minus, plus, type Decimal } from '../../harness/base/decimal.t
 import { NANOS_PER_MS } from '../../harness/base/time.ts';
 import type { Verdict } from '../../harness/history/checker.ts';
 import type { Call } from '../../harness/history/operation.ts';
+import { FINAL_READ } from '../../harness/history/words.ts';
 import { formatList, plural } from '../../harness/base/words.ts';
 import { blame } from '../common/blame.ts';
 import { numberIn } from './counter.ts';
@@ -17,23 +18,23 @@ import { workloadChecker, type Rules, type WorkloadChecker } from '../common/kno
 import { ADDS, addsIn, membersOf, type Member } from './set-full.ts';
 import { asAddition, explainSum, tallyOf } from '../common/sums.ts';
 
-export const FINAL_READ = 'final-read';
+export { FINAL_READ };
 
 /** Up to this range of sums, the possible sums are computed exactly. In a wider range, only the bounds are checked. */
 const SUMS_MAX = 50_000;
 
-/** A pass needs a final read from every node that was asked for one, or that has a log. */
+/** A pass needs a final read from every node that was asked for one, or that has a log and serves clients. */
 function onEveryNode(
   rules: Omit<Rules, 'judge'>,
   judge: (calls: readonly Call[], finals: readonly Answered[]) => Verdict,
 ): WorkloadChecker {
   return workloadChecker({
     ...rules,
-    judge(calls, { logs }) {
+    judge(calls, { logs, nodesWithoutClients = [] }) {
       const finals = answered(calls, FINAL_READ);
       const verdict = judge(calls, finals);
       const unread = new Set([
-        ...Object.keys(logs),
+        ...Object.keys(logs).filter((node) => !nodesWithoutClients.includes(node)),
         ...callsOf(calls, FINAL_READ).map(({ invoke }) => invoke.value),
       ]);
       for (const { invoke } of finals) unread.delete(invoke.value);

@@ -10,7 +10,7 @@ import { formatList, plural } from '../../harness/base/words.ts';
 import { nodeOf, show } from '../../harness/history/words.ts';
 import type { Json } from '../../harness/base/json.ts';
 import { entriesOf } from '../common/calls.ts';
-import { blame, earlierWords, labelledCalls } from '../common/blame.ts';
+import { blame, earlierWords, labelledCalls, labelRead } from '../common/blame.ts';
 import { elementsIn, returnOf, type Answered, type Element, type Elements } from '../common/elements.ts';
 import { finding, type Finding } from '../common/findings.ts';
 
@@ -130,6 +130,10 @@ export function missedBy(
     operations: entriesOf([proof, read]),
     ...blame(kind, read, `missed element ${value}, which had been ${known} ${earlierWords(proof, read)}`),
     mismatch: { expected: `a set with ${value}`, got: 'a set without it' },
+    labels: {
+      ...(proof !== element.confirmed && labelRead(proof, `has ${value}`)),
+      ...labelRead(read, `lacks ${value}`),
+    },
     figures: [labelledCalls(`Element ${value}`, [proof, label], [read, `read without ${value}`])],
   };
 }

@@ -31,7 +31,7 @@ import {
 import { finding, verdictOn } from '../common/findings.ts';
 import type { WorkloadChecker } from '../common/known-functions.ts';
 import { perKey } from '../common/per-key.ts';
-import { blame } from '../common/blame.ts';
+import { blame, labelRead } from '../common/blame.ts';
 import { withBlankReads } from './blank-reads.ts';
 import { FinalReads, finalReads, missedBy } from './final-reads.ts';
 
@@ -115,6 +115,7 @@ function duplicated({ value, doubled }: Member): Problem {
     title: `Element ${show(value)} was duplicated`,
     explanation: `The read at operation ${doubled.invoke.index} shows it more than once. A set has no duplicates.`,
     operations: entriesOf([doubled]),
+    labels: labelRead(doubled, `has ${show(value)} more than once`),
     ...blame('duplicated element', doubled, `returned a set that has ${show(value)} more than once`),
   };
 }

@@ -24,7 +24,7 @@ export function upCommand(): Command {
     .option('--nodes <number>', 'number of nodes (default: set by the target)')
     .option('--spares <number>', 'number of extra nodes that start outside the cluster and can join later')
     .option('--option <name=value>', "set a configuration option of the target's nodes; repeatable", collect)
-    .option('--variant <name>', 'run this variant (a version with a deliberate bug) of the target')
+    .option('--variant <name>', 'run this variant of the target, such as one with a deliberate bug')
     .addHelpText('after', EXAMPLES)
     .action(up);
 }

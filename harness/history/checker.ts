@@ -47,6 +47,11 @@ export interface Problem {
   readonly culprit?: number;
   /** The expected and the actual result of the `culprit` operation, in a few words each. */
   readonly mismatch?: { readonly expected: string; readonly got: string };
+  /**
+   * Words for some of `operations`, by the index of their invocation, such as "read lacks 40". The evidence shows them
+   * in place of a long result, whose middle it would leave out.
+   */
+  readonly labels?: Readonly<Record<number, string>>;
   /** The nodes that misbehaved. Reports list the faults injected into them. Default: the node of `culprit`. */
   readonly nodes?: readonly string[];
   /** Diagrams of the evidence, most important first. Default: a timeline of up to five of `operations`. */
@@ -143,6 +148,8 @@ export interface CheckContext {
   readonly watched?: readonly string[] | undefined;
   /** Whether the target is an external system, which was not written for splitbrain. */
   readonly isExternal?: boolean | undefined;
+  /** The nodes whose role serves no clients. */
+  readonly nodesWithoutClients?: readonly string[] | undefined;
   /** The target's `allowedErrors`. */
   readonly allowedErrors?: AllowedErrors | undefined;
   /** Time limit in milliseconds. A checker should stop by itself before then and return `unknown`. */

@@ -79,9 +79,15 @@ export function callWords({ invoke: { f, value }, completion }: Call): string {
   return operationWords(f, value, completion.value);
 }
 
-/** The node that answered, or else the node that was asked. */
+/** Reads the node that its argument names, whichever node its client is connected to. */
+export const FINAL_READ = 'final-read';
+
+/** The node that answered, or else the node that was asked. Undefined if the history names no nodes. */
 export function nodeOf({ invoke, completion }: Call): string | undefined {
-  return completion?.node ?? invoke.node;
+  const node = completion?.node ?? invoke.node;
+  return node !== undefined && invoke.f === FINAL_READ && typeof invoke.value === 'string'
+    ? invoke.value
+    : node;
 }
 
 /** The call as the subject of a sentence: `Read on n5`, or `Read by process 3` if the history names no nodes. */

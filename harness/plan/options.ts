@@ -43,7 +43,7 @@ export const RUN_OPTIONS = {
   variant: {
     type: types.text('<name>'),
     commands: ['test', 'explore', 'races'],
-    help: 'run this variant (a version with a deliberate bug) of the target',
+    help: 'run this variant of the target, such as one with a deliberate bug',
   },
   param: {
     type: types.PARAM,

@@ -278,7 +278,8 @@ async function check(
     return [unfinishedResult(ALL_CHECKERS, why, 0)];
   }
   const timeoutMs = plan.checkLimitMs ?? CHECK_LIMIT_MS;
-  const request = { targetModule, workload: workload.name, standardModule, known: plan.known, timeoutMs };
+  const { variant, known } = plan;
+  const request = { targetModule, variant, workload: workload.name, standardModule, known, timeoutMs };
   return checkRun({ ...request, ...recorded }, signal);
 }
 

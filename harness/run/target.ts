@@ -13,6 +13,7 @@ import type { TagsOf } from '../history/tag.ts';
 import type { Json, JsonObject } from '../base/json.ts';
 import type { NodeId, NodeStatus } from '../node/program.ts';
 import { forwardToInstance } from '../external/app/instance-client.ts';
+import { listNodes, placeRoles } from '../external/roles.ts';
 import type { DataInvariant } from '../external/invariants/invariant.ts';
 import { type Driver, type Operations, clientOf } from '../external/client.ts';
 import type { Role, System } from '../external/system.ts';
@@ -76,10 +77,14 @@ export interface Workload {
   generator(options: WorkloadOptions): Generator;
   /**
    * Operations after all faults are healed, such as a read of each of the `keys` that the test used, or on each of the
-   * `nodes`. They may take `finalLimitMs`.
+   * `nodes`. `clientNodes` leaves out those whose role serves no clients. They may take `finalLimitMs`.
    */
   finalGenerator?(
-    options: WorkloadOptions & { readonly keys: readonly Json[]; readonly nodes?: readonly NodeId[] },
+    options: WorkloadOptions & {
+      readonly keys: readonly Json[];
+      readonly nodes?: readonly NodeId[];
+      readonly clientNodes?: readonly NodeId[];
+    },
   ): Generator;
   /** Time limit for all final operations together. Default: 15 s. Raise it if they wait for work that has piled up. */
   readonly finalLimitMs?: number;
@@ -268,7 +273,7 @@ interface ExternalFields extends Pick<
 > {
   readonly system: System;
   readonly invariants?: Readonly<Record<string, DataInvariant>>;
-  readonly variants?: Readonly<Record<string, Partial<Variant> & Omit<Variant, 'nodeModule'>>>;
+  readonly variants?: Readonly<Record<string, Partial<Variant>>>;
 }
 
 export type ExternalTarget = ExternalFields &
@@ -298,9 +303,12 @@ export interface OutsideTarget<Connection = unknown, Port extends string = strin
   readonly invariants?: Readonly<Record<string, DataInvariant>>;
   /** The properties that the target guarantees. Default: none, so every checker must pass under every fault. */
   readonly claims?: readonly Claim[];
-  /** Other settings or clients by name. A variant's operations replace those of the same name. */
+  /**
+   * Other settings or clients by name. A variant's operations replace those of the same name. Reports call a variant
+   * wrong on purpose if it names a `mistake`.
+   */
   readonly variants?: Readonly<
-    Record<string, Partial<OutsideParts<Connection, Port>> & Pick<Variant, 'mistake' | 'caughtBy'>>
+    Record<string, Partial<OutsideParts<Connection, Port> & Pick<Variant, 'mistake' | 'caughtBy'>>>
   >;
 }
 
@@ -338,7 +346,7 @@ interface Naming<Workloads, Checkers, CheckerName, Family, Nemesis> {
   readonly variants?: Readonly<
     Record<
       string,
-      Partial<Record<keyof Variant | keyof Driver, unknown>> & { readonly caughtBy: CheckerName }
+      Partial<Record<keyof Variant | keyof Driver, unknown>> & { readonly caughtBy?: CheckerName }
     >
   >;
 }
@@ -368,9 +376,9 @@ type Parts<Declared, Client, Own, Connection, Port extends string, Module, Check
   readonly invariants?: Readonly<Record<string, [Module] extends [never] ? DataInvariant : Invariant>>;
   readonly variants?: {
     readonly [Name in keyof Own]: Driver<Connection, Port> &
-      ([Module] extends [never] ? unknown : Pick<Variant, 'nodeModule'>) & {
-        readonly mistake: string;
-        readonly caughtBy: CheckerName;
+      ([Module] extends [never] ? unknown : Pick<Variant, 'nodeModule' | 'mistake' | 'caughtBy'>) & {
+        readonly mistake?: string;
+        readonly caughtBy?: CheckerName;
         readonly system?: System<Port>;
         readonly client?: ClientFor<
           Declared,
@@ -440,6 +448,12 @@ export function findProgram(target: Target, variant = ''): string | undefined {
 /** The external system that runs. Undefined for a node program. */
 export function findSystem(target: Target, variant = ''): System | undefined {
   return target.variants?.[variant]?.system ?? target.system;
+}
+
+/** The nodes whose role serves no clients. No workload can demand a read from them. */
+export function listNodesWithoutClients(target: Target, variant?: string): NodeId[] {
+  const system = findSystem(target, variant);
+  return system?.kind === 'roles' ? listNodes(placeRoles(system), ({ clients }) => clients !== true) : [];
 }
 
 /** The invariants of an external system. They share their field with those of a node program. */

@@ -87,7 +87,7 @@ export async function checkHere(
 ): Promise<CheckResult[]> {
   const { plan, history, logs, faults, startedMs, watched } = run;
   const checkers = listCheckers(testbed, findWorkload(testbed.target, plan.workload));
-  const context = { logs, startedMs, watched, timeoutMs, ...pickTargetContext(testbed.target) };
+  const context = { logs, startedMs, watched, timeoutMs, ...pickTargetContext(testbed.target, plan.variant) };
   const checks: CheckResult[] = [];
   for (const checker of filterApplicable(checkers, history, logs, watched)) {
     const check = (entries: History): Promise<CheckResult> => runChecker(checker, entries, context);

@@ -66,6 +66,7 @@ const problem = z
     key: z.json(),
     culprit: index,
     mismatch: z.object({ expected: z.string(), got: z.string() }),
+    labels: z.record(z.string(), z.string()),
     nodes: texts,
     figures: z.array(figure),
     clues: texts,

@@ -22,7 +22,7 @@ import { failureName, messageTemplate } from '../history/failure-name.ts';
 export interface RunFields {
   /** Registered name, or path of the user's module. */
   readonly target: string;
-  /** Name of a broken variant. */
+  /** Name of the target's variant. */
   readonly variant?: string;
   /** Values for the target's parameters, as written on the command line: `a=1,b=2`. */
   readonly param?: string;

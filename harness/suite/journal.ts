@@ -38,6 +38,7 @@ const entryShape = z.object({
   target: z.string(),
   targetName: z.string(),
   variant: z.string().optional(),
+  mistake: z.string().optional(),
   runtime: z.string(),
   /** Each run searches a part of the pairs for races. Its seed names that part: `2/3`. */
   isRaces: z.boolean().optional(),

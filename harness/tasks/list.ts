@@ -20,7 +20,7 @@ export interface Section {
 export async function listSections(): Promise<Section[]> {
   const targets = await Promise.all(Object.values(registry.targets).map((url) => loadTarget(url)));
   const variants = targets.flatMap((target) =>
-    Object.entries(target.variants ?? {}).map(([name, { mistake }]) => ({
+    Object.entries(target.variants ?? {}).map(([name, { mistake = '' }]) => ({
       name: `${target.name} ${name}`,
       summary: mistake,
     })),

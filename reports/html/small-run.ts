@@ -1,7 +1,8 @@
 /** The section "The small run": the event after which nearly all reruns fail, with state and code, and all steps. */
 import { placeWords } from '../../harness/history/code-place.ts';
 import { pairCalls } from '../../harness/history/operation.ts';
-import { callWords, nodeOf, showKey } from '../../harness/history/words.ts';
+import { nodeOf, showKey } from '../../harness/history/words.ts';
+import { labelCall } from '../scene.ts';
 import type { Certain } from '../../harness/store/diagnosis.ts';
 import type { RunRecord } from '../../harness/store/reporter.ts';
 import type { Diagnosis } from '../../harness/store/results.ts';
@@ -77,10 +78,10 @@ function states({ states: all }: Certain): Child {
   return table("The nodes' status() after that event", ['Field', ...nodes], rows);
 }
 
-function steps({ history, faults, operations, concurrency }: Diagnosis): Child {
+function steps({ history, faults, operations, concurrency, problem }: Diagnosis): Child {
   const calls = pairCalls(history).map((call) => {
     const { time, process, key } = call.invoke;
-    const words = `${key === undefined ? '' : `key ${showKey(key)}: `}${callWords(call)}`;
+    const words = `${key === undefined ? '' : `key ${showKey(key)}: `}${labelCall(call, problem.labels)}`;
     const who = `client ${Number(process) % concurrency}`;
     return { start: time, end: call.completion?.time, who, words, nodes: [nodeOf(call)] };
   });

@@ -125,7 +125,7 @@ function failureItem(failure: Suite['failures'][number], served: boolean): Marku
   });
   return markup`<article class="failure" data-target="${first.target}" data-failure="${name}"><div>
     <p class="hint">${isNew ? markup`<span class="badge is-fail">NEW</span>` : ''}
-      <strong>${first.target}</strong>${first.variant === undefined ? '' : ' (wrong on purpose)'} · ${name}</p>
+      <strong>${first.target}</strong>${first.mistake === undefined ? '' : ' (wrong on purpose)'} · ${name}</p>
     <h3><a href="${reportLink(example, served)}">${sentence}</a></h3>
     <p>${cause.join(' ')}</p>${failure.followers?.map((line) => markup`<p>${line}</p>`)}</div>${facts}</article>`;
 }

@@ -21,6 +21,8 @@ import { NO_FAULTS, byTarget, countOf, describeSeed, tallyOf, type SuiteRun } fr
 /** A run with the facts that only the list of failures needs. */
 export interface ListedRun extends SuiteRun {
   readonly variant?: string | undefined;
+  /** The variant's deliberate bug, if it names one. */
+  readonly mistake?: string | undefined;
   /** `stored` is true if the run's directory has `repro.json`. Otherwise only the run's report offers the repro. */
   readonly repro?: { readonly shrunk: RunRepro['shrunk']; readonly stored: boolean } | undefined;
 }
@@ -64,11 +66,12 @@ export function targetLabel(name: string, variant: string | undefined): string {
 
 export function planFacts(
   plan: TestPlan,
-): Pick<ListedRun, 'target' | 'variant' | 'started' | 'seed' | 'isRaces' | 'runtime' | 'commit'> {
-  const { targetName, variant, started, seed, runtime, checkout } = plan;
+): Pick<ListedRun, 'target' | 'variant' | 'mistake' | 'started' | 'seed' | 'isRaces' | 'runtime' | 'commit'> {
+  const { targetName, variant, mistake, started, seed, runtime, checkout } = plan;
   return {
     target: targetLabel(targetName, variant),
     variant,
+    mistake,
     started,
     seed,
     ...(plan.races && { isRaces: true }),
@@ -97,7 +100,7 @@ export function familiesOf(runs: readonly SuiteRun[], registered: readonly strin
   return [...new Set([NO_FAULTS, ...registered, ...runs.flatMap(({ families }) => families)])];
 }
 
-/** `runs` come newest first. Failures of correct targets are sorted before those of variants, and new before old. */
+/** `runs` come newest first. Other failures are sorted before those of deliberate bugs, and new before old. */
 export function distinctFailures(
   runs: readonly ListedRun[],
   baseline?: readonly SuiteRun[],
@@ -113,7 +116,7 @@ export function distinctFailures(
     }),
   );
   const rank = ({ first, isNew }: DistinctFailure): number =>
-    (first.variant === undefined ? 0 : 2) + (isNew ? 0 : 1);
+    (first.mistake === undefined ? 0 : 2) + (isNew ? 0 : 1);
   return failures.sort((left, right) => rank(left) - rank(right));
 }
 
@@ -200,7 +203,7 @@ export function headlineOf({ runs, failures, gate }: Suite): {
   const { state, words } = tallyOf(runs);
   if (state === 'untested') return { state: 'unknown', counts: 'No test has run yet', found: '' };
   const fresh = failures.filter(({ isNew }) => isNew).length;
-  const wanted = failures.filter(({ first }) => first.variant !== undefined).length;
+  const wanted = failures.filter(({ first }) => first.mistake !== undefined).length;
   const found = [
     plural(failures.length, 'distinct failure'),
     ...(fresh === 0 ? [] : [`${fresh} new`]),

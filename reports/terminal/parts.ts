@@ -71,7 +71,7 @@ export function listBriefParts({ record, failure, run, room, colour }: Subject):
       notesPart(results, room),
     ];
   // The summary of an ordinary pass would only repeat the claims.
-  const passWords = plan.variant === undefined ? '' : BUG_NOT_FOUND;
+  const passWords = plan.mistake === undefined ? '' : BUG_NOT_FOUND;
   return [
     text('', hasPassed ? passWords : results.summary, 6, 2),
     {

@@ -1,6 +1,6 @@
 /**
  * The eventually consistent workloads: two sets and two counters. Clients update and read one object. After the faults,
- * the nodes get time to converge, and then every node is read, including those that had no client.
+ * the nodes get time to converge, and then every node that serves clients is read, even if none has used it.
  */
 import { z } from 'zod';
 import { FINAL_READ, eventualCounter, eventualSetTimed } from '../../checkers/workloads/eventual.ts';
@@ -53,8 +53,8 @@ const eventualSet = eventualSetTimed({
 });
 
 function readEveryNode(settleMs: number): NonNullable<Workload['finalGenerator']> {
-  return ({ concurrency, nodes = [] }) => {
-    const reads = nodes.map((node) => untilOk(repeat(op(FINAL_READ, node))));
+  return ({ concurrency, nodes = [], clientNodes = nodes }) => {
+    const reads = clientNodes.map((node) => untilOk(repeat(op(FINAL_READ, node))));
     const shares = Map.groupBy(reads, (_, place) => place % concurrency);
     return phases(
       sleep(settleMs),

@@ -33,6 +33,7 @@ export interface CheckRequest {
    * URL of the module whose default export is the target. A thread cannot be sent functions, but it can load a module.
    */
   readonly targetModule: string;
+  readonly variant?: string | undefined;
   readonly workload: string;
   /** URL of a module that exports `standardCheckers`, which run with every workload. */
   readonly standardModule: string;

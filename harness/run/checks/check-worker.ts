@@ -115,7 +115,13 @@ async function check(checker: Checker, work: LoadedRun): Promise<CheckResult> {
   const logs = gaps.includes('logs') ? trackedLogs : work.logs;
   const timeoutMs = Math.max(1, deadline - performance.now());
   const result = await checkPastKnown(checker, work, timeoutMs, (entries) =>
-    runChecker(checker, entries, { logs, timeoutMs, startedMs, watched, ...pickTargetContext(target) }),
+    runChecker(checker, entries, {
+      logs,
+      timeoutMs,
+      startedMs,
+      watched,
+      ...pickTargetContext(target, work.variant),
+    }),
   );
   if (result.valid === 'unknown' || (!result.valid && isPrefixClosed(checker))) return result;
   if (read.size > 0) return markUnknown(result, "the nodes' logs are incomplete");

@@ -3,7 +3,7 @@ import type { CheckContext, Checker, Verdict } from '../../history/checker.ts';
 import { requireEvidence } from '../../history/examined.ts';
 import { RACES } from '../../history/external/races.ts';
 import { STARTUP } from '../../history/external/startup.ts';
-import { RACES_WORKLOAD, type Target, type Workload } from '../target.ts';
+import { RACES_WORKLOAD, type Target, type Workload, listNodesWithoutClients } from '../target.ts';
 
 /**
  * A target's checker replaces its workload's checker of the same name. A standard checker neither replaces one nor is
@@ -25,11 +25,15 @@ export function collectCheckers(
 }
 
 /** The part of a checker's context that comes from the target. */
-export function pickTargetContext({
-  system,
-  allowedErrors,
-}: Target): Pick<CheckContext, 'isExternal' | 'allowedErrors'> {
-  return { isExternal: system !== undefined, allowedErrors };
+export function pickTargetContext(
+  target: Target,
+  variant: string | undefined,
+): Pick<CheckContext, 'isExternal' | 'allowedErrors' | 'nodesWithoutClients'> {
+  return {
+    isExternal: target.system !== undefined,
+    allowedErrors: target.allowedErrors,
+    nodesWithoutClients: listNodesWithoutClients(target, variant),
+  };
 }
 
 function both(...checkers: readonly [Checker, Checker]): Checker {

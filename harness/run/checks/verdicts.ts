@@ -285,13 +285,15 @@ export function summarize(
   results: Omit<RunResults, 'summary'>,
   doubts: readonly string[] = [],
 ): string {
+  const isBroken = plan.mistake !== undefined;
+  const variant = isBroken ? 'broken variant' : 'variant';
   const name =
-    plan.variant === undefined ? plan.targetName : `${plan.targetName} (broken variant ${plan.variant})`;
+    plan.variant === undefined ? plan.targetName : `${plan.targetName} (${variant} ${plan.variant})`;
   if (plan.races !== undefined && results.valid !== 'unknown')
     return `The search ${results.valid ? 'found no race' : 'found a bug'} in ${name}. ${results.checks[0].summary}`;
   switch (results.valid) {
     case true:
-      return summarizePass(name, plan.variant !== undefined, results);
+      return summarizePass(name, isBroken, results);
     case false:
       return [
         `${name} ${describeViolations(results)} ${describeFaultCount(results)}${describeEarlyStop(results)}.`,

@@ -41,6 +41,7 @@ import { Triggers } from '../faults/triggers.ts';
 import { type OperationSink, interpret } from './interpreter.ts';
 import { type Watcher, watchInvariants } from './invariants.ts';
 import { type Kind, findKind } from '../kind.ts';
+import { listNodesWithoutClients } from '../target.ts';
 import { scriptGenerator } from '../operations.ts';
 import { FinalPhase } from '../phases/final.ts';
 import { planProgress, fetchStatuses, type ProgressPlan } from '../phases/progress.ts';
@@ -415,7 +416,8 @@ class Drive {
   }
 
   async #runFinalPhase(): Promise<void> {
-    const final = this.#finalPhase.begin(this.#ledger.members(), this.#time.now());
+    const withoutClients = listNodesWithoutClients(this.#request.target, this.#request.plan.variant);
+    const final = this.#finalPhase.begin(this.#ledger.members(), this.#time.now(), withoutClients);
     if (final === undefined) return;
     this.#request.observer.phase('running final operations on the healed cluster', 'routine');
     await this.#interpret(final, this.#finalPhase.timeoutMs);

@@ -45,10 +45,20 @@ export class FinalPhase {
   }
 
   /** Returns the final operations with their time limit, or undefined if the workload has none. */
-  begin(nodes: readonly string[], nowNs: number): Generator | undefined {
+  begin(
+    nodes: readonly string[],
+    nowNs: number,
+    withoutClients: readonly string[] = [],
+  ): Generator | undefined {
     const { concurrency, finalTimeoutMs = 0, operationTimeoutMs } = this.#plan;
     const keys = [...this.#unread.values()];
-    const final = createGenerator(this.#workload, 'finalGenerator', { concurrency, keys, nodes });
+    const clientNodes = nodes.filter((node) => !withoutClients.includes(node));
+    const final = createGenerator(this.#workload, 'finalGenerator', {
+      concurrency,
+      keys,
+      nodes,
+      clientNodes,
+    });
     if (final === undefined) return undefined;
     this.#hasBegun = true;
     const usualLimitMs = this.#workload.finalLimitMs ?? Math.max(LIMIT_MS, TRIES * (this.timeoutMs ?? 0));

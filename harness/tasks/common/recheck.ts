@@ -96,6 +96,7 @@ async function gatherEvidence(run: LoadedRun, timeoutMs: number): Promise<Eviden
   const target = await loadTarget(targetModule);
   const found = await checkRun({
     ...stockTestbed(target, targetModule).modules,
+    variant: plan.variant,
     workload: findWorkload(target, plan.workload).name,
     history,
     logs: downgradeExpectedErrors(logs, faults, problems),

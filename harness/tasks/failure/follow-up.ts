@@ -77,9 +77,9 @@ async function repeat(
       signal.throwIfAborted();
       // Checkers are pure functions, so the same history and logs need no second check.
       if (isDeepStrictEqual([history, logs], [record.history, record.logs])) return record.results.checks;
-      const { workload, checkLimitMs: timeoutMs = CHECK_LIMIT_MS } = record.plan;
+      const { variant, workload, checkLimitMs: timeoutMs = CHECK_LIMIT_MS } = record.plan;
       const recorded = { history, logs: downgradeExpectedErrors(logs, faults), startedMs, watched };
-      return checkRun({ ...testbed.modules, workload, ...recorded, timeoutMs }, signal);
+      return checkRun({ ...testbed.modules, variant, workload, ...recorded, timeoutMs }, signal);
     },
   );
   signal.throwIfAborted();

@@ -42,7 +42,7 @@ export function unstoredRows(runs: readonly PlacedRun[]): ListedRun[] {
   );
   return [...alike.values()].map((same) => {
     const [{ header, run, failure }] = same;
-    const { name, targetName, variant, runtime } = header.entries[run.entry];
+    const { name, targetName, variant, mistake, runtime } = header.entries[run.entry];
     const byFamily: Record<string, number> = {};
     for (const { families, planned = families, trouble } of same.map((one) => one.run))
       for (const family of planned.length === 0 && trouble === undefined ? [NO_FAULTS] : families)
@@ -51,6 +51,7 @@ export function unstoredRows(runs: readonly PlacedRun[]): ListedRun[] {
       path: '',
       target: targetLabel(targetName, variant),
       variant,
+      mistake,
       state: run.valid === 'unknown' ? 'unknown' : run.valid ? 'pass' : 'fail',
       sentence: run.sentence ?? `${plural(same.length, 'run')} of ${name} passed.`,
       started: header.started,

@@ -207,11 +207,12 @@ export function describeTarget(
   reference: string,
   { target }: Testbed,
   variant: string | undefined,
-): Pick<JournalEntry, 'target' | 'targetName' | 'variant' | 'caughtBy' | 'claims'> {
+): Pick<JournalEntry, 'target' | 'targetName' | 'variant' | 'mistake' | 'caughtBy' | 'claims'> {
   return {
     target: targetFrom(process.cwd(), reference),
     targetName: target.name,
     variant,
+    mistake: target.variants?.[variant ?? '']?.mistake,
     caughtBy: target.variants?.[variant ?? '']?.caughtBy,
     claims: target.claims.map(({ property }) => property),
   };

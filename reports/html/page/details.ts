@@ -2,6 +2,7 @@
  * Shows one operation in full: request, answer, times, node, and the faults that were active meanwhile.
  */
 import type { Json } from '../../../harness/base/json.ts';
+import { nodeOf } from '../../../harness/history/words.ts';
 import type { FaultRecord } from '../../../harness/store/results.ts';
 import type { PlacedCall } from './call-table.ts';
 import { callWords, OUTCOME_WORDS } from './calls.ts';
@@ -40,7 +41,7 @@ function rows(call: PlacedCall, faults: readonly FaultRecord[]): Fact[] {
     ['Result', outcome === 'ok' ? text(completion?.value) : undefined],
     ['Error', text(completion?.error)],
     ['Process', `${invoke.process} (client ${call.lane})`],
-    ['Node', text(completion?.node ?? invoke.node)],
+    ['Node', text(nodeOf(call))],
     ['Began', `${(call.start / 1e9).toFixed(6)} s`],
     ['Ended', until],
     ['Took', completion && formatNanos(call.end - call.start)],
