@@ -16,7 +16,14 @@ export function storeRun(
 ): string {
   const { plan, results, history } = sampleRecord({ valid, operations: 300 });
   const started = new Date(Date.UTC(2026, 2, 1, 12, seed));
-  const own = { ...plan, variant: undefined, seed: String(seed), started, ...changes.plan };
+  const own = {
+    ...plan,
+    variant: undefined,
+    mistake: undefined,
+    seed: String(seed),
+    started,
+    ...changes.plan,
+  };
   const directory = createRunDirectory(store, own.targetName, started, own.seed);
   writeRunJson(directory, 'test.json', own);
   writeRunJson(directory, 'results.json', { ...results, ...changes.results });

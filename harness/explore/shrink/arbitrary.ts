@@ -5,8 +5,9 @@
  */
 import fc from 'fast-check';
 import type { Scenario } from '../../run/repro/scenario.ts';
+import { countPorted } from './simplify/faults.ts';
 import { REMOVALS, passes, type Cursor, type Manner, type Rules } from './simplify/index.ts';
-import { isSimpler, stepsOf } from './size.ts';
+import { isSimpler, isSmallStep, stepsOf } from './size.ts';
 
 /** The effort of one round of all passes. */
 interface Round {
@@ -20,6 +21,8 @@ interface Round {
   readonly seeds: Readonly<Record<Manner, number>>;
   /** The `tidy` passes skip a scenario with more operations and faults than this. */
   readonly tidyMax: number;
+  /** Whether candidates that remove only a few operations, or a little time, wait for the next round. */
+  readonly skipsSmallSteps?: boolean;
 }
 
 const ROUNDS: readonly Round[] = [
@@ -29,6 +32,11 @@ const ROUNDS: readonly Round[] = [
   { partsMax: Infinity, seeds: { bold: 12, plain: 4, tidy: 0 }, tidyMax: 12 },
   { partsMax: Infinity, seeds: { bold: 40, plain: 12, tidy: 2 }, tidyMax: 30 },
   { partsMax: Infinity, seeds: { bold: 100, plain: 40, tidy: 12 }, tidyMax: Infinity },
+];
+/** Where runs are costly, the budget may last for only a few dozen. These go to the steps that remove most. */
+const COSTLY_ROUNDS: readonly Round[] = [
+  { partsMax: 8, seeds: { bold: 0, plain: 0, tidy: 0 }, tidyMax: 0, skipsSmallSteps: true },
+  ...ROUNDS,
 ];
 /** The budget for one candidate over all its seeds. A long scenario is tried under fewer seeds. */
 const COST_MAX = { simulatedMs: 200_000, operations: 2000 };
@@ -43,7 +51,7 @@ interface ShrinkPosition {
 const BEGINNING: ShrinkPosition = { round: 0, pass: 0, cursor: [] };
 
 export interface TestbedRules extends Omit<Rules, 'partsMax'> {
-  /** The most other seeds for a candidate. Default: as many as its round has. */
+  /** Only where runs are costly: the most other seeds for a candidate. */
   readonly seedsMax?: number;
   /** A list of at most this many operations and faults only loses some of them. Default: it is tidied too. */
   readonly fewSteps?: number;
@@ -78,9 +86,10 @@ export class ScenarioArbitrary extends fc.Arbitrary<Scenario> {
 
   /** All passes once in each round that is left, starting from the last accepted step. */
   *#simpler(scenario: Scenario, place: ShrinkPosition): Generator<fc.Value<Scenario>, void> {
-    const { seedsMax = Infinity, fewSteps = -1 } = this.#rules;
+    const { seedsMax, fewSteps = -1, processes } = this.#rules;
+    const rounds = seedsMax === undefined ? ROUNDS : COSTLY_ROUNDS;
     const isFew = scenario.operations !== undefined && stepsOf(scenario) <= fewSteps;
-    for (const [round, { partsMax, seeds, tidyMax }] of ROUNDS.entries()) {
+    for (const [round, { partsMax, seeds, tidyMax, skipsSmallSteps }] of rounds.entries()) {
       if (round < place.round) continue;
       for (let turn = 0; turn <= passes.length; turn++) {
         const index = (place.pass + turn) % passes.length;
@@ -89,8 +98,11 @@ export class ScenarioArbitrary extends fc.Arbitrary<Scenario> {
         if (isFew && !REMOVALS.includes(pass)) continue;
         const from = turn === 0 && round === place.round ? place.cursor : [];
         for (const { scenario: candidate, cursor } of pass(scenario, from, { ...this.#rules, partsMax })) {
-          if (!isSimpler(candidate, scenario)) continue;
-          for (const seed of seedsFor(candidate, Math.min(seedsMax, seeds[manner]))) {
+          const ported = countPorted(candidate, scenario, processes);
+          if (ported < 0 || (ported === 0 && !isSimpler(candidate, scenario))) continue;
+          if (skipsSmallSteps && isSmallStep(candidate, scenario)) continue;
+          const worth = seedsMax === undefined ? Infinity : Math.min(seedsMax, countWorthySeeds(candidate));
+          for (const seed of seedsFor(candidate, Math.min(worth, seeds[manner]))) {
             if (!this.#goesOn()) return;
             yield new fc.Value({ ...candidate, seed }, { round, pass: index, cursor });
           }
@@ -98,6 +110,12 @@ export class ScenarioArbitrary extends fc.Arbitrary<Scenario> {
       }
     }
   }
+}
+
+/** A seed changes how steps meet. So the fewer steps a candidate has, the less another seed can change. */
+function countWorthySeeds(candidate: Scenario): number {
+  if (candidate.operations === undefined) return Infinity;
+  return candidate.operations.length === 0 ? 0 : Math.floor(stepsOf(candidate) / 2);
 }
 
 /** The seeds to try: the scenario's own, and up to `wanted` others as far as COST_MAX allows. */

@@ -24,7 +24,7 @@ import { lighterLoad, shorterLoad } from './simplify/load.ts';
 import { fewerFunctions, fewerKeys, fewerOperations, oneKey, preparing } from './simplify/operations.ts';
 import type { Cursor, Pass, Rules, Simplification } from './simplify/pass.ts';
 import { earlierEnd, laterStart, lengthOf, lessIdle } from './simplify/times.ts';
-import { stepsOf } from './size.ts';
+import { countPerformed, exceeds, stepsOf } from './size.ts';
 import { ASSERTIONS } from '../../history/assertions.ts';
 import { isKnownFailure } from '../../history/findings/finding.ts';
 import { parseName } from '../../history/findings/key.ts';
@@ -306,6 +306,7 @@ class Shrinker {
       if (tried === undefined) return false;
       if (!this.#fails(tried) || (mustJudge && tried.hasJudged !== true))
         this.#misses.set(digest, (this.#misses.get(digest) ?? 0) + 1);
+      else if (this.#hasGrown({ ...tried, scenario })) this.#misses.set(digest, Infinity);
       else if (!tried.isFresh) needsFresh = true;
       else if (++failures >= bar.failures) {
         this.#path.push({ ...tried, scenario, ms: this.#now() - begun, fails: UNMEASURED });
@@ -314,6 +315,12 @@ class Shrinker {
       }
     }
     return false;
+  }
+
+  /** The first run may have stopped early. The operations of a recipe are not counted: they vary from run to run. */
+  #hasGrown(run: Failing): boolean {
+    const limit = countPerformed(this.#path[0]);
+    return exceeds(run, run.scenario.operations === undefined ? { ...limit, operations: Infinity } : limit);
   }
 
   #measureEarly(runs = MEASURED.early): Promise<void> {

@@ -2,6 +2,9 @@
  * Shrinks a failing scenario to a small one that fails in the same way. fast-check drives the search, one candidate
  * after another. The candidates that it will ask for next are evaluated ahead, so that all processes of the evaluator
  * have work.
+ *
+ * A simpler scenario can make a larger run, because a run stops at its failure, which may then come later. Shrinking
+ * may pass through such a scenario, but never ends with one that does more than the given run.
  */
 import { createHash } from 'node:crypto';
 import fc from 'fast-check';
@@ -20,7 +23,9 @@ import type { Symptoms } from '../../store/results.ts';
 import { labelFault } from '../../store/fault-record.ts';
 import { rangesByWorkload } from '../../run/search-options.ts';
 import { withLate } from './simplify/cluster.ts';
-import { stepsOf } from './size.ts';
+import { countPorted, portableFaults } from './simplify/faults.ts';
+import type { Processes } from './simplify/pass.ts';
+import { type Evaluated, type Performed, countPerformed, exceeds, stepsOf } from './size.ts';
 import { unscheduledOf, withoutEach } from './troubles.ts';
 
 /**
@@ -30,6 +35,9 @@ import { unscheduledOf, withoutEach } from './troubles.ts';
 const OTHER_SEEDS = ['1', '2', '3'];
 /** If unfinished shrinking has left more faults, most of them matter only by shifting the run. */
 const UNFINISHED_FAULTS_MAX = 3;
+
+/** Shrinking begins again only within this share of its budget, because the second attempt must finish to count. */
+const RETRY_SHARE = 0.6;
 
 /** If even the smallest run starts its databases and instances, tidying it would take the time that its cause needs. */
 const COSTLY = { seedsMax: 1, fewSteps: 12 };
@@ -67,8 +75,12 @@ export interface ShrinkOptions {
   readonly enoughMs?: number;
   /** Further time to try the result without each fault, if the budget runs out. Default: none. */
   readonly proofMs?: number;
-  /** Guesses that are cheaper than the scenario, with the symptoms that they must show. */
-  readonly leads?: { readonly scenarios: readonly Scenario[]; readonly symptoms: Symptoms } | undefined;
+  /** Guesses that are cheaper than the scenario, with the symptoms and the size of its run. */
+  readonly leads?:
+    | { readonly scenarios: readonly Scenario[]; readonly symptoms: Symptoms; readonly performed: Performed }
+    | undefined;
+  /** Faults that these can inject are preferred. */
+  readonly processes?: Processes | undefined;
   readonly signal?: AbortSignal;
   /** Called after each evaluation. */
   readonly progress?: (state: ShrinkProgress) => void;
@@ -93,12 +105,15 @@ export type FirstFailure = Pick<Outcome, 'symptoms'> & { readonly failure: Failu
 
 /** This checker's kinds describe one violation: a lost write is an impossible answer among many operations. */
 const LINEARIZABLE = 'linearizable';
+/** A run stops at reads that diverge. A smaller one may reach its final reads, and name their cause first: a loss. */
+const DIVERGING = 'stream-order: diverging read';
 
 /** Whether a run fails first of all as the first one did. A new failure never turns into a known one. */
 export function failsAlike({ valid, failure, symptoms, isKnown }: Outcome, first: FirstFailure): boolean {
   if (valid !== false || failure?.kind !== first.failure.kind) return false;
   if (first.symptoms === undefined || symptoms === undefined) return true;
   if (symptoms.names[0] === first.symptoms.names[0]) return true;
+  if (first.symptoms.names[0] === DIVERGING) return isKnown !== true && symptoms.names.includes(DIVERGING);
   return (
     failure.kind === LINEARIZABLE && isKnown !== true && first.symptoms.kinds.includes(symptoms.kinds[0])
   );
@@ -116,16 +131,14 @@ export async function shrink(
 ): Promise<Shrunk> {
   const search = new Search(evaluator, failure, options);
   const deadline = performance.now() + options.budgetMs;
-  const rules = rulesOf(options.testbed);
+  const rules = { ...rulesOf(options.testbed), processes: options.processes };
   if (!(await search.follow(deadline))) await search.start(scenario);
-  await search.spellOut();
-  const wasGenerated = search.isGenerated;
   // A failed start has no operations and no faults to remove, and each try may take a whole `readyTimeoutMs`.
-  let finished = failure.kind === STARTUP || (await simplify(search, deadline, rules));
-  if (finished && wasGenerated !== search.isGenerated) finished = await simplify(search, deadline, rules);
-  if (finished && (await search.unroll())) finished = await simplify(search, deadline, rules);
-  await search.end();
+  if (failure.kind === STARTUP) await search.spellOut();
+  const finished = failure.kind === STARTUP || (await reduce(search, deadline, rules));
+  if (finished) await retryWithPortableFaults(search, scenario, deadline, rules);
   await search.time();
+  search.stepBack();
   const isFew = finished || search.hasFewFaults;
   const isProved = isFew && (await search.prove(finished ? Infinity : deadline + (options.proofMs ?? 0)));
   return { ...search.state, finished, needsEachFault: finished && isProved, isProved };
@@ -145,14 +158,43 @@ export function reproOf(
   const alone =
     scenario.progressLimitMs > 0 ? [labelFault(PROGRESS, 'a majority left alone at the end')] : [];
   const shrunk = {
-    // A process that died has counted no operations.
-    operations: outcome.operations || (scenario.operations?.length ?? 0),
+    operations: countPerformed({ scenario, outcome }).operations,
     nodes: scenario.nodes.length,
     faults: [...named, ...others, ...alone],
     finished: needsEachFault,
     ...notes,
   };
   return { scenario, failure: outcome.failure ?? failure, shrunk, ...(fails && { fails }) };
+}
+
+/** Shrinks the search's scenario as far as the time allows. Returns whether no simpler one fails. */
+async function reduce(search: Search, deadline: number, rules: TestbedRules): Promise<boolean> {
+  await search.spellOut();
+  const wasGenerated = search.isGenerated;
+  let finished = await simplify(search, deadline, rules);
+  if (finished && wasGenerated !== search.isGenerated) finished = await simplify(search, deadline, rules);
+  if (finished && (await search.unroll())) finished = await simplify(search, deadline, rules);
+  await search.end();
+  return search.stepBack() && finished ? reduce(search, deadline, rules) : finished;
+}
+
+/**
+ * Another kind of fault rarely meets the few operations that are left at the right moment, but often meets one of the
+ * whole run. So if the result has faults that processes lack, shrinking begins again without them.
+ */
+async function retryWithPortableFaults(
+  search: Search,
+  given: Scenario,
+  deadline: number,
+  rules: TestbedRules,
+): Promise<void> {
+  const first = search.state;
+  for (const { scenario } of portableFaults(given, [], { ...rules, partsMax: 1 })) {
+    if (countPorted(scenario, first.scenario, rules.processes) === 0 || !search.hasTimeToRetry) return;
+    if (!(await search.fails(scenario))) continue;
+    if (!(await reduce(search, deadline, rules))) search.accept(first);
+    return;
+  }
 }
 
 /**
@@ -186,7 +228,11 @@ class Search {
   readonly #outcomes = new Map<string, Promise<Outcome | undefined>>();
   readonly #underWay = new Set<Promise<unknown>>();
   readonly #aborted: Promise<undefined>;
-  #best: { readonly scenario: Scenario; readonly outcome: Outcome } | undefined;
+  #best: Evaluated | undefined;
+  /** The most that the result may do, and the last accepted scenario that has done no more. */
+  #limit: Performed = { operations: Infinity, faults: Infinity };
+  #withinLimit: Evaluated | undefined;
+  #hasSteppedBack = false;
   readonly #begun = performance.now();
   #tried = 0;
   #accepted = 0;
@@ -213,6 +259,10 @@ class Search {
     return this.state.scenario.faults.length <= UNFINISHED_FAULTS_MAX;
   }
 
+  get hasTimeToRetry(): boolean {
+    return !this.aborted && performance.now() - this.#begun < RETRY_SHARE * this.#options.budgetMs;
+  }
+
   stops(): boolean {
     const { enoughMs = Infinity } = this.#options;
     return this.aborted || (this.hasFewFaults && performance.now() - this.#begun > enoughMs);
@@ -233,6 +283,7 @@ class Search {
     const { leads } = this.#options;
     if (leads === undefined) return false;
     this.#first = { ...this.#first, symptoms: leads.symptoms };
+    this.#limit = leads.performed;
     return (await this.#takeFirst(leads.scenarios, deadline)) === true;
   }
 
@@ -246,7 +297,16 @@ class Search {
       );
     this.#first = { ...outcome, failure };
     this.#outcomes.set(digestOf(scenario), Promise.resolve(outcome));
-    this.#best = { scenario, outcome };
+    this.#limit = countPerformed({ scenario, outcome });
+    this.accept({ scenario, outcome });
+  }
+
+  /** Returns to the last scenario that has done no more than the given run. False if that is the current one. */
+  stepBack(): boolean {
+    const isAbove = this.#best !== this.#withinLimit;
+    this.#best = this.#withinLimit;
+    this.#hasSteppedBack ||= isAbove;
+    return isAbove;
   }
 
   /** Lists the generated operations, and names the types of the late messages. */
@@ -273,8 +333,11 @@ class Search {
     const outcome = await Promise.race([this.#outcomeOf(scenario), this.#aborted]);
     if (outcome === undefined || !failsAlike(outcome, this.#first) || this.#isLonger(scenario, outcome))
       return false;
+    // A known failure may be one under the kind of fault that has replaced another.
+    if (outcome.isKnown === true && this.state.outcome.isKnown !== true) return false;
+    if (this.#hasSteppedBack && exceeds({ scenario, outcome }, this.#limit)) return false;
     this.#accepted++;
-    this.#best = { scenario, outcome };
+    this.accept({ scenario, outcome });
     this.#options.progress?.(this.state);
     if (scenario.operations === undefined && outcome.recorded?.operations !== undefined)
       await this.fails(outcome.recorded);
@@ -317,7 +380,9 @@ class Search {
       const tries = [without, ...OTHER_SEEDS.map((seed) => ({ ...without, seed }))];
       const isTaken = await this.#takeFirst(tries, deadline);
       if (isTaken !== false) return isTaken === true && this.prove(deadline);
-      isProved &&= this.#isGone(await this.#outcomeOf(without));
+      // A try may have failed without the fault, and have been too large to take.
+      const outcomes = await Promise.all(tries.map((one) => this.#outcomeOf(one)));
+      isProved &&= this.#isGone(outcomes[0]) && !outcomes.some((one) => one && failsAlike(one, this.#first));
     }
     return isProved;
   }
@@ -328,6 +393,11 @@ class Search {
     while (!this.aborted && this.#underWay.size > 0) await Promise.all(this.#underWay);
   }
 
+  accept(failing: Evaluated): void {
+    this.#best = failing;
+    if (!exceeds(failing, this.#limit)) this.#withinLimit = failing;
+  }
+
   /** Takes the first of these that fails in the same way, and returns whether one does. Undefined if time is up. */
   async #takeFirst(scenarios: readonly Scenario[], deadline: number): Promise<boolean | undefined> {
     for (const [place, scenario] of scenarios.entries()) {
@@ -335,7 +405,8 @@ class Search {
       for (const next of scenarios.slice(place, place + this.#evaluator.width)) this.begin(next);
       const outcome = await Promise.race([this.#outcomeOf(scenario), this.#aborted]);
       if (outcome === undefined || !failsAlike(outcome, this.#first)) continue;
-      this.#best = { scenario, outcome };
+      if (exceeds({ scenario, outcome }, this.#limit)) continue;
+      this.accept({ scenario, outcome });
       return true;
     }
     return this.aborted ? undefined : false;
@@ -344,6 +415,7 @@ class Search {
   /** Whether a step that only tidies makes clients do more, as when final reads must wait for an election. */
   #isLonger(scenario: Scenario, { operations }: Outcome): boolean {
     const best = this.state;
+    if (countPorted(scenario, best.scenario, this.#options.processes) > 0) return false;
     return (
       !this.isGenerated && stepsOf(scenario) >= stepsOf(best.scenario) && operations > best.outcome.operations
     );

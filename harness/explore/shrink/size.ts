@@ -7,7 +7,54 @@ import { isJsonObject, type Json, type JsonObject } from '../../base/json.ts';
 import { NANOS_PER_MS } from '../../base/time.ts';
 import type { FaultPlan } from '../../cluster/fault.ts';
 import type { LateRule, SimSettings } from '../../simulator/options.ts';
+import type { ScheduledFault } from '../../run/faults/schedule.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
+import type { Outcome } from '../evaluate/evaluate.ts';
+
+/** A step that leaves more than this share of the operations and of the time is small. */
+const SMALL_STEP = 0.9;
+
+export interface Evaluated {
+  readonly scenario: Scenario;
+  readonly outcome: Outcome;
+}
+
+/** What a run has done. A run that stops at its failure does less than its scenario plans. */
+export interface Performed {
+  readonly operations: number;
+  readonly faults: number;
+}
+
+/** A process that died has counted nothing, so its scenario stands in. */
+export function countPerformed({ scenario, outcome }: Evaluated): Performed {
+  const { operations, faults } = outcome;
+  return operations === 0 && faults.length === 0
+    ? { operations: scenario.operations?.length ?? 0, faults: scenario.faults.length }
+    : { operations, faults: faults.length };
+}
+
+/**
+ * Whether a run has done more than the limit. There is one exception: a race that load has caused without any fault may
+ * need a delay to show among fewer operations. Leads add that delay (requests.ts, clues.ts).
+ */
+export function exceeds(run: Evaluated, limit: Performed): boolean {
+  const { operations, faults } = countPerformed(run);
+  const isDelay = ({ plan }: ScheduledFault): boolean =>
+    plan.family === 'slow-link' || (plan.family === 'statements' && plan.kind === 'delay');
+  const widensRace = faults === 1 && operations < limit.operations && run.scenario.faults.every(isDelay);
+  // Nothing has counted the generated operations of a process that died.
+  const hasMoreOperations = limit.operations > 0 && operations > limit.operations;
+  return hasMoreOperations || (faults > limit.faults && !widensRace);
+}
+
+/** Whether the candidate keeps all faults, and removes only a little of the operations and the time. */
+export function isSmallStep(candidate: Scenario, scenario: Scenario): boolean {
+  const left = Math.min(
+    candidate.timeLimitMs / scenario.timeLimitMs,
+    (stepsOf(candidate) + 1) / (stepsOf(scenario) + 1),
+  );
+  return candidate.faults.length === scenario.faults.length && left > SMALL_STEP && left < 1;
+}
 
 /** Whether `a` is simpler than `b`: smaller in the first dimension in which they differ. Seeds do not count. */
 export function isSimpler(a: Scenario, b: Scenario): boolean {

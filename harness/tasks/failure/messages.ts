@@ -4,6 +4,7 @@ import { formatCount, plural, printable, printableLines } from '../../base/words
 import { describeScenario } from '../../explore/describe.ts';
 import type { Failure, Outcome } from '../../explore/evaluate/evaluate.ts';
 import type { ShrinkProgress } from '../../explore/shrink/shrink.ts';
+import { countPerformed } from '../../explore/shrink/size.ts';
 import type { Diagnosed } from '../../explore/diagnose/diagnose.ts';
 import { placeLines } from '../../history/code-place.ts';
 import type { Recipe } from '../../store/reporter.ts';
@@ -113,7 +114,7 @@ export function shrunkJson(
     file,
     failure,
     operations: outcome.operations,
-    faults: scenario.faults.length,
+    faults: countPerformed(shrunk).faults,
     broken: outcome.faults,
     tried,
     accepted,
@@ -139,8 +140,9 @@ export function formatInterrupted(path: string): string {
 }
 
 function formatSize({ outcome, scenario }: ShrinkProgress): string {
+  const { faults } = countPerformed({ scenario, outcome });
   const operations = plural(outcome.operations, 'client operation');
-  return `${operations}, ${plural(scenario.faults.length, 'fault')} and ${plural(scenario.nodes.length, 'node')}`;
+  return `${operations}, ${plural(faults, 'fault')} and ${plural(scenario.nodes.length, 'node')}`;
 }
 
 function formatTries({ tried, accepted }: ShrinkProgress, what: string): string {

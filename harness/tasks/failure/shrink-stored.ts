@@ -10,6 +10,7 @@ import {
   assertRuntimeSupports,
   defaultReplayRuntime,
 } from '../../explore/replay.ts';
+import { countPerformed } from '../../explore/shrink/size.ts';
 import { slowDown } from '../../explore/slow-down.ts';
 import type { Validity } from '../../history/checker.ts';
 import { duration, prepareOutDirectory, parseJobs } from '../../plan/values.ts';
@@ -99,7 +100,10 @@ function trySimulator(
     }
     // A run that `test` has shrunk a little goes on from there.
     const begun = path !== file && repro?.shrunk && { ...repro.scenario, target: scenario.target };
-    const leads = begun && symptoms ? { scenarios: [begun], symptoms } : undefined;
+    const leads =
+      begun && symptoms
+        ? { scenarios: [begun], symptoms, performed: countPerformed({ scenario, outcome }) }
+        : undefined;
     const budgetMs = duration('--budget', options.budget ?? SHRINK_BUDGET.simulated);
     const context = { testbed, runtime: simRuntime, evaluator, watch, budgetMs, leads };
     const found = { ...(path === file && repro), scenario, failure, performed: outcome.operations };

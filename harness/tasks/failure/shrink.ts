@@ -1,7 +1,7 @@
 /** Shrinks a failure to a repro, in the simulator or on real clusters. The simulator also diagnoses it. */
 import assert from 'node:assert/strict';
 import { buildStory } from '../../../reports/story.ts';
-import { messageOf } from '../../base/errors.ts';
+import { UsageError, messageOf } from '../../base/errors.ts';
 import { defined } from '../../base/json.ts';
 import { formatDuration } from '../../base/time.ts';
 import { type DiagnoseOptions, type Diagnosed, diagnose } from '../../explore/diagnose/diagnose.ts';
@@ -14,15 +14,18 @@ import {
 } from '../../explore/shrink/leads.ts';
 import { shrinkReal } from '../../explore/shrink/real.ts';
 import { failsAlike, reproOf, type ShrinkProgress } from '../../explore/shrink/shrink.ts';
-import { isSmaller } from '../../explore/shrink/size.ts';
+import type { Processes } from '../../explore/shrink/simplify/pass.ts';
+import { type Performed, isSmaller } from '../../explore/shrink/size.ts';
 import { Tries, tryOf } from '../../explore/shrink/tries.ts';
 import { isClient } from '../../history/operation.ts';
+import { PROGRESS } from '../../history/progress.ts';
 import { RECOVERY } from '../../history/recovery.ts';
 import { findKind } from '../../run/kind.ts';
 import { countRepeats, summarizeRecipe } from '../../run/repro/recipe.ts';
 import { type Repro, nameSimulator } from '../../run/repro/repro.ts';
 import { type Testbed, pickForSimulation } from '../../run/testbed.ts';
-import type { Recipe } from '../../store/reporter.ts';
+import { resolveRuntime } from '../../stock/registry.ts';
+import type { Recipe, RunRecord } from '../../store/reporter.ts';
 import { symptomsOf } from '../../store/results.ts';
 import { withProgress } from '../common/cluster-steps.ts';
 import { formatShrinkProgress } from './messages.ts';
@@ -81,13 +84,20 @@ export async function shrinkFailure(found: FoundFailure, context: ShrinkContext)
   return { ...shrunk, ...defined({ recipe, unchanged }), repro, tookMs: performance.now() - begun };
 }
 
+function countRecorded({ history, results }: RunRecord): Performed {
+  return {
+    operations: history.filter((entry) => entry.type === 'invoke' && isClient(entry)).length,
+    faults: results.faults.filter(({ family }) => family !== PROGRESS).length,
+  };
+}
+
 function hasShrunk(
   { scenario, record, performed }: FoundFailure,
   shrunk: Diagnosed,
   isReal: boolean,
 ): boolean {
   if (isReal && shrunk.accepted === 0) return false;
-  const invoked = record?.history.filter((entry) => entry.type === 'invoke' && isClient(entry)).length;
+  const invoked = record && countRecorded(record).operations;
   // A process that died has counted no operations.
   const before = invoked ?? performed;
   return isSmaller(shrunk.scenario, scenario, [shrunk.outcome.operations, before === 0 ? undefined : before]);
@@ -103,8 +113,23 @@ async function shrinkSimulated(found: FoundFailure, shrinking: Shrinking): Promi
   assert.ok(shrinking.evaluator, 'a simulated failure needs an evaluator');
   return diagnose(found.scenario, found.failure, shrinking.evaluator, {
     leads: await findLeads(found, shrinking.testbed),
+    processes: await findProcesses(found, shrinking.testbed),
     ...shrinking,
   });
+}
+
+/** Undefined if the target cannot run as processes. */
+async function findProcesses(
+  { scenario: { variant } }: FoundFailure,
+  { target, modules, families }: Testbed,
+): Promise<Processes | undefined> {
+  try {
+    const { abilities } = await resolveRuntime(target, modules.targetModule, { runtime: 'process', variant });
+    return { families, abilities };
+  } catch (error) {
+    if (!(error instanceof UsageError)) throw error;
+    return undefined;
+  }
 }
 
 /** Small scenarios that the checker's evidence suggests. */
@@ -124,7 +149,11 @@ async function findLeads(
     application: failure.kind === RECOVERY ? simulatedLeads : simulatedApplicationLeads,
   };
   const listLeads = await pickForSimulation(testbed, scenario.variant, table);
-  return { scenarios: listLeads(scenario, record.history, problem), symptoms };
+  return {
+    scenarios: listLeads(scenario, record.history, problem),
+    symptoms,
+    performed: countRecorded(record),
+  };
 }
 
 /** Without a stored run on this runtime, the scenario is first run until it fails. */

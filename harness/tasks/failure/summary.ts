@@ -6,6 +6,7 @@ import { describeDecidingEvent, buildStory } from '../../../reports/story.ts';
 import { defined } from '../../base/json.ts';
 import { fromHere, quoted } from '../../base/shell.ts';
 import type { Runtime } from '../../cluster/cluster.ts';
+import { countPerformed } from '../../explore/shrink/size.ts';
 import { varietyOf } from '../../history/variety.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import type { FollowedUp } from './follow-up.ts';
@@ -48,7 +49,7 @@ function summarizeShrinking(shrunk: ShrunkFailure): FailureSummary['shrunk'] {
   const { scenario, outcome, tried, finished, fails, recipe, unchanged, tookMs } = shrunk;
   return {
     operations: outcome.operations,
-    faults: scenario.faults.length,
+    faults: countPerformed(shrunk).faults,
     nodes: scenario.nodes.length,
     broken: outcome.faults,
     tried,

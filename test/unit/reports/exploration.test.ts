@@ -46,6 +46,7 @@ const BROKEN: ExplorationReport = {
   ...CALM,
   valid: false,
   variant: 'stale-vote',
+  mistake: 'Votes for any candidate.',
   runs: 17,
   failures: { linearizable: 1 },
   found: [FOUND],
@@ -94,6 +95,7 @@ describe('the summary of a search', () => {
   it('should say what was found, how small it is, and how to repeat it', () => {
     const text = summary(BROKEN);
     assert.match(text, /^FAIL {8}raft, variant stale-vote \(wrong on purpose\): 17 runs/);
+    assert.match(summary({ ...BROKEN, mistake: undefined }), /^FAIL {8}raft, variant stale-vote: 17 runs/);
     assert.match(text, /^Found {7}linearizable in run 16, seed 17: No order/m);
     assert.match(text, /^Shrunk {6}to 6 operations, 2 faults, 3 nodes in 12\.3 s \(345 scenarios tried\)$/m);
     assert.match(text, /^Faults {6}n2 killed; n1 \| n2 n3 cut both ways$/m);

@@ -1,17 +1,24 @@
-/** Shrinking passes for faults: fewer faults, simpler kinds, rounder numbers, shorter durations. */
-import { supportedKinds, type FaultFamily, type FaultPlan } from '../../../cluster/fault.ts';
-import { canonical, type Json } from '../../../base/json.ts';
+/** Shrinking passes for faults: fewer faults, portable and simpler kinds, rounder numbers, shorter durations. */
+import {
+  requiredAbilities,
+  supportedKinds,
+  type FaultFamily,
+  type FaultPlan,
+} from '../../../cluster/fault.ts';
+import { canonical, isJsonObject, type Json } from '../../../base/json.ts';
 import type { NodeId } from '../../../node/program.ts';
 import { createRandom } from '../../../base/random.ts';
 import { simRuntime } from '../../../simulator/runtime.ts';
 import type { ScheduledFault } from '../../../run/faults/schedule.ts';
 import type { Scenario } from '../../../run/repro/scenario.ts';
 import { sizeOfPlan } from '../size.ts';
-import { mapNumbers, withoutParts, type Pass } from './pass.ts';
+import { mapNumbers, withoutParts, type Pass, type Processes } from './pass.ts';
 
 /** How many faults of each kind to draw as replacements, and the most replacements to try for one fault. */
 const DRAWS = 8;
 const INSTEAD_MAX = 6;
+/** How many sets of replacements are tried for the faults that processes lack. */
+const PORTABLE_TRIES = 3;
 
 /** Removes whole families. A failure needs few of them, and their faults are spread over the whole run. */
 export const fewerFamilies: Pass = function* (scenario, from) {
@@ -30,6 +37,61 @@ export const fewerFaults: Pass = function* (scenario, from, { partsMax }) {
 /** The scenario with only these faults, numbered anew. */
 export function withFaults(scenario: Scenario, kept: readonly ScheduledFault[]): Scenario {
   return { ...scenario, faults: kept.map((fault, id) => ({ ...fault, id })) };
+}
+
+/** The faults for which `replay --runtime process` would refuse the scenario. */
+function listUnportable({ faults }: Scenario, processes: Processes | undefined): ScheduledFault[] {
+  if (processes === undefined) return [];
+  return faults.filter(({ plan }) => {
+    const family = processes.families.find(({ name }) => name === plan.family);
+    return family && requiredAbilities(family, plan.kind).some((needed) => !processes.abilities.has(needed));
+  });
+}
+
+/** How many fewer of those faults the candidate has. */
+export function countPorted(
+  candidate: Scenario,
+  scenario: Scenario,
+  processes: Processes | undefined,
+): number {
+  return listUnportable(scenario, processes).length - listUnportable(candidate, processes).length;
+}
+
+/**
+ * Removes the faults that processes lack, or replaces them by other kinds at the same nodes and times. They stay in
+ * their family, because the target may not tolerate another one.
+ */
+export const portableFaults: Pass = function* (scenario, _from, { processes }) {
+  const unportable = listUnportable(scenario, processes);
+  if (processes === undefined || unportable.length === 0) return;
+  const replaceAll = (replace: (fault: ScheduledFault) => ScheduledFault[]): Scenario =>
+    withFaults(
+      scenario,
+      scenario.faults.flatMap((fault) => (unportable.includes(fault) ? replace(fault) : fault)),
+    );
+  yield { scenario: replaceAll(() => []), cursor: [] };
+  for (let turn = 0; turn < PORTABLE_TRIES; turn++)
+    yield {
+      scenario: replaceAll((fault) => pickPortable(fault, scenario.nodes, processes, turn)),
+      cursor: [],
+    };
+};
+
+/** Empty if processes have no kind of the fault's family. */
+function pickPortable(
+  fault: ScheduledFault,
+  nodes: readonly NodeId[],
+  { families, abilities }: Processes,
+  turn: number,
+): ScheduledFault[] {
+  const family = families.find(({ name }) => name === fault.plan.family);
+  const kinds = family === undefined ? [] : supportedKinds(family, abilities);
+  if (family === undefined || kinds.length === 0) return [];
+  const plan = family.plan(kinds[turn % kinds.length], nodes, createRandom(`portable/${turn}`));
+  const old = fault.plan.parameters;
+  if (!isJsonObject(old) || !isJsonObject(plan.parameters)) return [{ ...fault, plan }];
+  const aim = Object.entries(old).filter(([field]) => field === 'aim' || field === 'nodes');
+  return [{ ...fault, plan: { ...plan, parameters: { ...plan.parameters, ...Object.fromEntries(aim) } } }];
 }
 
 /** Replaces a fault by a simpler one of its family: one isolated node in place of a ring. */

@@ -12,7 +12,14 @@ import {
   noProgressPhase,
   shorterLate,
 } from './cluster.ts';
-import { fewerFamilies, fewerFaults, rounderFaults, shorterFaults, simplerKinds } from './faults.ts';
+import {
+  fewerFamilies,
+  fewerFaults,
+  portableFaults,
+  rounderFaults,
+  shorterFaults,
+  simplerKinds,
+} from './faults.ts';
 import {
   fewerFunctions,
   fewerKeys,
@@ -45,6 +52,7 @@ export const passes: readonly (readonly [Pass, Manner])[] = [
   [laterStart, 'bold'],
   [lowerRate, 'plain'],
   [oneKey, 'bold'],
+  [portableFaults, 'bold'],
   [fewerFamilies, 'bold'],
   [fewerFaults, 'bold'],
   [fewerNodes, 'bold'],
@@ -68,5 +76,11 @@ export const passes: readonly (readonly [Pass, Manner])[] = [
   [smallNumbers, 'tidy'],
 ];
 
-/** The passes that remove what a report counts. */
-export const REMOVALS: readonly Pass[] = [noProgressPhase, fewerFaults, fewerOperations, fewerChoices];
+/** The passes that remove what a report counts, or what prevents a replay on processes. */
+export const REMOVALS: readonly Pass[] = [
+  noProgressPhase,
+  portableFaults,
+  fewerFaults,
+  fewerOperations,
+  fewerChoices,
+];

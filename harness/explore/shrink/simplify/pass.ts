@@ -3,6 +3,7 @@
  * scenarios one after another, the boldest first. Most passes leave out ever smaller parts of a list (delta debugging:
  * Zeller and Hildebrandt, IEEE TSE 2002).
  */
+import type { Abilities } from '../../../cluster/cluster.ts';
 import type { FaultFamily } from '../../../cluster/fault.ts';
 import type { Scenario } from '../../../run/repro/scenario.ts';
 import type { RangesByWorkload } from '../../../run/search-options.ts';
@@ -17,7 +18,15 @@ export interface Simplification {
   readonly cursor: Cursor;
 }
 
+/** What the process runtime can do to the target. A repro with other faults cannot be replayed there. */
+export interface Processes {
+  readonly families: readonly FaultFamily[];
+  readonly abilities: Abilities;
+}
+
 export interface Rules {
+  /** Absent if the target cannot run as processes. */
+  readonly processes?: Processes | undefined;
   /** All fault families, to find replacements for a fault. */
   readonly families: readonly FaultFamily[];
   /** Fewest nodes that the target supports. */

@@ -108,6 +108,22 @@ describe('stream-order', () => {
     assert.equal(judge(publish(1), scan(1)), 'unknown');
   });
 
+  it('should show how a read differs, and blame the one that skips or repeats a message', () => {
+    const blamed = (...reads) =>
+      verdictOf(streamOrder, [publish(1, 2, 3), ...reads]).problems.map(({ labels, culprit }) =>
+        labels[culprit].replace('scan: the result ', ''),
+      );
+    assert.deepEqual(blamed(final(1, 3)), ['lacks 2']);
+    assert.deepEqual(blamed(final(1, 3, 2)), ['has 2 after 3']);
+    for (const order of ['slice', 'toReversed']) {
+      assert.deepEqual(blamed(...[scan(1, 3), scan(1, 2, 3)][order]()), ['has 3 as message 2']);
+      assert.deepEqual(blamed(...[scan(1, 1, 2), scan(1, 2)][order]()), [
+        'has 1 as messages 1 and 2',
+        'has 1 as message 2',
+      ]);
+    }
+  });
+
   it('should want each message in every final read', () => {
     assert.equal(judge(publish(1, 2), final(1, 2), final(1, 2)), true);
     assert.equal(judge(publish(1, 2), final(1), final(1), final(1, 2)), 'lost message');

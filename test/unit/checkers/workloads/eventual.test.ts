@@ -2,6 +2,8 @@
 import assert from 'node:assert/strict';
 import { eventualCounter, eventualSet } from '../../../../checkers/index.ts';
 import type { Json } from '../../../../harness/base/json.ts';
+import { formatProofTable } from '../../../../reports/proof-table.ts';
+import { buildScene } from '../../../../reports/scene.ts';
 import { alone, history, type Entry } from '../histories.ts';
 import { judged, verdictOf } from './any-history.ts';
 
@@ -41,6 +43,25 @@ describe('eventual-set', () => {
     ]);
     const context = { logs: { n0: [], n1: [] }, timeoutMs: 1000 };
     assert.equal((await eventualSet.check(history(...add(1), ...finals([1])), context)).valid, 'unknown');
+  });
+
+  it('should need no final read on a node that serves no clients', async () => {
+    const check = (logs) =>
+      eventualSet.check(history(...add(1), ...finals([1])), {
+        logs,
+        nodesWithoutClients: ['relay'],
+        timeoutMs: 1000,
+      });
+    assert.equal((await check({ n0: [], relay: [] })).valid, true);
+    assert.equal((await check({ n0: [], n1: [], relay: [] })).valid, 'unknown');
+  });
+
+  it('should blame the node that was read, and not that of the client, and show what it lacks', () => {
+    const entries = history(...add(40), ...finals([], [40])).map((entry) => ({ ...entry, node: 'n1' }));
+    const [problem] = verdictOf(eventualSet, entries).problems;
+    assert.equal(problem.title, 'Element 40 is missing on n0');
+    const table = formatProofTable(buildScene(problem, { history: entries, results: {} }), 100, 5);
+    assert.match(table.join('\n'), /n1 +add 40\n✗.* n0 +final-read: n0 lacks 40$/);
   });
 
   it('should measure how long reads lacked an element', () => {

@@ -3,6 +3,7 @@ import { setImmediate as turn } from 'node:timers/promises';
 import type { Evaluator, Failure, Outcome } from '../../../../../harness/explore/evaluate/evaluate.ts';
 import type { Scenario } from '../../../../../harness/run/repro/scenario.ts';
 import {
+  failsAlike,
   reproOf,
   shrink,
   type ShrinkOptions,
@@ -176,6 +177,16 @@ describe('shrink', () => {
       assert.deepEqual([scenario.nodes.length, scenario.operations?.length], [nodes, 2]);
     });
   }
+
+  it('should accept a loss for diverging reads only while the reads still diverge', () => {
+    const failing = (...kinds) => ({
+      valid: false,
+      failure: { kind: 'stream-order' },
+      symptoms: { kinds, names: kinds.map((kind) => `stream-order: ${kind}`) },
+    });
+    assert.ok(failsAlike(failing('lost message', 'diverging read'), failing('diverging read')));
+    assert.ok(!failsAlike(failing('lost message'), failing('diverging read')));
+  });
 
   it('should keep the final operations, and take no step that only makes them more', async () => {
     const evaluator = failingWith(({ operations = [], settings }) => ({

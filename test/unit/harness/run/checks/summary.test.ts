@@ -56,7 +56,8 @@ describe('summary of a run', () => {
     const run: RunResults = { ...nothing, valid: true };
     const hint =
       /^This run did not trigger the bug; different seeds may .*\. \w+ \(broken variant v\) satisfied its claims/;
-    assert.match(summarize({ ...plan, variant: 'v' }, run), hint);
+    assert.match(summarize({ ...plan, variant: 'v', mistake: 'm' }, run), hint);
+    assert.match(summarize({ ...plan, variant: 'v' }, run), /^\w+ \(variant v\) satisfied/);
     assert.doesNotMatch(summarize(plan, run), /mistake/);
     assert.doesNotMatch(summarize({ ...plan, variant: 'v' }, { ...run, valid: false }), /did not show/);
   });
@@ -70,7 +71,7 @@ describe('summary of a run', () => {
       faults: [fault(true)],
     };
     assert.equal(
-      summarize({ ...plan, variant: 'v' }, run),
+      summarize({ ...plan, variant: 'v', mistake: 'm' }, run),
       `${plan.targetName} (broken variant v) violated its claim "b thing" under 1 confirmed fault. b says false.`,
     );
     const stopped = { checker: 'b', operation: 412, time: 3.2e9, why: '' };

@@ -1,0 +1,103 @@
+/** What shrinking returns: never more than it got, with faults that processes have, and after few runs. */
+import assert from 'node:assert/strict';
+import fc from 'fast-check';
+import { createRandom } from '../../../../../harness/base/random.ts';
+import { shrinkReal } from '../../../../../harness/explore/shrink/real.ts';
+import { digestOf, shrink } from '../../../../../harness/explore/shrink/shrink.ts';
+import { shrunkJson } from '../../../../../harness/tasks/failure/messages.ts';
+import { connections, faults as families } from '../../../../../nemesis/index.ts';
+import { sized } from '../../../../support/size.ts';
+import { judgedBy, madeUp, outcomeOf } from '../scenarios.ts';
+
+const FAILURE = { kind: 'linearizable', summary: 'made up' };
+const SERVER = { system: { kind: 'service' }, workloads: [] };
+const OPTIONS = { testbed: { families, target: SERVER }, budgetMs: 600_000 };
+const WHOLE = { ...madeUp('1'), progressLimitMs: 0 };
+
+describe('the size of a shrunk run', () => {
+  /** A run stops at its failure, which comes at another time in each scenario. */
+  function run(scenario, given) {
+    const random = createRandom(digestOf(scenario));
+    const stopMs = random.between(3000, 20_000);
+    const operations = scenario.operations.filter(({ at }) => at < stopMs);
+    const faults = scenario.faults.filter(({ start }) => start < stopMs);
+    const fails = scenario === given || (operations.length > 0 && faults.length > 0 && random.chance(0.5));
+    return outcomeOf({ ...scenario, operations, faults }, fails ? FAILURE.kind : undefined);
+  }
+
+  const shrinkers = {
+    'in the simulator': ({ given, evaluate, signal }) =>
+      shrink(given, FAILURE, { width: 1, evaluate }, { ...OPTIONS, signal }),
+    'from a lead': ({ given, first, evaluate, signal }) => {
+      const performed = { operations: first.operations, faults: first.faults.length };
+      const leads = { scenarios: [{ ...given, seed: 'lead' }], performed };
+      return shrink(given, FAILURE, { width: 1, evaluate }, { ...OPTIONS, signal, leads });
+    },
+    'on real clusters': ({ given, first, evaluate, signal }) => {
+      const attempt = async (scenario) => ({ outcome: await evaluate(scenario), leads: [], isFresh: true });
+      return shrinkReal({ scenario: given, outcome: first, leads: [] }, { attempt }, { ...OPTIONS, signal });
+    },
+  };
+  for (const [where, shrinker] of Object.entries(shrinkers))
+    it(`should never be above that of the given run ${where}, whenever shrinking stops`, async () => {
+      let smaller = 0;
+      const property = fc.asyncProperty(fc.nat(), fc.integer({ min: 1, max: 12 }), async (seed, runsMax) => {
+        const given = { ...WHOLE, seed: String(seed) };
+        const first = run(given, given);
+        const stop = new AbortController();
+        let runs = 0;
+        const evaluate = (scenario) => {
+          if (++runs > runsMax) stop.abort();
+          return Promise.resolve(run(scenario, given));
+        };
+        const shrunk = await shrinker({ given, first, evaluate, signal: stop.signal });
+        const { operations, faults, scenario } = shrunkJson(shrunk, {});
+        assert.ok(operations <= first.operations, `${operations} of ${first.operations} operations`);
+        assert.ok(faults <= first.faults.length, `${faults} of ${first.faults.length} faults`);
+        assert.ok(scenario.faults.length <= given.faults.length);
+        assert.equal(shrunk.outcome.valid, false);
+        smaller += Number(faults < first.faults.length);
+      });
+      await fc.assert(property, { seed: 1, numRuns: sized({ quick: 30, full: 300 }) });
+      assert.ok(smaller > 0);
+    });
+
+  it('should be reached in few runs where runs are costly', async () => {
+    const needed = ({ operations, faults }) =>
+      operations.some(({ value }) => value === 120) &&
+      faults.some(({ plan }) => plan === WHOLE.faults[3].plan);
+    const { scenario, tried, finished } = await shrink(WHOLE, FAILURE, judgedBy(needed), OPTIONS);
+    assert.deepEqual([scenario.operations.length, scenario.faults.length, finished], [1, 1, true]);
+    assert.ok(tried <= 45, `${tried} runs`);
+  });
+});
+
+describe('the faults of a shrunk run', () => {
+  const plan = connections.plan('half-open', WHOLE.nodes, createRandom('1'));
+  const given = { ...WHOLE, faults: [{ id: 0, start: 100, end: 900, plan }] };
+  const has = ({ faults }, kind) => faults.some((fault) => fault.plan.kind === kind);
+  const writes = ({ operations }, wanted) => operations.some(({ value }) => value === wanted);
+
+  async function shrinkPlans(failsUnderResets, abilities = ['reset']) {
+    const fails = (one) =>
+      (has(one, 'half-open') && writes(one, 5)) || (has(one, 'reset') && failsUnderResets(one));
+    const processes = { families, abilities: new Set(abilities) };
+    const { scenario } = await shrink(given, FAILURE, judgedBy(fails), { ...OPTIONS, processes });
+    assert.equal(scenario.operations.length, 1);
+    return scenario.faults.map((fault) => [fault.plan.kind, fault.plan.parameters.nodes]);
+  }
+
+  it('should be of a kind that processes have, at the same nodes', async () => {
+    assert.deepEqual(await shrinkPlans((one) => writes(one, 5)), [['reset', plan.parameters.nodes]]);
+  });
+
+  it('should be of such a kind even if that needs an operation that was removed', async () => {
+    assert.deepEqual(await shrinkPlans((one) => writes(one, 190)), [['reset', plan.parameters.nodes]]);
+  });
+
+  it('should stay if the failure needs them, or if processes have them', async () => {
+    const same = [['half-open', plan.parameters.nodes]];
+    assert.deepEqual(await shrinkPlans(() => false), same);
+    assert.deepEqual(await shrinkPlans(() => true, ['reset', 'half-open']), same);
+  });
+});
