@@ -87,7 +87,8 @@ export class ScenarioArbitrary extends fc.Arbitrary<Scenario> {
   /** All passes once in each round that is left, starting from the last accepted step. */
   *#simpler(scenario: Scenario, place: ShrinkPosition): Generator<fc.Value<Scenario>, void> {
     const { seedsMax, fewSteps = -1, processes } = this.#rules;
-    const rounds = seedsMax === undefined ? ROUNDS : COSTLY_ROUNDS;
+    const isCostly = seedsMax !== undefined;
+    const rounds = isCostly ? COSTLY_ROUNDS : ROUNDS;
     const isFew = scenario.operations !== undefined && stepsOf(scenario) <= fewSteps;
     for (const [round, { partsMax, seeds, tidyMax, skipsSmallSteps }] of rounds.entries()) {
       if (round < place.round) continue;
@@ -100,8 +101,10 @@ export class ScenarioArbitrary extends fc.Arbitrary<Scenario> {
         for (const { scenario: candidate, cursor } of pass(scenario, from, { ...this.#rules, partsMax })) {
           const ported = countPorted(candidate, scenario, processes);
           if (ported < 0 || (ported === 0 && !isSimpler(candidate, scenario))) continue;
-          if (skipsSmallSteps && isSmallStep(candidate, scenario)) continue;
-          const worth = seedsMax === undefined ? Infinity : Math.min(seedsMax, countWorthySeeds(candidate));
+          // After a step that only saves a little time, all candidates that have passed would be run again.
+          const onlySavesTime = isCostly && manner !== 'tidy' && stepsOf(candidate) === stepsOf(scenario);
+          if ((skipsSmallSteps === true || onlySavesTime) && isSmallStep(candidate, scenario)) continue;
+          const worth = isCostly ? Math.min(seedsMax, countWorthySeeds(candidate)) : Infinity;
           for (const seed of seedsFor(candidate, Math.min(worth, seeds[manner]))) {
             if (!this.#goesOn()) return;
             yield new fc.Value({ ...candidate, seed }, { round, pass: index, cursor });

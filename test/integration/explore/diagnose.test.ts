@@ -201,7 +201,11 @@ describe('diagnosis of a simulated failure', () => {
     const scenarios = simulatedLeads(long, run.history, { ...problem, window: [time, time] });
     const tried = [];
     const evaluator = { width: 1, evaluate: (one, extras) => tried.push(one) && pool.evaluate(one, extras) };
-    const leads = { scenarios, symptoms: symptomsOf(judged) };
+    const performed = {
+      operations: run.history.filter(({ type }) => type === 'invoke').length,
+      faults: run.faults.length,
+    };
+    const leads = { scenarios, symptoms: symptomsOf(judged), performed };
     const { outcome } = await shrink(long, FAILURE, evaluator, { testbed, leads, ...ONLY_PROOF });
     assert.deepEqual([tried[0].faults, outcome.faults], [[], ['n3 killed']]);
     assert.ok(tried.every(({ timeLimitMs }) => timeLimitMs < long.timeLimitMs));

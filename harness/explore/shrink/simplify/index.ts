@@ -52,7 +52,7 @@ export const passes: readonly (readonly [Pass, Manner])[] = [
   [laterStart, 'bold'],
   [lowerRate, 'plain'],
   [oneKey, 'bold'],
-  [portableFaults, 'bold'],
+  [portableFaults, 'plain'],
   [fewerFamilies, 'bold'],
   [fewerFaults, 'bold'],
   [fewerNodes, 'bold'],

@@ -43,7 +43,7 @@ describe('the suite of a store', () => {
 
   it('should group equal failures, keep variants apart, and load one history for each group', async () => {
     for (const seed of [1, 2, 3]) storeRun(store, seed, false);
-    storeRun(store, 4, false, { plan: { variant: 'local-reads' } });
+    storeRun(store, 4, false, { plan: { variant: 'local-reads', mistake: 'Reads are stale.' } });
     const catalogue = new Catalogue(store);
     const load = catalogue.load.bind(catalogue);
     const loaded = [];
