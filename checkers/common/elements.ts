@@ -76,7 +76,7 @@ export function unexpected(noun: string, element: Element, words: string = show(
     title: `${noun} ${show(value)} was unexpected`,
     explanation: `The ${call.invoke.f} at operation ${call.invoke.index} returned the value, but ${why}.`,
     operations: entriesOf([attempt, call].filter((one) => one !== undefined)),
-    ...(!equal(call.completion?.value ?? null, value) && { labels: labelRead(call, `has ${words}`) }),
+    ...(!equal(call.completion.value, value) && { labels: labelRead(call, `has ${words}`) }),
   };
 }
 
