@@ -65,6 +65,7 @@ export const TIERS = {
         'e2e/alone/{races-{doubts,generated,in-tests,jobs,verdicts},verdicts}',
         'e2e/check/*',
         'e2e/commands/{claims,target-mistakes}',
+        'e2e/search/final-reads',
         'e2e/gate/{false-passes,gate,gate-base,kept-races,races,regressions}',
         'integration/process/{application/invariants,servers/replica-reads}',
         'integration/sim/{application/verdicts,assertions,claims,damage/damage,deaths,evidence,progress}',

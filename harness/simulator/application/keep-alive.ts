@@ -1,5 +1,5 @@
 /**
- * TCP keep-alive of one end. A probe that succeeds changes nothing, so probes are events only from a fault on, and until
+ * TCP keep-alive of one end. A probe that succeeds changes nothing, so probes are events only from a fault on, until
  * one gets a response. Idle connections then cost no time.
  */
 import { NANOS_PER_MS } from '../../base/time.ts';

@@ -90,12 +90,8 @@ export class TcpEnd implements SocketEnd {
     return this.#bytes > WINDOW_BYTES;
   }
 
-  get isLenient(): boolean {
-    return this.#direction.isLenient;
-  }
-
   get roomBytes(): number {
-    return this.isLenient ? Infinity : Math.max(0, WINDOW_BYTES - this.#bytes);
+    return this.#direction.isLenient ? Infinity : Math.max(0, WINDOW_BYTES - this.#bytes);
   }
 
   get #isDialling(): boolean {
@@ -164,7 +160,7 @@ export class TcpEnd implements SocketEnd {
     this.#hasVanished = true;
     this.close();
     const idleMs = this.peer.#keepAlive?.options.idleMs;
-    if (this.isLenient && idleMs !== undefined)
+    if (this.#direction.isLenient && idleMs !== undefined)
       this.#after(idleMs, () => this.peer.#isClosed || this.#transmit('reset'));
   }
 
@@ -183,7 +179,7 @@ export class TcpEnd implements SocketEnd {
 
   /** Call when a fault has changed either direction. */
   watch(): void {
-    if (this.isLenient || this.#keepAlive === undefined) return;
+    if (this.#direction.isLenient || this.#keepAlive === undefined) return;
     const isDisturbed = (direction: Direction): boolean => direction.isCut() || direction.shape().loss === 1;
     if (this.peer.#hasVanished || [this.#direction, this.peer.#direction].some(isDisturbed))
       this.#keepAlive.watch();
@@ -219,7 +215,7 @@ export class TcpEnd implements SocketEnd {
 
   #startTimeout(): void {
     // An RST that waits stands for the responses to all that the peer sends again.
-    if (this.isLenient || this.#packets.at(0)?.segment === 'reset') return;
+    if (this.#direction.isLenient || this.#packets.at(0)?.segment === 'reset') return;
     const ms = TIMEOUT_MS[this.#isClosed ? 'closed' : this.#isDialling ? 'dialling' : 'open'];
     this.#timeout ??= this.#after(ms, () => {
       this.#timeout = undefined;
@@ -241,7 +237,7 @@ export class TcpEnd implements SocketEnd {
 
   /** The kernel drops the connection. Packets that have left the machine still arrive, unless they meet an obstacle. */
   #abandon(): void {
-    if (this.isLenient || this.#hasVanished) return;
+    if (this.#direction.isLenient || this.#hasVanished) return;
     this.#hasVanished = true;
     this.#sending = 'ended';
     for (const packet of this.#packets) packet.isAbandoned = true;
@@ -294,9 +290,13 @@ export class TcpEnd implements SocketEnd {
     if (this.#packets.length === 0) return;
     const [{ fate, segment: oldest, isAbandoned }] = this.#packets;
     const isCut = this.#direction.isCut();
-    const hasRoom = peer.#isReading || oldest === 'reset' || (this.isLenient && this.#sending === 'reset');
+    const hasRoom =
+      peer.#isReading || oldest === 'reset' || (this.#direction.isLenient && this.#sending === 'reset');
     const isHeld = this.#isWaiting || isCut || !hasRoom;
-    if (isAbandoned && (isHeld || fate === 'lost')) return this.#dropAbandoned();
+    if (isAbandoned && (isHeld || fate === 'lost')) {
+      this.#dropAbandoned();
+      return;
+    }
     if (isCut || fate === 'lost') this.#startTimeout();
     if (isHeld) {
       this.#stalled++;

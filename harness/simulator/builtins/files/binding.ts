@@ -147,13 +147,14 @@ function copyFile(calls: SystemCalls, from: string, to: string, how: number): vo
   const source = calls.find(from);
   const isExclusive = (how & COPYFILE_EXCL) !== 0;
   if (!isExclusive && source.type === S_IFREG && calls.tryFind(to) === source) return;
+  const early = calls.disk?.isLenient === true ? readWhole(calls, from, O_RDONLY) : undefined;
   const fd = calls.open(to, O_WRONLY | O_CREAT | (isExclusive ? O_EXCL : O_TRUNC));
   const { inode } = calls.file(fd);
   try {
     inode.mode = inode.type | (source.mode & 0o7777);
-    writeWhole(calls, fd, readWhole(calls, from, O_RDONLY));
+    writeWhole(calls, fd, early ?? readWhole(calls, from, O_RDONLY));
   } catch (error) {
-    if (calls.disk?.isLenient !== true) calls.remove(to, 'file');
+    if (early === undefined) calls.remove(to, 'file');
     throw error;
   } finally {
     calls.close(fd);

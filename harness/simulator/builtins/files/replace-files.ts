@@ -120,7 +120,8 @@ function replaceNative(binding: Binding, name: string): void {
         ? { result: callReal(real.bind(self), name, args, index) }
         : callSimulated(calls, name, args.with(index, undefined));
     if (!(request instanceof binding.FSReqCallback)) return promiseCall(host, work);
-    return submitCall(host, work, (...outcome) => request.oncomplete(...outcome));
+    submitCall(host, work, (...outcome) => request.oncomplete(...outcome));
+    return undefined;
   });
 }
 
@@ -154,7 +155,10 @@ function submitCall(host: Host, work: () => Called, done: AnyFunction): void {
     if (wait === undefined || (wait.ms === 0 && wait.finish === undefined)) finish();
     else completeLater(host, finish, wait.ms);
   };
-  if (threads !== undefined) return threads.submit({ takeEffect, complete });
+  if (threads !== undefined) {
+    threads.submit({ takeEffect, complete });
+    return;
+  }
   takeEffect();
   // As in Node.js, an invalid argument throws.
   if (failure instanceof TypeError || failure instanceof RangeError) throw failure;

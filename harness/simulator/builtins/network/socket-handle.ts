@@ -142,20 +142,21 @@ export class SocketHandle extends Handle {
 
   #flush(): void {
     const end = this.#end;
-    if (this.#failure !== undefined) return this.#finishWrite(createSystemError('write', this.#failure));
-    if (this.#unsent.length > 0) {
-      if (this.#socket === undefined) return;
-      if (end.roomBytes > 0) {
-        const bytes = takeBytes(this.#unsent, end.roomBytes);
-        end.send(bytes);
-        this.host.sent?.(end.peer.local.node, bytes);
-      }
+    if (this.#failure !== undefined) {
+      this.#finishWrite(createSystemError('write', this.#failure));
+      return;
     }
-    if (this.#unsent.length === 0 && !end.isFull) return this.#finishWrite();
-    end.drained = () => {
-      end.drained = undefined;
-      this.#context.runInAsyncScope(() => this.host.after(0, () => this.#flush(), 'io'));
-    };
+    if (this.#unsent.length > 0 && end.roomBytes > 0 && this.#socket !== undefined) {
+      const bytes = takeBytes(this.#unsent, end.roomBytes);
+      end.send(bytes);
+      this.host.sent?.(end.peer.local.node, bytes);
+    }
+    if (this.#unsent.length === 0 && !end.isFull) this.#finishWrite();
+    else
+      end.drained = () => {
+        end.drained = undefined;
+        this.#context.runInAsyncScope(() => this.host.after(0, () => this.#flush(), 'io'));
+      };
   }
 
   #noteArrival(segment: Segment): void {

@@ -1,4 +1,4 @@
-/** Simulates and checks runs with the version of splitbrain in the working directory, and with that version's targets. */
+/** Simulates and checks runs with the version of splitbrain in the working directory, and with its targets. */
 import { pathToFileURL } from 'node:url';
 
 const OPTIONS = { timeLimit: '10s', interval: '3s', rate: '30' };
