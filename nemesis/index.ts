@@ -5,6 +5,7 @@
  * random from the seed. The *ledger* (harness/cluster/ledger.ts) records which faults affect which nodes and links.
  */
 import type { FaultFamily } from '../harness/cluster/fault.ts';
+import { offline } from './application/offline.ts';
 import { outage } from './application/outage.ts';
 import { statements } from './application/statements.ts';
 import { steps } from './application/steps.ts';
@@ -46,6 +47,7 @@ export {
   maintenance,
   membership,
   memory,
+  offline,
   outage,
   packets,
   partition,
@@ -89,5 +91,6 @@ export const faults: readonly FaultFamily[] = [
   statements,
   steps,
   outage,
+  offline,
   maintenance,
 ];

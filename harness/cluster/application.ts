@@ -124,6 +124,8 @@ export interface Application {
   listUsedServices(): Promise<NodeId[]>;
   /** Resets the instance's connections to all databases, and gives its drivers time to reconnect. Returns how many. */
   resetConnections(instance: NodeId): Promise<number>;
+  /** Breaks the instance's connections, and each new one, until the returned function is called. That says how many. */
+  turnAway(instance: NodeId): Promise<() => Promise<number>>;
   /** Makes the proxy of a database accept or refuse connections. Ignores other nodes. */
   setReachable(node: NodeId, isUp: boolean): Promise<void>;
   /** Releases any statement that is held, and sets the next cue. From the first call on, statements are not saved. */

@@ -16,7 +16,7 @@ import type { NodeId } from '../node/program.ts';
 import { MILD_FAULTS } from '../history/external/background.ts';
 import type { StartTrouble } from '../history/external/startup.ts';
 import type { NemesisPart } from '../run/faults/nemesis-spec.ts';
-import { classifyFault, generateStretches } from '../run/faults/stretches.ts';
+import { classifyFault, generateDeviceStretches, generateStretches } from '../run/faults/stretches.ts';
 import type { Scenario } from '../run/repro/scenario.ts';
 import { type SimSettings, parseSettings } from '../simulator/options.ts';
 import { drawClients, drawFastClients } from './draw-clients.ts';
@@ -37,7 +37,7 @@ export function createApplicationTurns(
   isSimulated: boolean,
 ): Strategy {
   const { workloads, parts: usual, rareParts = [] } = space;
-  const turns = listTurns(listParts(space), isSimulated);
+  const turns = listTurns(space, isSimulated);
   const draw = (seed: string): Scenario => {
     const random = forkSearch(seed);
     const isIncluded = (): boolean =>
@@ -61,13 +61,13 @@ export function createApplicationTurns(
       {
         parts: turn.faults === 'repeated' ? pickRepeated(parts, turn, repeats) : parts,
         nodes,
-        limitMs: space.fixed.timeLimitMs,
+        space,
       },
       random,
     );
     const rate = space.rate ?? (turn.rate && Math.round(logBetween(random.fork('rate'), turn.rate)));
     const own = { ...space, fixed: { ...space.fixed, timeLimitMs }, rate, isTimely: true };
-    const network = isSimulated && drawNetwork(random);
+    const network = isSimulated && drawNetwork(random, space);
     return {
       ...own.fixed,
       seed,
@@ -87,8 +87,9 @@ export function createApplicationTurns(
 }
 
 /** A brief run has no room for other faults than its own, so the simulator skips it if the search lacks those. */
-function listTurns(parts: readonly NemesisPart[], isSimulated: boolean): readonly ApplicationTurn[] {
-  const { turns, simulatedTurns } = WEIGHTS.faults.application;
+function listTurns(space: SearchSpace, isSimulated: boolean): readonly ApplicationTurn[] {
+  const parts = listParts(space);
+  const { turns, simulatedTurns } = WEIGHTS.faults[space.hasDevices ? 'devices' : 'application'];
   if (!isSimulated) return turns;
   return simulatedTurns.filter((turn) => parts.length === 0 || selectFaults(parts, turn).length > 0);
 }
@@ -125,9 +126,9 @@ function drawStartTrouble(
   return Object.keys(trouble).length === 0 ? undefined : trouble;
 }
 
-function drawNetwork(search: Random): Partial<SimSettings> {
-  const { worse, applicationLatencyMs, segments } = WEIGHTS.simulator;
-  const { least, mean } = applicationLatencyMs;
+function drawNetwork(search: Random, { hasDevices }: SearchSpace): Partial<SimSettings> {
+  const { worse, applicationLatencyMs, deviceLatencyMs, segments } = WEIGHTS.simulator;
+  const { least, mean } = hasDevices ? deviceLatencyMs : applicationLatencyMs;
   const random = search.fork('settings');
   return {
     ...(random.chance(worse) && { latencyMs: { exponential: { least, mean: logBetween(random, mean) } } }),
@@ -135,13 +136,14 @@ function drawNetwork(search: Random): Partial<SimSettings> {
   };
 }
 
-/** `limitMs` is the time limit of the search, which no run exceeds. */
+/** No run exceeds the time limit of the search. */
 function scheduleTurn(
   turn: ApplicationTurn,
-  { parts, nodes, limitMs }: { parts: readonly NemesisPart[]; nodes: readonly NodeId[]; limitMs: number },
+  { parts, nodes, space }: { parts: readonly NemesisPart[]; nodes: readonly NodeId[]; space: SearchSpace },
   random: Random,
 ): Pick<Scenario, 'faults' | 'timeLimitMs'> {
   const { application } = WEIGHTS.faults;
+  const limitMs = space.fixed.timeLimitMs;
   const fitting = selectFaults(parts, turn);
   const chosen = fitting.length > 0 ? fitting : parts;
   const isShort = parts.some(isLong) && !chosen.some(isLong);
@@ -152,7 +154,8 @@ function scheduleTurn(
   const intervalMs = logBetween(random, turn.intervalMs ?? application.intervalMs);
   const calmMs = Math.floor(timeLimitMs * calm);
   const times = { limitMs: timeLimitMs - calmMs, intervalMs };
-  const faults = generateStretches(chosen, nodes, random.fork('stretches'), times);
+  const generate = space.hasDevices ? generateDeviceStretches : generateStretches;
+  const faults = generate(chosen, nodes, random.fork('stretches'), times);
   return {
     faults: faults.map((fault) => ({ ...fault, start: fault.start + calmMs, end: fault.end + calmMs })),
     timeLimitMs,
@@ -160,6 +163,8 @@ function scheduleTurn(
 }
 
 const isLong = ({ family }: NemesisPart): boolean => family.lastsMs !== undefined;
+const isDeath = ({ family }: NemesisPart, kind: string): boolean =>
+  requiredAbilities(family, kind).some((one) => one === 'kill' || one === 'terminate');
 const isMild = ({ family }: NemesisPart, kind: string): boolean =>
   MILD_FAULTS.includes(`${family.name}:${splitKind(kind).kind}`);
 
@@ -173,10 +178,11 @@ function selectFaults(parts: readonly NemesisPart[], { faults }: ApplicationTurn
       case 'connections':
         return classifyFault([part, kind]) === 'ofConnections';
       case 'deaths':
-        return (
-          !isLong(part) &&
-          requiredAbilities(part.family, kind).some((one) => one === 'kill' || one === 'terminate')
-        );
+        return !isLong(part) && isDeath(part, kind);
+      case 'restarts':
+        return isDeath(part, kind);
+      case 'no-restarts':
+        return !isDeath(part, kind);
       case 'pauses':
         return ['pause:one', 'steps:pause'].includes(`${part.family.name}:${splitKind(kind).kind}`);
       case 'short':

@@ -30,6 +30,8 @@ export interface SearchSpace {
   readonly rates?: Readonly<Record<string, number | undefined>>;
   /** Whether some clients may wait longer than the operation timeout. */
   readonly allowsPatience?: boolean;
+  /** Whether the instances of an application are devices. */
+  readonly hasDevices?: boolean;
   /** True: messages always arrive in time, except under faults, because the target's claims depend on it. */
   readonly isTimely?: boolean | undefined;
   /** True: no run has a sequence of faults alone that waits for elections. */
@@ -80,7 +82,12 @@ export function listRequirements(
 ): Requirement[] {
   const faults = listParts(space).length === 0 ? [] : requiredFaults(nemesis);
   const each = strategy.hasFewRuns ? space.workloads.map((name) => `workload ${name}`) : [];
-  return [...faults, ...(faults.length === 0 ? each : each.map(underFault))];
+  // Brief runs alone say nothing about devices that come back after a long time.
+  const long = space.hasDevices ? space.parts.filter(({ family }) => family.lastsMs !== undefined) : [];
+  return [
+    ...new Set([...faults, ...long.flatMap(({ family }) => requiredFaults(family.name))]),
+    ...(faults.length === 0 ? each : each.map(underFault)),
+  ];
 }
 
 /**

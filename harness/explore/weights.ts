@@ -12,9 +12,19 @@ export interface ApplicationTurn {
   /**
    * Only delays; all faults of connections; only deaths; all short faults; those and a long one of its family's first
    * and most common kind; all short faults and any long one; one kind that breaks connections, again and again;
-   * only pauses of one node.
+   * only pauses of one node; all faults that restart a node, also long ones; all that do not.
    */
-  readonly faults: 'delays' | 'connections' | 'deaths' | 'short' | 'first' | 'any' | 'repeated' | 'pauses';
+  readonly faults:
+    | 'delays'
+    | 'connections'
+    | 'deaths'
+    | 'short'
+    | 'first'
+    | 'any'
+    | 'repeated'
+    | 'pauses'
+    | 'restarts'
+    | 'no-restarts';
   /** The share of the run that passes before its first fault. */
   readonly calm?: number;
   /** Whether statements are delayed while the instances start, or connections are broken too. */
@@ -33,6 +43,7 @@ const LIGHT = { rate: { low: 8, high: 20 } };
 /** A fault breaks at most ten connections in a second. A leak must drain the pools of all instances to show. */
 const REPEATED = { faults: 'repeated', intervalMs: { low: 15_000, high: 15_000 } } as const;
 const SIMULATED_REPEATED = { ...REPEATED, rate: { low: 25, high: 35 } };
+const SPARSE = { rate: { low: 1, high: 3 } };
 const AFTER_START = { faults: 'connections', ms: 1000, ...BRIEF } as const;
 
 export const WEIGHTS = {
@@ -108,6 +119,21 @@ export const WEIGHTS = {
       shortRun: 0.6,
       intervalMs: { low: 1500, high: 5000 },
     },
+    /** The turns if the instances are devices. Most restart nothing: a restart excuses losses, and reconnects. */
+    devices: {
+      turns: [
+        { faults: 'no-restarts', ...LIGHT },
+        { faults: 'any', ...LIGHT },
+      ],
+      simulatedTurns: [
+        { faults: 'connections', ms: 8000, ...LIGHT },
+        { faults: 'no-restarts', ...SPARSE },
+        { faults: 'connections', ms: 4000, ...BRIEF, rate: { low: 30, high: 80 } },
+        { faults: 'restarts', ...SPARSE },
+        { faults: 'short', ms: 15_000, ...LIGHT },
+        { faults: 'no-restarts', ...SPARSE },
+      ],
+    },
   },
   /** The runs on real clusters (rounds.ts). Lengths are shares of the time limit. */
   round: {
@@ -157,6 +183,8 @@ export const WEIGHTS = {
     latencyMs: { least: 0.2, constant: [0.2, 10], uniform: [2, 50], exponential: [1, 20] },
     /** An application is close to its database, and each of its requests has many round trips. */
     applicationLatencyMs: { least: 0.05, mean: { low: 0.1, high: 3 } },
+    /** A device reaches its server over the internet. */
+    deviceLatencyMs: { least: 1, mean: { low: 5, high: 50 } },
     /** For each of splits and joins: the runs that have them, and the share of the writes. Drivers get them right. */
     segments: { ofServer: 0.25, ofApplication: 0.05, share: { low: 0.01, high: 0.5 } },
     syncMs: { least: 0.1, mean: [1, 30] },

@@ -9,7 +9,13 @@ import type { Readable } from 'node:stream';
 import { tryParseJson } from '../base/attempt.ts';
 import { HarnessError, messageOf } from '../base/errors.ts';
 import { hidePasswords, hideSecrets } from '../base/passwords.ts';
-import { type BackgroundEvent, EXITED, UNCAUGHT, type Uncaught } from '../history/external/background.ts';
+import {
+  type BackgroundEvent,
+  EXITED,
+  NEW_PROCESS,
+  UNCAUGHT,
+  type Uncaught,
+} from '../history/external/background.ts';
 import type { LogEntry } from '../history/checker.ts';
 import { type Exit, STARTUP } from '../history/external/startup.ts';
 import { type JsonObject, defined, isJsonObject } from '../base/json.ts';
@@ -36,6 +42,7 @@ export class OutputLog {
   /** The last lines of the current incarnation. */
   #latest: readonly string[] = [];
   #crash = new CrashReader();
+  #hasStarted = false;
   #failure: string | undefined;
   /** Whether the current incarnation has reported the error that ends it. */
   #hasReportedError = false;
@@ -74,6 +81,8 @@ export class OutputLog {
     this.#hasReportedError = false;
     this.#startError = undefined;
     this.event('info', 'started');
+    if (this.#hasStarted) this.#report?.({ f: NEW_PROCESS, value: null });
+    this.#hasStarted = true;
   }
 
   /**

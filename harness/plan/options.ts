@@ -35,7 +35,7 @@ export interface RunOption {
 
 export const DEFAULT_NEMESIS = 'partition,kill,pause';
 
-/** A search gives an application as much time as a test does (search.ts). */
+/** A search gives an application as much time as a test does (plan.ts). */
 const TIME_LIMITS = { test: '30s', simulated: '20s', real: '25s' } as const;
 
 /** In the order of the help and of the repeat command. */

@@ -12,6 +12,7 @@ import type { NodeId } from '../node/program.ts';
 import { listSettings } from '../external/operator.ts';
 import type { Requirement } from '../run/checks/requirements.ts';
 import { nodesOn } from '../run/cluster-nodes.ts';
+import { DEVICE_ROUND_MS } from '../run/faults/stretches.ts';
 import { type Kind, findKind } from '../run/kind.ts';
 import {
   findWorkload,
@@ -23,11 +24,19 @@ import {
 import { canProveProgress } from '../run/phases/progress.ts';
 import { defaultRecoveryMs } from '../run/phases/recovery.ts';
 import type { FixedFields, Scenario } from '../run/repro/scenario.ts';
-import type { Target, Workload } from '../run/target.ts';
+import type { Devices, Target, Workload } from '../run/target.ts';
 import { changesFromText } from '../simulator/settings-text.ts';
 import { canSimulate, resolveRuntime } from '../stock/registry.ts';
 import { findTestbed } from '../stock/testbed.ts';
-import { type Mode, type RunOptions, type RunValues, parseOptions, toFlag, withDefaults } from './options.ts';
+import {
+  type Mode,
+  RUN_OPTIONS,
+  type RunOptions,
+  type RunValues,
+  parseOptions,
+  toFlag,
+  withDefaults,
+} from './options.ts';
 import { wholeNumber } from './values.ts';
 import type { Invocation } from '../store/results.ts';
 
@@ -47,6 +56,10 @@ export interface Plan extends Subject {
   readonly nodes: readonly NodeId[];
   /** Only a search has more than one. */
   readonly workloads: readonly Workload[];
+  /** Whether a workload takes the instances of an application for devices. */
+  readonly hasDevices: boolean;
+  /** The default faults of the target, or else of its system. */
+  readonly usualNemesis: string | undefined;
   /** The settings of the simulator that the user gave. */
   readonly settings: JsonObject;
   readonly fixed: FixedFields;
@@ -82,8 +95,7 @@ export function createPlan<In extends Mode>(
 ): Plan & { readonly values: RunValues<In> } {
   const { reference, runtime } = subject;
   const { target, families } = subject.testbed;
-  const values = parseOptions<Mode>(given, mode);
-  const { variant, param, workload, claims, sim } = values;
+  const { variant, param, workload, claims, sim } = parseOptions<Mode>(given, mode);
   requireFamilies(target, families);
   requireVariant(target, variant);
   if (mode !== 'races') requireWorkloads(target, workload);
@@ -91,11 +103,27 @@ export function createPlan<In extends Mode>(
   const workloads = usesAll ? target.workloads : [findWorkload(target, workload)];
   for (const one of workloads) requireOperations(target, one, variant);
   if (sim !== undefined) requireSimulator('--sim:', subject);
+  const kind = findKind(target, runtime);
+  const devices = workloads.flatMap(({ background }) => background?.devices ?? []);
+  const ofDevices = devices.length > 0 ? runtime.deviceNemesis : undefined;
+  const hasDevices = ofDevices !== undefined;
+  const restarts = devices.every(({ restartsServers }) => restartsServers) ? 'withServers' : 'plain';
+  const usualNemesis = target.nemesis ?? ofDevices?.[restarts] ?? runtime.nemesis;
+  const options = { ...given, timeLimit: given.timeLimit ?? chooseTimeLimit(kind, hasDevices, mode) };
+  const values = parseOptions<Mode>(options, mode);
   const nodes = planNodes(values.nodes, target, runtime);
   // Refuses too many clients now, rather than in the first run.
   values.concurrency?.(nodes.length);
-  const kind = findKind(target, runtime);
-  const plan = { ...subject, kind, options: withDefaults(given, mode), values, nodes, workloads };
+  const plan = {
+    ...subject,
+    kind,
+    options: withDefaults(options, mode),
+    values,
+    nodes,
+    workloads,
+    hasDevices,
+    usualNemesis,
+  };
   const fixed: FixedFields = {
     // An absolute path, so that a run can be repeated from any directory.
     target: isPath(reference) ? resolve(reference) : reference,
@@ -104,7 +132,8 @@ export function createPlan<In extends Mode>(
     operationTimeoutMs: values.operationTimeout,
     progressLimitMs: planProgress(plan),
     ...(values.recoveryLimit !== 0 && {
-      recoveryLimitMs: checkRetryTime('recoveryLimit', plan) ?? planRecovery(target, values.operationTimeout),
+      recoveryLimitMs:
+        checkRetryTime('recoveryLimit', plan) ?? planRecovery(target, devices, values.operationTimeout),
     }),
     ...(values.failFast && { failFast: true }),
     final: true,
@@ -113,6 +142,13 @@ export function createPlan<In extends Mode>(
   const flags = { failFast: fixed.failFast === true, schedule: values.schedule !== undefined };
   const invocation = { name: mode === 'real' ? 'explore' : mode, ...flags };
   return { ...plan, values: values as RunValues & RunValues<In>, settings, fixed, invocation };
+}
+
+/** Undefined if the default in the table of options applies. */
+function chooseTimeLimit({ search }: Kind, hasDevices: boolean, mode: Mode): string | undefined {
+  if (mode !== 'test' && mode !== 'explore' && mode !== 'real') return undefined;
+  if (hasDevices) return `${DEVICE_ROUND_MS / 1000}s`;
+  return search?.hasLongRuns ? RUN_OPTIONS.timeLimit.default : undefined;
 }
 
 function planSettings(
@@ -151,10 +187,14 @@ export function planNodes(count: number | undefined, target: Target, runtime: Ru
   );
 }
 
-/** A system that may take minutes to start gets as long after a restart. */
-function planRecovery({ system }: Target, operationTimeoutMs: number): number {
+/** A system that may take minutes to start gets as long after a restart, and devices get their time to sync. */
+function planRecovery({ system }: Target, devices: readonly Devices[], operationTimeoutMs: number): number {
   const startsMs = listSettings(system).map(({ readyTimeoutMs = 0 }) => readyTimeoutMs);
-  return Math.max(defaultRecoveryMs(operationTimeoutMs), ...startsMs);
+  return Math.max(
+    defaultRecoveryMs(operationTimeoutMs),
+    ...startsMs,
+    ...devices.map(({ settleMs }) => settleMs),
+  );
 }
 
 /** The time in which a healthy majority must make progress. 0 means that the run does not test progress. */

@@ -54,8 +54,7 @@ export function planSearch(subject: Subject, given: RunOptions): PlannedSearch {
   const kind = findKind(subject.testbed.target, subject.runtime);
   // Commands name the runtime, unless it is the default.
   const runtime = simulates && kind.prefersSimulator ? undefined : name;
-  const timeLimit = given.timeLimit ?? (kind.search?.hasLongRuns ? RUN_OPTIONS.timeLimit.default : undefined);
-  const plan = createPlan(subject, { ...given, runtime, timeLimit }, simulates ? 'explore' : 'real');
+  const plan = createPlan(subject, { ...given, runtime }, simulates ? 'explore' : 'real');
   const space = createSpace(plan, chooseFamilies(plan));
   const strategy = STRATEGIES[kind.name](plan, space);
   return {
@@ -87,6 +86,7 @@ export function createSpace(plan: Plan, families: Families): SearchSpace {
     rate: values.rate,
     rates: Object.fromEntries(plan.workloads.map(({ name, rate }) => [name, rate])),
     allowsPatience: kind.search?.allowsPatience === true && hasUsualTimeout,
+    hasDevices: plan.hasDevices,
     isTimely: target.needsTimelyMessages,
     hasNoElections: target.hasNoElections,
     options: rangesByWorkload(target),
@@ -143,7 +143,14 @@ export function explainLeftOut({ space, runtime, values, kind }: PlannedSearch):
  * The families that the user names, or else all that the runtime supports and under which the target makes all of its
  * claims. Families under which it makes only some claims are rare.
  */
-function chooseFamilies({ testbed: { target, families }, runtime, nodes, values, kind }: Plan): Families {
+function chooseFamilies({
+  testbed: { target, families },
+  runtime,
+  nodes,
+  values,
+  kind,
+  usualNemesis,
+}: Plan): Families {
   const { claims } = target;
   const { mayLoseData, search } = kind;
   const environment = { families, runtime, nodes, target, hasLeader: hasLeader(target) };
@@ -165,7 +172,7 @@ function chooseFamilies({ testbed: { target, families }, runtime, nodes, values,
       .filter((one) => environment.hasLeader || !needsLeader(family, one));
     return kinds.length === 0 ? [] : [{ family, kinds }];
   });
-  const usual = search?.hasDefaultFaults ? (target.nemesis ?? runtime.nemesis) : undefined;
+  const usual = search?.hasDefaultFaults ? usualNemesis : undefined;
   const supported = usual === undefined ? able : parseNemesis(usual, environment);
   return {
     parts: supported.filter(({ family }) => countClaims(family.name) === claims.length),

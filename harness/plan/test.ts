@@ -8,7 +8,7 @@ import { nodeNames } from '../run/cluster-nodes.ts';
 import { type NemesisPart, parseNemesis, sparesWanted } from '../run/faults/nemesis-spec.ts';
 import { partsOf, readSchedule } from '../run/faults/schedule-file.ts';
 import { type GivenFault, assertFaultCountWithinLimit, scheduleFor } from '../run/faults/schedule.ts';
-import { findLongestFaultMs } from '../run/faults/stretches.ts';
+import { findLongestFaultMs, generateDeviceStretches } from '../run/faults/stretches.ts';
 import type { RequestedFaults, Scenario } from '../run/repro/scenario.ts';
 import { parseSettings } from '../simulator/options.ts';
 import { DEFAULT_NEMESIS, type RunOptions, formatCommand } from './options.ts';
@@ -46,7 +46,7 @@ export function planTest(subject: Subject, given: RunOptions): PlannedTest {
   };
   // A schedule file fixes its times, so the nemesis waits for recovery only after its last fault.
   const healsStalls = values.recoveryLimit !== 0 && values.schedule === undefined;
-  const generate = kind.generateFaults;
+  const generate = plan.hasDevices ? generateDeviceStretches : kind.generateFaults;
   const planSchedule = (seed: string): Pick<Scenario, 'stallMs' | 'settings' | 'faults'> => {
     const faults = scheduleFor({ ...planned, plan: { ...fixed, nodes, seed, intervalMs } }, generate);
     const longestMs = Math.max(intervalMs, generate ? findLongestFaultMs(faults) : 0);
@@ -94,11 +94,17 @@ export function withRequiredFaults(test: PlannedTest, requires?: readonly string
   return { ...test, requested: { ...requested, ...defined({ requires }) } };
 }
 
-function planFaults({ testbed: { target, families }, runtime, nodes, values }: Plan): PlannedFaults {
+function planFaults({
+  testbed: { target, families },
+  runtime,
+  nodes,
+  values,
+  usualNemesis,
+}: Plan): PlannedFaults {
   const environment = { target, families, runtime, nodes };
   const { schedule: scheduleFile, interval: intervalMs, timeLimit: timeLimitMs } = values;
   if (scheduleFile === undefined) {
-    const text = values.nemesis ?? target.nemesis ?? runtime.nemesis ?? DEFAULT_NEMESIS;
+    const text = values.nemesis ?? usualNemesis ?? DEFAULT_NEMESIS;
     const nemesis = parseNemesis(text, environment);
     assertFaultCountWithinLimit(nemesis, { limitMs: timeLimitMs, intervalMs });
     const requires = values.nemesis === undefined ? undefined : requiredFaults(text);

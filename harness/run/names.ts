@@ -9,7 +9,7 @@
 export const FAULT_NAMES = [
   'partition', 'kill', 'pause', 'slow-link', 'packets', 'connections', 'clients', 'clock', 'disk', 'bit-flip', 'files',
   'slow-node', 'processor', 'descriptors', 'memory', 'power', 'crash-point', 'restart-storm', 'hunt', 'scenario',
-  'membership', 'terminate', 'statements', 'steps', 'outage', 'maintenance',
+  'membership', 'terminate', 'statements', 'steps', 'outage', 'offline', 'maintenance',
 ] as const;
 
 // prettier-ignore

@@ -58,7 +58,22 @@ export interface Background {
     /** Whether the run goes on for `patienceMs` after the work is done, because some of it may yet come again. */
     mayRecur?(history: History): boolean;
   };
+  /** Present if the instances are devices that sync. They go offline by default, and each is read at the end. */
+  readonly devices?: {
+    /** The operation that returns a device's state. Its value is null, and in the final read the device's name. */
+    readonly read: string;
+    /** Whether the latest reads leave nothing to wait for. */
+    isSettled(history: History): boolean;
+    /** How long the devices may take to catch up after the faults. */
+    readonly settleMs: number;
+    /** How long the run goes on after that. Default: 100 s in the simulator, and otherwise 30 s. */
+    readonly watchMs?: number | undefined;
+    /** Whether the default faults also restart the services and workers. */
+    readonly restartsServers: boolean;
+  };
 }
+
+export type Devices = NonNullable<Background['devices']>;
 
 /** The operations that clients perform, and the checks that the history must pass. */
 export interface Workload {

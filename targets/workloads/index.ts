@@ -5,6 +5,7 @@
 import type { Workload } from '../../harness/run/target.ts';
 import { append } from './append.ts';
 import { backgroundJobs } from './application/background-jobs.ts';
+import { convergence, pubSub } from './application/devices.ts';
 import { oneHolder } from './application/one-holder.ts';
 import { bank } from './bank.ts';
 import { batch } from './batch.ts';
@@ -38,6 +39,7 @@ import { znodes } from './znodes.ts';
 export { holderDied, lockContended } from '../lib/guarded-resource/claims.ts';
 export type { LockProtocol } from '../lib/guarded-resource/outside-holders.ts';
 export type { BackgroundJobsOptions } from './application/background-jobs.ts';
+export type { ConvergenceOptions, DeviceOptions, PubSubOptions } from './application/devices.ts';
 export type { OneHolderOptions } from './application/one-holder.ts';
 export { randomOperations } from './application/random-operations.ts';
 export { type ChangeFeed, changeFeed } from './feeds/change-feed.ts';
@@ -57,6 +59,7 @@ export {
   batch,
   cached,
   consensus,
+  convergence,
   counter,
   election,
   hotKeys,
@@ -68,6 +71,7 @@ export {
   logWorkloads,
   oneHolder,
   optimistic,
+  pubSub,
   queue,
   readWrite,
   readWriteLock,
@@ -119,4 +123,6 @@ export const workloads: readonly Workload[] = [
   idempotent,
   backgroundJobs,
   oneHolder,
+  convergence,
+  pubSub,
 ];

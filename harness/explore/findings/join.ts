@@ -22,6 +22,7 @@ const OVERLAPPING = [
   ['statements:reply', 'statements:transaction'],
   ['kill', 'terminate', 'crash-point'],
   ['outage'],
+  ['offline'],
 ];
 /** A longer list of faults would hide the failure in its name, and say little. */
 const NAMED_FAULTS_MAX = 4;

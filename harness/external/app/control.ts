@@ -103,6 +103,11 @@ export class ApplicationControl implements Application {
     return count;
   }
 
+  async turnAway(instance: NodeId): Promise<() => Promise<number>> {
+    await this.#atEachProxy((proxy) => proxy('turnAway', instance));
+    return async () => sum(await this.#atEachProxy((proxy) => proxy('letIn', instance)));
+  }
+
   async steer(cue?: Cue): Promise<void> {
     const { proxy } = this.#options;
     await Promise.all(this.services.map((one) => proxy(one)('steer', one === cue?.service ? cue : null)));

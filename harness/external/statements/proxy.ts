@@ -69,6 +69,8 @@ export class StatementProxy {
   readonly #active = new Map<number, Active>();
   readonly #statements: Statement[] = [];
   readonly #callers = new Set<NodeId>();
+  /** The instances that are turned away, each with the number of connections that it has lost by that. */
+  readonly #turnedAway = new Map<NodeId, number>();
   /** Their sources, by their texts. */
   readonly #earlyPolls = new Map<string, string | undefined>();
   #effects: Effects | undefined;
@@ -163,6 +165,18 @@ export class StatementProxy {
     return connections.length;
   }
 
+  /** Breaks the connections of the instance, and resets its new ones until `letIn`. */
+  turnAway(from: NodeId): void {
+    this.#turnedAway.set(from, this.reset(from));
+  }
+
+  /** Returns the number of connections that `turnAway` has ended. */
+  letIn(from: NodeId): number {
+    const count = this.#turnedAway.get(from) ?? 0;
+    this.#turnedAway.delete(from);
+    return count;
+  }
+
   /** The number of the instance's connections on which the database has spoken. */
   countWorking(from: NodeId): number {
     return this.#connectionsOf(from).filter(({ heardMs }) => heardMs !== undefined).length;
@@ -245,7 +259,9 @@ export class StatementProxy {
       },
     });
     accepted?.(connection);
-    connection.open(this.#database.port, this.#database.host);
+    const lost = this.#turnedAway.get(from);
+    if (lost !== undefined) this.#turnedAway.set(from, lost + 1);
+    connection.open(lost === undefined ? this.#database.port : undefined, this.#database.host);
     return connection;
   }
 

@@ -25,6 +25,8 @@ export const EXITED = 'exited';
  * log, whose `message` says why it had exited.
  */
 export const RESTARTED = 'restarted';
+/** An instance has a new process, whatever ended the old one. Only the histories of devices have this entry. */
+export const NEW_PROCESS = 'new-process';
 /** The wait for background work is over. The value is a `Drained`. */
 export const DRAINED = 'drained';
 /** The name of the checker, and of the entry with the outcome of one invariant. The value is an `InvariantOutcome`. */
@@ -125,7 +127,7 @@ export function isApplicationRun(history: History): boolean {
 // prettier-ignore
 const OBSERVATIONS = [
   RAN, HOLDING, UNCAUGHT, EXITED, DRAINED, INVARIANTS, SERVICES, CREDENTIALS, ANSWER, ASSERTIONS, RACES, RESTARTED,
-  CUT,
+  CUT, NEW_PROCESS,
 ];
 
 /** Whether the entry belongs to a fault, or to the recovery from it. */

@@ -15,6 +15,7 @@ import {
   HOLDING,
   type Holding,
   INVARIANTS,
+  NEW_PROCESS,
   SERVICES,
   type ServiceUse,
   roleOf,
@@ -158,8 +159,9 @@ export class BackgroundWork {
   }
 
   #take(event: BackgroundEvent): void {
-    const { record, findCutOff } = this.#options;
+    const { record, findCutOff, workload } = this.#options;
     const { f, node, value: given } = event;
+    if (f === NEW_PROCESS && workload.background?.devices === undefined) return;
     const isHolding = f === HOLDING && node !== undefined && isJsonObject(given);
     // Only a loss without a fault is evidence, and stored histories have no others.
     if (isHolding && given['isLost'] === true && findCutOff(node) !== undefined) return;

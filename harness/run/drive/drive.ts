@@ -43,6 +43,7 @@ import { type Watcher, watchInvariants } from './invariants.ts';
 import { type Kind, findKind } from '../kind.ts';
 import { listNodesWithoutClients } from '../target.ts';
 import { scriptGenerator } from '../operations.ts';
+import { readDevices } from '../phases/devices.ts';
 import { FinalPhase } from '../phases/final.ts';
 import { planProgress, fetchStatuses, type ProgressPlan } from '../phases/progress.ts';
 import { Recovery } from '../phases/recovery.ts';
@@ -158,8 +159,11 @@ class Drive {
       probesAside: plan.probesAside,
       // A simulated history must stay as it was released.
       isLone: () => !this.#isSimulated && this.#ledger.members().length === 1,
+      // A device serves also while it is offline, so its operations do not show whether it has recovered.
       whyNotKill: (nodes, restarts) =>
-        instances?.whyNotKill(nodes, this.#nemesis.records, restarts, this.#time.now()),
+        request.workload.background?.devices
+          ? undefined
+          : instances?.whyNotKill(nodes, this.#nemesis.records, restarts, this.#time.now()),
       changed: (place, record) => request.note?.({ faults: { [place]: record } }),
     });
     this.#recovery = new Recovery({
@@ -416,16 +420,28 @@ class Drive {
   }
 
   async #runFinalPhase(): Promise<void> {
+    const readAt = (node: NodeId, reads: Generator): Promise<void> => {
+      for (const worker of this.#clients.workers) worker.pin(node);
+      return this.#interpret(reads, this.#finalPhase.timeoutMs);
+    };
+    const { devices } = this.#request.workload.background ?? {};
+    if (devices !== undefined)
+      await readDevices(devices, {
+        nodes: this.#cluster.system?.entries ?? this.#ledger.members(),
+        recorder: this.#recorder,
+        time: this.#time,
+        isSimulated: this.#isSimulated,
+        signal: this.#clientsStopped,
+        readAt,
+        progress: (line) => this.#request.observer.phase(line, 'routine'),
+      });
     const withoutClients = listNodesWithoutClients(this.#request.target, this.#request.plan.variant);
     const final = this.#finalPhase.begin(this.#ledger.members(), this.#time.now(), withoutClients);
     if (final === undefined) return;
     this.#request.observer.phase('running final operations on the healed cluster', 'routine');
     await this.#interpret(final, this.#finalPhase.timeoutMs);
     const { entries = [] } = this.#cluster.system ?? {};
-    const gaps = await this.#finalPhase.readEveryReplica(entries, (node, reads) => {
-      for (const worker of this.#clients.workers) worker.pin(node);
-      return this.#interpret(reads, this.#finalPhase.timeoutMs);
-    });
+    const gaps = await this.#finalPhase.readEveryReplica(entries, readAt);
     if (!this.#clientsStopped.aborted) for (const gap of gaps) this.#request.observer.phase(gap);
   }
 

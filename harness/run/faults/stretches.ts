@@ -8,6 +8,9 @@
  *
  * Connections come first, because slow restarts would eat into their time. The wait for recovery follows the last
  * stretch, so no kill can come between an outage and its consequences.
+ *
+ * Devices get the second stretch first. A restart may excuse the loss of earlier edits, and would reconnect a device
+ * that has given up.
  */
 import type { Random } from '../../base/random.ts';
 import { requiredAbilities, splitKind } from '../../cluster/fault.ts';
@@ -22,6 +25,10 @@ import {
 
 /** The longest time in which all stretches come once. */
 const ROUND_MS = 30_000;
+/** The same for devices, which are offline for minutes. It is their default time limit. */
+export const DEVICE_ROUND_MS = 160_000;
+/** In a shorter round, a device is offline for at most this share of it. */
+const OFFLINE_SHARE = 0.8;
 /** A long fault is left out of a round that has less than this beside it. */
 const BESIDE_MS_MIN = 5000;
 /** The time before a long fault in which instances restart and workers catch up, so that it meets a system at rest. */
@@ -45,8 +52,7 @@ export function generateStretches(
 ): ScheduledFault[] {
   assertFaultCountWithinLimit(parts, times);
   const { limitMs, intervalMs } = times;
-  const cards = parts.flatMap((part) => part.kinds.map((kind): Card => [part, kind]));
-  const { long = [], ofNodes = [], ofConnections = [] } = Object.groupBy(cards, classifyFault);
+  const { long = [], ofNodes = [], ofConnections = [] } = groupCards(parts);
   const planLong = createPlanner(long, nodes, random.fork('long'));
   const planOfNodes = createPlanner(ofNodes, nodes, random.fork('nodes'));
   const families = [...Map.groupBy(ofConnections, ([{ family }]) => family.name)].map(([name, own]) => ({
@@ -80,6 +86,43 @@ export function generateStretches(
     if (last !== undefined) faults.push(last);
   }
   return faults.sort((a, b) => a.start - b.start).map((fault, id) => ({ id, ...fault }));
+}
+
+export function generateDeviceStretches(
+  parts: readonly NemesisPart[],
+  nodes: readonly NodeId[],
+  random: Random,
+  times: ScheduleTimes,
+): ScheduledFault[] {
+  assertFaultCountWithinLimit(parts, times);
+  const { long = [], ofNodes = [], ofConnections = [] } = groupCards(parts);
+  const planLong = createPlanner(long, nodes, random.fork('long'));
+  const stretches = [ofNodes, ofConnections].filter(({ length }) => length > 0);
+  const rounds = Math.max(1, Math.floor(times.limitMs / DEVICE_ROUND_MS));
+  const roundMs = Math.floor(times.limitMs / rounds);
+  const faults: Timed[] = [];
+  for (let from = 0; from < rounds * roundMs; from += roundMs) {
+    const own = random.fork(from);
+    const last = long.length === 0 ? undefined : planLong();
+    const [least, most] = last?.lastsMs ?? [0, 0];
+    const shortMs = roundMs - Math.round(Math.min(own.between(least, most), OFFLINE_SHARE * roundMs));
+    for (const [place, cards] of stretches.entries()) {
+      const limitMs = Math.floor(shortMs / stretches.length);
+      const shift = from + place * limitMs;
+      const singles = cards.map(([{ family }, kind]) => ({ family, kinds: [kind] }));
+      for (const fault of generateStretches(singles, nodes, own.fork(place), { ...times, limitMs }))
+        faults.push({ ...fault, start: fault.start + shift, end: fault.end + shift });
+    }
+    if (last !== undefined) faults.push({ start: from + shortMs, end: from + roundMs, plan: last.plan });
+  }
+  return faults.map((fault, id) => ({ ...fault, id }));
+}
+
+function groupCards(
+  parts: readonly NemesisPart[],
+): Partial<Record<ReturnType<typeof classifyFault>, Card[]>> {
+  const cards = parts.flatMap((part) => part.kinds.map((kind): Card => [part, kind]));
+  return Object.groupBy(cards, classifyFault);
 }
 
 export function findLongestFaultMs(faults: readonly Timed[]): number {

@@ -13,6 +13,17 @@ const loadFastCheck = (): typeof fc =>
   // oxlint-disable-next-line no-restricted-globals -- generators run in the harness, and never in a node
   process.getBuiltinModule('node:module').createRequire(import.meta.url)('fast-check') as typeof fc;
 
+export function requireArbitraries(where: string, arbitraries: object): void {
+  const entries = Object.entries<{ generate?: unknown } | undefined>({ ...arbitraries });
+  // The user's copy of fast-check may be another major version, so neither its type nor `instanceof` would do.
+  const wrong = entries.find(([, arbitrary]) => typeof arbitrary?.generate !== 'function');
+  if (entries.length === 0 || wrong !== undefined)
+    throw new UsageError(
+      `${where}: ${wrong ? `${wrong[0]}: ` : ''}expected an arbitrary of fast-check for each operation, ` +
+        'such as { buy: fc.integer({ min: 1, max: 3 }) }',
+    );
+}
+
 /**
  * Creates a workload from one arbitrary for each operation. Each operation gets a value from its arbitrary, as JSON,
  * and a `key` that no other operation has, which can serve as the id of a request. The target needs `invariants`.
@@ -23,15 +34,8 @@ export function randomOperations(
   arbitraries: Readonly<Record<string, { generate(...given: never[]): unknown }>>,
   name = 'random',
 ): Workload {
-  const entries = Object.entries<{ generate?: unknown } | undefined>({ ...arbitraries });
-  // The user's copy of fast-check may be another major version, so neither its type nor `instanceof` would do.
-  const wrong = entries.find(([, arbitrary]) => typeof arbitrary?.generate !== 'function');
-  if (entries.length === 0 || wrong !== undefined)
-    throw new UsageError(
-      `randomOperations: ${wrong ? `${wrong[0]}: ` : ''}expected an arbitrary of fast-check for each operation, ` +
-        'such as { buy: fc.integer({ min: 1, max: 3 }) }',
-    );
-  const names = entries.map(([f]) => f);
+  requireArbitraries('randomOperations', arbitraries);
+  const names = Object.keys(arbitraries);
   return {
     name,
     summary: `${names.join(', ')} with random values; the invariants must hold`,

@@ -52,6 +52,14 @@ function newQueues(hasAcks: boolean): Handlers {
   };
 }
 
+/** Devices that are always in sync. */
+function newDevices(): Handlers {
+  const values: Json[] = [];
+  const write = ({ value }: Body): JsonObject => (values.push(value), {});
+  const read = (): JsonObject => ({ value: [...values] });
+  return { add: write, publish: write, read, received: read };
+}
+
 function newSystem(): Handlers {
   const values = new Map<Json | undefined, Json>();
   const committed: Record<string, number> = {};
@@ -123,8 +131,9 @@ export function withBackgroundWork(history: History): History {
 }
 
 /** The client of this workload, connected to a new system. */
-export function standInFor({ name, client, operations }: Workload): ClientFactory {
-  const system = name === 'queue' ? newQueues('ack' in operations) : newSystem();
+export function standInFor({ name, client, operations, background }: Workload): ClientFactory {
+  const system =
+    name === 'queue' ? newQueues('ack' in operations) : background?.devices ? newDevices() : newSystem();
   // A read does not tell a counter from a set.
   if (name.endsWith('counter')) system['add']?.({ delta: 0 } as Body, 0);
   return (context) =>

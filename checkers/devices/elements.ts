@@ -1,0 +1,203 @@
+/**
+ * Unique numbers that devices write and list: which are missing, repeated, unexpected or in another order. A state has
+ * hundreds of them, so evidence names only those that are wrong, with a table of the devices that have them.
+ */
+import type { Json } from '../../harness/base/json.ts';
+import { capitalized, formatList, listFew } from '../../harness/base/words.ts';
+import type { Problem } from '../../harness/history/checker.ts';
+import type { Cell } from '../../harness/history/figure.ts';
+import type { Call } from '../../harness/history/operation.ts';
+import { nodeOf, show, showAround } from '../../harness/history/words.ts';
+import { type DeviceHistory, type Read, findStart } from './checker.ts';
+
+const ROWS_MAX = 8;
+
+export function indexWrites({ writes }: DeviceHistory): Map<Json, Call> {
+  return new Map(writes.map((write) => [write.invoke.value, write]));
+}
+
+const describeTimes = (count: number): string => ['missing', 'once', 'twice'].at(count) ?? `${count} times`;
+const countIn = ({ items }: Read, value: Json): number => items.filter((item) => item === value).length;
+const listValues = (values: readonly Json[]): string => listFew(values.map(show), 5);
+export const listDevices = (reads: readonly Read[]): string =>
+  formatList([...new Set(reads.map(({ device }) => device))]);
+
+/** Reads that are wrong about the same values. */
+interface Flaw {
+  readonly reads: readonly Read[];
+  readonly values: readonly Json[];
+}
+
+/** Devices with the same wrong values share a problem, so that none is blamed for what all have. */
+function collectFlaws(reads: readonly Read[], find: (read: Read) => readonly Json[]): Flaw[] {
+  const found = reads.map((read) => ({ read, values: [...new Set(find(read))] }));
+  const alike = Map.groupBy(found, ({ values }) => JSON.stringify(values));
+  return [...alike.values()]
+    .map((own) => ({ reads: own.map(({ read }) => read), values: own[0].values }))
+    .filter(({ values }) => values.length > 0);
+}
+
+/** `app-1 has`, `app-1 and app-2 have`. */
+function conjugate({ reads }: Flaw, one: string, several: string): string {
+  return `${listDevices(reads)} ${reads.every(({ device }) => device === reads[0].device) ? one : several}`;
+}
+
+function explain(
+  run: DeviceHistory,
+  { reads, values }: Flaw,
+  kind: string,
+  sentence: string,
+  explanation: string,
+): Problem {
+  const writes = indexWrites(run);
+  const shown = [...reads, ...run.last.filter(({ device }) => !reads.some((read) => read.device === device))];
+  const rows = values.slice(0, ROWS_MAX).map((value): Cell[] => {
+    const write = writes.get(value);
+    const counts = shown.map((read) => describeTimes(countIn(read, value)));
+    const origin = write === undefined ? ['no device', ''] : [nodeOf(write) ?? '', { at: write.invoke.time }];
+    return [
+      show(value),
+      ...origin,
+      ...counts.map((words, at) => (at < reads.length ? { wrong: words } : words)),
+    ];
+  });
+  const first = writes.get(values[0]);
+  const columns = ['value', 'written on', 'at', ...shown.map(({ device }) => device)];
+  return {
+    title: `${capitalized(kind)} ${show(values[0])} on ${listDevices(reads)}`,
+    kind,
+    sentence,
+    explanation,
+    // The faults of the writer matter as much as those of the reader.
+    nodes: [...new Set([...reads.map(({ device }) => device), ...[(first && nodeOf(first)) ?? []].flat()])],
+    operations: [(first ?? reads[0]).invoke.index],
+    figures: [{ shape: 'table', title: 'What each device has', columns, rows }],
+  };
+}
+
+export function findRepeated(run: DeviceHistory, reads: readonly Read[], noun: string): Problem[] {
+  const find = ({ items }: Read): Json[] =>
+    [...Map.groupBy(items, (item) => item)].flatMap(([item, { length }]) => (length > 1 ? [item] : []));
+  return collectFlaws(reads, find).map((flaw) => {
+    const sentence = `${conjugate(flaw, 'has', 'have')} ${listValues(flaw.values)} more than once.`;
+    return explain(run, flaw, `duplicate ${noun}`, sentence, 'No client writes a value twice.');
+  });
+}
+
+export function findUnexpected(run: DeviceHistory, reads: readonly Read[], noun: string): Problem[] {
+  const writes = indexWrites(run);
+  const isUnexpected = (item: Json): boolean =>
+    !writes.has(item) || writes.get(item)?.completion?.type === 'fail';
+  return collectFlaws(reads, ({ items }) => items.filter(isUnexpected)).map((flaw) => {
+    const sentence = `${conjugate(flaw, 'has', 'have')} ${listValues(flaw.values)}, which no device has accepted.`;
+    return explain(
+      run,
+      flaw,
+      `unexpected ${noun}`,
+      sentence,
+      'Such a value was never written, or was refused.',
+    );
+  });
+}
+
+/**
+ * The writes that must arrive. A restart excuses one only if it may have been nowhere but in the memory of its device,
+ * and so not if any other process has shown it.
+ */
+export function listDue(run: DeviceHistory, survivesRestart: boolean): Call[] {
+  const writes = indexWrites(run);
+  const spread = new Set<Call>();
+  for (const { device, items, invoke } of run.reads) {
+    const start = findStart(run, device, invoke.index);
+    for (const write of items.map((item) => writes.get(item)))
+      if (write && (nodeOf(write) !== device || (write.completion?.index ?? Infinity) < start))
+        spread.add(write);
+  }
+  return run.writes.filter((write) => {
+    const { type } = write.completion ?? {};
+    if (spread.has(write)) return type !== 'fail';
+    return type === 'ok' && (survivesRestart || findStart(run, nodeOf(write)) < write.invoke.index);
+  });
+}
+
+/** @param listOwed the writes that this last read must have */
+export function findMissing(
+  run: DeviceHistory,
+  noun: string,
+  listOwed: (read: Read) => readonly Call[],
+): Problem[] {
+  const find = (read: Read): Json[] => {
+    const present = new Set(read.items);
+    return listOwed(read)
+      .map(({ invoke }) => invoke.value)
+      .filter((value) => !present.has(value));
+  };
+  const writes = indexWrites(run);
+  const explanation =
+    'The run healed all faults, and waited for settleMs. Raise that option if devices take longer to reconnect.';
+  return collectFlaws(run.last, find).map((flaw) => {
+    const writers = flaw.values.flatMap((value) => writes.get(value)?.completion?.node ?? []);
+    const origin = writers.length > 0 ? `, from ${listFew(writers)}` : '';
+    const sentence = `${conjugate(flaw, 'lacks', 'lack')} ${listValues(flaw.values)}${origin}.`;
+    return explain(run, flaw, `missing ${noun}`, sentence, explanation);
+  });
+}
+
+/** The parts of a problem that show where these reads have two values. */
+export function showOrder(
+  run: DeviceHistory,
+  reads: readonly Read[],
+  values: readonly Json[],
+): Partial<Problem> {
+  const writes = indexWrites(run);
+  const rows = reads.flatMap(({ device, items }) =>
+    values
+      .map((value) => items.indexOf(value))
+      .sort((a, b) => a - b)
+      .map((place) => [device, { wrong: show(items[place]) }, place, showAround(items, place)]),
+  );
+  return {
+    nodes: reads.map(({ device }) => device),
+    operations: values.flatMap((value) => writes.get(value)?.invoke.index ?? []),
+    figures: [
+      { shape: 'table', title: 'Where the values are', columns: ['device', 'value', 'index', 'list'], rows },
+    ],
+  };
+}
+
+/** The first two values that both reads have, but in another order. A repeated value counts where it comes first. */
+export function findSwap(
+  run: DeviceHistory,
+  one: Read,
+  other: Read,
+  explanation: string,
+  counts = (_item: Json): boolean => true,
+): Problem[] {
+  const others = new Set(other.items);
+  const shared = new Set(one.items.filter((item) => others.has(item) && counts(item)));
+  const [left, right] = [one, other].map(({ items }) =>
+    [...new Set(items)].filter((item) => shared.has(item)),
+  );
+  const place = left.findIndex((item, at) => item !== right[at]);
+  if (place < 0) return [];
+  const [a, b] = [show(left[place]), show(right[place])];
+  return [
+    {
+      title: `Different order on ${listDevices([one, other])}`,
+      kind: 'different order',
+      sentence: `${one.device} has ${a} before ${b}, but ${other.device} has ${b} before ${a}.`,
+      explanation,
+      ...showOrder(run, [one, other], [left[place], right[place]]),
+    },
+  ];
+}
+
+export function findSilence(run: DeviceHistory, device: string): string | undefined {
+  const foreign = new Set(
+    run.writes.filter((write) => nodeOf(write) !== device).map(({ invoke }) => invoke.value),
+  );
+  const hasHeard = run.reads.some(
+    (read) => read.device === device && read.items.some((item) => foreign.has(item)),
+  );
+  return hasHeard ? undefined : 'never showed a value from another device';
+}
