@@ -153,20 +153,20 @@ export function withRoles(plain: Runtime, roles: readonly PlacedRole[]): Runtime
   const hasServices = application.services.length > 0;
   if (hasServices) abilities.set('statements', emulated('a proxy between the instances and each database'));
   if (hasSteps) abilities.set('steps', emulated('the instance waits in step() for the harness'));
-  const listFaults = (isRestarted: (role: PlacedRole) => boolean, long: string): string => {
+  const listFaults = (isRestarted: (role: PlacedRole) => boolean, long: string, steps = ''): string => {
     const aims = roles
       .filter((role) => isRestarted(role) && !isBystander(role.spec))
       .flatMap(({ name, nodes }) => (nodes.length > 1 ? `one-of-${name}` : nodes))
       .join('+');
     const ofDatabases = application.databases.length > 0 ? `,partition:one,${long}` : '';
     const others = `kill:${aims},terminate:${aims},pause:one${ofDatabases}`;
-    return `${hasServices ? 'statements,' : ''}${hasSteps ? 'steps,' : ''}${others}`;
+    return `${hasServices ? 'statements,' : ''}${steps}${others}`;
   };
   // Another service may be used through a port without a proxy, only by other services, or only by rare requests.
   const services = roles.flatMap(({ name, spec: { protocol = 'bytes' } }) =>
     protocol === 'bytes' || protocol === 'http' ? [] : name,
   );
-  const nemesis = listFaults(({ spec }) => spec.protocol === undefined, 'outage');
+  const nemesis = listFaults(({ spec }) => spec.protocol === undefined, 'outage', hasSteps ? 'steps,' : '');
   const devices = listClientNodes(roles);
   const deviceNemesis = {
     plain: listFaults(({ nodes }) => devices.includes(nodes[0]), 'offline'),

@@ -14,4 +14,5 @@ function Database() {
   return notes;
 }
 
-express().use(route(Database)).listen(port, host);
+// That version computes ETags with MD4, which Node.js refuses.
+express().disable('etag').use(route(Database)).listen(port, host);
