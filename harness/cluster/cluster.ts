@@ -430,8 +430,8 @@ export interface Runtime {
   readonly firstNumber?: number;
   /** The default of `--nemesis`, if it is not the usual one. */
   readonly nemesis?: string;
-  /** That default for an application whose instances are devices, without and with restarts of the other nodes. */
-  readonly deviceNemesis?: { readonly plain: string; readonly withServers: string };
+  /** That default for an application whose instances are devices, given the restarts that it survives. */
+  readonly listDeviceFaults?: (survives: Readonly<Record<'device' | 'server', boolean>>) => string;
   /**
    * Whether time stands still while the harness works. An observer can then take as long as it needs, and its actions
    * are part of the run.

@@ -129,7 +129,7 @@ export const WEIGHTS = {
         { faults: 'connections', ms: 8000, ...LIGHT },
         { faults: 'no-restarts', ...SPARSE },
         { faults: 'connections', ms: 4000, ...BRIEF, rate: { low: 30, high: 80 } },
-        { faults: 'restarts', ...SPARSE },
+        { faults: 'restarts', intervalMs: { low: 4000, high: 12_000 }, ...SPARSE },
         { faults: 'short', ms: 15_000, ...LIGHT },
         { faults: 'no-restarts', ...SPARSE },
       ],

@@ -153,24 +153,25 @@ export function withRoles(plain: Runtime, roles: readonly PlacedRole[]): Runtime
   const hasServices = application.services.length > 0;
   if (hasServices) abilities.set('statements', emulated('a proxy between the instances and each database'));
   if (hasSteps) abilities.set('steps', emulated('the instance waits in step() for the harness'));
-  const listFaults = (isRestarted: (role: PlacedRole) => boolean, long: string, steps = ''): string => {
+  const listNodeFaults = (isRestarted: (role: PlacedRole) => boolean): string => {
     const aims = roles
       .filter((role) => isRestarted(role) && !isBystander(role.spec))
       .flatMap(({ name, nodes }) => (nodes.length > 1 ? `one-of-${name}` : nodes))
       .join('+');
-    const ofDatabases = application.databases.length > 0 ? `,partition:one,${long}` : '';
-    const others = `kill:${aims},terminate:${aims},pause:one${ofDatabases}`;
-    return `${hasServices ? 'statements,' : ''}${steps}${others}`;
+    return `kill:${aims},terminate:${aims},pause:one`;
   };
+  const ofDatabases = application.databases.length > 0 ? ',partition:one,outage' : '';
+  const others = listNodeFaults(({ spec }) => spec.protocol === undefined) + ofDatabases;
   // Another service may be used through a port without a proxy, only by other services, or only by rare requests.
   const services = roles.flatMap(({ name, spec: { protocol = 'bytes' } }) =>
     protocol === 'bytes' || protocol === 'http' ? [] : name,
   );
-  const nemesis = listFaults(({ spec }) => spec.protocol === undefined, 'outage', hasSteps ? 'steps,' : '');
+  const nemesis = `${hasServices ? 'statements,' : ''}${hasSteps ? 'steps,' : ''}${others}`;
   const devices = listClientNodes(roles);
-  const deviceNemesis = {
-    plain: listFaults(({ nodes }) => devices.includes(nodes[0]), 'offline'),
-    withServers: listFaults(() => true, 'offline'),
+  const listDeviceFaults: Runtime['listDeviceFaults'] = (survives) => {
+    const ofNodes = listNodeFaults(({ nodes }) => survives.server || devices.includes(nodes[0]));
+    // A restart that excuses all edits of the time offline would leave nothing to check.
+    return `offline${survives.device ? '' : ':silent+reset+refused'},statements,${ofNodes},partition:one`;
   };
-  return { ...named, abilities, services, nemesis, deviceNemesis };
+  return { ...named, abilities, services, nemesis, listDeviceFaults };
 }

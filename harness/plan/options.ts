@@ -127,7 +127,7 @@ export const RUN_OPTIONS = {
   },
   timeLimit: {
     type: types.DURATION,
-    help: 'how long clients send operations in each run',
+    help: 'how long clients send operations in each run; workloads with devices have a longer default',
     default: TIME_LIMITS.test,
     defaultIn: { explore: TIME_LIMITS.simulated, real: TIME_LIMITS.real, property: '5s' },
     defaultHelpIn: {

@@ -105,10 +105,9 @@ export function createPlan<In extends Mode>(
   if (sim !== undefined) requireSimulator('--sim:', subject);
   const kind = findKind(target, runtime);
   const devices = workloads.flatMap(({ background }) => background?.devices ?? []);
-  const ofDevices = devices.length > 0 ? runtime.deviceNemesis : undefined;
+  const ofDevices = planDeviceFaults(devices, runtime);
   const hasDevices = ofDevices !== undefined;
-  const restarts = devices.every(({ restartsServers }) => restartsServers) ? 'withServers' : 'plain';
-  const usualNemesis = target.nemesis ?? ofDevices?.[restarts] ?? runtime.nemesis;
+  const usualNemesis = target.nemesis ?? ofDevices ?? runtime.nemesis;
   const options = { ...given, timeLimit: given.timeLimit ?? chooseTimeLimit(kind, hasDevices, mode) };
   const values = parseOptions<Mode>(options, mode);
   const nodes = planNodes(values.nodes, target, runtime);
@@ -142,6 +141,15 @@ export function createPlan<In extends Mode>(
   const flags = { failFast: fixed.failFast === true, schedule: values.schedule !== undefined };
   const invocation = { name: mode === 'real' ? 'explore' : mode, ...flags };
   return { ...plan, values: values as RunValues & RunValues<In>, settings, fixed, invocation };
+}
+
+/** The default faults that suit each workload with devices. Undefined without one. */
+function planDeviceFaults(devices: readonly Devices[], runtime: Runtime): string | undefined {
+  if (devices.length === 0) return undefined;
+  return runtime.listDeviceFaults?.({
+    device: devices.some(({ survives }) => survives.device),
+    server: devices.every(({ survives }) => survives.server),
+  });
 }
 
 /** Undefined if the default in the table of options applies. */

@@ -68,8 +68,8 @@ export interface Background {
     readonly settleMs: number;
     /** How long the run goes on after that. Default: 100 s in the simulator, and otherwise 30 s. */
     readonly watchMs?: number | undefined;
-    /** Whether the default faults also restart the services and workers. */
-    readonly restartsServers: boolean;
+    /** The restarts that lose nothing. The default faults depend on them. */
+    readonly survives: Readonly<Record<'device' | 'server', boolean>>;
   };
 }
 

@@ -8,6 +8,7 @@ const SOURCES = ['harness', 'targets', 'checkers', 'nemesis', 'reports'];
 const FILES_MAX = 21;
 const LISTS_OF_LIKE_THINGS = [
   'checkers/models',
+  'docs/guides',
   'targets/workloads',
   'test/fixtures/as-saved/ordinary',
   'test/tools/track-record/targets',

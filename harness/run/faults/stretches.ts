@@ -111,7 +111,10 @@ export function generateDeviceStretches(
       const shift = from + place * limitMs;
       const singles = cards.map(([{ family }, kind]) => ({ family, kinds: [kind] }));
       // No fault keeps its length, because a late one would reach into the next stretch.
-      for (const { start, end, plan } of generateStretches(singles, nodes, own.fork(place), { ...times, limitMs }))
+      for (const { start, end, plan } of generateStretches(singles, nodes, own.fork(place), {
+        ...times,
+        limitMs,
+      }))
         faults.push({ start: start + shift, end: end + shift, plan });
     }
     if (last !== undefined) faults.push({ start: from + shortMs, end: from + roundMs, plan: last.plan });

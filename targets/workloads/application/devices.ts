@@ -80,7 +80,7 @@ const numbered = (f: string) => (): Generator => fromFunction((index) => ({ f, v
 function createParts(
   rules: DeviceRules,
   writes: Workload['generator'],
-  { settleMs = SETTLE_MS, watchMs, survivesServerRestart: restartsServers = false }: DeviceOptions,
+  { settleMs = SETTLE_MS, watchMs, survivesRestart = false, survivesServerRestart = false }: DeviceOptions,
 ): Pick<Workload, 'rate' | 'generator' | 'background'> {
   const { read } = rules;
   return {
@@ -91,7 +91,7 @@ function createParts(
         read,
         settleMs,
         watchMs,
-        restartsServers,
+        survives: { device: survivesRestart, server: survivesServerRestart },
         isSettled: (history) => isSettled(rules, history),
       },
     },

@@ -1,4 +1,5 @@
 /** MQTT.js: devices with persistent sessions publish and subscribe with QoS 1. */
+import { promisify } from 'node:util';
 import mqtt from 'mqtt';
 import { app, defineTarget, service } from 'splitbrain';
 import { pubSub } from 'splitbrain/workloads';
@@ -14,10 +15,9 @@ export default defineTarget({
       const client = mqtt.connect({ host, port, clientId: id, clean: false });
       client.on('error', console.log).on('message', (_topic, text) => messages.push(Number(text)));
       await client.subscribeAsync('chat', { qos: 1 });
-      return {
-        publish: ({ value }) => void client.publish('chat', `${value}`, { qos: 1 }),
-        received: () => messages,
-      };
+      // The client has accepted a message once that is in its outgoing store.
+      const store = promisify((text, cbStorePut) => client.publish('chat', text, { qos: 1, cbStorePut }));
+      return { publish: ({ value }) => store(`${value}`), received: () => messages };
     },
   }),
   workloads: [pubSub],

@@ -13,11 +13,13 @@ export default defineTarget({
   system: app({
     uses: { server },
     start({ server: { url } }) {
-      // A browser survives a rejection that nothing handles.
+      // As in a browser, a rejection that nothing handles ends nothing, and `fetch` is the built-in one.
       process.on('unhandledRejection', console.log);
       const PouchDB = Core.plugin(memory).plugin(http).plugin(replication);
       const local = new PouchDB('notes', { adapter: 'memory' });
-      local.sync(`${url}/notes`, { live: true, retry: true }).on('error', console.log);
+      local
+        .sync(new PouchDB(`${url}/notes`, { fetch }), { live: true, retry: true })
+        .on('error', console.log);
       return {
         add: async ({ value }) => void (await local.put({ _id: `${value}` })),
         read: async () => (await local.allDocs()).rows.map(({ id }) => Number(id)),

@@ -28,7 +28,7 @@ export interface FailedRun {
 
 export interface Bug {
   readonly name: string;
-  /** A file in targets/, without its extension. It knows nothing of the bug. */
+  /** A file in targets/ without its extension, or else a folder of test/libraries. It knows nothing of the bug. */
   readonly target: string;
   /** What the target needs from npm, beside the library or server. */
   readonly peers?: Version['packages'];
@@ -152,6 +152,13 @@ const IN_LIBRARIES: readonly Bug[] = [
     peers: { pg: '8.7.3' },
     ...versions('pg-pool', '2.0.4', '2.0.5'),
     symptom: /^recovery/,
+  },
+  {
+    name: 'sharedb',
+    target: 'sharedb',
+    peers: { ws: '8.23.4' },
+    ...versions('sharedb', '1.0.0-beta.23', '1.0.0'),
+    symptom: /^devices-converge: missing edit/,
   },
   {
     name: 'bentocache',

@@ -4,9 +4,9 @@
  * side by side, and no service is started.
  */
 import { execFile } from 'node:child_process';
-import { existsSync, mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { machine } from 'node:os';
-import { delimiter, join, resolve } from 'node:path';
+import { delimiter, dirname, join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { UsageError } from '../../../harness/base/errors.ts';
 import type { Program } from './bugs.ts';
@@ -93,12 +93,20 @@ async function installProgram(program: Program, out: string): Promise<NodeJS.Pro
   };
 }
 
+export function locateTarget(name: string): string {
+  const own = join(TARGETS, `${name}.ts`);
+  return existsSync(own) ? own : join(import.meta.dirname, '../../libraries', name, 'target.ts');
+}
+
 /** Packages from npm are installed without their scripts. */
 export async function install({ name, target, packages, program }: Subject, out: string): Promise<Project> {
   const cwd = resolve(out, name.replaceAll(/[^\w.]+/g, '-'));
   mkdirSync(cwd, { recursive: true });
+  const file = locateTarget(target);
+  // A target with a folder of its own has its server there.
+  if (dirname(file) !== TARGETS) cpSync(dirname(file), cwd, { recursive: true });
   // The copy takes its packages from the project, and its relative imports from where they were.
-  const source = readFileSync(join(TARGETS, `${target}.ts`), 'utf8').replaceAll(
+  const source = readFileSync(file, 'utf8').replaceAll(
     /from '(\..*)'/g,
     (_, path: string) => `from ${JSON.stringify(join(TARGETS, path))}`,
   );

@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ROOT } from '../../../support/e2e/cli.ts';
 import { BUGS } from '../../../tools/track-record/bugs.ts';
+import { locateTarget } from '../../../tools/track-record/install.ts';
 import { listSurprises, summarize } from '../../../tools/track-record/results.ts';
 import { searchRound } from '../../../tools/track-record/round.ts';
 import { placeSubjects, selectSubjects } from '../../../tools/track-record/subjects.ts';
@@ -113,7 +114,7 @@ describe('the track record', () => {
 
   for (const { name, target, buggy } of BUGS)
     it(`should have a short target for ${name}, and a row in the manual`, () => {
-      const lines = read(`test/tools/track-record/targets/${target}.ts`).trimEnd().split('\n');
+      const lines = readFileSync(locateTarget(target), 'utf8').trimEnd().split('\n');
       assert.ok(lines.length <= (buggy.program === undefined ? 30 : 200));
       assert.ok(read('docs/track-record.md').includes(`\`npm run track-record -- ${name}\` |`));
     });
