@@ -36,7 +36,7 @@ export function convergenceRules(survivesRestart: boolean): DeviceRules {
       );
       const [usual, ...others] = groupByState(run.last);
       return [
-        ...findRepeated(run, run.last, noun),
+        ...findRepeated(run, run.last, noun, 'Each edit must take effect once.'),
         ...findUnexpected(run, run.last, noun),
         ...findMissing(run, noun, () => owed),
         ...others.flatMap(([read]) => findSwap(run, read, usual[0], SORT)),
@@ -90,7 +90,9 @@ function findDisagreement({ last }: DeviceHistory): Problem[] {
     return {
       title: `Different state on ${listDevices(blamed)}`,
       kind: 'different state',
-      sentence: `The devices differ at ${path}: ${words[0]} on ${listDevices(odd)}, but ${words[1]} on ${listDevices(usual)}.`,
+      sentence:
+        `The devices differ at ${path}: ${words[0]} on ${listDevices(odd)}, ` +
+        `but ${words[1]} on ${listDevices(usual)}.`,
       explanation: 'The run healed all faults, and waited for settleMs. This is the first difference.',
       nodes: blamed.map(({ device }) => device),
       operations: [odd[0].invoke.index, usual[0].invoke.index],

@@ -75,12 +75,17 @@ function explain(
   };
 }
 
-export function findRepeated(run: DeviceHistory, reads: readonly Read[], noun: string): Problem[] {
+export function findRepeated(
+  run: DeviceHistory,
+  reads: readonly Read[],
+  noun: string,
+  rule: string,
+): Problem[] {
   const find = ({ items }: Read): Json[] =>
     [...Map.groupBy(items, (item) => item)].flatMap(([item, { length }]) => (length > 1 ? [item] : []));
   return collectFlaws(reads, find).map((flaw) => {
     const sentence = `${conjugate(flaw, 'has', 'have')} ${listValues(flaw.values)} more than once.`;
-    return explain(run, flaw, `duplicate ${noun}`, sentence, 'No client writes a value twice.');
+    return explain(run, flaw, `duplicate ${noun}`, sentence, `No client writes a value twice. ${rule}`);
   });
 }
 

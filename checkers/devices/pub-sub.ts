@@ -25,6 +25,7 @@ interface Claims {
 }
 
 const NOUN = 'message';
+const REPEATS = "If your system may repeat a message, set the workload's delivery to 'at-least-once'.";
 
 function listInboxes(run: DeviceHistory): Read[] {
   const nameProcess = ({ device, completion }: Read): string =>
@@ -73,7 +74,9 @@ function findOvertaken(run: DeviceHistory, read: Read, claims: Claims): Problem[
         {
           title: `Reordered message ${show(item)} on ${read.device}`,
           kind: 'reordered message',
-          sentence: `${read.device} received ${show(later.value)} before ${show(item)}, which ${device} had published first.`,
+          sentence:
+            `${read.device} received ${show(later.value)} before ${show(item)}, ` +
+            `which ${device} had published first.`,
           explanation: `The workload's order is '${claims.order}'.`,
           ...showOrder(run, [read], [item, later.value]),
         },
@@ -104,7 +107,7 @@ export function pubSubRules(claims: Claims): DeviceRules {
     findLasting(run) {
       const inboxes = listInboxes(run);
       return [
-        ...(delivery === 'at-least-once' ? [] : findRepeated(run, inboxes, NOUN)),
+        ...(delivery === 'at-least-once' ? [] : findRepeated(run, inboxes, NOUN, REPEATS)),
         ...findUnexpected(run, inboxes, NOUN),
         ...(order === 'none' ? [] : inboxes.flatMap((read) => findOvertaken(run, read, claims))),
         ...(order === 'total' ? findSwaps(run, inboxes, claims) : []),

@@ -37,12 +37,12 @@ export interface ConvergenceOptions extends DeviceOptions {
    * Your own operations in place of `add`, each with a fast-check arbitrary for its value. `read` may then return any
    * JSON, and only the agreement of the devices is checked.
    */
-  readonly edits?: Parameters<typeof randomOperations>[0];
+  readonly edits?: Readonly<Record<string, { generate(...given: never[]): unknown }>>;
 }
 
 /** The options of `pubSub.with()`. */
 export interface PubSubOptions extends DeviceOptions {
-  /** How often each device receives an acknowledged message. Default: `at-least-once`. */
+  /** How often each device receives an acknowledged message. Default: `exactly-once`. */
   readonly delivery?: 'at-least-once' | 'at-most-once' | 'exactly-once';
   /**
    * `per-publisher` (default): the messages of one device arrive in the order in which it published them. `total`: and
@@ -135,7 +135,7 @@ function createPubSub(options: PubSubOptions): TypedWorkload<'pub-sub', typeof O
     delivery: ['at-least-once', 'at-most-once', 'exactly-once'],
     order: ['none', 'per-publisher', 'total'],
   });
-  const { delivery = 'at-least-once', order = 'per-publisher', survivesRestart = false } = options;
+  const { delivery = 'exactly-once', order = 'per-publisher', survivesRestart = false } = options;
   const rules = pubSubRules({ delivery, order, survivesRestart });
   return defineWorkload({
     name: 'pub-sub',
@@ -158,6 +158,6 @@ export const convergence = { ...createConvergence({}), with: createConvergence }
  * A workload for messaging between devices, which are the instances of an application. `start` must subscribe, and
  * then return `publish` and `received`.
  *
- * @example pubSub.with({ delivery: 'exactly-once', order: 'total' })
+ * @example pubSub.with({ delivery: 'at-least-once', order: 'none' })
  */
 export const pubSub = { ...createPubSub({}), with: createPubSub };

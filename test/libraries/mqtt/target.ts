@@ -20,5 +20,5 @@ export default defineTarget({
       return { publish: ({ value }) => store(`${value}`), received: () => messages };
     },
   }),
-  workloads: [pubSub],
+  workloads: [pubSub.with({ delivery: 'at-least-once' })],
 });
