@@ -20,5 +20,6 @@ export default defineTarget({
       return { publish: ({ value }) => store(`${value}`), received: () => messages };
     },
   }),
-  workloads: [pubSub.with({ delivery: 'at-least-once' })],
+  // Aedes lets new messages overtake the backlog of a device that reconnects.
+  workloads: [pubSub.with({ delivery: 'at-least-once', order: 'none' })],
 });
