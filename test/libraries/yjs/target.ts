@@ -1,8 +1,13 @@
 /** Yjs: devices append to one list, which Hocuspocus syncs with its default settings. */
 import { HocuspocusProvider } from '@hocuspocus/provider';
-import WebSocketPolyfill from 'ws';
+import WebSocket from 'ws';
 import { app, defineTarget, service } from 'splitbrain';
 import { convergence } from 'splitbrain/workloads';
+
+/** Without a timeout, a device waits for ever if it goes offline during a handshake. */
+function WebSocketPolyfill(url) {
+  return new WebSocket(url, { handshakeTimeout: 30_000 });
+}
 
 const server = service({ command: 'node', ports: ['api'], args: ({ listen }) => ['server.js', listen.api] });
 
