@@ -68,7 +68,7 @@ export const TIERS = {
         'e2e/search/final-reads',
         'e2e/gate/{false-passes,gate,gate-base,kept-races,races,regressions}',
         'integration/process/{application/invariants,servers/replica-reads}',
-        'integration/sim/{application/verdicts,assertions,claims,damage/damage,deaths,evidence,progress}',
+        'integration/sim/{application/{devices,verdicts},assertions,claims,damage/damage,deaths,evidence,progress}',
         // Runtimes.
         'e2e/commands/running',
         'integration/docker/pods/{compose,pods}',
