@@ -32,13 +32,18 @@ interface NotedRun extends Happenings {
 export function listNotes(run: NotedRun, valid: Validity): string[] {
   const { plan, history, logs, checks } = run;
   const services = backgroundEntries<ServiceUse>(history, SERVICES).at(0)?.value;
+  const { system } = run.target;
+  const lacksDatabase =
+    system?.kind === 'roles' && !Object.values(system.roles).some((role) => role.findServer);
   // A known failure may end in a pass too.
   const mayPass = valid === true || plan.known !== undefined;
   const unused = Object.entries(services ?? {}).filter(([, wasUsed]) => valid === true && !wasUsed);
   return [
     // The simulator loses the messages of node programs without any fault.
     ...(run.target.system === undefined ? [] : describeTimeouts(run)),
-    ...(mayPass && services !== undefined && plan.runtime === 'sim' ? [NO_INNER_RACES] : []),
+    ...(mayPass && services !== undefined && !lacksDatabase && plan.runtime === 'sim'
+      ? [NO_INNER_RACES]
+      : []),
     ...describeRestarts(logs),
     ...checks.flatMap(({ notes = [] }) => notes),
     ...unused.map(

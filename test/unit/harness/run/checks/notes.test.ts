@@ -10,6 +10,8 @@ describe('the notes of a run', () => {
   it('should say what a simulated pass of an application has not tested', () => {
     const run = { plan: { runtime: 'sim' }, history: application({ db: true }) };
     assert.match(list(run).join(), /^Races inside a statement were not tested/);
+    const using = (db) => list({ ...run, target: { system: { kind: 'roles', roles: { db } } } }).length;
+    assert.deepEqual([using({ findServer() {} }), using({ command: 'node' })], [1, 0]);
     assert.deepEqual(list(run, false), []);
     assert.deepEqual(list({ ...run, history: [] }), []);
     assert.deepEqual(list({ ...run, plan: { runtime: 'process' } }), []);
