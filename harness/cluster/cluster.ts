@@ -262,7 +262,7 @@ export interface Cluster extends Partial<Parts> {
   /** Notes for the run's reports, one sentence each. */
   readonly notes?: readonly string[];
   /** The runtime's abilities that have turned out not to reach this system, each with the reason and the remedy. */
-  readonly lacks?: Runtime['lacks'] | undefined;
+  readonly lacks?: Readonly<Partial<Record<Ability, string>>> | undefined;
   /** Present if sockets and timers are simulated only for work that is passed to this function. */
   readonly enter?: (<T>(work: () => Promise<T>) => Promise<T>) | undefined;
   /** Present if `start` has loaded a copy of the target, which this run must use. */
