@@ -100,6 +100,17 @@ const REFUSED_BY_DRIVER = {
   'better-sqlite3': { "new Database('file:b.db')": /URIs are simulated only for node:sqlite/ },
 };
 
+/** The working copies of this process: its directories, and the files that it has open. */
+function listHeldFiles() {
+  const scratch = makeScratch();
+  fs.rmdirSync(scratch);
+  const open = fs
+    .readdirSync('/proc/self/fd')
+    .map((fd) => attempt(() => fs.readlinkSync(`/proc/self/fd/${fd}`)));
+  const own = new RegExp(`sqlite-\\d*_${ownMark()}`);
+  return new Set([...open, ...fs.readdirSync(dirname(scratch))].filter((name) => own.test(name)));
+}
+
 for (const [driver, imports] of Object.entries(DRIVERS))
   describe(`simulator: ${driver}`, () => {
     let directory;
@@ -191,21 +202,18 @@ for (const [driver, imports] of Object.entries(DRIVERS))
               const db = create('a.db', '${mode}');
               db.exec('PRAGMA cache_size = 1; BEGIN EXCLUSIVE; UPDATE t SET x = zeroblob(200000)'); ${death}
             }`);
+          let during;
           async function drive({ time }, instances) {
             await time.sleep(1000);
+            during = listHeldFiles();
             instances.app.kill();
             instances.app.start();
             await time.sleep(1000);
           }
+          // The tag store of an earlier test keeps its file open until it is collected, as in a real process.
+          const before = listHeldFiles();
           assert.equal((await runNodes({ app }, { drive })).app.output, 'true\n[1,2]\n');
-          const scratch = makeScratch();
-          fs.rmdirSync(scratch);
-          const left = fs
-            .readdirSync('/proc/self/fd')
-            .map((fd) => attempt(() => fs.readlinkSync(`/proc/self/fd/${fd}`)));
-          assert.doesNotMatch(
-            [...left, ...fs.readdirSync(dirname(scratch))].join('\n'),
-            new RegExp(`sqlite-\\d*_${ownMark()}`),
-          );
+          assert.ok(during.difference(before).size > 0 || when === 'inside a statement');
+          assert.deepEqual([...listHeldFiles().difference(before)], []);
         });
   });
