@@ -96,7 +96,7 @@ export function buildStory(record: RunRecord): Story | undefined {
   if (repro?.shrunk === undefined) return story;
   const { finished, faults, unchanged, recipe } = repro.shrunk;
   if (unchanged && !finished) return story;
-  const added = describeAdded(repro.added ?? []);
+  const added = describeAdded(repro.shrunk.added ?? []);
   const isProved = added.length === 0 && (finished || faults.length === 0);
   const cause = [
     ...story.cause.slice(0, isProved ? 1 : undefined),
@@ -111,7 +111,7 @@ function buildShrunkStory(diagnosis: Diagnosis, { group, also, run: whole }: Sto
   const plan = { ...whole.plan, concurrency };
   const run = { plan, results: { ...whole.results, faults, startedMs }, history, logs: {} };
   const story = buildGroupStory({ ...group, problems: [problem] }, run);
-  const known = whole.repro?.added ?? diagnosis.added ?? [];
+  const known = whole.repro?.shrunk?.added ?? diagnosis.added ?? [];
   const absent = faults.filter(({ family }) => whole.results.faults.every((own) => own.family !== family));
   const added = known.length > 0 ? known : [...new Set(absent.map(({ family }) => family))];
   const needs = describeNeeds({ ...diagnosis, added });

@@ -26,7 +26,8 @@ import { evaluatorHere, type Failure, type Outcome } from '../explore/evaluate/e
 import type { Testbed } from '../run/testbed.ts';
 import { writeRepro } from '../run/repro/repro.ts';
 import { withoutGenerator, type Scenario } from '../run/repro/scenario.ts';
-import { digestOf, failsAlike, rulesOf, type FirstFailure } from '../explore/shrink/shrink.ts';
+import { digestOf, failsAlike, type FirstFailure } from '../explore/shrink/search.ts';
+import { rulesOf } from '../explore/shrink/shrink.ts';
 import { drawScenario } from '../explore/swarm.ts';
 import { stockTestbed } from '../stock/testbed.ts';
 import { rewriteForFields } from '../plan/options.ts';

@@ -19,13 +19,13 @@ export interface RunRepro {
     readonly faults: readonly string[];
     /** Whether shrinking finished. If so, removing any one of these faults made the failure disappear. */
     readonly finished: boolean;
+    /** The faults that shrinking has added, such as `statements:delay`. */
+    readonly added?: readonly string[];
     /** Present if shrinking found no smaller run that fails. */
     readonly unchanged?: true;
     /** Present if the repro generates load on real clusters. `operations` then differs from run to run. */
     readonly recipe?: Recipe;
   };
-  /** The faults that shrinking has added, such as `statements:delay`. */
-  readonly added?: readonly string[];
   /** How often it failed on fresh real clusters, if that was measured. */
   readonly fails?: { readonly times: number; readonly of: number };
 }

@@ -81,7 +81,7 @@ export function storyActions({ problem, scene, mismatch, diagnosis }: Story, num
   const buttons = markup`${timelineButton(scene, ` problem ${number}`)}
     ${problem.linearization === undefined ? '' : walk}`;
   return markup`<div class="actions">${mismatch === undefined ? '' : markup`<strong>${mismatch}</strong>`}
-    ${diagnosis === undefined ? buttons : markup`<a href="#small-run">Details of the shrunk run</a>`}</div>`;
+    ${diagnosis === undefined ? buttons : markup`<a href="#small-run">Details of the repro</a>`}</div>`;
 }
 
 /** The other problems of the story's group, folded. */

@@ -84,7 +84,7 @@ function renderPage(record: RunRecord, extras: readonly ExtraSection[]): string 
   ]);
   const small = smallRunSection(record);
   const sections = [
-    ...(small === undefined ? [] : [['small-run', 'The shrunk run']]),
+    ...(small === undefined ? [] : [['small-run', 'The repro']]),
     ['problems', 'What failed'],
     ...extras.filter((_, place) => added[place] !== undefined).map(({ id, title }) => [id, title]),
     ...SECTIONS.filter(([id]) => !missing.has(id)),

@@ -1,4 +1,4 @@
-/** The section "The small run": the event after which nearly all reruns fail, with state and code, and all steps. */
+/** The section "The repro": the event after which nearly all reruns fail, with state and code, and all steps. */
 import { placeWords } from '../../harness/history/code-place.ts';
 import { pairCalls } from '../../harness/history/operation.ts';
 import { nodeOf, showKey } from '../../harness/history/words.ts';
@@ -36,7 +36,7 @@ export function smallRunSection(record: RunRecord): Child {
     ${certain === undefined ? none : moment(certain)}
     ${steps(diagnosis)}
     ${statements && drawFigure(statements, story, story.run)}`;
-  return section('small-run', 'The shrunk run', content);
+  return section('small-run', 'The repro', content);
 }
 
 function moment(certain: Certain): Markup {

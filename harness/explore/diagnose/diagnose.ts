@@ -10,7 +10,8 @@ import type { Scenario } from '../../run/repro/scenario.ts';
 import type { Diagnosis } from '../../store/results.ts';
 import type { Evaluator, Failure } from '../evaluate/evaluate.ts';
 import { isFatal } from '../evaluate/pool.ts';
-import { shrink, type Shrunk, type ShrinkOptions } from '../shrink/shrink.ts';
+import type { ShrinkOptions } from '../shrink/search.ts';
+import { shrink, type Shrunk } from '../shrink/shrink.ts';
 import { unscheduledOf } from '../shrink/troubles.ts';
 import { findCertain } from './certainty.ts';
 
@@ -22,6 +23,8 @@ const GRACE = { share: 0.25, leastMs: 15_000 };
 export interface DiagnoseOptions extends ShrinkOptions {
   /** Whether the search for the event goes on after the budget. */
   readonly isThorough?: boolean;
+  /** The faults that an earlier shrinking has added to the scenario. */
+  readonly added?: readonly string[] | undefined;
 }
 
 export interface Diagnosed extends Shrunk {
@@ -56,7 +59,8 @@ export async function diagnose(
   if (isFatal(failure.kind) || signal?.aborted === true) return shrunk;
   const isOver = (): boolean => signal?.aborted === true || performance.now() > deadline;
   const found = await examine(shrunk, evaluator, isOver);
-  const added = listAdded(shrunk.scenario.faults, scenario.faults);
+  const own = scenario.faults.filter(({ plan }) => !options.added?.includes(`${plan.family}:${plan.kind}`));
+  const added = listAdded(shrunk.scenario.faults, own);
   return { ...shrunk, ...(found && { diagnosis: added.length === 0 ? found : { ...found, added } }) };
 }
 

@@ -45,7 +45,8 @@ export function loadRunRepro(
   const text = reproText({ ...(stored ?? whole), scenario: { ...scenario, target } });
   const command = repeatOn((stored ?? plan).runtime);
   const added = stored?.shrunk && unlessMalformed(() => findAdded(stored, { plan, results }));
-  return { repro: { text, command, ...defined({ shrunk: stored?.shrunk, fails: stored?.fails, added }) } };
+  const shrunk = stored?.shrunk && added?.length ? { ...stored.shrunk, added } : stored?.shrunk;
+  return { repro: { text, command, ...defined({ shrunk, fails: stored?.fails }) } };
 }
 
 /** A run may stop at its failure, so only the families that occurred count. No schedule has the progress check. */

@@ -3,7 +3,7 @@ import { defined } from '../../base/json.ts';
 import { formatCount, plural, printable, printableLines } from '../../base/words.ts';
 import { describeScenario } from '../../explore/describe.ts';
 import type { Failure, Outcome } from '../../explore/evaluate/evaluate.ts';
-import type { ShrinkProgress } from '../../explore/shrink/shrink.ts';
+import type { ShrinkProgress } from '../../explore/shrink/search.ts';
 import { countPerformed } from '../../explore/shrink/size.ts';
 import type { Diagnosed } from '../../explore/diagnose/diagnose.ts';
 import { placeLines } from '../../history/code-place.ts';

@@ -9,7 +9,8 @@ import type { Outcome } from '../../explore/evaluate/evaluate.ts';
 import { isFatal } from '../../explore/evaluate/pool.ts';
 import { listLeads } from '../../explore/shrink/leads.ts';
 import { shrinkReal } from '../../explore/shrink/real.ts';
-import { failsAlike, reproOf, type ShrinkProgress } from '../../explore/shrink/shrink.ts';
+import { failsAlike, type ShrinkProgress } from '../../explore/shrink/search.ts';
+import { reproOf } from '../../explore/shrink/shrink.ts';
 import type { Processes } from '../../explore/shrink/simplify/pass.ts';
 import type { Performed } from '../../explore/shrink/size.ts';
 import { Tries, tryOf } from '../../explore/shrink/tries.ts';
@@ -68,9 +69,9 @@ export async function shrinkFailure(found: FoundFailure, context: ShrinkContext)
   const recipe = runtime === undefined ? undefined : summarizeRecipe(shrunk.scenario);
   // A repro that was shrunk before is still smaller than its run.
   const isWhole = found.shrunk === undefined || found.shrunk.unchanged === true;
-  const notes = defined({ recipe, unchanged: isWhole ? shrunk.unchanged : undefined });
+  const unchanged = isWhole ? shrunk.unchanged : undefined;
   const repro = {
-    ...reproOf(shrunk, found.failure, notes),
+    ...reproOf(shrunk, found.failure, defined({ recipe, unchanged, added: shrunk.diagnosis?.added })),
     ...locateCertainEvent(shrunk),
     runtime: runtime ?? nameSimulator(context.testbed.target),
   };
@@ -95,6 +96,7 @@ async function shrinkSimulated(found: FoundFailure, shrinking: Shrinking): Promi
   return diagnose(found.scenario, found.failure, shrinking.evaluator, {
     leads: await findLeads(found, shrinking.testbed),
     processes: await findProcesses(found, shrinking.testbed),
+    added: found.shrunk?.added,
     ...shrinking,
   });
 }

@@ -11,7 +11,7 @@ import { isFatal, poolEvaluator } from '../../explore/evaluate/pool.ts';
 import { loadStoredTestbed } from '../../stock/testbed.ts';
 import { type StoredRun, readStoredRun } from '../../explore/replay.ts';
 import { type Repro, nameSimulator, reproFor, reproText } from '../../run/repro/repro.ts';
-import { failsAlike } from '../../explore/shrink/shrink.ts';
+import { failsAlike } from '../../explore/shrink/search.ts';
 import type { Testbed } from '../../run/testbed.ts';
 import { fromHere, quoted } from '../../base/shell.ts';
 import { writeRunFile } from '../../base/files/run-file.ts';

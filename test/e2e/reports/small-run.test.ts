@@ -1,6 +1,6 @@
 /** From a failing `test` to its cause, its page and a debugger in its handler. */
 import assert from 'node:assert/strict';
-import { realpathSync } from 'node:fs';
+import { readFileSync, realpathSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { loadRun } from '../../../harness/store/load.ts';
@@ -79,6 +79,19 @@ describe('the small run of a failure', () => {
       'Faults at the time',
       'Faults at the time',
     ]);
+  });
+
+  it('should remember which faults shrinking has added when the repro is shrunk again', async () => {
+    const repro = JSON.parse(readFileSync(join(directory, 'repro.json'), 'utf8'));
+    const given = join(directory, 'given.json');
+    for (const [added, words] of [
+      [undefined, /The failure needs the kill/],
+      [['kill:n3'], /Shrinking added a fault \(kill:n3\)[^]*The shrunk run needs the kill/],
+    ]) {
+      writeFileSync(given, JSON.stringify({ ...repro, shrunk: { ...repro.shrunk, added } }));
+      assert.match((await splitbrain(['shrink', given, '--out', store.path])).stdout, words);
+      assert.deepEqual(JSON.parse(readFileSync(join(store.path, 'repro.json'), 'utf8')).shrunk.added, added);
+    }
   });
 
   it('should stop a debugger in the event that it names', async () => {

@@ -4,11 +4,10 @@ import type { Evaluator, Failure, Outcome } from '../../../../../harness/explore
 import type { Scenario } from '../../../../../harness/run/repro/scenario.ts';
 import {
   failsAlike,
-  reproOf,
-  shrink,
   type ShrinkOptions,
   type ShrinkProgress,
-} from '../../../../../harness/explore/shrink/shrink.ts';
+} from '../../../../../harness/explore/shrink/search.ts';
+import { reproOf, shrink } from '../../../../../harness/explore/shrink/shrink.ts';
 import { faults } from '../../../../../nemesis/index.ts';
 import raft from '../../../../../targets/raft/target.ts';
 import { judgedBy, madeUp, outcomeOf } from '../scenarios.ts';
