@@ -8,6 +8,7 @@ import { SimCluster } from '../../harness/simulator/cluster.ts';
 import { shortenOwnImports } from '../../harness/base/loading/own-imports.ts';
 import { V8_FLAGS } from '../tools/groups/v8-flags.ts';
 import { restoreClock } from './clock.ts';
+import { stopDebugging } from './e2e/debugger.ts';
 
 shortenOwnImports();
 process.execArgv = process.execArgv.filter((flag) => !V8_FLAGS.includes(flag));
@@ -51,7 +52,7 @@ export async function stopSimulations(): Promise<void> {
 }
 
 export const mochaHooks = {
-  afterEach: restoreClock,
+  afterEach: [restoreClock, stopDebugging],
   /** Mocha runs this after each file if files run in parallel, otherwise after the last file. */
   async afterAll(): Promise<void> {
     // Other processes of the tests then need not strip and compile the same sources.

@@ -12,6 +12,13 @@ interface Waiting {
   readonly ended: Promise<CliResult>;
 }
 
+const debugged: ChildProcess[] = [];
+
+/** hooks.ts calls this after each test, because one that fails would leave its process paused. */
+export function stopDebugging(): void {
+  for (const child of debugged.splice(0)) child.kill();
+}
+
 /** Resolves when the command waits for a debugger. */
 export function startDebugging(args: readonly string[], options: CliOptions = {}): Promise<Waiting> {
   return new Promise((resolve, reject) => {
@@ -19,9 +26,7 @@ export function startDebugging(args: readonly string[], options: CliOptions = {}
     const ended = splitbrain(['replay', ...args, '--debug-port', '0'], {
       ...options,
       started(child) {
-        // A test that fails must not leave a paused process behind.
-        const deadline = setTimeout(() => child.kill(), 120_000);
-        child.on('exit', () => clearTimeout(deadline));
+        debugged.push(child);
         child.stderr?.on('data', (text: string) => {
           const url = /(ws:\S+)[^]*waiting for a debugger/.exec((said += text))?.[1];
           if (url !== undefined) resolve({ child, url, ended });
