@@ -76,9 +76,9 @@ function guessRequests(clues: Clues, seeds: number): Scenario[] {
   // No statement shows what instances keep in memory. The last request of each function may have put it there.
   const earlier = steps.filter((step) => step.completion?.type === 'ok' && endOf(step) <= culprits[0].at);
   const latest = new Map(earlier.map(({ invoke }) => [invoke.f, invoke.index])).values();
-  const sets = [certain, new Set(indexes), likely, new Set([...indexes, ...latest])].map((kept) =>
-    steps.filter(({ invoke }) => kept.has(invoke.index)),
-  );
+  // Sources can be dozens, and a real cluster may have no time left to shrink such a lead.
+  const more = [new Set(indexes), likely, new Set([...indexes, ...latest])].sort((a, b) => a.size - b.size);
+  const sets = [certain, ...more].map((kept) => steps.filter(({ invoke }) => kept.has(invoke.index)));
   const [first, ...others] = sets.map((kept) => guessTimings(clues, kept, culprits));
   const byChance = first.filter(({ faults }) => faults.length > 0);
   return [...first, ...reseed(byChance, seeds), ...others.flat()];

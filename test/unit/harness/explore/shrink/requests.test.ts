@@ -114,6 +114,13 @@ describe('the leads of an application', () => {
     assert.deepEqual(sets.slice(0, 2), ['', 'invite bob']);
   });
 
+  it('should try a long chain of likely sources after the smaller sets', () => {
+    const reads = ['i1', 'i2'].map((id) => `SELECT * FROM invitation WHERE id = '${id}' → SELECT 1`);
+    const last = [...reads, "INSERT INTO invitation (id, team) VALUES ('i3', 't') → INSERT 0 1"];
+    const sets = listPreparing("SELECT * FROM invitation WHERE team = 't' → SELECT 3", { 400: last });
+    assert.deepEqual(sets, ['', 'invite bob, found null', 'invite ann, invite bob, found null']);
+  });
+
   it('should begin a fault at the statement that it broke after its planned end, and prepare before it', () => {
     const broken = { ...log, 5000: [`${READ} → SELECT 1`, 'COMMIT → COMMIT → reply cut'] };
     const findAimed = (healed) => {
