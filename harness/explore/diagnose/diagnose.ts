@@ -5,7 +5,6 @@
 import { HarnessError } from '../../base/errors.ts';
 import { defined } from '../../base/json.ts';
 import { STARTUP } from '../../history/external/startup.ts';
-import { listAdded } from '../../run/repro/added-faults.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import type { Diagnosis } from '../../store/results.ts';
 import type { Evaluator, Failure } from '../evaluate/evaluate.ts';
@@ -23,8 +22,6 @@ const GRACE = { share: 0.25, leastMs: 15_000 };
 export interface DiagnoseOptions extends ShrinkOptions {
   /** Whether the search for the event goes on after the budget. */
   readonly isThorough?: boolean;
-  /** The faults that an earlier shrinking has added to the scenario. */
-  readonly added?: readonly string[] | undefined;
 }
 
 export interface Diagnosed extends Shrunk {
@@ -59,9 +56,7 @@ export async function diagnose(
   if (isFatal(failure.kind) || signal?.aborted === true) return shrunk;
   const isOver = (): boolean => signal?.aborted === true || performance.now() > deadline;
   const found = await examine(shrunk, evaluator, isOver);
-  const own = scenario.faults.filter(({ plan }) => !options.added?.includes(`${plan.family}:${plan.kind}`));
-  const added = listAdded(shrunk.scenario.faults, own);
-  return { ...shrunk, ...(found && { diagnosis: added.length === 0 ? found : { ...found, added } }) };
+  return { ...shrunk, ...(found && { diagnosis: found }) };
 }
 
 /** A run that does not end by the deadline rejects with a HarnessError, because a part of it proves nothing. */

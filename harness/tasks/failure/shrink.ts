@@ -18,6 +18,7 @@ import { isClient } from '../../history/operation.ts';
 import { PROGRESS } from '../../history/progress.ts';
 import { readAccesses } from '../../run/checks/evidence/statements.ts';
 import { findKind } from '../../run/kind.ts';
+import { listAdded } from '../../run/repro/added-faults.ts';
 import { countRepeats, summarizeRecipe } from '../../run/repro/recipe.ts';
 import { type Repro, nameSimulator } from '../../run/repro/repro.ts';
 import { type Testbed, findSimRuntime } from '../../run/testbed.ts';
@@ -70,12 +71,17 @@ export async function shrinkFailure(found: FoundFailure, context: ShrinkContext)
   // A repro that was shrunk before is still smaller than its run.
   const isWhole = found.shrunk === undefined || found.shrunk.unchanged === true;
   const unchanged = isWhole ? shrunk.unchanged : undefined;
+  const earlier = found.shrunk?.added ?? [];
+  const own = found.scenario.faults.filter(({ plan }) => !earlier.includes(`${plan.family}:${plan.kind}`));
+  const names = listAdded(shrunk.scenario.faults, own);
+  const added = names.length === 0 ? undefined : names;
+  const diagnosis = shrunk.diagnosis && { ...shrunk.diagnosis, ...defined({ added }) };
   const repro = {
-    ...reproOf(shrunk, found.failure, defined({ recipe, unchanged, added: shrunk.diagnosis?.added })),
+    ...reproOf(shrunk, found.failure, defined({ recipe, unchanged, added })),
     ...locateCertainEvent(shrunk),
     runtime: runtime ?? nameSimulator(context.testbed.target),
   };
-  return { ...shrunk, ...defined({ recipe }), repro, tookMs: performance.now() - begun };
+  return { ...shrunk, ...defined({ recipe, diagnosis }), repro, tookMs: performance.now() - begun };
 }
 
 function countRecorded({ history, results }: RunRecord): Performed {
@@ -96,7 +102,6 @@ async function shrinkSimulated(found: FoundFailure, shrinking: Shrinking): Promi
   return diagnose(found.scenario, found.failure, shrinking.evaluator, {
     leads: await findLeads(found, shrinking.testbed),
     processes: await findProcesses(found, shrinking.testbed),
-    added: found.shrunk?.added,
     ...shrinking,
   });
 }
