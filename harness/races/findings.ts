@@ -201,9 +201,8 @@ export class Findings {
   #listPending(severity?: Anomaly['severity']): Suspicion[] {
     const isPending = ({ anomaly, finding, cases }: Suspicion): boolean =>
       finding === undefined && cases.length > 0 && anomaly.severity === (severity ?? anomaly.severity);
-    for (const [name, { cases }] of [...this.#suspicions].filter(
-      ([, one]) => isPending(one) && !one.isFinal,
-    )) {
+    const open = [...this.#suspicions].filter(([, one]) => isPending(one) && !one.isFinal);
+    for (const [name, { cases }] of open) {
       if (cases.some((found) => this.#judge(found).map(nameAnomaly).includes(name))) continue;
       this.#suspicions.delete(name);
       for (const found of cases) this.add(found);

@@ -10,7 +10,7 @@ import { Jobs } from './jobs/jobs.ts';
 import { matchStatements, reads as readsFrom } from './judge/bookkeeping.ts';
 import type { Noise } from './judge/noise.ts';
 import { listTables } from './judge/state.ts';
-import type { Observation } from './observation.ts';
+import { type Observation, nameStatement } from './observation.ts';
 
 /** Of a statement in a loop, the first two and the last are enough. */
 const LOOP_HEAD = 2;
@@ -69,11 +69,7 @@ export class Points {
     const locking = own.filter(
       ({ statement }, at) => first >= 0 && at > first && statement.template.startsWith('lock '),
     );
-    return [
-      ...toPoints([...before, ...locking], false),
-      ...toPoints(inside, true),
-      ...toPoints(reading, false),
-    ];
+    return [...toPoints([...before, ...locking]), ...toPoints(inside, true), ...toPoints(reading)];
   }
 
   /**
@@ -125,15 +121,12 @@ export class Points {
   /** Each write and commit of the request and its jobs. A poll that fails is only sent again. */
   listBreaks(alone: Traced): Point[] {
     const steps = this.#listUsual(alone);
-    return toPoints(
-      steps.filter(({ writes, statement }) => writes.length > 0 && statement.role !== 'claim'),
-      false,
-    );
+    return toPoints(steps.filter(({ writes, statement }) => writes.length > 0 && statement.role !== 'claim'));
   }
 
   /** The commits, the writes outside transactions, and the calls, of the request and its jobs. */
   listEffects(alone: Traced): Point[] {
-    return toPoints(this.#listUsual(alone).filter(isEffect), false);
+    return toPoints(this.#listUsual(alone).filter(isEffect));
   }
 
   /** The first statement of each job. There is none if the worker has only read the job, so that another can too. */
@@ -147,7 +140,7 @@ export class Points {
     const starts = late.filter(
       ({ statement }, at) => statement.role === 'work' && (at === 0 || isTaken(late[at - 1])),
     );
-    return toPoints(starts, false);
+    return toPoints(starts);
   }
 
   /** The last statement for each service that comes before the point, and writes nothing. */
@@ -155,7 +148,7 @@ export class Points {
     const reads = this.#listStepsBefore(alone, 0, point).filter(
       ({ writes, statement }) => writes.length === 0 && statement.template !== '',
     );
-    return toPoints([...new Map(reads.map((step) => [step.statement.service, step])).values()], false);
+    return toPoints([...new Map(reads.map((step) => [step.statement.service, step])).values()]);
   }
 
   /** The statements that the request sends to the point's service before the point. */
@@ -163,17 +156,14 @@ export class Points {
     const steps = this.#listStepsBefore(run, by, point);
     return toPoints(
       steps.filter(({ statement, reads }) => statement.service === point.service && reads.length > 0),
-      false,
     );
   }
 
-  #listStepsBefore(run: Traced, by: number, { service, template, occurrence }: Point): Step[] {
+  #listStepsBefore(run: Traced, by: number, point: Point): Step[] {
     const steps = this.#listSteps(run, by);
     const end = steps.findIndex(
       (step) =>
-        step.statement.service === service &&
-        step.statement.template === template &&
-        step.occurrence === occurrence,
+        nameStatement(step.statement) === nameStatement(point) && step.occurrence === point.occurrence,
     );
     return steps.slice(0, end);
   }
@@ -284,31 +274,21 @@ function decides({ statement: { footprint } }: Step): boolean {
   return footprint.isConditional || footprint.mayWrite.includes(ANY);
 }
 
-function toPoints(steps: readonly Step[], isInside: boolean): Point[] {
+function toPoints(steps: readonly Step[], isInside = false): Point[] {
   // Statements that a driver sends in one piece can only be held together.
   const apart = Map.groupBy(steps, ({ statement: { service, connection, bytes } }) =>
     [service, connection, bytes].join(),
   );
-  const loops = Map.groupBy(
-    apart.values(),
-    ([{ statement }]) => `${statement.service} ${statement.template}`,
-  );
-  return [...loops.values()]
+  const firsts = [...apart.values()].map(([step]) => step);
+  return [...Map.groupBy(firsts, ({ statement }) => nameStatement(statement)).values()]
     .flatMap((loop) => loop.filter((_, at) => at < LOOP_HEAD || at === loop.length - 1))
-    .map(
-      ([
-        {
-          statement: { service, template, footprint, isLate, role },
-          occurrence,
-        },
-      ]) => ({
-        service,
-        template,
-        occurrence,
-        isInside,
-        isRead: footprint.kind === 'read',
-        isLate,
-        isClaim: role === 'claim',
-      }),
-    );
+    .map(({ statement: { service, template, footprint, isLate, role }, occurrence }) => ({
+      service,
+      template,
+      occurrence,
+      isInside,
+      isRead: footprint.kind === 'read',
+      isLate,
+      isClaim: role === 'claim',
+    }));
 }

@@ -56,13 +56,8 @@ export class Tally {
     for (const name of breaks) this.#broken.add(name);
     this.#breaksLeft += breaks.length;
     for (const requests of pairs) {
-      const entry = this.#pairs.get(namePair(requests)) ?? {
-        requests,
-        planned: 0,
-        finished: 0,
-        schedules: 0,
-      };
-      this.#pairs.set(namePair(requests), { ...entry, planned: entry.planned + 1 });
+      const create = (): Entry => ({ requests, planned: 0, finished: 0, schedules: 0 });
+      getOrInsert(this.#pairs, namePair(requests), create).planned++;
     }
   }
 

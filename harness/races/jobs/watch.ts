@@ -47,6 +47,8 @@ export interface Phase {
   readonly busy?: string | undefined;
 }
 
+const isPolling = (one: Seen): boolean => one.isOpen && !one.isGated && one.poll?.isBlocking === false;
+
 export function countCompleted(statements: readonly Seen[], name: string): number {
   const hasReply = ({ isOpen, outcome, footprint }: Seen): boolean =>
     !isOpen && !footprint.hasFailed && outcome !== 'never arrived';
@@ -104,8 +106,7 @@ export class JobWatch {
     if (!this.#isGated) return;
     await this.#application.gate(polls.filter(({ isSignal }) => !isSignal).map(({ name }) => name));
     // A poll that has just passed could still find the request's job.
-    const isUnderWay = ({ poll, isOpen, isGated }: Seen): boolean =>
-      isOpen && isGated !== true && poll?.isBlocking === false && polls.includes(poll);
+    const isUnderWay = (one: Seen): boolean => isPolling(one) && polls.some((poll) => poll === one.poll);
     await this.#traffic.until(() => !this.#traffic.all.some(isUnderWay), STALL_MS);
   }
 
@@ -253,8 +254,6 @@ export class JobWatch {
     const turn = traffic.cued?.isOpen === true ? traffic.turn : undefined;
     const statements = traffic.statements.filter((one) => turn === undefined || one.turn === turn);
     const { lagMs } = this.#options;
-    const isPolling = ({ poll, isOpen, isGated }: Seen): boolean =>
-      isOpen && isGated !== true && poll?.isBlocking === false;
     if (traffic.all.some(isPolling)) return false;
     if (!statements.some(({ role, isCued }) => role === 'claim' || isCued)) return true;
     const pausesMs = {

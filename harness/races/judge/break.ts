@@ -58,9 +58,8 @@ export function judgeSuccess(broken: Broken): Anomaly[] {
       ...(lost.length > 0 && !isMissing(shown) && { formerNames: [{ kind: OTHER_DATA, origin: table }] }),
     };
   };
-  return (lost.length === 0 ? [mismatches.find(isMissing) ?? mismatches[0]] : lost.map(([one]) => one)).map(
-    report,
-  );
+  if (lost.length === 0) return [report(mismatches.find(isMissing) ?? mismatches[0], 0)];
+  return lost.map(([one], at) => report(one, at));
 }
 
 /** Whether a call or a write to Redis was lost, and the request has recorded that elsewhere, as for a retry. */

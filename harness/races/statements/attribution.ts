@@ -34,7 +34,9 @@ export function attribute(statements: readonly Seen[], cast: Cast): Attributed[]
   const goesByInstance = isEachSeen && new Set(instances).size === 2;
   const ofJobs = listJobStatements(isSerial ? [] : parties);
   const isOfJob = (one: Seen): boolean => one.role === 'claim' || ofJobs.has(nameStatement(one));
-  const claimsLeft = parties.map(({ usual }) => usual.filter(({ role }) => role === 'claim'));
+  const claimsLeft = parties.map(({ usual }) =>
+    usual.flatMap((one) => (one.role === 'claim' ? [one.poll] : [])),
+  );
   const transactions = Map.groupBy(statements, ({ transaction }) => transaction);
   const claiming = new Set(
     statements.flatMap(({ role, transaction }) => (role === 'claim' ? transaction : [])),
@@ -44,12 +46,8 @@ export function attribute(statements: readonly Seen[], cast: Cast): Attributed[]
   const workers = new Map<string, number>();
 
   function takeClaim({ poll }: Seen): number | undefined {
-    const by = order.find((at) => claimsLeft[at].some((one) => one.poll === poll));
-    if (by !== undefined)
-      claimsLeft[by].splice(
-        claimsLeft[by].findIndex((one) => one.poll === poll),
-        1,
-      );
+    const by = order.find((at) => claimsLeft[at].includes(poll));
+    if (by !== undefined) claimsLeft[by].splice(claimsLeft[by].indexOf(poll), 1);
     return by;
   }
 
