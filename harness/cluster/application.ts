@@ -64,6 +64,8 @@ export interface Cue {
   readonly action: 'hold' | 'break' | 'lose';
   /** With `lose`: whether only the statements count that find something, because workers also send it while idle. */
   readonly isClaim?: boolean;
+  /** Whether a broken connection ends with RST, or with FIN. Default: by chance. */
+  readonly resets?: boolean;
 }
 
 /** Where a statement lies in the stream of its connection. */

@@ -151,17 +151,18 @@ function planSchedules(orders: readonly Trial[], { points }: PairContext): Plan[
   );
 }
 
-/** Tries twice, because a pool may still have a connection that the trial before has broken. */
+/** An earlier fault may have left a pool with a broken connection, or an instance that only a restart repairs. */
 export async function runToPoint(
   names: readonly string[],
   plan: Plan,
   care: Care,
   stage: Stage,
 ): Promise<Trial> {
-  const trial = await stage.run(names, plan, care);
-  return trial.hold === 'missed' && plan.point?.isRead !== true
-    ? stage.run(names, plan, { ...care, isCareful: true })
-    : trial;
+  const first = await stage.run(names, plan, care);
+  if (first.hold !== 'missed' || plan.point?.isRead === true) return first;
+  const second = await stage.run(names, plan, { ...care, isCareful: true });
+  const isDown = second.hold === 'missed' && plan.fault !== undefined && second.outcomes[0].type === 'failed';
+  return isDown ? stage.run(names, plan, { isCareful: true, restarts: true }) : second;
 }
 
 /**

@@ -99,9 +99,9 @@ export class DatabaseConnection extends Relay implements Steerable {
   }
 
   /** Ends the connection with RST or with FIN, because drivers have separate code for the two. */
-  break(): void {
+  break(resets = this.#options.random.chance(0.5)): void {
     this.#isEnding = true;
-    if (this.#options.random.chance(0.5)) this.reset();
+    if (resets) this.reset();
     else {
       this.outbound?.destroy();
       this.inbound.destroySoon();
@@ -155,7 +155,7 @@ export class DatabaseConnection extends Relay implements Steerable {
       if (steering?.begin(statement, sent, this, isAlone) === true) isBroken = true;
     }
     if (!isBroken) return { bytes, delayMs };
-    this.break();
+    this.break(steering?.resets);
     return NOTHING;
   }
 
@@ -184,7 +184,8 @@ export class DatabaseConnection extends Relay implements Steerable {
     }
     if (fault === undefined) return { bytes, delayMs: 0 };
     this.#isEnding = true;
-    setTimeout(() => this.break(), isCut ? PART_MS : 0);
+    const resets = getSteering()?.resets;
+    setTimeout(() => this.break(resets), isCut ? PART_MS : 0);
     return { bytes: bytes.subarray(0, isCut ? 1 + random.int(bytes.length - 1) : 0), delayMs: 0 };
   }
 

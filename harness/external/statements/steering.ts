@@ -61,6 +61,10 @@ export class Steering {
     this.#isSql = PROTOCOLS[wire].isSql;
   }
 
+  get resets(): boolean | undefined {
+    return this.#cue?.resets;
+  }
+
   /** Lets go of what the previous cue has held. */
   setCue(cue: Cue | undefined): void {
     this.#cue = cue;

@@ -1,4 +1,4 @@
-/** Searches of an application with jobs, on a real server. */
+/** Searches of applications with jobs and faults, on a real server. */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { listFindings, listPairs, searchRaces } from '../../fixtures/external/races/search.ts';
@@ -74,6 +74,19 @@ describeSearch(
     'reserveStale,reserveStale': ['failure: duplicate row [seat]'],
   },
   { target: MYSQL_TARGET, program: 'mariadb-install-db' },
+);
+
+describeSearch(
+  'requests whose connections end with RST or FIN',
+  {
+    retriesAfterRst: ['failure: repeated effect [retry_rst]'],
+    retriesAfterFin: ['failure: repeated effect [retry_fin]'],
+    swallowsRst: ['failure: lost write [swallow_rst]'],
+    swallowsFin: ['failure: lost write [swallow_fin]'],
+    rethrows: [],
+    jams: ['failure: lost write [closed]'],
+  },
+  { target: join(TARGET, '../../races/broken-connections.ts') },
 );
 
 describe('a kill between two effects @full', () => {

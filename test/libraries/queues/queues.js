@@ -31,12 +31,12 @@ export const QUEUES = {
     const { run } = await import('graphile-worker');
     // A broken connection in an acknowledgement ends the process. With batches, it only ends the runner.
     const preset = { worker: { completeJobBatchDelay: 0, failJobBatchDelay: 0 } };
-    let runner;
-    const keepRunning = async () => {
-      runner = await run({ connectionString: db.url, preset, pollInterval: 500, taskList: { bill: handle } });
-      runner.promise.catch(keepRunning);
-    };
-    await keepRunning();
+    const runner = await run({
+      connectionString: db.url,
+      preset,
+      pollInterval: 500,
+      taskList: { bill: handle },
+    });
     return (data) => runner.addJob('bill', data);
   },
 };
