@@ -51,8 +51,7 @@ export function listLeads(run: FailedRun, kind: Kind['name'], runtime: Runtime):
   const clues = readClues(run, kind);
   // Only further load shows that a system does not recover.
   const needsLoad = run.checker === RECOVERY;
-  const seeds = runtime.simulates ? SEEDS : 0;
-  const leads = kind === 'application' && !needsLoad ? guessRequests(clues, seeds) : [];
+  const leads = kind === 'application' && !needsLoad ? guessRequests(clues, runtime) : [];
   // A system that was running before gets only the faults that its owner has asked for.
   const mayLag = kind !== 'application' && runtime.name !== 'running' && runtime.abilities.has('delay');
   if (runtime.simulates) leads.push(...guessSimulated(clues, kind));
@@ -64,7 +63,7 @@ export function listLeads(run: FailedRun, kind: Kind['name'], runtime: Runtime):
  * An application's bugs need few requests: the culprits, and those whose rows they read. Without the other requests,
  * the pools and the delays differ, and a failure does not simply repeat. So each set of requests gets several timings.
  */
-function guessRequests(clues: Clues, seeds: number): Scenario[] {
+function guessRequests(clues: Clues, { simulates }: Runtime): Scenario[] {
   const { steps, named, problem, from, accesses } = clues;
   // An uncaught error names no request. It comes from one that its node was serving, or had served last.
   const own = steps.filter(({ node = '' }) => problem.nodes?.includes(node) ?? true);
@@ -80,8 +79,11 @@ function guessRequests(clues: Clues, seeds: number): Scenario[] {
   const more = [new Set(indexes), likely, new Set([...indexes, ...latest])].sort((a, b) => a.size - b.size);
   const sets = [certain, ...more].map((kept) => steps.filter(({ invoke }) => kept.has(invoke.index)));
   const [first, ...others] = sets.map((kept) => guessTimings(clues, kept, culprits));
-  const byChance = first.filter(({ faults }) => faults.length > 0);
-  return [...first, ...reseed(byChance, seeds), ...others.flat()];
+  // On real clusters too, the seed draws each delay, so a second try with it tends to miss as the first did.
+  const byChance = first.filter(({ faults }) =>
+    faults.some(({ plan }) => simulates || plan.kind === 'delay'),
+  );
+  return [...first, ...reseed(byChance, SEEDS), ...others.flat()];
 }
 
 function guessTimings(clues: Clues, kept: readonly Step[], culprits: readonly Step[]): Scenario[] {
