@@ -10,7 +10,7 @@ const BREAK = { family: 'statements', kind: 'reply', parameters: null };
  * Even threads are on app-1. Each request is `[from, to, thread, f, value, type]`. The `log` has the statements of each
  * by its start, as `text → outcome → fault`, 1 ms apart.
  */
-function findLeads(requests, problem, { faults = [], log = {} } = {}) {
+function findLeads(requests, problem, { faults = [], log = {}, simulates = true } = {}) {
   const history = [
     ...requests.flatMap(([from, to, process, f, value, type = 'ok']) => [
       { ms: from, process, type: 'invoke', f, value },
@@ -39,7 +39,7 @@ function findLeads(requests, problem, { faults = [], log = {} } = {}) {
     accesses,
     problem: { ...problem, operations: problem.at?.map(indexAt) },
   };
-  return listLeads(run, 'application', { simulates: true }).filter(({ operations }) => operations);
+  return listLeads(run, 'application', { simulates }).filter(({ operations }) => operations);
 }
 
 function format({ operations, faults }) {
@@ -140,6 +140,12 @@ describe('the leads of an application', () => {
       .filter((lead) => format(lead) === 'accept ann at 100 by 0, accept ann at 107 by 2, reply')
       .map(({ seed }) => seed);
     assert.deepEqual(seeds, ['1', '2', '3']);
+  });
+
+  it('should try other seeds only for its delays on a real cluster, where each try takes seconds', () => {
+    const faults = [{ id: 0, start: 4900, end: 5100, plan: BREAK }];
+    const leads = findLeads(requests, race, { faults, simulates: false }).filter(({ seed }) => seed === '3');
+    assert.deepEqual(leads.map(format), ['accept ann at 250 by 0, accept ann at 250 by 2, delay']);
   });
 
   it('should take the requests in flight at a node if the problem names none', () => {
