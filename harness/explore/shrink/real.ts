@@ -273,7 +273,10 @@ class Shrinker {
     // A lead has cut the run at its violation already.
     const cutEnd: Pass = (...all) => (this.#best.leads.length === 0 ? earlierEnd(...all) : []);
     const faults = [fewerFamilies, fewerFaults];
-    const times = [noProgressPhase, lessIdle, ifLong(cutEnd), ifLong(laterStart)];
+    // The gap after delayed requests is not idle. If their delay ended sooner, they would race only by luck.
+    const cutGaps: Pass = (best, ...rest) =>
+      (best.faults.some(({ plan }) => plan.kind === 'delay') ? ifLong(lessIdle) : lessIdle)(best, ...rest);
+    const times = [noProgressPhase, cutGaps, ifLong(cutEnd), ifLong(laterStart)];
     const operations = [oneKey, fewerKeys, fewerOperations];
     for (let accepted = 0; accepted < this.#path.length;) {
       accepted = this.#path.length;

@@ -103,6 +103,17 @@ describe('shrinking on real clusters', () => {
     assert.deepEqual(await shrink([fault]), [1, true, true]);
   });
 
+  it('should not cut short a delay of statements in a short run, as it does other faults', async () => {
+    const operations = [{ ...FIRST.operations[0], at: 250 }];
+    const needsBoth = failing((scenario) => !sizeOf(scenario).includes(0));
+    const findEnd = async (kind) => {
+      const faults = [{ id: 0, start: 0, end: 1250, plan: { family: 'statements', kind, parameters: null } }];
+      const { scenario } = await shrunkBy(needsBoth, { scenario: { ...FIRST, operations, faults } });
+      return scenario.faults[0].end;
+    };
+    assert.deepEqual([await findEnd('delay'), await findEnd('reply')], [1250, 550]);
+  });
+
   it('should not believe a failure that only old data causes', async () => {
     const withOldData = failing((scenario, isFresh) => !isFresh || hasBug(scenario));
     const { scenario } = await shrunkBy(withOldData, { keeps: true });
