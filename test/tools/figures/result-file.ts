@@ -1,6 +1,7 @@
 /** The committed results of a measurement. Each row says which code it measured, and can be measured again alone. */
 import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { format } from 'oxfmt';
 import { attempt } from '../../../harness/base/attempt.ts';
 import { version } from '../../../harness/base/version.ts';
@@ -45,10 +46,15 @@ export async function writeRows(rows: readonly object[], file: URL): Promise<voi
 }
 
 /** Version and commit. `-dirty` means that other files than results have uncommitted changes. */
-export function describeVersion(): string {
-  const git = (...args: string[]): string => execFileSync('git', args, { encoding: 'utf8' }).trim();
+export function describeVersion(checkout?: string): string {
+  const git = (...args: string[]): string =>
+    execFileSync('git', args, { cwd: checkout, encoding: 'utf8' }).trim();
+  const release =
+    checkout === undefined
+      ? version()
+      : JSON.parse(readFileSync(join(checkout, 'package.json'), 'utf8')).version;
   const commit = attempt(() => git('rev-parse', '--short', 'HEAD'));
-  if (commit === undefined) return version();
+  if (commit === undefined) return release;
   const changes = git('diff', '--name-only', 'HEAD', '--', ':!test/tools/*/results.json');
-  return `${version()} (${commit}${changes === '' ? '' : '-dirty'})`;
+  return `${release} (${commit}${changes === '' ? '' : '-dirty'})`;
 }

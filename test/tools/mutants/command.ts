@@ -2,11 +2,14 @@
  * Runs `splitbrain` in its own process, as a user would, and returns its output.
  */
 import { spawn } from 'node:child_process';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { HarnessError } from '../../../harness/base/errors.ts';
 import { suiteRunEnvironment } from '../../../harness/tasks/common/suite-run.ts';
 
-const LAUNCHER = fileURLToPath(new URL('../../../harness/cli/splitbrain.js', import.meta.url));
+export const PROJECT = fileURLToPath(new URL('../../../', import.meta.url));
+/** Within a checkout. */
+export const LAUNCHER = 'harness/cli/splitbrain.js';
 /** A command that takes longer hangs. */
 const LIMIT_MS = 30 * 60_000;
 /** Most characters of a command's errors to show. */
@@ -14,6 +17,7 @@ const LAST_WORDS = 600;
 
 export interface Ran {
   readonly stdout: string;
+  readonly exitCode: number | null;
   readonly tookMs: number;
 }
 
@@ -25,9 +29,10 @@ export async function splitbrain(
   args: readonly string[],
   signal: AbortSignal,
   nodeArgs: readonly string[] = [],
+  checkout = PROJECT,
 ): Promise<Ran> {
   const begun = performance.now();
-  const child = spawn(process.execPath, [...nodeArgs, LAUNCHER, ...args], {
+  const child = spawn(process.execPath, [...nodeArgs, join(checkout, LAUNCHER), ...args], {
     stdio: ['ignore', 'pipe', 'pipe'],
     // A try names families in turn, and some cannot occur in its target. As in a suite, one fault is enough for a run.
     env: { ...process.env, ...suiteRunEnvironment(undefined) },
@@ -48,7 +53,8 @@ export async function splitbrain(
       child.on('error', reject).on('close', resolve);
     });
     if (signal.aborted) throw new HarnessError('interrupted');
-    if (printed.stdout !== '') return { stdout: printed.stdout, tookMs: performance.now() - begun };
+    if (printed.stdout !== '')
+      return { stdout: printed.stdout, exitCode: code, tookMs: performance.now() - begun };
     throw new HarnessError(
       `splitbrain ${args.join(' ')}: exit code ${String(code)}: ${printed.stderr.slice(-LAST_WORDS).trim()}`,
     );

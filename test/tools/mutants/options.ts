@@ -20,6 +20,9 @@ continue with "--missing".
 With --catalogue, it searches once for each mutant (docs/mutants.md), and records that in
 test/tools/mutants/catalogue/results.json. --missing, --quick and --out work there too.
 
+With --yardstick, it searches once for each bug of three ordinary servers (docs/mutants.md), and records that in
+test/tools/mutants/yardstick/results.json. --missing and --quick work there too.
+
 With --causes, it searches once for each variant, and tests its report. The repro is replayed without each fault that
 the report calls a cause. It also counts how often the event that the report names runs the variant's own code, and
 lists the others. It writes nothing, and exits with 1 if a cause is not needed.
@@ -35,11 +38,14 @@ Examples:
   npm run mutants -- --runtime sim --quick                     a quick look: one search for each variant, writes nothing
   npm run mutants -- --catalogue --half second                 the mutants that the search has not seen
   npm run mutants -- --catalogue raft --prove                  those in raft, with a longer search for each miss
+  npm run mutants -- --yardstick --checkout ../old             the baseline: the search of another checkout
+  npm run mutants -- --yardstick quorum --correct 40 --quick   40 runs of one correct server
 
 Exit codes:
   0    everything is as it should be
   1    too few searches found a variant, less than half of the variants were found in containers, or a correct target
-       failed or had no verdict in most runs; with --catalogue: less than 95% were found, or a correct target failed
+       failed or had no verdict in most runs; with --catalogue: less than 95% were found, or a correct target failed;
+       with --yardstick: less than 22 in 24 were found, a witness showed no bug, or a correct server did not pass
   254  bad usage
   255  a row could not be measured`;
 
@@ -52,6 +58,12 @@ export interface MutantsOptions extends Choice {
   readonly out: string;
   /** Names of mutants or their targets; empty for all. Absent if variants are measured. */
   readonly catalogue?: readonly string[];
+  /** Names of the yardstick's bugs or servers; empty for all. */
+  readonly yardstick?: readonly string[];
+  readonly witnesses?: boolean;
+  readonly correct?: string | true;
+  readonly checkout?: string;
+  readonly copy?: string;
   readonly half?: string;
   readonly budget?: string;
   readonly jobs?: string;
@@ -60,6 +72,13 @@ export interface MutantsOptions extends Choice {
 }
 
 const names = (text: string): string[] => text.split(',');
+
+const YARDSTICK_MODES = ['witnesses', 'correct', 'checkout', 'copy'];
+
+function yardstickMode(flags: string, description: string): Option {
+  const option = new Option(flags, `with --yardstick: ${description}`);
+  return option.conflicts(YARDSTICK_MODES.filter((name) => name !== option.name()));
+}
 
 /** `argv` has no program name. Throws CommanderError for unknown arguments, and for `--help`; or UsageError. */
 export function parseOptions(argv: readonly string[]): MutantsOptions {
@@ -95,28 +114,45 @@ export function parseOptions(argv: readonly string[]): MutantsOptions {
         'runtime',
       ]),
     )
-    .option('--half <name>', 'with --catalogue: first or second (default: both)')
-    .option('--budget <duration>', 'with --catalogue: real time for each search (default: 60s)')
-    .option('--jobs <number>', 'with --catalogue: processes of each search (default: one for each core)')
-    .option('--seed <number>', 'with --catalogue: the first seed (default: a random one)')
+    .addOption(
+      new Option(
+        '--yardstick [names...]',
+        'measure the bugs of ordinary servers: all, or by name or server',
+      ).conflicts(['target', 'only', 'runtime', 'catalogue', 'causes', 'record']),
+    )
+    .addOption(yardstickMode('--witnesses', 'run the schedule that shows each bug'))
+    .addOption(yardstickMode('--correct [runs]', 'search the correct servers (default: 500 runs)'))
+    .addOption(yardstickMode('--checkout <directory>', 'measure the search of this checkout as the baseline'))
+    .addOption(yardstickMode('--copy <directory>', 'only write the patched servers, and print their targets'))
+    .option('--half <name>', 'with mutants or bugs: first or second (default: both)')
+    .option('--budget <duration>', 'with mutants or bugs: real time for each search (default: 60s)')
+    .option('--jobs <number>', 'with mutants or bugs: processes of each search (default: one for each core)')
+    .option('--seed <number>', 'with mutants or bugs: the first seed (default: a random one)')
     .option('--prove', 'with --catalogue: search ten times as long for a miss that no witness search finds')
     .allowExcessArguments(false)
     .addHelpText('after', HELP)
     .exitOverride();
   command.parse(argv, { from: 'user' });
-  const { target, runtime, catalogue, ...rest } = command.opts<
-    Omit<MutantsOptions, 'catalogue'> & {
+  const { target, runtime, catalogue, yardstick, ...rest } = command.opts<
+    Omit<MutantsOptions, 'catalogue' | 'yardstick'> & {
       readonly target?: string[];
       readonly runtime?: string[];
       readonly catalogue?: string[] | true;
+      readonly yardstick?: string[] | true;
     }
   >();
-  const stray = ['half', 'budget', 'jobs', 'seed', 'prove'].find((name) => name in rest);
-  if (catalogue === undefined && stray !== undefined)
-    throw new UsageError(`--${stray} works only with --catalogue`);
+  const refuse = (options: readonly string[], needed: string): void => {
+    const stray = options.find((name) => name in rest);
+    if (stray !== undefined) throw new UsageError(`--${stray} works only with ${needed}`);
+  };
+  if (catalogue === undefined) refuse(['prove'], '--catalogue');
+  if (yardstick === undefined) refuse(YARDSTICK_MODES, '--yardstick');
+  if ((catalogue ?? yardstick) === undefined)
+    refuse(['half', 'budget', 'jobs', 'seed'], '--catalogue or --yardstick');
   return {
     ...rest,
     ...(catalogue === undefined ? {} : { catalogue: catalogue === true ? [] : catalogue }),
+    ...(yardstick === undefined ? {} : { yardstick: yardstick === true ? [] : yardstick }),
     ...(target === undefined ? {} : { targets: target }),
     ...(runtime === undefined ? {} : { runtimes: runtime }),
   };

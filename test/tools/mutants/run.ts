@@ -1,6 +1,7 @@
 /**
  * `npm run mutants`: measures how often each broken variant of each target is found, and whether the correct targets
- * pass. `--help` describes it, and results.json has the results. With `--catalogue`, it measures mutants instead.
+ * pass. `--help` describes it, and results.json has the results. With `--catalogue`, it measures mutants instead,
+ * and with `--yardstick` the bugs of ordinary servers.
  */
 import { CommanderError } from 'commander';
 import { findRuntime, faults, targets as registry } from '../../../harness/stock/registry.ts';
@@ -28,6 +29,10 @@ async function mutants(options: MutantsOptions): Promise<number> {
     return interruptibly(say, (signal) =>
       measureCatalogue(options, commit, { out: options.out, signal, say }),
     );
+  }
+  if (options.yardstick !== undefined) {
+    const { measureYardstick } = await import('./yardstick/measure.ts');
+    return interruptibly(say, (signal) => measureYardstick(options, { out: options.out, signal, say }));
   }
   const targets = await Promise.all(Object.values(registry).map(loadTarget));
   const known = chooseRows(targets, {}).map(nameOf);
@@ -84,8 +89,8 @@ try {
   process.exitCode = await mutants(parseOptions(process.argv.slice(2)));
 } catch (error) {
   if (error instanceof CommanderError) process.exitCode = error.exitCode === 0 ? EXIT.valid : EXIT.usage;
-  else if (error instanceof UsageError) {
+  else if (error instanceof UsageError || error instanceof HarnessError) {
     process.stderr.write(`${error.message}\n`);
-    process.exitCode = EXIT.usage;
+    process.exitCode = error instanceof UsageError ? EXIT.usage : EXIT.harness;
   } else throw error;
 }

@@ -7,7 +7,7 @@ import { plural } from '../../../../harness/base/words.ts';
 import { ASSERTIONS } from '../../../../harness/history/assertions.ts';
 import { writeRows } from '../../figures/result-file.ts';
 import { readRows } from '../results.ts';
-import { HALVES, type Planted } from './halves.ts';
+import { HALVES, type Half } from './halves.ts';
 
 const RESULTS = new URL('./results.json', import.meta.url);
 
@@ -28,7 +28,7 @@ const searchShape = z.strictObject({
   passes: z.array(z.int()).optional(),
 });
 
-const findingShape = z.strictObject({
+export const findingShape = z.strictObject({
   name: z.string(),
   /** Version and commit. `-dirty` means with uncommitted changes. */
   version: z.string(),
@@ -65,7 +65,7 @@ export function findingWords({ search, witness, longer }: Finding): string {
 }
 
 function searchWords(search: Search): string {
-  const { verdict, seconds, runs, notJudged, by, seed = '', words = '', passes = [] } = search;
+  const { verdict, seconds, runs, notJudged, by, seed = '', words = '', passes } = search;
   const effort = `${seconds} s, ${plural(runs, 'run')}`;
   switch (verdict) {
     case 'found':
@@ -79,7 +79,8 @@ function searchWords(search: Search): string {
   }
 }
 
-function whyMissed(passes: readonly number[]): string {
+function whyMissed(passes: readonly number[] | undefined): string {
+  if (passes === undefined) return 'no check failed';
   if (passes.length === 0)
     return 'no check failed; the patch is outside of functions, so its runs are not counted';
   if (passes.every((runs) => runs === 0)) return 'the patched line never ran';
@@ -98,7 +99,10 @@ function isLate({ search, budget }: Finding): boolean {
 }
 
 /** A line for each half. Every mistake of the half counts, so an unusable or unmeasured one lowers the rate. */
-export function rates(all: readonly Planted[], findings: readonly Finding[]): string[] {
+export function rates(
+  all: readonly (Half & { readonly name: string })[],
+  findings: readonly Finding[],
+): string[] {
   return HALVES.map((half) => {
     const mistakes = all.filter((mistake) => mistake.half === half);
     if (mistakes.length === 0) return `The ${half} half has no mistakes.`;

@@ -33,7 +33,7 @@ export async function measureCatalogue(
     ({ name }) => !known.includes(name),
   );
   if (options.causes === true) return measureEvents(chosen, { out, signal, say });
-  const jobs = options.jobs === undefined ? availableParallelism() : wholeNumber('--jobs', options.jobs, 1);
+  const jobs = countJobs(options);
   const measured: Finding[] = [];
   try {
     for (const [index, mistake] of chosen.entries()) {
@@ -41,7 +41,7 @@ export async function measureCatalogue(
       const finding = {
         name: mistake.name,
         version,
-        ...(await measure(mistake, options, { out, signal, jobs })),
+        ...(await measureMistake(mistake, options, { out, signal, jobs })),
       };
       say(`  ${findingWords(finding)}`);
       measured.push(finding);
@@ -61,7 +61,11 @@ export async function measureCatalogue(
   return measured.length < chosen.length ? EXIT.harness : EXIT.valid;
 }
 
-async function measure(
+export function countJobs({ jobs }: MutantsOptions): number {
+  return jobs === undefined ? availableParallelism() : wholeNumber('--jobs', jobs, 1);
+}
+
+export async function measureMistake(
   mistake: Mistake,
   { budget = BUDGET, seed, prove }: MutantsOptions,
   searching: Searching,

@@ -62,6 +62,13 @@ export function patched(patch: Patch, read: (url: URL) => string = textOf): Patc
   return { sources, probed };
 }
 
+/** The text of one file after its edits, without probes. Throws like `patched`. */
+export function applyPatch(file: string, original: string, edits: Patch): string {
+  const { text } = edited(original, edits);
+  requireSyntax(file, text);
+  return text;
+}
+
 function textOf(url: URL): string {
   if (!existsSync(url)) throw new HarnessError(`${url.pathname}: there is no such file`);
   return readFileSync(url, 'utf8');

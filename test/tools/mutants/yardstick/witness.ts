@@ -1,0 +1,55 @@
+/**
+ * Shows that clients can see a bug, whether or not a search finds it. Several seeds are tried, so that a witness
+ * outlasts a change of the simulator or the clients.
+ */
+import { mkdtempDisposableSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { splitbrain } from '../command.ts';
+import { type Outcome, outcomeOfTest } from '../outcome.ts';
+import { type Bug, copyServers } from './bugs.ts';
+
+const SEEDS_MAX = 20;
+const CHECKER = 'linearizable';
+
+export interface Demonstration {
+  readonly isShown: boolean;
+  readonly summary: string;
+}
+
+/** The patched server must fail the check of its history, and the correct server must pass with the same seed. */
+export async function runWitness(bug: Bug, signal: AbortSignal): Promise<Demonstration> {
+  using store = mkdtempDisposableSync(join(tmpdir(), 'yardstick-'));
+  const { target, removePatch } = copyServers(bug, join(store.path, 'servers'));
+  const schedule = join(store.path, 'faults.json');
+  writeFileSync(schedule, JSON.stringify(bug.witness.faults));
+  const test = async (seed: number, runs: number): Promise<Outcome[]> => {
+    const args = [
+      'test',
+      target,
+      '--runtime',
+      'sim',
+      '--schedule',
+      schedule,
+      ...bug.witness.options.split(' '),
+    ];
+    const seeds = ['--seed', `${seed}`, '--runs', `${runs}`, '--fail-fast'];
+    const { stdout } = await splitbrain(
+      [...args, ...seeds, '--no-shrink', '--out', store.path, '--json'],
+      signal,
+    );
+    const lines = stdout.trim().split('\n');
+    return lines.map((line, index) => outcomeOfTest(line, { seed: seed + index, caughtBy: CHECKER }, 0));
+  };
+  // The command stops after a run that does not pass, also if that run is unknown.
+  const outcomes: Outcome[] = [];
+  while (outcomes.length < SEEDS_MAX && !outcomes.some(({ found }) => found))
+    outcomes.push(...(await test(outcomes.length + 1, SEEDS_MAX - outcomes.length)));
+  const seed = outcomes.find(({ found }) => found)?.seed;
+  if (seed === undefined) return { isShown: false, summary: `none of ${SEEDS_MAX} seeds fails ${CHECKER}` };
+  removePatch();
+  const [correct] = await test(seed, 1);
+  const isShown = correct.failed + correct.notJudged === 0;
+  const verdict = isShown ? 'passes' : 'DOES NOT PASS';
+  return { isShown, summary: `seed ${seed} fails ${CHECKER}, and the correct server ${verdict}` };
+}
