@@ -106,6 +106,16 @@ export const CASES: Readonly<Record<string, Case>> = {
     },
     finding: { checker: 'isolation', kind: /G2-item/ },
   },
+  // The twin of the finding below. Each fault outlasts a failover, and the old primary rejoins before the next fault.
+  'patroni-list-append-docker': {
+    system: 'patroni',
+    options: { param: 'mode=sync', schedule: scheduleNamed('each-leader-fault'), 'time-limit': '75s' },
+  },
+  'patroni-finding-lost-commits': {
+    system: 'patroni',
+    options: { schedule: scheduleNamed('cut-leader'), 'time-limit': '20s' },
+    finding: { checker: 'durability', kind: /lost/ },
+  },
   // The twin of the finding below. With faults, Galera is known to break this level now and then.
   'galera-list-append-docker': {
     system: 'galera',
