@@ -1,5 +1,6 @@
 /** Waits until work has ended, even if it failed, so that nothing continues in the background. */
-import { sleep } from './time.ts';
+import { withoutStack } from './stack.ts';
+import { Bell, sleep } from './time.ts';
 
 /** Runs a synchronous action at once, for a contract that wants a promise. An exception becomes a rejection. */
 export async function asPromise<T>(act: () => T): Promise<T> {
@@ -14,18 +15,16 @@ export async function settleAll(work: readonly Promise<void>[]): Promise<void> {
 
 /** Resolves when the promise has resolved or rejected, or after `ms`. Never rejects. */
 export async function settledWithin(promise: Promise<unknown>, ms: number): Promise<void> {
-  const over = new AbortController();
-  const stop = (): void => {
-    over.abort();
-  };
+  const over = new Bell();
+  const stop = (): void => over.ring();
   promise.then(stop, stop);
-  await sleep(ms, over.signal);
+  await sleep(ms, over);
 }
 
 /** The result of the work, or an error after `ms`. The work itself goes on. */
 export async function within<T>(ms: number, work: T | Promise<T>): Promise<T> {
   const late = settledWithin(Promise.resolve(work), ms).then(() => {
-    throw new Error(`no answer within ${ms} ms`);
+    throw withoutStack(() => new Error(`no answer within ${ms} ms`));
   });
   return Promise.race([work, late]);
 }

@@ -38,6 +38,17 @@ export function captureCallSites(callee: (...given: never[]) => unknown): NodeJS
   return stack;
 }
 
+/** Creates an error whose place nobody reads. Its stack trace would cost more than a simulated request. */
+export function withoutStack<T>(create: () => T): T {
+  const limit = Error.stackTraceLimit;
+  Error.stackTraceLimit = 0;
+  try {
+    return create();
+  } finally {
+    Error.stackTraceLimit = limit;
+  }
+}
+
 /** The script that has called `callee`, as Node.js names it: a URL with its query, or the path of a CommonJS file. */
 export function findCallingScript(callee: (...given: never[]) => unknown): string {
   return captureCallSites(callee).at(0)?.getFileName() ?? '';

@@ -11,6 +11,9 @@ import type { NodeId } from '../node/program.ts';
 /** Timeout of `disconnect`, after which the connection's sockets are destroyed. */
 const CLOSE_MS = 1000;
 
+/** A client closes after each error, and `abort` would create a new reason with a stack trace each time. */
+const CLOSED: unknown = AbortSignal.abort().reason;
+
 /** What becomes of a connection after an error. */
 export type ConnectionLife = 'replaced' | 'kept' | 'shared';
 
@@ -59,7 +62,7 @@ export function borrowSlot(
  * sockets stay: they may belong to a pool. A connection that opens too late is disconnected too.
  */
 async function close({ sockets, connection }: Slot, { disconnect }: Lifetime): Promise<void> {
-  sockets.closed.abort();
+  sockets.closed.abort(CLOSED);
   if (disconnect === undefined) sockets.destroy();
   else await within(CLOSE_MS, connection?.then(disconnect)).catch(() => sockets.destroy());
 }

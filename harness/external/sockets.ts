@@ -11,6 +11,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { subscribe } from 'node:diagnostics_channel';
 import type { Socket } from 'node:net';
+import { withoutStack } from '../base/stack.ts';
 import type { ClientSockets } from '../cluster/access.ts';
 import { captureUncaught } from './uncaught.ts';
 
@@ -32,6 +33,11 @@ export async function sending<T extends { readonly isSent: boolean }>(request: (
 
 /** Aborts when the connection of the calling client closes. */
 export const findClientSignal = (): AbortSignal | undefined => owner.getStore()?.closed.signal;
+
+/** Creates the error of a failed request. Of a client's errors, which are frequent, only the message is used. */
+export function createRequestError(create: () => Error): Error {
+  return owner.getStore() === undefined ? create() : withoutStack(create);
+}
 
 /** What the clients of one cluster were seen to do. */
 export class ClientWatch {

@@ -115,7 +115,7 @@ const SERVER: Kind = {
   routing: { triesEveryNode: true, returnsHome: true, backsOff: true },
   hasReplicas: true,
   search: { allowsPatience: true, explainsDataLoss: true },
-  simulator: { ...SIMULATED, stopsAtExit: true },
+  simulator: { ...SIMULATED, settings: { ...SIMULATED.settings, http: 'direct' }, stopsAtExit: true },
 };
 
 /** A server whose messages the harness carries. Its clients behave like those of a node program. */

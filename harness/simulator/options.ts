@@ -69,6 +69,8 @@ const settings = z.strictObject({
   joins: share.exactOptional(),
   /** The rules for the files and sockets of such a program. Only older stored runs lack it, and keep their rules. */
   rules: z.literal('linux').exactOptional(),
+  /** Whether the harness sends HTTP requests without Node's client, which is faster and has other events. */
+  http: z.literal('direct').exactOptional(),
 });
 
 /** The settings apply while no fault is in force; faults come on top. */

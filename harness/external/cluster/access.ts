@@ -10,6 +10,7 @@ import { HttpClient } from '../http/client.ts';
 import { Users, duringVisit } from '../http/users.ts';
 import { launchOf, strictly } from '../launch.ts';
 import { type SystemSpec, findRole, listPeers, listPorts } from '../roles.ts';
+import { createRequestError } from '../sockets.ts';
 import type { Role } from '../system.ts';
 
 export const READY_MS = 60_000;
@@ -54,10 +55,10 @@ export class ClusterAccess {
     const accessOf = (id: NodeId): NodeAccess => {
       const addresses = deployment.addresses(id);
       const reach = strictly((isClient ? proxies?.reach(id) : undefined) ?? addresses.reach);
-      this.#http ??= new HttpClient(spec.protocol.http);
+      this.#http ??= new HttpClient(spec.protocol.http, deployment.transport);
       const http = this.#http.to((port) => {
         // A proxy would accept the request, and leave its outcome unknown.
-        if (isClient && killed.has(id)) throw new NeverSent(`${id} is down`);
+        if (isClient && killed.has(id)) throw createRequestError(() => new NeverSent(`${id} is down`));
         return { dial: reach[port], address: addresses.reach[port] };
       }, deadline);
       return { id, reach, advertised: strictly(addresses.advertised), ...http };

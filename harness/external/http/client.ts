@@ -7,7 +7,7 @@ import https from 'node:https';
 import { isIP } from 'node:net';
 import { checkServerIdentity } from 'node:tls';
 import { tryParseJson } from '../../base/attempt.ts';
-import { exchange } from '../../cluster/call.ts';
+import { type Exchange, exchange } from '../../cluster/call.ts';
 import type { Json } from '../../base/json.ts';
 import {
   type Http,
@@ -19,7 +19,7 @@ import {
   hostAndPort,
 } from '../../cluster/access.ts';
 import { openStream, readMessages } from './stream.ts';
-import { findClientSignal, sending } from '../sockets.ts';
+import { createRequestError, findClientSignal, sending } from '../sockets.ts';
 import type { Protocol } from '../system.ts';
 
 // An `import` would also load all of `fetch`.
@@ -33,16 +33,31 @@ interface Destination {
   readonly dial: string;
 }
 
+/** A request with the headers of the target, but not yet those of the connection. */
+export interface OutgoingRequest extends Required<HttpRequest> {
+  readonly dial: string;
+  readonly path: string;
+}
+
+/** A cheaper way than `node:http` to send requests without TLS. */
+export interface Transport {
+  /** Works like `exchange`. Returns undefined for a request that it leaves to `node:http`. */
+  exchange(request: OutgoingRequest, timeoutMs: number): Promise<Exchange> | undefined;
+  close(): void;
+}
+
 /** Keeps the connections to one cluster alive. */
 export class HttpClient {
   readonly #headers: HttpRequest['headers'];
   readonly #tls: https.AgentOptions | undefined;
+  readonly #transport: Transport | undefined;
   /** By the nodes' own hosts. */
   readonly #agents = new Map<string, Agent>();
 
-  constructor({ headers, tls }: Protocol['http'] = {}) {
+  constructor({ headers, tls }: Protocol['http'] = {}, transport?: Transport) {
     this.#headers = headers;
     this.#tls = tls as https.AgentOptions | undefined;
+    this.#transport = tls === undefined ? transport : undefined;
   }
 
   /** The helpers for one node. `deadline` is a time of `performance.now()`. */
@@ -62,6 +77,7 @@ export class HttpClient {
 
   close(): void {
     for (const agent of this.#agents.values()) agent.destroy();
+    this.#transport?.close();
   }
 
   /** Behind a proxy, a certificate must still be for the node's own host. */
@@ -81,11 +97,14 @@ export class HttpClient {
 
   async #send(to: Destination, path: string, request: HttpRequest, timeoutMs: number): Promise<HttpResponse> {
     if (timeoutMs <= 0) throw new NeverSent('the time of the operation was over');
-    const outcome = await sending(() =>
-      exchange(this.#open(to, path, request), request.body ?? '', timeoutMs),
+    const outgoing = this.#prepare(to, path, request);
+    const outcome = await sending(
+      () =>
+        this.#transport?.exchange(outgoing, timeoutMs) ??
+        exchange(this.#open(to, outgoing), outgoing.body, timeoutMs),
     );
     if ('response' in outcome) return outcome.response;
-    throw outcome.isSent ? new Error(outcome.error) : new NeverSent(outcome.error);
+    throw toError(outcome);
   }
 
   async *#stream(
@@ -96,23 +115,26 @@ export class HttpClient {
   ): AsyncIterable<Json> {
     const signal = AbortSignal.any([request.signal, client].filter((each) => each !== undefined));
     signal.throwIfAborted();
-    const outcome = await sending(() =>
-      openStream(this.#open(to, path, request), request.body ?? '', signal),
-    );
-    if ('error' in outcome) throw outcome.isSent ? new Error(outcome.error) : new NeverSent(outcome.error);
+    const outgoing = this.#prepare(to, path, request);
+    const outcome = await sending(() => openStream(this.#open(to, outgoing), outgoing.body, signal));
+    if ('error' in outcome) throw toError(outcome);
     for await (const message of readMessages(outcome.response)) yield parseBody(message);
   }
 
-  #open(to: Destination, path: string, request: HttpRequest): ClientRequest {
+  #prepare(to: Destination, path: string, request: HttpRequest): OutgoingRequest {
     const { method = 'GET' } = request;
-    const body = request.body ?? '';
-    const agent = this.#agentFor(hostAndPort(to.address).host);
     // Virtual hosts go by this header, and Node.js takes the name for TLS from it.
-    const headers: Record<string, string> = {
+    const headers = {
       ...(to.dial !== to.address && { host: to.address }),
       ...this.#headers,
       ...request.headers,
     };
+    return { dial: to.dial, path, method, headers, body: request.body ?? '' };
+  }
+
+  #open(to: Destination, { path, method, headers: given, body }: OutgoingRequest): ClientRequest {
+    const agent = this.#agentFor(hostAndPort(to.address).host);
+    const headers = { ...given };
     // Node.js adds no length for DELETE, GET and OPTIONS, and the server would take the body for the next request.
     const isFramed = Object.keys(headers).some((name) => FRAMING_HEADER.test(name));
     if (body.length > 0 && !isFramed) headers['Content-Length'] = String(Buffer.byteLength(body));
@@ -121,8 +143,12 @@ export class HttpClient {
   }
 }
 
+function toError({ isSent, error }: { readonly isSent: boolean; readonly error: string }): Error {
+  return createRequestError(() => (isSent ? new Error(error) : new NeverSent(error)));
+}
+
 function jsonOf(response: HttpResponse): Json {
-  if (response.status < 200 || response.status > 299) throw new HttpError(response);
+  if (response.status < 200 || response.status > 299) throw createRequestError(() => new HttpError(response));
   return parseBody(response.text);
 }
 

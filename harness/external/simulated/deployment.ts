@@ -23,6 +23,7 @@ import { type PlacedRole, isBystander, listClientNodes, listNodes, listPeers, fi
 import { StatementProxy } from '../statements/proxy.ts';
 import type { Role, ServerProgram } from '../system.ts';
 import { SimulatedAddresses } from './addresses.ts';
+import { DirectHttp } from './direct-http.ts';
 import { createDiskParts, probeDisk } from './disk-faults.ts';
 import { Narrator } from './narration/narrator.ts';
 import { SimulatedTracer } from './narration/tracer.ts';
@@ -51,6 +52,7 @@ export class SimulatedDeployment extends NodeGroup<SimulatedNode> implements Dep
   readonly disks: Parts['disks'];
   readonly power: Parts['power'];
   readonly crashes: Parts['crashes'];
+  readonly transport: DirectHttp | undefined;
   tracer: SimulatedTracer | undefined;
   readonly #options: SimulatedOptions;
   readonly #site: Site;
@@ -68,6 +70,7 @@ export class SimulatedDeployment extends NodeGroup<SimulatedNode> implements Dep
     this.#site = site;
     this.simulation = simulation;
     this.links = simulation.links;
+    if (simulation.settings.http === 'direct') this.transport = new DirectHttp(simulation);
     assert(!roles.some(({ spec }) => spec.runs === 'once'), 'the runtime was not prepared');
     this.entries = listClientNodes(roles);
     this.bystanders = listNodes(roles, isBystander);

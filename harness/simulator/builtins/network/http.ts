@@ -28,6 +28,7 @@ const FROM_UNDICI = [
 
 const http = process.getBuiltinModule('node:http');
 const { parsers } = loadBuiltin('_http_common') as { parsers: { list: Parser[] } };
+let lastDate = { second: NaN, text: '' };
 let runUndici: ((...given: unknown[]) => void) | undefined;
 
 /** `fetch` has one pool of connections and one wheel of timers, so each host runs Node's source of it anew. */
@@ -66,8 +67,14 @@ export function replaceHttp(): void {
     Reflect.apply(real, response, args);
     response.sendDate = sendDate;
     if (!sendDate || /\r\ndate:/i.test(response._header)) return;
-    response._header = `${response._header.slice(0, -2)}Date: ${new Date(host.wall()).toUTCString()}\r\n\r\n`;
+    response._header = `${response._header.slice(0, -2)}Date: ${formatDate(host.wall())}\r\n\r\n`;
   });
+}
+
+function formatDate(ms: number): string {
+  const second = Math.floor(Math.trunc(ms) / 1000);
+  if (second !== lastDate.second) lastDate = { second, text: new Date(ms).toUTCString() };
+  return lastDate.text;
 }
 
 /**

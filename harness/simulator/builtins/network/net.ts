@@ -23,7 +23,14 @@ type ConnectArguments = [
 ];
 type Chunk = { readonly chunk: string | Uint8Array; readonly encoding: BufferEncoding };
 
-type InnerSocket = Socket & { _handle: unknown; _undestroy(): void; _reset(): void; _onTimeout(): void };
+type InnerSocket = Socket & {
+  _handle: unknown;
+  _pendingData: unknown;
+  _pendingEncoding: string;
+  _undestroy(): void;
+  _reset(): void;
+  _onTimeout(): void;
+};
 type InnerServer = Server & {
   _handle: unknown;
   _connections: number;
@@ -53,7 +60,8 @@ export function replaceNet(): void {
     const { _handle: handle, connecting } = socket as InnerSocket;
     if (connecting || !(handle instanceof SocketHandle)) return Reflect.apply(real, socket, args);
     const [isList, chunk, encoding, done] = args;
-    Object.assign(socket as Socket, { _pendingData: null, _pendingEncoding: '' });
+    (socket as InnerSocket)._pendingData = null;
+    (socket as InnerSocket)._pendingEncoding = '';
     idleTimers.get(socket as Socket)?.refresh();
     handle.write(
       ((isList === true ? chunk : [{ chunk, encoding }]) as Chunk[]).map(toBytes),

@@ -24,7 +24,7 @@ describe('the stored files of a simulated server', () => {
     assert.equal((await evaluator.evaluate({ ...stored.scenario, faults: [] })).failure, undefined);
   });
 
-  it('should repeat the run to the nanosecond, which the rules of Linux would not', async () => {
+  it('should repeat the run to the nanosecond, which the settings of new runs would not', async () => {
     const stored = await readStoredRun(join(RUN, 'repro.json'));
     const testbed = await loadStoredTestbed(stored);
     const { plan, history } = await loadRun(RUN);
@@ -36,5 +36,6 @@ describe('the stored files of a simulated server', () => {
     const written = listTimes(history);
     assert.deepEqual(await repeat({}), written);
     assert.notDeepEqual(await repeat({ rules: 'linux' }), written);
+    assert.notDeepEqual(await repeat({ http: 'direct' }), written);
   });
 });
