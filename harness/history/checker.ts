@@ -229,3 +229,9 @@ export function leadLines(problem: Problem): string[] {
     ? []
     : [`${problem.sentence} ${describeMismatch(problem) ?? ''}`.trimEnd()];
 }
+
+/** The checkers that run with every workload. A test compares the list with their registry. */
+// prettier-ignore
+export const STANDARD_CHECKER_NAMES = [
+  'assertions', 'uncaught', 'invariants', 'stats', 'errors', 'log-patterns', 'recovery', 'startup', 'races',
+] as const;

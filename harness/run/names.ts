@@ -4,17 +4,13 @@
  *
  * The harness may not import the registries, so their names are listed here. A test compares the lists with them.
  */
+import type { STANDARD_CHECKER_NAMES } from '../history/checker.ts';
 
 // prettier-ignore
 export const FAULT_NAMES = [
   'partition', 'kill', 'pause', 'slow-link', 'packets', 'connections', 'clients', 'clock', 'disk', 'bit-flip', 'files',
   'slow-node', 'processor', 'descriptors', 'memory', 'power', 'crash-point', 'restart-storm', 'hunt', 'scenario',
   'membership', 'terminate', 'statements', 'steps', 'outage', 'offline', 'maintenance',
-] as const;
-
-// prettier-ignore
-export const STANDARD_CHECKER_NAMES = [
-  'assertions', 'uncaught', 'invariants', 'stats', 'errors', 'log-patterns', 'recovery', 'startup', 'races',
 ] as const;
 
 type FaultName = (typeof FAULT_NAMES)[number];

@@ -44,7 +44,7 @@ import { driveRaces } from './drive/races.ts';
 import type { DriveOutcome, RunSetup } from './drive/request.ts';
 import { type Follower, followInThread, followHere } from './checks/follow.ts';
 import { type NemesisPart, collectAbilities } from './faults/nemesis-spec.ts';
-import { selectDecidingCheckers, isPrefixClosed } from './checks/online-checks.ts';
+import { selectStoppingCheckers, isPrefixClosed } from './checks/online-checks.ts';
 import type { Reporter, RunRecord } from '../store/reporter.ts';
 import type { CheckResult, Gap } from '../store/results.ts';
 import { findKind } from './kind.ts';
@@ -200,7 +200,7 @@ async function startOnlineChecks(
   history: PackedHistory,
 ): Promise<Follower | undefined> {
   if (plan.failFast !== true || plan.known !== undefined) return undefined;
-  const checkers = selectDecidingCheckers(target, workload, plan);
+  const checkers = selectStoppingCheckers(target, workload, plan);
   const report = (note: string): void => {
     if (plan.invocation?.failFast === true) observer.phase(note, 'routine');
   };

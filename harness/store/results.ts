@@ -14,7 +14,7 @@ import type { Habits } from '../history/habits.ts';
 import { PROGRESS } from '../history/progress.ts';
 import { RECOVERY } from '../history/recovery.ts';
 import type { Json, JsonObject } from '../base/json.ts';
-import type { Problem, Validity, Verdict } from '../history/checker.ts';
+import { type Problem, STANDARD_CHECKER_NAMES, type Validity, type Verdict } from '../history/checker.ts';
 import type { Certain, Need } from './diagnosis.ts';
 import { failureName, messageTemplate } from '../history/failure-name.ts';
 
@@ -195,10 +195,11 @@ export function symptomsOf({ checks, claims }: Pick<RunResults, 'checks' | 'clai
     ),
   );
   const problem = failed[0].problems.at(0);
+  const sentence = problem ? problemSentence(problem) : failed[0].summary;
   return {
     kinds: [...new Set(kinds)],
     names: [...new Set(failed.flatMap(namedFailures))],
-    sentence: problem ? problemSentence(problem) : failed[0].summary,
+    sentence: sentence + describeUnclaimed(failed[0].checker, claims),
   };
 }
 
@@ -363,12 +364,19 @@ export function claimedProperties({ claims }: Pick<RunResults, 'claims'>, valid:
     .map(({ property }) => property);
 }
 
+/** Whoever has written claims may expect that only those can fail a run. Empty for any other check. */
+function describeUnclaimed(checker: string, claims: readonly ClaimResult[]): string {
+  const isStandard = STANDARD_CHECKER_NAMES.some((name) => name === checker);
+  if (isStandard || claims.length === 0 || claims.some((claim) => claim.checker === checker)) return '';
+  return ' (no claim names this check; to opt out, remove it from `checkers`)';
+}
+
 /** For each failed check, the deciding one first: `violated its claim "durable"`, or `failed the check "stats"`. */
 export function describeViolations({ checks, claims }: Pick<RunResults, 'checks' | 'claims'>): string[] {
   const failed = checks.filter(({ checker, valid }) => valid === false && decides(checker, claims));
   return failed.map(({ checker }) => {
     const own = claimedProperties({ claims: claims.filter((claim) => claim.checker === checker) }, false);
-    if (own.length === 0) return `failed the check "${checker}"`;
+    if (own.length === 0) return `failed the check "${checker}"${describeUnclaimed(checker, claims)}`;
     return `violated its ${own.length === 1 ? 'claim' : 'claims'} "${own.join('" and "')}"`;
   });
 }

@@ -19,7 +19,7 @@ import { downgradeExpectedErrors } from '../../run/checks/check-run.ts';
 import { followHere } from '../../run/checks/follow.ts';
 import { clusterNodes } from '../../run/cluster-nodes.ts';
 import { collectAbilities } from '../../run/faults/nemesis-spec.ts';
-import { selectDecidingCheckers } from '../../run/checks/online-checks.ts';
+import { selectStoppingCheckers } from '../../run/checks/online-checks.ts';
 import { assertHealthy } from '../../run/cluster-health.ts';
 import { startCluster } from '../../run/start.ts';
 import { findKind } from '../../run/kind.ts';
@@ -100,7 +100,7 @@ export async function simulate(
   const workload = findWorkload(testbed.target, scenario.workload);
   const checkers =
     scenario.failFast === true && scenario.known === undefined
-      ? selectDecidingCheckers(target, workload, plan)
+      ? selectStoppingCheckers(target, workload, plan)
       : [];
   const follower = checkers.length === 0 ? undefined : await followHere(checkers);
   const facts: RunFacts[] = [];

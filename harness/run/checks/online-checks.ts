@@ -5,7 +5,10 @@
  */
 import { messageOf } from '../../base/errors.ts';
 import { timerMs } from '../../base/time.ts';
+import { ASSERTIONS } from '../../history/assertions.ts';
 import type { Checker, OnlineCheck, Violation } from '../../history/checker.ts';
+import { EXITED, UNCAUGHT } from '../../history/external/background.ts';
+import { findCrashChecker } from '../../history/external/crashes.ts';
 import type { Operation } from '../../history/operation.ts';
 import { isJsonObject } from '../../base/json.ts';
 import { collectCheckers } from './checkers.ts';
@@ -21,24 +24,40 @@ export interface Found extends Violation {
 
 /** Time that a check gets to start: to load its model, for example. */
 const START_LIMIT_MS = 10_000;
+/** A program's assertions are part of all its claims. After a crash, a node is missing from the rest of the run. */
+const NEVER_WAITING = [ASSERTIONS, ...[UNCAUGHT, EXITED].map(findCrashChecker)];
 
-/** The checkers of workload and target that count towards the verdict of this run. */
-export function selectDecidingCheckers(
+type ClaimsPlan = Pick<TestPlan, 'nemesis' | 'claims'>;
+
+/** The checkers of workload and target whose violation ends this run. */
+export function selectStoppingCheckers(
   target: Pick<Target, 'checkers' | 'claims'>,
   workload: Pick<Workload, 'checkers'>,
-  plan: Pick<TestPlan, 'nemesis' | 'claims'>,
+  plan: ClaimsPlan,
 ): Checker[] {
-  const families = familiesIn(plan.nemesis);
-  return collectCheckers(target, workload).filter((checker) => {
-    const resting = target.claims.filter((claim) => claim.checker === checker.name);
-    return resting.length === 0 || resting.some((claim) => isClaimed(claim, families, plan.claims));
-  });
+  return collectCheckers(target, workload).filter(({ name }) => mayStop(name, target.claims, plan));
 }
 
 /**
- * Whether a failure that the harness itself sees, such as a broken invariant, ends this run. It does if it fails the
- * run. A broken variant that names another checker goes on, because it exists to show that this checker finds its bug.
- * So does a run whose failure may be excused, and one that keeps going.
+ * Whether a violation of this check may end the run. The check must count for the verdict. One that no claim names
+ * counts, but it must wait while the target has claims under the run's faults, because those need the rest of the run,
+ * such as its final reads.
+ */
+function mayStop(checker: string, claims: Target['claims'], plan: ClaimsPlan): boolean {
+  const families = familiesIn(plan.nemesis);
+  const made = claims.map((claim) => ({
+    checker: claim.checker,
+    claimed: isClaimed(claim, families, plan.claims) ? ('yes' as const) : ('no' as const),
+  }));
+  const deciding = made.filter(({ claimed }) => claimed === 'yes');
+  const mustWait = deciding.length > 0 && deciding.every((claim) => claim.checker !== checker);
+  return decides(checker, made) && (!mustWait || NEVER_WAITING.includes(checker));
+}
+
+/**
+ * Whether a failure that the harness itself sees, such as a broken invariant, ends this run. It does if `mayStop`
+ * allows it. A broken variant that names another checker goes on, because it exists to show that this checker finds its
+ * bug. So does a run whose failure may be excused, and one that keeps going.
  *
  * @param name the failure's name, if it is certain. With `failFast`, only a known failure of this name excuses it
  */
@@ -51,12 +70,7 @@ export function stopsAtFailure(
   const { known, keepsGoing, failFast } = plan;
   const isNew = failFast === true && name !== undefined && !known?.some((one) => one.startsWith(name));
   if (!isNew && (known !== undefined || keepsGoing === true)) return false;
-  const families = familiesIn(plan.nemesis);
-  const made = claims.map((claim) => ({
-    checker: claim.checker,
-    claimed: isClaimed(claim, families, plan.claims) ? ('yes' as const) : ('no' as const),
-  }));
-  return (variants?.[plan.variant ?? '']?.caughtBy ?? checker) === checker && decides(checker, made);
+  return (variants?.[plan.variant ?? '']?.caughtBy ?? checker) === checker && mayStop(checker, claims, plan);
 }
 
 /** Whether a violation in a prefix of a history stays a violation, whatever follows. True of all online checks. */

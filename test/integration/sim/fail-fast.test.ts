@@ -107,7 +107,7 @@ describe('simulated runs with --fail-fast', function () {
       };
       const checkers = [{ name: 'short', prefixClosed: true, check, ...own }];
       const [workload] = testbed.target.workloads;
-      const target = { ...testbed.target, checkers: [], workloads: [{ ...workload, checkers }] };
+      const target = { ...testbed.target, claims: [], checkers: [], workloads: [{ ...workload, checkers }] };
       const changes = { workload: workload.name, timeLimitMs: 3000, failFast };
       return { lengths, ...(await simulate({ ...scenario(), ...changes }, { ...testbed, target })) };
     }

@@ -116,7 +116,7 @@ describe('what a report attributes', () => {
 
     it('should begin with the claim of the check whose evidence it shows', () => {
       for (const text of renderAll(withResults({ checks: [crash, STALE] })))
-        assert.match(text, /raft failed the check "crashes"\..*linearizable/);
+        assert.match(text, /raft failed the check "crashes".*linearizable/);
       for (const text of renderAll(withResults({ checks: [STALE, crash] })))
         assert.match(text, /raft violated its claim "linearizable"\./);
     });

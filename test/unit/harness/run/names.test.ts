@@ -3,9 +3,10 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { standardCheckers } from '../../../../checkers/standard/index.ts';
+import { STANDARD_CHECKER_NAMES } from '../../../../harness/history/checker.ts';
 import { loadSubject } from '../../../../harness/plan/plan.ts';
 import { planTest } from '../../../../harness/plan/test.ts';
-import { FAULT_NAMES, STANDARD_CHECKER_NAMES } from '../../../../harness/run/names.ts';
+import { FAULT_NAMES } from '../../../../harness/run/names.ts';
 import { faults } from '../../../../nemesis/index.ts';
 import { splitbrain, temporaryDirectory } from '../../../support/e2e/cli.ts';
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import type { Operation } from '../../../../../harness/history/operation.ts';
 import {
-  selectDecidingCheckers,
+  selectStoppingCheckers,
   type Found,
   describeViolation,
   OnlineChecks,
@@ -66,13 +66,23 @@ describe('online checks', () => {
   it('should be those that count under the faults of the run', () => {
     const names = (nemesis: string, claims?: 'all'): string[] => {
       const checkers = ['strict', 'content', 'none'].map((name) => following(name));
-      return selectDecidingCheckers(target, { checkers }, { nemesis, ...(claims && { claims }) }).map(
+      return selectStoppingCheckers(target, { checkers }, { nemesis, ...(claims && { claims }) }).map(
         ({ name }) => name,
       );
     };
     assert.deepEqual(names('partition'), ['strict', 'content', 'none']);
     assert.deepEqual(names('partition,kill'), ['content', 'none'], 'what is not claimed does not stop a run');
     assert.deepEqual(names('partition,kill', 'all'), ['strict', 'content', 'none']);
+  });
+
+  it('should leave out a check that no claim names, while a claim needs the rest of the run', () => {
+    const checkers = ['strict', 'content'].map((name) => following(name));
+    const names = (claims, nemesis) =>
+      selectStoppingCheckers({ claims }, { checkers }, { nemesis }).map(({ name }) => name);
+    const claims = [{ property: 'contentment', checker: 'content', under: ['partition'] }];
+    assert.deepEqual(names(claims, 'partition'), ['content']);
+    assert.deepEqual(names(claims, 'kill'), ['strict']);
+    assert.deepEqual(names([], 'partition'), ['strict', 'content']);
   });
 
   it('should describe a violation in words', () => {
@@ -96,6 +106,19 @@ describe('a broken invariant', () => {
     assert.equal(stops({}), true);
     assert.equal(stops({ keepsGoing: true }), false);
     assert.equal(stops({ known: ['invariants: stock'] }), false);
+  });
+
+  it('should wait for the claims unless one of them names it, which assertions and crashes need not', () => {
+    const stopsBeside = (claimed: string, checker: string) =>
+      stopsAtFailure(
+        checker,
+        { claims: [{ property: 'p', checker: claimed, under: 'any' }] },
+        { nemesis: 'none' },
+      );
+    assert.equal(stopsBeside('durability', 'invariants'), false);
+    assert.equal(stopsBeside('invariants', 'invariants'), true);
+    for (const checker of ['assertions', 'uncaught', 'log-patterns'])
+      assert.equal(stopsBeside('durability', checker), true, checker);
   });
 
   it('should end even such a run with failFast, unless it may be the known failure', () => {

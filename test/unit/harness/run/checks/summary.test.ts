@@ -101,6 +101,16 @@ describe('summary of a run', () => {
     );
   });
 
+  it("should say that no claim names a workload's check, if the target has claims", () => {
+    const summaryWith = (claims) =>
+      summarize(plan, { ...nothing, valid: false, claims, checks: [check('a', true), check('b', false)] });
+    assert.match(
+      summaryWith([claim('a', true)]),
+      /failed the check "b" \(no claim names this check; to opt out, remove/,
+    );
+    assert.match(summaryWith([]), /failed the check "b" with no faults/);
+  });
+
   it('should explain why there is no verdict', () => {
     const unknown: RunResults = { ...nothing, valid: 'unknown' };
     const why = (run: Partial<RunResults>, ...doubts: string[]): string =>
