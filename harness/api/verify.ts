@@ -94,6 +94,8 @@ async function runAndJudge(
   );
   const gate = judgeSuite(joinAttempts([journal]), store);
   if (gate.valid === true) {
+    // A test runner shows nothing of a pass, so it would hide the runs that were left out.
+    if (gate.entries.some(({ runs }) => runs.noTime > 0)) process.stderr.write(`note: ${gate.headline}\n`);
     for (const entry of gate.entries) check?.(entry);
     return gate;
   }

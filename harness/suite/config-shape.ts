@@ -11,11 +11,13 @@ import { importUserModule, whyNotLoaded } from '../base/loading/loader.ts';
 import { isJsonObject } from '../base/json.ts';
 import { LIMITS } from '../base/limits.ts';
 import { UsageError, didYouMean } from '../base/errors.ts';
+import { plural } from '../base/words.ts';
 import { isFatal } from '../explore/evaluate/pool.ts';
 import { only } from '../external/shape.ts';
 import { DURATION, FLAG, type OptionType, choice, isText } from '../plan/option-types.ts';
 import { OPTION_ROWS, type OptionName } from '../plan/options.ts';
 import type { KnownFailure, Profile, RaceOptions, SuiteConfig, SuiteTest } from './config.ts';
+import { entriesOf } from './entries.ts';
 import { parseName } from '../history/findings/key.ts';
 
 export const DEFAULT_PROFILE = 'default';
@@ -77,6 +79,7 @@ const TEST = only({
     name: TEXT,
     runs: RUNS,
     testCount: RUNS,
+    minRuns: RUNS,
     expect: oneOf('pass', 'caught'),
     search: single(FLAG),
     profiles: z
@@ -145,13 +148,30 @@ export function requireConfig(value: unknown, place: Place): asserts value is Su
   const issue = issues.find(({ code }) => code === 'unrecognized_keys') ?? issues.at(0);
   if (issue !== undefined) throw new UsageError(`${place(issue.path)}: ${issue.message}`);
   const config = value as SuiteConfig;
-  for (const [index, { profiles = [], runs, testCount }] of config.tests.entries()) {
+  for (const [index, test] of config.tests.entries()) {
+    const { profiles = [], runs, testCount } = test;
     for (const name of profiles) requireProfile(config, name, place(['tests', index, 'profiles']));
     if (runs !== undefined && testCount !== undefined)
       throw new UsageError(
         `${place(['tests', index, 'testCount'])}: means the same as runs; remove one of the two`,
       );
+    requireMinRuns(test, place(['tests', index, 'minRuns']));
   }
+}
+
+/** A search for races refuses the field later, with all others that it does not use. */
+function requireMinRuns(test: SuiteTest, where: string): void {
+  const { minRuns, expect, races } = test;
+  if (minRuns === undefined || races !== undefined) return;
+  if (expect === 'caught')
+    throw new UsageError(
+      `${where}: cannot be combined with expect: 'caught', which stops at the first failure; remove one`,
+    );
+  const short = entriesOf(test).find(({ runs }) => runs < minRuns);
+  if (short !== undefined)
+    throw new UsageError(
+      `${where}: is ${minRuns}, but "${short.name}" has only ${plural(short.runs, 'run')}; lower it, or raise runs`,
+    );
 }
 
 export function requireProfile({ profiles }: SuiteConfig, name: string, where: string): void {

@@ -32,6 +32,8 @@ export interface EntryOptions<Nemesis = unknown> extends Omit<SuiteRunOptions, '
   readonly runs?: number;
   /** Another name for `runs`. */
   readonly testCount?: number;
+  /** The entry is unknown unless this many runs, in all shards together, pass or fail. Default: no such minimum. */
+  readonly minRuns?: number;
   /** `caught`: the entry passes as soon as a run fails, and fails if none does. */
   readonly expect?: 'pass' | 'caught';
   /**
@@ -81,7 +83,7 @@ export interface Profile {
   readonly budget?: Duration;
   /** `tree` (default): derived from the commit's tree. `fresh`: random each time, and recorded. */
   readonly seeds?: 'tree' | 'fresh';
-  /** Multiplies the runs of every entry that must pass. */
+  /** Multiplies the runs of every entry that must pass. A scale below 1 also lowers `minRuns`. */
   readonly scale?: number;
   /** Whether simulated searches go on as `explore --keep-going` does, and `failFast` ends no entry. Default: no. */
   readonly keepGoing?: boolean;

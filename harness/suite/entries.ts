@@ -18,7 +18,7 @@ export interface Entry
 const USUAL_RUNS = { pass: { sim: 20, real: 1 }, caught: { sim: 200, real: 10 } } as const;
 
 /** These fields stay out of an entry's name, because they do not change what is tested. */
-const UNNAMED = ['runs', 'testCount', 'shrink', 'name', 'coverage'];
+const UNNAMED = ['runs', 'testCount', 'minRuns', 'shrink', 'name', 'coverage'];
 
 export function entriesOf({ profiles: _profiles, requireSometimes, ...test }: SuiteTest, scale = 1): Entry[] {
   // A configuration in JavaScript may compute a field and get `undefined`.
@@ -32,12 +32,20 @@ export function entriesOf({ profiles: _profiles, requireSometimes, ...test }: Su
   const named = test.name === undefined ? fields.map(([field]) => field) : lists;
   return combinations.map((combination) => {
     const entry = combination as unknown as Single<SuiteTest>;
-    const { expect = 'pass', runtime, testCount } = entry;
+    const { expect = 'pass', runtime, testCount, minRuns } = entry;
     const runs = entry.runs ?? testCount ?? USUAL_RUNS[expect][runtime === 'sim' ? 'sim' : 'real'];
     const name = [test.name ?? [], wordsOf(combination, named)].flat().join(' ');
     // The required names are one value, and no list to multiply.
     const required = requireSometimes === undefined ? {} : { requireSometimes };
-    return { ...entry, ...required, name, runs: expect === 'pass' ? Math.ceil(runs * scale) : runs };
+    // A larger scale only offers more runs, to fill a long budget.
+    const minimum = minRuns === undefined ? {} : { minRuns: Math.ceil(minRuns * Math.min(scale, 1)) };
+    return {
+      ...entry,
+      ...required,
+      ...minimum,
+      name,
+      runs: expect === 'pass' ? Math.ceil(runs * scale) : runs,
+    };
   });
 }
 

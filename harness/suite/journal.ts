@@ -52,6 +52,8 @@ const entryShape = z.object({
   kept: z.object({ seed: z.string(), failure: z.string() }).optional(),
   /** How many runs this shard makes. Absent: as many as there is time for. */
   share: count.optional(),
+  /** How many runs of all shards must have a verdict. */
+  minRuns: count.optional(),
   /** The command that repeats a run, without the seed at its end. For a regression, the whole command. */
   command: z.string().optional(),
   /** The calls of `sometimes` and `always` in the node program. */
@@ -107,7 +109,7 @@ const runShape = z.object({
   workload: z.string(),
   /** The families of the run's confirmed faults. */
   families: texts,
-  /** The confirmed faults of a failed run, as `family:kind`. */
+  /** The confirmed faults of a run with a verdict, as `family:kind`. Older journals have them only for failed runs. */
   faultKinds: texts.optional(),
   /** The families of the run's schedule, if the run has no verdict. */
   planned: texts.optional(),
@@ -188,6 +190,8 @@ const endShape = z.object({
   elapsedMs: z.number(),
   /** For each entry, the runs for which there was no time. */
   left: z.array(count),
+  /** For each entry, the faults that those runs would have injected, as `family:kind`. Older journals lack it. */
+  leftFaults: z.array(texts).optional(),
 });
 
 const lineShape = z.discriminatedUnion('line', [runShape, keptShape, findingShape, baseShape, endShape]);
@@ -235,9 +239,9 @@ export class JournalWriter implements Journal {
     this.lines.push(line);
   }
 
-  close(left: number[]): void {
+  close(left: number[], leftFaults?: string[][]): void {
     const elapsedMs = Math.round(performance.now() - this.#begun);
-    const end = { line: 'end', lines: this.lines.length, elapsedMs, left } as const;
+    const end = { line: 'end', lines: this.lines.length, elapsedMs, left, leftFaults } as const;
     this.#append(end);
     this.end = end;
   }

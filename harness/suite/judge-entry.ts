@@ -6,7 +6,7 @@
 import { sum } from '../base/collections.ts';
 import { type AssertionCount, unmet } from '../explore/coverage/tally.ts';
 import { UnjudgedRuns, areEnoughJudged } from '../explore/unjudged.ts';
-import { capitalized, plural } from '../base/words.ts';
+import { capitalized, formatCount, plural } from '../base/words.ts';
 import { type FailedRuns, commandFor } from './findings.ts';
 import type { EntryVerdict } from './gate.ts';
 import type { Header, JournalEntry, RunLine } from './journal.ts';
@@ -22,6 +22,8 @@ export interface EntryEvidence {
   readonly failures: readonly FailedRuns[];
   /** The number of runs that did not fit into the budget. */
   readonly noTime: number;
+  /** The faults that those runs would have injected. */
+  readonly leftFaults: readonly string[];
   /** Whether no shard is missing or cut off. */
   readonly isWhole: boolean;
   /** False if only one shard of several is judged. */
@@ -51,10 +53,12 @@ export function judgeEntry(evidence: EntryEvidence): EntryVerdict {
     entry.isRaces === true
       ? [...new Set(runs.flatMap((run) => run.notes ?? []))]
       : runs.reduce((tally, run) => tally.add(run.notes), new NoteTally()).notes;
+  const unreachedFaults = listUnreachedFaults(evidence);
   return {
     name: entry.name,
     ...(entry.kind === 'caught' ? ofVariant(evidence) : ofTest(evidence)),
     runs: { passed: count(true), failed: count(false), unknown: count('unknown'), noTime },
+    ...(unreachedFaults.length > 0 && { unreachedFaults }),
     untested: entry.kind === 'test' && count(true) > 0 ? entry.claims.filter((_, at) => !tested.has(at)) : [],
     ...(notes.length > 0 && { notes }),
     succeeded: Object.fromEntries(succeeded),
@@ -62,6 +66,16 @@ export function judgeEntry(evidence: EntryEvidence): EntryVerdict {
     ms: sum(runs.map(({ ms }) => ms)),
     seeds: [...new Set(blocking.map(({ seed }) => seed))],
   };
+}
+
+/** A search has about a hundred kinds of faults. So a family that no run has reached is named once, and comes first. */
+function listUnreachedFaults({ runs, leftFaults }: EntryEvidence): string[] {
+  const familyOf = (kind: string): string => kind.split(':', 1)[0];
+  const reachedKinds = new Set(runs.flatMap((run) => run.faultKinds ?? []));
+  const reachedFamilies = new Set([...reachedKinds].map(familyOf));
+  const families = leftFaults.map(familyOf).filter((family) => !reachedFamilies.has(family));
+  const kinds = leftFaults.filter((kind) => reachedFamilies.has(familyOf(kind)) && !reachedKinds.has(kind));
+  return [...new Set([...families.sort(), ...kinds.sort()])];
 }
 
 function ofTest(evidence: EntryEvidence): Ruling {
@@ -76,7 +90,12 @@ function ofTest(evidence: EntryEvidence): Ruling {
       words: `The known failure "${kinds[0]}" (${reason}) expired on ${expires}. ${remedy}`,
     };
   }
-  const doubt = troubleIn(evidence) ?? doubtOf(evidence) ?? findMissing(evidence) ?? unmetIn(evidence);
+  const doubt =
+    troubleIn(evidence) ??
+    doubtOf(evidence) ??
+    findTooFewRuns(evidence) ??
+    findMissing(evidence) ??
+    unmetIn(evidence);
   if (doubt !== undefined) return doubt;
   if (failures.length > 0) {
     const state = failures.some(({ status }) => status === 'old') ? 'old' : 'known';
@@ -178,6 +197,27 @@ function findOpenPart({ entry, runs, noTime, isWhole }: EntryEvidence): Ruling |
     return { state, words: open.doubt ?? open.sentence ?? '', command: commandFor(entry, open.seed) };
   if (noTime > 0) return { state, words: 'Some pairs were not tried. Raise the budget, or add shards.' };
   return isWhole ? undefined : { state, words: 'A shard has not finished, so some pairs may be untried.' };
+}
+
+/** A run without a verdict has tested nothing, so it does not count towards `minRuns`. */
+function findTooFewRuns({
+  entry: { minRuns = 0 },
+  runs,
+  noTime,
+  isWhole,
+  isAll,
+}: EntryEvidence): Ruling | undefined {
+  const judged = runs.filter(({ valid }) => valid !== 'unknown').length;
+  if (!isAll || judged >= minRuns) return undefined;
+  const remedy = !isWhole
+    ? 'A shard has not finished.'
+    : judged + noTime >= minRuns
+      ? 'Raise the budget, or add shards.'
+      : 'Raise `runs`, because some runs had an unknown verdict.';
+  return {
+    state: 'unknown',
+    words: `Only ${plural(judged, 'run')} had a verdict, and minRuns is ${formatCount(minRuns)}. ${remedy}`,
+  };
 }
 
 function findMissing({ entry, runs, noTime, isAll }: EntryEvidence): Ruling | undefined {

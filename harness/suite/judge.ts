@@ -5,7 +5,7 @@
 import { sum } from '../base/collections.ts';
 import { EXIT } from '../base/errors.ts';
 import { worst } from '../history/checker.ts';
-import { plural } from '../base/words.ts';
+import { listFew, plural } from '../base/words.ts';
 import { formatDuration } from '../base/time.ts';
 import { type Expected, type Joined, commitWords, joinAttempts } from './attempts.ts';
 import { type FailedRuns, findingsOf, groupFailures } from './findings.ts';
@@ -17,6 +17,7 @@ import { readFinding } from './split-runs.ts';
 import { isNamed } from '../history/findings/finding.ts';
 
 const STATES = Object.keys(ENTRY_STATES) as EntryState[];
+const FAULTS_NAMED_MAX = 5;
 
 /** @param store where the runs of the journals are */
 export function judgeSuite(joined: Joined, store: string, { shard }: Expected = {}): Gate {
@@ -66,6 +67,7 @@ function judgeOwn(
           runs: runsOf.get(place) ?? [],
           failures: groups.filter((group) => group.entry === place),
           noTime: sum(whole.map(({ end }) => end?.left.at(place) ?? 0)),
+          leftFaults: whole.flatMap(({ end }) => end?.leftFaults?.at(place) ?? []),
           isWhole,
           isAll,
           expired: expired.filter((known) => known.entries.includes(place)),
@@ -130,7 +132,11 @@ const COUNTED: Readonly<Record<EntryState, string>> = {
   passed: 'passed',
 };
 
-function headlineOf(entries: readonly EntryVerdict[], { own, problems }: Joined, shard?: number): string {
+function headlineOf(
+  entries: readonly EntryVerdict[],
+  { own, problems, runs }: Joined,
+  shard?: number,
+): string {
   const counts = STATES.flatMap((wanted) => {
     const { length } = entries.filter(({ state }) => state === wanted);
     return length === 0 ? [] : `${length} ${COUNTED[wanted]}`;
@@ -143,8 +149,20 @@ function headlineOf(entries: readonly EntryVerdict[], { own, problems }: Joined,
     counts.length === 0
       ? 'No entry has run.'
       : `${plural(entries.length, 'entry', 'entries')}: ${counts.join(', ')}.`,
+    ...describeShortfall(entries, runs.length),
     ...(isPart ? ['Run `splitbrain merge` on all shards for the final verdict.'] : []),
   ].join(' ');
+}
+
+/** A pass after a part of the runs proves less, so the verdict's own line says what the budget has left out. */
+function describeShortfall(entries: readonly EntryVerdict[], made: number): string[] {
+  const left = sum(entries.map(({ runs }) => runs.noTime));
+  if (left === 0) return [];
+  const faults = entries.flatMap(({ unreachedFaults = [] }) => unreachedFaults);
+  return [
+    `The budget allowed only ${made} of ${plural(made + left, 'run')}.`,
+    ...(faults.length === 0 ? [] : [`Faults not reached: ${listFew(faults, FAULTS_NAMED_MAX)}.`]),
+  ];
 }
 
 function effortOf(entries: readonly EntryVerdict[], { runs, whole, own }: Joined): string {

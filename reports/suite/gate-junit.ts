@@ -10,7 +10,7 @@ import { entryWords, findingLines, findingTitle } from './gate-words.ts';
 import { SIGNATURE } from './view.ts';
 
 export function gateJunit(gate: Gate): string {
-  const { problems, entries, origin } = gate;
+  const { problems, entries, headline, origin } = gate;
   const kind =
     gate.valid === false && entries.every(({ state }) => ENTRY_STATES[state].valid) ? 'failure' : 'error';
   const shards = problems.slice(0, 1).map((message): TestCase => ({
@@ -21,7 +21,12 @@ export function gateJunit(gate: Gate): string {
   const byName = entries.toSorted((left, right) => left.name.localeCompare(right.name, 'en'));
   const cases = [...byName.flatMap((entry) => listCases(entry, gate)), ...shards];
   const seconds = cases.reduce((sum, one) => sum + one.seconds, 0);
-  return junitText({ name: 'splitbrain', seconds, properties: { origin, madeBy: SIGNATURE }, cases });
+  return junitText({
+    name: 'splitbrain',
+    seconds,
+    properties: { verdict: headline, origin, madeBy: SIGNATURE },
+    cases,
+  });
 }
 
 /** In a search for races, each cause is a case of its own. */
@@ -40,7 +45,9 @@ function listCases(entry: EntryVerdict, gate: Gate): TestCase[] {
 function caseOf(entry: EntryVerdict, own: readonly GateFinding[]): TestCase {
   const { name, state, ms, command } = entry;
   const { valid, word } = ENTRY_STATES[state];
-  const about = { name, seconds: ms / 1000, output: entry.notes?.join('\n') };
+  // CI services show a case's output, but few show the properties of the suite.
+  const output = state === 'passed' && entry.runs.noTime > 0 ? entryWords(entry) : entry.notes?.join('\n');
+  const about = { name, seconds: ms / 1000, output };
   if (state === 'passed' || state === 'caught') return { ...about, outcome: { kind: 'passed' } };
   const told = own.map((finding) => [
     findingTitle(finding),

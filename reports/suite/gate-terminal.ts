@@ -47,7 +47,7 @@ export function gateSummary(
     ({ name, untested }) => `${untested.map((claim) => `"${claim}"`).join(', ')} in ${name}`,
   );
   const linesWith = (failures: readonly string[]): string[] => [
-    ...headLines(gate.valid, wrap(gate.headline, room, 3), options.colour),
+    ...headLines(gate.valid, wrap(gate.headline, room, 6), options.colour),
     ...some(gate.problems, ITEMS_MAX, 'problem', (problem) => told('Shards', problem)),
     ...failures,
     ...some(red, ITEMS_MAX, 'unsuccessful entry', ({ name, state, words, command }) => [

@@ -1,6 +1,6 @@
 /** The words for a suite's verdict that the terminal, the page, Markdown and JUnit share. */
 import type { EntryVerdict, GateFinding } from '../../harness/suite/gate.ts';
-import { capitalized, plural } from '../../harness/base/words.ts';
+import { capitalized, formatList, plural } from '../../harness/base/words.ts';
 import { describeFollowers, describeNeeds } from '../findings/finding.ts';
 import { targetLabel } from './suite.ts';
 
@@ -24,11 +24,12 @@ export function findingLines(finding: GateFinding): string[] {
   ];
 }
 
-/** The reason for the entry's state, with the runs that it had no time for, its untested claims and its notes. */
-export function entryWords({ words, untested, runs, notes = [] }: EntryVerdict): string {
+/** The reason for the entry's state, with what it had no time for, its untested claims and its notes. */
+export function entryWords({ words, untested, runs, unreachedFaults, notes = [] }: EntryVerdict): string {
   return [
     words,
     ...(runs.noTime === 0 ? [] : [`The time budget was too short for ${plural(runs.noTime, 'run')}.`]),
+    ...(unreachedFaults === undefined ? [] : [`Faults not reached: ${formatList(unreachedFaults)}.`]),
     ...(untested.length === 0 ? [] : [`Not tested: ${untested.map((claim) => `"${claim}"`).join(', ')}.`]),
     ...notes,
   ].join(' ');

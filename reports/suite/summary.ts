@@ -23,7 +23,7 @@ export function suiteSummary(suite: Suite): string {
         `- ${escaped(path || `${target}, seed ${seed ?? ''}`)}: ${escaped(sentence)}`,
     );
   const blocks = [
-    `## ${state.toUpperCase()}: ${counts}`,
+    `## ${state.toUpperCase()}: ${suite.gate === undefined ? counts : escaped(counts)}`,
     suite.gate === undefined ? found : escaped(found),
     ...(suite.gate === undefined ? [] : gateLists(suite.gate)),
     ...list('Distinct failures', suite.failures.map(failureItem)),

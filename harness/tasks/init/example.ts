@@ -161,7 +161,8 @@ export default defineTarget({
 
 const listCounterTests = (target: string): string[] => [
   '// Searches for a violation, in simulated runs with different faults.',
-  `{ target: './${target}', runtime: 'sim', runs: 40 },`,
+  '// If the budget allows fewer than minRuns of them, the verdict is unknown.',
+  `{ target: './${target}', runtime: 'sim', runs: 40, minRuns: 20 },`,
   '// The broken variant must be caught. That shows that the gate can go red.',
   `{ target: './${target}', variant: 'stale-reads', runtime: 'sim', runs: 10, expect: 'caught' },`,
 ];

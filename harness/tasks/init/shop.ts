@@ -10,7 +10,7 @@ export const listShopTests = (target: string): string[] => [
   '// One run of 30 s, with the faults that applications meet.',
   `{ target: './${target}' },`,
   '// On Linux, the simulator makes many more runs in that time, and shrinks a failure:',
-  `// { target: './${target}', runtime: 'sim', runs: 20 },`,
+  `// { target: './${target}', runtime: 'sim', runs: 20, minRuns: 10 },`,
 ];
 
 export const createShop = (path: string): Template => ({

@@ -8,6 +8,7 @@ import { UsageError } from '../../base/errors.ts';
 import { defined } from '../../base/json.ts';
 import { requiredOf, scanTarget, writtenAssertions } from '../../explore/coverage/program.ts';
 import type { Extras } from '../../explore/evaluate/evaluate.ts';
+import { listPlannedKinds } from '../../explore/findings/scenarios.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import type { Testbed } from '../../run/testbed.ts';
 import { targetFrom } from '../../run/checkout.ts';
@@ -32,6 +33,8 @@ export interface PlannedEntry {
   readonly runMs: number;
   /** Present for simulated runs, regressions and races. Only the first two do not start the command in `words`. */
   readonly createScenario?: ((seed: string) => Scenario) | undefined;
+  /** The faults that a run is to inject, as `family:kind`. Absent for regressions and races. */
+  readonly listFaults?: (seed: string) => string[];
   readonly extras?: Extras;
   /** `leftMs` is what remains of the suite's budget. */
   readonly words: (seed: string, leftMs?: number) => string[];
@@ -85,11 +88,13 @@ export async function planEntry(entry: Entry, home: string, suiteSeed: string): 
       kind: entry.expect === 'caught' ? 'caught' : 'test',
       runtime: runtime.name,
       ...toJournalRequirements(requirements),
+      minRuns: entry.minRuns,
       command,
       ...reach,
     },
     testbed,
     createScenario,
+    listFaults: (runSeed) => listPlannedKinds(runs.createScenario(runSeed)),
     runs: entry.runs,
     seedAt: (run) => seedAfter(first, run),
     runMs: estimateRunMs(runtime.name, values.timeLimit),

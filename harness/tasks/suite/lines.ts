@@ -69,7 +69,7 @@ function toFacts(
     valid,
     workload,
     families: [...confirmed],
-    faultKinds: valid === false ? outcome.faultKinds?.slice() : undefined,
+    faultKinds: valid === 'unknown' ? undefined : outcome.faultKinds?.slice(),
     succeeded: Object.fromEntries(Object.entries(counts).map(([f, { ok }]) => [f, ok])),
     tested: outcome.tested?.map((claim) => claims.indexOf(claim)),
     asserted,

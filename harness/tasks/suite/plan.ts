@@ -217,7 +217,12 @@ async function choose(
     const again: Partial<PlannedEntry> = {
       runs: seeds.length,
       seedAt: (run: number) => seeds[run],
-      about: { ...entry.about, ...toJournalRequirements(requires ?? []), required: undefined },
+      about: {
+        ...entry.about,
+        ...toJournalRequirements(requires ?? []),
+        required: undefined,
+        minRuns: undefined,
+      },
     };
     chosen.push({ entry: seeds.length === 0 ? entry : { ...entry, ...again }, content });
   }

@@ -4,6 +4,7 @@
  * ended, because they take the cores.
  */
 import { resolve } from 'node:path';
+import { attempt } from '../../base/attempt.ts';
 import { UsageError, messageOf } from '../../base/errors.ts';
 import { oneAtATime } from '../../base/settle.ts';
 import type { Evaluator } from '../../explore/evaluate/evaluate.ts';
@@ -28,6 +29,9 @@ import { type RunFacts, inStore, launchedFacts, simulatedFacts, troubleFacts } f
 import type { SuitePlan } from './plan.ts';
 import { readRaceFacts, withinBudget } from './races.ts';
 import { writeReplay } from './regressions.ts';
+
+/** The budget is spent by then, so only this many of an entry's remaining runs are asked for their faults. */
+const LEFT_RUNS_MAX = 500;
 
 /**
  * One pool for all targets, and one for the runs that count coverage, because counting slows a process down. A pool
@@ -119,12 +123,23 @@ class ShardRun {
       }
       if (base !== undefined)
         await tryOnBase(base, this.#plan, this.#journal, { jobs: simulators.jobs, watch });
-      if (!watch.signal.aborted) this.#journal.close(this.#queue.left);
+      if (!watch.signal.aborted) this.#journal.close(this.#queue.left, this.#listLeftFaults());
       return this.#journal;
     } finally {
       watch.signal.removeEventListener('abort', stop);
       watch.observer.end();
     }
+  }
+
+  /** For each entry, the faults of the runs that did not fit into the budget. */
+  #listLeftFaults(): string[][] {
+    return this.#queue.left.map((left, place) => {
+      const { share, seedAt, listFaults } = this.#plan.entries[place];
+      const first = share.first + share.count - left;
+      const seeds = Array.from({ length: Math.min(left, LEFT_RUNS_MAX) }, (_, at) => seedAt(first + at));
+      // A seed whose faults cannot be planned must not cost the journal its end.
+      return [...new Set(seeds.flatMap((seed) => attempt(() => listFaults?.(seed)) ?? []))];
+    });
   }
 
   get #leftMs(): number {

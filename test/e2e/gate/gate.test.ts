@@ -15,7 +15,7 @@ const noEngine = { ...QUICK, runtime: 'docker', shrink: undefined };
 const SITUATIONS: Record<string, Expected & { tests: object[]; more?: object; answers?: string[] }> = {
   'runs that pass, and a variant that is caught': {
     tests: [
-      { ...QUICK, nemesis: ['none', 'kill'], timeLimit: '4s' },
+      { ...QUICK, nemesis: ['none', 'kill'], timeLimit: '4s', minRuns: 1 },
       { ...caught, variant: 'late' },
     ],
     more: { budget: '1h' },
@@ -71,7 +71,14 @@ const SITUATIONS: Record<string, Expected & { tests: object[]; more?: object; an
     more: { budget: '1s' },
     code: 0,
     junit: ['passed'],
-    says: /no time for 999,\d{3} more runs/,
+    says: /PASS.*allowed only \d+ of 1,000,000 runs.*no time for 999,\d{3} more runs/s,
+  },
+  'a budget that ends before minRuns': {
+    tests: [{ ...QUICK, runs: 1_000_000, minRuns: 500_000 }],
+    more: { budget: '1s' },
+    code: 2,
+    junit: ['error'],
+    says: /minRuns is 500,000/,
   },
   'a budget that ends before an entry has run': {
     tests: [{ ...QUICK, concurrency: [1, 2, 3] }],

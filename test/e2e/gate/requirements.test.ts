@@ -50,6 +50,24 @@ describe('the requirements of a plan', () => {
     assert.equal((await verify('kill:all,partition')).valid, true);
   });
 
+  it('should include minRuns for verify, which names the faults that were not reached', async () => {
+    project = new FlawedProject([]);
+    const { target, ...counting } = COUNTING;
+    const options = {
+      ...counting,
+      nemesis: 'kill',
+      search: false,
+      seed: 1,
+      jobs: 1,
+      out: join(project.path, 'store'),
+    };
+    const verify = (more) => verifyTarget(join(project.path, target), { ...options, ...more });
+    // A run is estimated to take longer than this budget, so only the first begins.
+    const hurried = { runs: 40, minRuns: 20, budget: '20ms' };
+    await assert.rejects(verify(hurried), /only [01] of 40 runs\.\s+Faults\s+not\s+reached:\s+kill/);
+    assert.equal((await verify({ runs: 1, minRuns: 1 })).valid, true);
+  });
+
   it('should hold when a stored run is checked or replayed', async () => {
     project = new FlawedProject(['no leader']);
     await project.expect(`test ${RUN} --seed 1 --nemesis ${NAMED}`, 2);

@@ -326,7 +326,7 @@ describe('the package', () => {
     it("should have a red gate if init's example does not sync @full", async () => {
       const [target, config] = ['target', 'config'].map((name) => join(project, `splitbrain.${name}.mts`));
       // Shrinking would take longer than all the runs, and other tests cover it.
-      const quick = readFileSync(config, 'utf8').replace('runs: 40', 'runs: 8, shrink: false');
+      const quick = readFileSync(config, 'utf8').replace('runs: 40, minRuns: 20', 'runs: 8, shrink: false');
       writeFileSync(join(project, 'quick.config.ts'), quick);
       const correct = readFileSync(target, 'utf8');
       writeFileSync(target, correct.replace(/^.*disk\.sync.*\n/m, ''));

@@ -75,7 +75,7 @@ export class Project {
     const store = /--out (\S+)/.exec(line)?.[1] ?? 'store';
     const cases = parseXml(this.read(`${store}/junit.xml`)).children[0].children.slice(1);
     assert.deepEqual(
-      cases.map(({ children }) => children[0]?.name ?? 'passed'),
+      cases.map(({ children }) => children.find(({ name }) => name !== 'system-out')?.name ?? 'passed'),
       expected.junit,
     );
     const word = code === 0 ? 'PASS' : code === 1 ? 'FAIL' : 'UNKNOWN';

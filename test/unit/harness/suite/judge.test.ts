@@ -69,6 +69,54 @@ describe('the verdict of a suite', () => {
     assert.deepEqual(codes, [0, 2]);
   });
 
+  describe('whose budget has ended', () => {
+    /** A shard that had no time for three more runs. */
+    function hurried(index: number, runs: object[], minRuns?: number, leftFaults?: string[][]): Journal {
+      const lines = runs.map((more, run) => runLine(10 * index + run, more));
+      const journal = journalWith(lines, index, 2, { entries: [entryNamed('a', { minRuns })] });
+      return { ...journal, end: { ...journal.end, left: [3], leftFaults } };
+    }
+
+    it('should name the runs that it made, and the faults that no shard has reached', () => {
+      const gate = judge(
+        hurried(1, [{ faultKinds: ['kill:one'] }], undefined, [['pause:one', 'pause:all', 'kill:all']]),
+        hurried(2, [{ faultKinds: ['kill:all'] }], undefined, [['kill:one', 'kill:leader']]),
+      );
+      const faults = 'Faults not reached: pause and kill:leader.';
+      assert.equal(gate.headline, `1 entry: 1 passed. The budget allowed only 2 of 8 runs. ${faults}`);
+      assert.equal(gate.exitCode, 0);
+      assert.ok(
+        gateSummary(gate, { colour: false, width: 200 }).replaceAll(/\s+/g, ' ').includes(gate.headline),
+      );
+      assert.ok(gateJunit(gate).includes(`name="verdict" value="${gate.headline}"`));
+      assert.ok(gateJunit(gate).includes(`too short for 6 runs. ${faults}`));
+    });
+
+    it('should name no faults for older journals, and no runs if all were made', () => {
+      assert.match(judge(hurried(1, [{}]), hurried(2, [{}])).headline, /only 2 of 8 runs\.$/);
+      assert.equal(judge(journalWith([runLine(0)])).headline, '1 entry: 1 passed.');
+    });
+
+    it('should be unknown with fewer verdicts than minRuns in all shards together', () => {
+      const judgeWith = (minRuns: number, last = {}) =>
+        judge(hurried(1, [{}, THIN], minRuns), hurried(2, [{}, last], minRuns));
+      assert.deepEqual(
+        [judgeWith(3), judgeWith(4), judgeWith(4, FAILED)].map(({ exitCode }) => exitCode),
+        [0, 2, 1],
+      );
+      assert.match(
+        judgeWith(4).entries[0].words,
+        /^Only 3 runs had a verdict, and minRuns is 4. Raise the budget/,
+      );
+      assert.match(judgeWith(10).entries[0].words, /some runs had an unknown verdict/);
+    });
+
+    it('should leave minRuns to merge, if it judges one shard of several', () => {
+      const expected = { shard: 1 };
+      assert.equal(judgeSuite(joinAttempts([hurried(1, [{}], 5)], expected), 'store', expected).exitCode, 0);
+    });
+  });
+
   it('should name the claims that no run has tested', () => {
     assert.deepEqual(judge(journalWith([runLine(0, { tested: [0] })])).entries[0].untested, ['live']);
     assert.deepEqual(

@@ -30,12 +30,35 @@ describe('the plan of a suite', () => {
   const namesOf = async (config: unknown, selection = {}) =>
     (await plan(config, selection)).entries.map(({ name }) => name);
 
+  it('should keep minRuns out of the name, lower it with the scale, and drop it for a few seeds', async () => {
+    const tests = [{ ...RAFT, runs: 10, minRuns: 10 }];
+    const minRunsOf = async (scale: number, selection = {}) =>
+      (await plan({ tests, scale }, selection)).header.entries[0].minRuns;
+    assert.deepEqual([await minRunsOf(1), await minRunsOf(50), await minRunsOf(0.25)], [10, 10, 3]);
+    assert.equal(await minRunsOf(1, { only: new Map([['raft on sim', []]]) }), 10);
+    assert.equal(await minRunsOf(1, { only: new Map([['raft on sim', ['7']]]) }), undefined);
+  });
+
   const MISTAKES: [object, RegExp][] = [
     [{ tests: [] }, /^c.ts: tests: expected a list with at least one test/],
     [{ test: [RAFT] }, /^c.ts: there is no option "test" \(did you mean tests\?\)/],
     [{ tests: [RAFT], budget: 600 }, /^c.ts: budget: expected a duration such as '30s' or '10m', got 600/],
     [{ tests: [{ ...RAFT, 'time-limit': '1s' }] }, /^c.ts: tests\[0\]: .*did you mean timeLimit/],
     [{ tests: [{ ...RAFT, runs: 0 }] }, /^c.ts: tests\[0\].runs: expected an integer from 1/],
+    [{ tests: [{ ...RAFT, minRuns: 1.5 }] }, /^c.ts: tests\[0\].minRuns: expected an integer from 1/],
+    [{ tests: [{ ...RAFT, runs: 4, minRuns: 5 }] }, /^c.ts: tests\[0\].minRuns: is 5, but .* only 4 runs/],
+    [
+      { tests: [{ target: 'raft', runtime: ['sim', 'process'], minRuns: 2 }] },
+      /"raft on process" has only 1 run;/,
+    ],
+    [
+      { tests: [{ ...RAFT, expect: 'caught', minRuns: 1 }] },
+      /^c.ts: tests\[0\].minRuns: .* expect: 'caught'/,
+    ],
+    [
+      { tests: [{ target: 'raft', races: true, minRuns: 2 }] },
+      /^c.ts: tests\[0\].minRuns: races does not use/,
+    ],
     [{ tests: [{ ...RAFT, nemesis: [] }] }, /^c.ts: tests\[0\].nemesis: .* not empty/],
     [{ tests: [{ ...RAFT, profiles: ['nite'] }] }, /^c.ts: tests\[0\].profiles: there is no profile "nite"/],
     [{ tests: [{ target: 'rafd' }] }, /^c.ts: tests\[0\].target: .*did you mean raft/],
