@@ -67,7 +67,7 @@ export const TIERS = {
         'e2e/commands/{claims,target-mistakes}',
         'e2e/search/final-reads',
         'e2e/gate/{false-passes,gate,gate-base,kept-races,races,regressions}',
-        'integration/process/{application/invariants,servers/replica-reads}',
+        'integration/process/{application/invariants,servers/{cluster-reuse,replica-reads}}',
         'integration/sim/{application/{devices,verdicts},assertions,claims,damage/damage,deaths,evidence,progress}',
         // Runtimes.
         'e2e/commands/running',

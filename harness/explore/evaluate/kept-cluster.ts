@@ -1,14 +1,16 @@
 /**
- * Keeps a started cluster of an external system from one short run to the next, because its start takes longer than
- * such a run. Each run gets its own part of the logs. On a server it gets keys of its own. An application is restored
+ * Keeps a started cluster of an external system from one run to the next, because its start may take longer than
+ * a run. Each run gets its own part of the logs. On a server it gets keys of its own. An application is restored
  * instead (snapshot.ts), because its invariants read all data.
  *
- * Nothing can prove that earlier runs are harmless: a client may ignore its key, and an instance has its memory. So a
- * failure on a used cluster is only a hint, and the caller must see it again on a fresh one.
+ * Earlier runs may not be harmless: a client may ignore its key, and an instance has its memory. So shrinking must see
+ * each failure again on a fresh cluster (shrink/tries.ts), and a search tests the client first (cluster-reuse.ts).
  */
-import { appendFileSync, existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { appendFileSync, cpSync, existsSync, mkdtempSync, readFileSync } from 'node:fs';
+import { readdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { HarnessError } from '../../base/errors.ts';
+import type { SystemAccess } from '../../cluster/access.ts';
 import type { Ability, Cluster, ClusterPlan, Runtime } from '../../cluster/cluster.ts';
 import { isClient } from '../../history/operation.ts';
 import { RECOVERY } from '../../history/recovery.ts';
@@ -34,6 +36,8 @@ export const DAMAGING: readonly Ability[] = [
   'rollback',
 ];
 
+const USED = 'The run reused the cluster of earlier runs, with new keys.';
+
 interface Kept {
   readonly cluster: Cluster;
   /** Its directory outlives those of the runs. */
@@ -41,10 +45,11 @@ interface Kept {
   /** How many bytes of each node's log belong to earlier runs. */
   readonly logged: Map<string, number>;
   runs: number;
+  startMs?: number;
   snapshot?: Snapshot | undefined;
 }
 
-/** Whether splitbrain starts the system's nodes, and hands the keys to its client. */
+/** Whether splitbrain starts the server's nodes, and hands the keys to its client. */
 export function mayKeep(target: Target, variant = ''): boolean {
   const { client, variants, invariants } = target;
   const own = findSystem(target, variant);
@@ -52,7 +57,7 @@ export function mayKeep(target: Target, variant = ''): boolean {
   // Invariants read all data, and an application's drivers remember the faults of earlier runs.
   if (invariants !== undefined || (own?.kind === 'compose' && own.protocols !== undefined)) return false;
   const hasPrefix = operationsOf(variants?.[variant]?.client ?? client) !== undefined;
-  return hasPrefix && (kind === 'service' || kind === 'compose');
+  return hasPrefix && (kind === 'service' || kind === 'roles' || kind === 'compose');
 }
 
 /** Whether splitbrain starts the application's services, and nothing works on their data between the requests. */
@@ -81,11 +86,18 @@ export class KeptCluster {
   readonly runtime: Runtime;
   readonly #inner: Runtime;
   readonly #scratch: string;
+  readonly #prepared: readonly Ability[];
   #kept: Kept | undefined;
   #replaced: Kept | undefined;
+  /** That of the run which has the cluster now. */
+  #progress: ClusterPlan['progress'] = () => undefined;
 
-  /** @param scratch a directory for the clusters' own files */
-  constructor(runtime: Runtime, scratch: string) {
+  /**
+   * @param scratch a directory for the clusters' own files
+   * @param prepared the abilities that later runs may need
+   */
+  constructor(runtime: Runtime, scratch: string, prepared: readonly Ability[] = []) {
+    this.#prepared = prepared;
     this.#inner = runtime;
     this.#scratch = scratch;
     this.runtime = {
@@ -94,14 +106,24 @@ export class KeptCluster {
     };
   }
 
-  /** Whether the latest run had a cluster that had served another run before. */
-  get wasUsed(): boolean {
-    return (this.#kept?.runs ?? 0) > 1;
+  /** The number of runs that the cluster has served, including the latest. */
+  get runs(): number {
+    return this.#kept?.runs ?? 0;
+  }
+
+  /** How long the start of the cluster took. */
+  get startMs(): number {
+    return this.#kept?.startMs ?? 0;
   }
 
   /** Takes an application back to its start. See `Snapshot.restore`. */
   async restore(): Promise<string[] | undefined> {
     return this.#kept?.snapshot?.restore();
+  }
+
+  /** Copies the nodes' data into the directory of the latest run. Only a run that did not pass is worth that time. */
+  async saveDisks(directory: string): Promise<void> {
+    if (this.#kept !== undefined) await saveDisks(this.#kept, directory);
   }
 
   /** Stops the cluster, so that the next run gets a fresh one. */
@@ -114,9 +136,11 @@ export class KeptCluster {
   #lend(plan: ClusterPlan): Cluster {
     if (this.#kept !== undefined && !fits(this.#kept.plan, plan))
       [this.#replaced, this.#kept] = [this.#kept, undefined];
+    this.#progress = plan.progress;
     const kept = (this.#kept ??= this.#create(plan));
     const { cluster } = kept;
     const isUsed = ++kept.runs > 1;
+    const closers: (() => Promise<unknown>)[] = [];
     let isUp = false;
     const own: Partial<Cluster> = {
       start: async () => {
@@ -126,12 +150,21 @@ export class KeptCluster {
       collect: async () => {
         await cluster.collect({ disks: false });
         copyLogs(kept, plan.directory);
+        if (!isUp) await saveDisks(kept, plan.directory);
       },
-      // A cluster that did not start may hold ports for which the next one waits.
-      stop: () => (isUp ? Promise.resolve() : this.release()),
-      ...(isUsed &&
-        !kept.snapshot &&
-        cluster.system && { system: { ...cluster.system, keyPrefix: `try${kept.runs}-` } }),
+      stop: async () => {
+        this.#progress = () => undefined;
+        await Promise.allSettled(closers.map((close) => close()));
+        // A cluster that did not start may hold ports for which the next one waits.
+        if (!isUp) await this.release();
+      },
+      get notes() {
+        return [...(cluster.notes ?? []), ...(isUsed ? [USED] : [])];
+      },
+      ...(cluster.system !== undefined &&
+        cluster.system.application === undefined && {
+          system: lendSystem(cluster.system, kept.runs, closers),
+        }),
     };
     return new Proxy(cluster, {
       get(_, name) {
@@ -145,7 +178,8 @@ export class KeptCluster {
     const plan = {
       ...wanted,
       directory: mkdtempSync(join(this.#scratch, 'cluster-')),
-      progress: () => undefined,
+      progress: (line: string) => this.#progress(line),
+      abilities: new Set([...(wanted.abilities ?? []), ...this.#prepared]),
     };
     return { cluster: this.#inner.create(plan), plan, logged: new Map(), runs: 0 };
   }
@@ -156,13 +190,21 @@ export class KeptCluster {
     await stop(replaced);
     // An interruption may have released the cluster meanwhile. Nothing would stop it then.
     if (this.#kept !== kept) return;
+    const begun = performance.now();
     await kept.cluster.start();
+    kept.startMs = performance.now() - begun;
     const { system } = kept.cluster;
     if (system?.application !== undefined) kept.snapshot = await takeSnapshot(system);
   }
 }
 
-/** A runtime prepares a cluster for the faults of its first run only. The proxies of statements are always there. */
+/** A server as one run sees it. Its `onStop` closes the connections of the run, which would add up otherwise. */
+function lendSystem(system: SystemAccess, run: number, closers: (() => Promise<unknown>)[]): SystemAccess {
+  const keyPrefix = run === 1 ? system.keyPrefix : `run${run}-`;
+  return { ...system, keyPrefix, onStop: (close) => closers.push(close) };
+}
+
+/** A runtime prepares a cluster for its faults at the start. The proxies of statements are always there. */
 function fits({ abilities = new Set(), nodes }: ClusterPlan, next: ClusterPlan): boolean {
   return (
     nodes.join() === next.nodes.join() &&
@@ -178,7 +220,7 @@ async function requireReady(cluster: Cluster): Promise<void> {
 }
 
 function copyLogs({ plan, logged, runs }: Kept, directory: string): void {
-  for (const node of plan.nodes) {
+  for (const node of listStoredNodes(plan)) {
     const from = join(plan.directory, 'nodes', node, 'node.log');
     if (!existsSync(from)) continue;
     const log = readFileSync(from);
@@ -187,6 +229,27 @@ function copyLogs({ plan, logged, runs }: Kept, directory: string): void {
     appendFileSync(join(directory, 'nodes', node, 'node.log'), log.subarray(logged.get(node)));
     logged.set(node, log.length);
   }
+}
+
+async function saveDisks({ cluster, plan }: Kept, directory: string): Promise<void> {
+  await cluster.collect({ disks: true });
+  for (const node of listStoredNodes(plan)) {
+    const from = join(plan.directory, 'nodes', node, 'data');
+    const to = join(directory, 'nodes', node, 'data');
+    if (!existsSync(from)) continue;
+    try {
+      renameSync(from, to);
+    } catch {
+      // The store is on another file system.
+      cpSync(from, to, { recursive: true });
+    }
+  }
+}
+
+/** Unlike the plan's `nodes`, this list includes the bystanders. */
+function listStoredNodes({ directory }: ClusterPlan): string[] {
+  const nodes = join(directory, 'nodes');
+  return existsSync(nodes) ? readdirSync(nodes) : [];
 }
 
 async function stop(kept: Kept | undefined): Promise<void> {

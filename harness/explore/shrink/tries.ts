@@ -95,7 +95,7 @@ export class Tries implements Trier {
     const keeps = this.#mayReuse && mayKeep(this.#testbed.target, scenario.variant);
     if (needsFresh || !keeps) await this.#kept.release();
     const { tried, record } = await this.#run(scenario, keeps);
-    const isFresh = !this.#kept.wasUsed;
+    const isFresh = this.#kept.runs <= 1;
     if (!leftClean(record) || !usedOnlyKeys(record)) await this.#release();
     const counts = Object.values(record.results.counts);
     const isRefused = !isFresh && counts.length > 0 && counts.every(({ ok }) => ok === 0);

@@ -1,10 +1,12 @@
 /**
  * The parts of `splitbrain explore` that differ on real clusters. A real run cannot be made again, so each one keeps
- * its directory, as after `splitbrain test`.
+ * its directory, as after `splitbrain test`. The runs of a server may share a cluster (cluster-reuse.ts).
  */
 import type { ExplorationReport } from '../../../reports/index.ts';
 import { verdictWords } from '../../../reports/words.ts';
 import { fromHere } from '../../base/shell.ts';
+import type { Runtime } from '../../cluster/cluster.ts';
+import { ClusterReuse } from '../../explore/evaluate/cluster-reuse.ts';
 import { type Evaluator, type Extras, type Outcome, markKnown } from '../../explore/evaluate/evaluate.ts';
 import { outcomeOfRun } from '../../explore/evaluate/real-evaluator.ts';
 import { isEvidence } from '../../explore/pairs.ts';
@@ -13,6 +15,7 @@ import { explainLeftOut } from '../../plan/search.ts';
 import type { Missing } from '../../run/checks/requirements.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { createRun } from '../../run/run.ts';
+import type { WrittenRun } from '../../run/write-run.ts';
 import type { Watch } from '../common/cluster-steps.ts';
 import { runAndStore } from '../common/runs.ts';
 import { type PreparedExploration, seedDestination } from './plan.ts';
@@ -24,22 +27,35 @@ export class RealRuns implements Evaluator {
   readonly directories = new Map<string, string>();
   readonly #prepared: PreparedExploration;
   readonly #watch: Watch;
+  readonly #clusters: ClusterReuse;
   /** The families of which a valid run had a confirmed fault. */
   readonly #confirmed = new Set<string>();
 
   constructor(prepared: PreparedExploration, watch: Watch) {
     this.#prepared = prepared;
     this.#watch = watch;
+    this.#clusters = new ClusterReuse({ ...prepared, ...watch, parts: listParts(prepared.space) });
   }
 
   async evaluate(scenario: Scenario, { realLimitMs }: Extras = {}): Promise<Outcome> {
-    const { testbed, runtime, flags, createScenario } = this.#prepared;
     const { observer, signal } = this.#watch;
+    const { directory, record } = await this.#clusters.run(scenario, (runtime) =>
+      this.#store(scenario, runtime, realLimitMs),
+    );
+    const outcome = markKnown(outcomeOfRun(record), scenario.known);
+    if (outcome.valid !== false) signal.throwIfAborted();
+    if (isEvidence(outcome)) for (const family of outcome.confirmed ?? []) this.#confirmed.add(family);
+    observer.phase(`${outcome.isKnown ? 'KNOWN' : verdictWords(outcome.valid).word} ${fromHere(directory)}`);
+    return outcome;
+  }
+
+  #store(scenario: Scenario, runtime: Runtime, realLimitMs: number | undefined): Promise<WrittenRun> {
+    const { testbed, flags, createScenario } = this.#prepared;
     const { seed, workload, faults } = scenario;
     const run = createRun(flags.out, testbed.target.name, seed);
     this.directories.set(seed, run.directory);
     const families = [...new Set(faults.map(({ plan }) => plan.family))].join(',') || 'none';
-    observer.phase(
+    this.#watch.observer.phase(
       `run ${this.directories.size}, seed ${seed}: workload ${workload}, faults ${families}`,
       'routine',
     );
@@ -47,18 +63,16 @@ export class RealRuns implements Evaluator {
     const isAsDrawn = faults.length === createScenario(seed).faults.length;
     const destination = isAsDrawn ? seedDestination(this.#prepared, seed) : { store: flags.out };
     const options = { ...destination, run, runtime, realLimitMs };
-    const { record } = await runAndStore(scenario, testbed, options, this.#watch);
-    const outcome = markKnown(outcomeOfRun(record), scenario.known);
-    if (outcome.valid !== false) signal.throwIfAborted();
-    if (isEvidence(outcome)) for (const family of outcome.confirmed ?? []) this.#confirmed.add(family);
-    observer.phase(
-      `${outcome.isKnown ? 'KNOWN' : verdictWords(outcome.valid).word} ${fromHere(run.directory)}`,
-    );
-    return outcome;
+    return runAndStore(scenario, testbed, options, this.#watch);
   }
 
   close(): Promise<void> {
-    return Promise.resolve();
+    return this.#clusters.close();
+  }
+
+  /** Why runs did not share a cluster. */
+  get notes(): readonly string[] {
+    return this.#clusters.notes;
   }
 
   get reach(): Omit<NonNullable<ExplorationReport['real']>, 'missing'> {

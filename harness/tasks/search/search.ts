@@ -69,6 +69,9 @@ async function searchAndJudge(context: SearchContext): Promise<SearchResult> {
     notes.add(outcome.notes);
     journal?.ended(scenario, outcome, ms);
   });
+  // A kept cluster would take CPU time and fixed ports from shrinking.
+  await realRuns?.close();
+  const allNotes = [...notes.notes, ...(realRuns?.notes ?? [])];
   const assertions = tally.assertions(await written);
   // Shards meet the requirements together, so `merge` checks them.
   const missing = shard.count === 1 && exploration.found.length === 0 ? checklist.missing : [];
@@ -85,7 +88,7 @@ async function searchAndJudge(context: SearchContext): Promise<SearchResult> {
     }),
     pairs: pairs.coverage,
     ...(leftOut.length > 0 && { leftOut }),
-    ...(notes.notes.length > 0 && { notes: notes.notes }),
+    ...(allNotes.length > 0 && { notes: allNotes }),
     assertions,
     ...(neverTrue.length > 0 && { unmet: neverTrue }),
     ...(coverage && { coverage: writeCoverage(tally.coverage(coverage.program.files), coverage.file) }),

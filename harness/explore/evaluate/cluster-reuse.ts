@@ -1,0 +1,210 @@
+/**
+ * Decides which runs of a search get the cluster of the run before (kept-cluster.ts), so that the budget goes to faults
+ * and not to starts.
+ *
+ * A failure on a used cluster counts like any other, because a rerun would often miss it. So what could make it false
+ * is ruled out first. The earlier runs must have passed, under faults that do no damage and that every claim covers.
+ * And the client must keep the keys of runs apart, which a short trial shows once for each workload: it reads an
+ * earlier run's keys with a new prefix before it writes anything, so the checkers would reject any old data.
+ */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { HarnessError, UsageError, messageOf } from '../../base/errors.ts';
+import { type Json, canonical } from '../../base/json.ts';
+import { oneAtATime } from '../../base/settle.ts';
+import type { Ability, Runtime } from '../../cluster/cluster.ts';
+import { phases, timeLimit } from '../../generator/index.ts';
+import { type History, isClient } from '../../history/operation.ts';
+import { isClaimed } from '../../run/checks/claims.ts';
+import type { RunObserver } from '../../run/drive/request.ts';
+import { type NemesisPart, collectAbilities } from '../../run/faults/nemesis-spec.ts';
+import { listScheduledFamilies } from '../../run/faults/schedule.ts';
+import { findKind } from '../../run/kind.ts';
+import { findWorkload } from '../../run/load-target.ts';
+import { createGenerator } from '../../run/operations.ts';
+import type { Scenario } from '../../run/repro/scenario.ts';
+import type { Workload } from '../../run/target.ts';
+import type { Testbed } from '../../run/testbed.ts';
+import { type WrittenRun, writeRun } from '../../run/write-run.ts';
+import { DAMAGING, KeptCluster, leftClean, mayKeep, usedOnlyKeys } from './kept-cluster.ts';
+
+/** Data and logs add up on a cluster, and some bugs show only on a young one. */
+const RUNS_MAX = 8;
+/** A quicker start costs less than the trial that would save it. */
+const START_MS_MIN = 5000;
+/** The old keys that a trial reads, the time of its load, and its time limit, which only ends a trial that hangs. */
+const TRIAL = { keys: 4, loadMs: 1500, limitMs: 20_000 };
+/** Faults with these abilities leave another cluster than the one that was started. */
+const LASTING: readonly Ability[] = [...DAMAGING, 'upgrade', 'spares'];
+
+interface ReuseRequest {
+  readonly testbed: Testbed;
+  readonly runtime: Runtime;
+  /** The faults of the whole search. */
+  readonly parts: readonly NemesisPart[];
+  readonly observer: Pick<RunObserver, 'phase'>;
+  readonly signal: AbortSignal;
+  /** A cluster that starts sooner is not kept. Default: 5 s. */
+  readonly startMsMin?: number;
+}
+
+/** The latest run on the kept cluster. */
+interface LatestRun {
+  readonly scenario: Scenario;
+  readonly keys: readonly Json[];
+}
+
+export class ClusterReuse {
+  /** A sentence for each trial that did not pass. */
+  readonly notes: string[] = [];
+  readonly #request: ReuseRequest;
+  readonly #scratch = mkdtempSync(join(tmpdir(), 'splitbrain-search-'));
+  readonly #kept: KeptCluster;
+  /** For each workload that has had its trial, whether that passed. */
+  readonly #trials = new Map<string, boolean>();
+  /** An interruption closes the search while its run still needs the cluster to heal the faults. */
+  readonly #enqueue = oneAtATime();
+  #latest: LatestRun | undefined;
+
+  constructor(request: ReuseRequest) {
+    this.#request = request;
+    // Proxies slow the clients down, so a cluster gets them only for a run that needs them.
+    const prepared = [...collectAbilities(request.parts)].filter(
+      (ability) => ability !== 'client-proxy' && !LASTING.includes(ability),
+    );
+    this.#kept = new KeptCluster(request.runtime, this.#scratch, prepared);
+  }
+
+  /** @param perform makes the scenario's run on the runtime that it is given */
+  run(scenario: Scenario, perform: (runtime: Runtime) => Promise<WrittenRun>): Promise<WrittenRun> {
+    return this.#enqueue(async () => {
+      if (!this.#mayShare(scenario)) {
+        await this.#release();
+        return perform(this.#request.runtime);
+      }
+      await this.#testLatestWorkload();
+      if (this.#trials.get(scenario.workload) !== true) await this.#release();
+      try {
+        const run = await perform(this.#kept.runtime);
+        await this.#keepOrRelease(scenario, run);
+        return run;
+      } catch (error) {
+        await this.#release();
+        throw error;
+      }
+    });
+  }
+
+  /** Stops the last cluster, after the run that has it. */
+  close(): Promise<void> {
+    return this.#enqueue(async () => {
+      await this.#release();
+      rmSync(this.#scratch, { recursive: true, force: true });
+    });
+  }
+
+  #mayShare({ workload, variant, faults }: Scenario): boolean {
+    const { testbed, runtime } = this.#request;
+    const { target, families } = testbed;
+    if (findKind(target, runtime).name !== 'server' || !mayKeep(target, variant)) return false;
+    const parts = listScheduledFamilies(faults, families);
+    const abilities = collectAbilities(parts);
+    return (
+      this.#trials.get(workload) !== false &&
+      findWorkload(target, workload).finalGenerator !== undefined &&
+      !LASTING.some((ability) => abilities.has(ability)) &&
+      !parts.some(({ family }) => family.asks === 'membership')
+    );
+  }
+
+  async #keepOrRelease(scenario: Scenario, { directory, record }: WrittenRun): Promise<void> {
+    const { testbed, observer, startMsMin = START_MS_MIN } = this.#request;
+    const hasPassed = record.results.valid === true;
+    if (!hasPassed)
+      await this.#kept
+        .saveDisks(directory)
+        .catch((error: unknown) => observer.phase(`the nodes' data could not be saved: ${messageOf(error)}`));
+    // A fault can have late effects, such as a failover. They must not count against a claim that excepts that fault.
+    const families = scenario.faults.map(({ plan }) => plan.family);
+    const isCovered = testbed.target.claims.every((claim) => isClaimed(claim, families, scenario.claims));
+    const isWorthIt = this.#kept.startMs >= startMsMin && this.#kept.runs < RUNS_MAX;
+    if (hasPassed && isCovered && isWorthIt && leftClean(record) && usedOnlyKeys(record))
+      this.#latest = { scenario, keys: listFirstKeys(record.history) };
+    else await this.#release();
+  }
+
+  async #testLatestWorkload(): Promise<void> {
+    const latest = this.#latest;
+    if (latest === undefined || this.#trials.has(latest.scenario.workload)) return;
+    const { observer, signal } = this.#request;
+    const { workload } = latest.scenario;
+    observer.phase(
+      `checking that the workload ${workload} can use the cluster again, with new keys`,
+      'routine',
+    );
+    const problem = await this.#runTrial(latest).catch((error: unknown) => {
+      if (!(error instanceof HarnessError || error instanceof UsageError)) throw error;
+      // The wrapping error names a directory that is about to be removed.
+      return messageOf(error.cause instanceof HarnessError ? error.cause : error);
+    });
+    signal.throwIfAborted();
+    this.#trials.set(workload, problem === undefined);
+    if (problem === undefined) return;
+    this.notes.push(
+      `Each run of the workload ${workload} had a fresh cluster, because a trial with new keys on a used cluster ` +
+        `did not pass. The client may not use its whole \`key\`, or the system has a bug: ${problem}`,
+    );
+    await this.#release();
+  }
+
+  /** Returns why the trial did not pass, or undefined if it did. */
+  async #runTrial({ scenario, keys }: LatestRun): Promise<string | undefined> {
+    const { testbed, signal } = this.#request;
+    const workloads = [readFirst(findWorkload(testbed.target, scenario.workload), keys, scenario.nodes)];
+    const { habits: _habits, known: _known, operations: _operations, ...load } = scenario;
+    const { record } = await writeRun(
+      { ...load, faults: [], timeLimitMs: TRIAL.limitMs, progressLimitMs: 0 },
+      { ...testbed, target: { ...testbed.target, workloads } },
+      { store: join(this.#scratch, 'trials'), runtime: this.#kept.runtime, reporters: [], signal },
+    );
+    // The checks count, and not the verdict: a claim may need an event that so short a run lacks.
+    const { checks, summary } = record.results;
+    const check = checks.find(({ valid }) => valid === false) ?? checks.find(({ valid }) => valid !== true);
+    if (check !== undefined) return `${check.checker}: ${check.summary}`;
+    return leftClean(record) ? undefined : summary;
+  }
+
+  /** A cluster that cannot be stopped is reaped at the next start, and must not cost the result. */
+  async #release(): Promise<void> {
+    this.#latest = undefined;
+    await this.#kept.release().catch(() => undefined);
+  }
+}
+
+function listFirstKeys(history: History): Json[] {
+  const keys = new Map<string, Json>();
+  for (const entry of history) {
+    if (isClient(entry) && entry.type === 'ok' && entry.key !== undefined)
+      keys.set(canonical(entry.key), entry.key);
+    if (keys.size === TRIAL.keys) break;
+  }
+  return [...keys.values()];
+}
+
+/** The workload of a trial: the final reads of these keys, and then a short load, which shows if keys collide. */
+function readFirst(workload: Workload, keys: readonly Json[], nodes: readonly string[]): Workload {
+  return {
+    ...workload,
+    generator(options) {
+      const reads = createGenerator(workload, 'finalGenerator', {
+        ...options,
+        keys,
+        nodes,
+        clientNodes: nodes,
+      });
+      const load = timeLimit(TRIAL.loadMs, createGenerator(workload, 'generator', options));
+      return reads === undefined ? load : phases(reads, load);
+    },
+  };
+}
