@@ -4,12 +4,14 @@
  * the targets but does not plan them, because planning fails on a machine that lacks their programs.
  */
 import { join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import { UsageError, messageOf } from '../base/errors.ts';
+import { defined } from '../base/json.ts';
 import { hidePasswords } from '../base/passwords.ts';
 import { readStoredRun } from '../explore/replay.ts';
 import { placeRoles } from '../external/roles.ts';
-import { findTurnsObstacle } from '../external/simulated/servers/library.ts';
-import { installPackages } from '../platform/apt.ts';
+import { findPlatformObstacle, findTurnsObstacle } from '../external/simulated/servers/library.ts';
+import { MissingPackage, type Package, installPackages } from '../platform/apt.ts';
 import type { Finding } from '../programs/docker/diagnose.ts';
 import { findSystem } from '../run/target.ts';
 import { findTestbed } from '../stock/testbed.ts';
@@ -22,9 +24,15 @@ import { loadSource } from './suite/suite.ts';
 /** Something that a test needs on this machine. */
 interface Need {
   readonly name: string;
-  /** The packages of Debian and Ubuntu that provide it. */
-  readonly packages: readonly string[];
-  readonly findObstacle: () => string | undefined;
+  readonly findObstacle: () => Obstacle | undefined;
+  /** What the user can do if no package helps. */
+  readonly remedy?: string;
+}
+
+interface Obstacle {
+  readonly message: string;
+  /** The packages of Debian and Ubuntu that may remove it. */
+  readonly packages: readonly Package[];
 }
 
 /** What decides the needs of an entry or a regression. */
@@ -36,20 +44,26 @@ interface Use {
 }
 
 /** By protocol. */
-const DATABASES: Readonly<Partial<Record<string, Omit<Need, 'findObstacle'>>>> = {
-  postgres: { name: 'PostgreSQL', packages: ['postgresql'] },
-  redis: { name: 'Redis', packages: ['redis-server'] },
-  mysql: { name: 'MySQL', packages: ['mariadb-server'] },
+const DATABASES: Readonly<Partial<Record<string, string>>> = {
+  postgres: 'PostgreSQL',
+  redis: 'Redis',
+  mysql: 'MySQL',
 };
+const DATABASE_REMEDY =
+  "install that server from its makers, change `version` in the target, or use runtime: 'docker'";
 const COMPILER: Need = {
   name: 'C compiler',
-  packages: ['gcc', 'libc6-dev'],
-  findObstacle: findTurnsObstacle,
+  findObstacle() {
+    const message = findTurnsObstacle();
+    const packages = findPlatformObstacle() === undefined ? [{ name: 'gcc' }, { name: 'libc6-dev' }] : [];
+    return message === undefined ? undefined : { message, packages };
+  },
 };
 
 /**
- * Returns the state of each need afterwards. What no package provides, such as another version, is only reported:
- * a container may serve, or the test may belong to another profile. Rejects if packages cannot be installed.
+ * Returns the state of each need afterwards. A need is only reported if apt has another version, or would remove a
+ * package for it: a container may serve, or the test may belong to another profile.
+ * Rejects if packages cannot be installed.
  */
 export async function installForSuite(
   config: string | undefined,
@@ -57,13 +71,21 @@ export async function installForSuite(
 ): Promise<Finding[]> {
   const needs: Need[] = [];
   for (const use of await listUses(await loadSource(config))) needs.push(...(await listNeeds(use)));
-  const packages = needs.flatMap((need) => (need.findObstacle() === undefined ? [] : need.packages));
-  await installPackages([...new Set(packages)], progress);
-  const findings = needs.map(({ name, findObstacle }): Finding => {
+  const packages = needs.flatMap((need) => need.findObstacle()?.packages ?? []);
+  const refusals = await installPackages(removeDuplicates(packages), progress);
+  const findings = needs.map(({ name, findObstacle, remedy }): Finding => {
     const obstacle = findObstacle();
-    return { name, status: obstacle === undefined ? 'ok' : 'limited', detail: obstacle ?? 'installed' };
+    if (obstacle === undefined) return { name, status: 'ok', detail: 'installed' };
+    const refusal = refusals.find(({ wanted }) =>
+      obstacle.packages.some((own) => isDeepStrictEqual(own, wanted)),
+    );
+    return { name, status: 'limited', detail: refusal?.reason ?? obstacle.message, ...defined({ remedy }) };
   });
-  return [...new Map(findings.map((finding) => [JSON.stringify(finding), finding])).values()];
+  return removeDuplicates(findings);
+}
+
+function removeDuplicates<T>(values: readonly T[]): T[] {
+  return [...new Map(values.map((value) => [JSON.stringify(value), value])).values()];
 }
 
 /** The entries of all profiles, since one image serves them all, and the regressions. */
@@ -87,21 +109,23 @@ async function listNeeds({ target, param, variant, runtime }: Use): Promise<Need
   } catch (error) {
     if (!(error instanceof UsageError)) throw error;
     // A target may need a secret that only the tests get. If it is really broken, the suite says so.
-    return [{ name: target, packages: [], findObstacle: () => hidePasswords(error.message) }];
+    return [{ name: target, findObstacle: () => ({ message: hidePasswords(error.message), packages: [] }) }];
   }
   if (system?.kind !== 'service' && system?.kind !== 'roles') return [];
-  const databases = placeRoles(system).flatMap(({ spec: { protocol = '', locate } }) => {
-    const database = DATABASES[protocol];
-    return database && locate ? { ...database, findObstacle: () => catchMessage(locate) } : [];
+  const databases = placeRoles(system).flatMap(({ spec: { protocol = '', locate, findServer } }) => {
+    const name = DATABASES[protocol];
+    if (name === undefined || locate === undefined) return [];
+    const find = runtime === 'sim' ? (findServer ?? locate) : locate;
+    return { name, findObstacle: () => catchObstacle(find), remedy: DATABASE_REMEDY };
   });
   return runtime === 'sim' ? [...databases, COMPILER] : databases;
 }
 
-function catchMessage(action: () => unknown): string | undefined {
+function catchObstacle(action: () => unknown): Obstacle | undefined {
   try {
     action();
     return undefined;
   } catch (error) {
-    return messageOf(error);
+    return { message: messageOf(error), packages: error instanceof MissingPackage ? [error.wanted] : [] };
   }
 }

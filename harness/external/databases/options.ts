@@ -7,6 +7,7 @@ import { spawnSync } from 'node:child_process';
 import { delimiter } from 'node:path';
 import { z } from 'zod';
 import { UsageError } from '../../base/errors.ts';
+import { MissingPackage } from '../../platform/apt.ts';
 import { findOnPath } from '../../platform/executable.ts';
 import { IMAGE, only } from '../shape.ts';
 import type { Image } from '../system.ts';
@@ -42,10 +43,14 @@ export function mayHaveEntrypoint({ version, image }: DatabaseOptions): boolean 
   return image === undefined ? version !== undefined : typeof image === 'string' || 'build' in image;
 }
 
-/** The first program on PATH, or in the further directories, that has the version. Throws a UsageError if none has. */
+/**
+ * The first program on PATH, or in the further directories, that has the version. Throws a UsageError if none has.
+ *
+ * @param debianPackage undefined if no package can have the version
+ */
 export function findExecutable(
   program: string,
-  debianPackage: string,
+  debianPackage: string | undefined,
   further: readonly string[],
   options: DatabaseOptions,
 ): string {
@@ -59,12 +64,19 @@ export function findExecutable(
     (file) => version === undefined || `${readVersion(file)}.`.startsWith(`${version}.`),
   );
   if (found !== undefined) return found;
-  if (files.length === 0)
-    throw new UsageError(
-      `this machine has no ${program}; install it (on Debian: apt-get install ${debianPackage})`,
-    );
-  const versions = [...new Set(files.map(readVersion))].join(', ');
-  throw new UsageError(
-    `this machine has ${program} ${versions}, but not ${version}; put that version on PATH`,
-  );
+  const message = explainMissing(program, debianPackage, version, [...new Set(files.map(readVersion))]);
+  if (debianPackage === undefined) throw new UsageError(message);
+  throw new MissingPackage(message, { name: debianPackage, version: version?.toString() });
+}
+
+function explainMissing(
+  program: string,
+  debianPackage: string | undefined,
+  version: DatabaseOptions['version'],
+  installed: readonly string[],
+): string {
+  if (installed.length > 0)
+    return `this machine has ${program} ${installed.join(', ')}, but not ${version}; put that version on PATH`;
+  if (version !== undefined) return `this machine has no ${program}; put version ${version} on PATH`;
+  return `this machine has no ${program}; install it (on Debian: apt-get install ${debianPackage})`;
 }

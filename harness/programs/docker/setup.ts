@@ -49,16 +49,19 @@ export function setupObstacle(): string | undefined {
   return undefined;
 }
 
-/** Installs the packages of missing programs. Rejects with a HarnessError that shows the end of apt's output. */
-export function installPrograms(
+/** Installs the packages of missing programs. Rejects with a HarnessError if apt fails, or would remove a package. */
+export async function installPrograms(
   programs: readonly Program[],
   progress: (line: string) => void,
 ): Promise<void> {
   const missing = programs.filter((program) => !findOnPath(program));
-  return installPackages(
-    missing.map((program) => PACKAGES[program]),
+  const refusals = await installPackages(
+    missing.map((program) => ({ name: PACKAGES[program] })),
     progress,
   );
+  if (refusals.length === 0) return;
+  const reasons = refusals.map(({ reason }) => reason).join('; ');
+  throw new HarnessError(`${reasons}; install it yourself if you want that, or use --runtime process`);
 }
 
 /** Starts this machine's engine and waits until it answers. */

@@ -116,6 +116,9 @@ export function mysql(options: MysqlOptions = {}): System<'db'> {
 
 /** Newer packages of MariaDB have no `mysqld`. */
 function findServer(options: DatabaseOptions): string {
-  const find = (program: string): string => findExecutable(program, 'mariadb-server', MYSQL_HOMES, options);
+  const { version } = options;
+  const debianPackage =
+    version === undefined || MARIADB_VERSION.test(String(version)) ? 'mariadb-server' : undefined;
+  const find = (program: string): string => findExecutable(program, debianPackage, MYSQL_HOMES, options);
   return attempt(() => find('mysqld')) ?? attempt(() => find('mariadbd')) ?? find('mysqld');
 }

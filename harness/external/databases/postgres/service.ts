@@ -48,7 +48,8 @@ export function postgres(options: PostgresOptions = {}): System<'db'> {
   assertOptions('postgres', { ...OPTIONS, setup: SETUP, locale: LOCALE }, options);
   const { version, image, settings, setup, locale } = options;
   const file = findSetupFile(setup, postgres);
-  const find = (): string => findExecutable('postgres', 'postgresql', listPostgresDirectories(), options);
+  const debianPackage = version === undefined ? 'postgresql' : `postgresql-${String(version).split('.')[0]}`;
+  const find = (): string => findExecutable('postgres', debianPackage, listPostgresDirectories(), options);
   const createArgs = (directory: string, followsImage: boolean) => (node: Placement<'db'>) => {
     const { host, port } = hostAndPort(node.listen.db);
     const all = Object.entries({ ...POSTGRES_SETTINGS, ...settings, listen_addresses: host, port });

@@ -14,6 +14,7 @@ import { withFile } from '../../../platform/process/with-file.ts';
 
 const SOURCES = fileURLToPath(new URL('turns/', import.meta.url));
 const FLAGS = ['-std=gnu11', '-O1', '-shared', '-fPIC', '-pthread', '-U_FORTIFY_SOURCE', '-Wl,-z,now'];
+const NEEDS = 'simulated PostgreSQL and Redis need';
 const INSTALL = 'on Debian: apt-get install gcc libc6-dev';
 
 /**
@@ -25,12 +26,16 @@ export const DATA_PATH = '/proc/self/fd/4';
 
 /** Why this machine cannot simulate PostgreSQL and Redis, with the remedy. */
 export function findTurnsObstacle(): string | undefined {
-  const needs = 'simulated PostgreSQL and Redis need';
+  const noCompiler = `${NEEDS} a C compiler; install one (${INSTALL})`;
+  return findPlatformObstacle() ?? (findCompiler() === undefined ? noCompiler : undefined);
+}
+
+/** An obstacle that no package removes. */
+export function findPlatformObstacle(): string | undefined {
   if (process.platform !== 'linux' || !process.arch.endsWith('64'))
-    return `${needs} 64-bit Linux; use a Linux container or virtual machine`;
+    return `${NEEDS} 64-bit Linux; use a Linux container or virtual machine`;
   if (tryReadFile('/proc/self/maps').includes('/ld-musl-'))
-    return `${needs} glibc, but this machine has musl; use a system such as Debian`;
-  if (findCompiler() === undefined) return `${needs} a C compiler; install one (${INSTALL})`;
+    return `${NEEDS} glibc, but this machine has musl; use a system such as Debian`;
   return undefined;
 }
 
