@@ -75,7 +75,7 @@ export const TIERS = {
         'integration/explore/{determinism,shrink}',
         'integration/process/{cluster,maelstrom,service}',
         'integration/serial/docker',
-        'integration/sim/{application/stored,cluster,clusters/{raft,stored},context,instances,trouble}',
+        'integration/sim/{application/{commands,stored},cluster,clusters/{raft,stored},context,instances,trouble}',
         // Databases.
         'e2e/alone/races-applications',
         'integration/process/{application/{first-data,mysql},changes/*,statements/*}',

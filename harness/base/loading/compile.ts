@@ -61,6 +61,12 @@ export function compileAsModule(file: string, text: string): string {
   });
 }
 
+/** For a command that compiles to CommonJS. Unlike in an ES module, `module` is real there. */
+export function compileAsCommonJs(file: string, text: string, extra: Esbuild.TransformOptions = {}): string {
+  const { define: { module: _module, ...define } = {} } = compileOptions(file);
+  return compile(file, text, { ...extra, define, keepNames: true, format: 'cjs' }).source;
+}
+
 /** Lets each file in a bundle keep its own `__dirname`, `import.meta.url` and decorators' metadata. */
 export const keepLocations: Esbuild.Plugin = {
   name: 'keep-locations',
@@ -97,7 +103,7 @@ function compile(file: string, text: string, extra: Esbuild.TransformOptions): C
 }
 
 function compileInOwnFormat(file: string, text: string, options: Esbuild.TransformOptions): Compiled {
-  if (!/\.c[jt]s$/.test(file)) {
+  if (options.format !== 'cjs' && !/\.c[jt]s$/.test(file)) {
     const source = transform(file, text, { ...options, format: 'esm' });
     if (!WRAPPED_COMMONJS.test(source)) return { format: 'module', source };
   }

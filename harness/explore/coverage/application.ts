@@ -34,11 +34,12 @@ export function findEntries(system: Service | Roles, targetModule: string): stri
     return nodes.flatMap((id) => {
       const peers = listPeers(roles, id, reach);
       const { args = [], env } = launchOf(spec, { ...peers, listen: peers.reach, data: '', config: '' });
-      const { script, preloads, cwd } = parseNodeCommand([spec.command ?? '', ...args], {
+      const { script, requires, preloads, cwd } = parseNodeCommand([spec.command ?? '', ...args], {
         env,
         cwd: dirname(target),
       });
-      return [...preloads.filter((path) => /^[./]/.test(path)).map((path) => resolve(cwd, path)), script];
+      const local = [...requires, ...preloads].filter((path) => /^[./]/.test(path));
+      return [...local.map((path) => resolve(cwd, path)), script];
     });
   });
   return [...new Set(entries)];

@@ -8,15 +8,23 @@ import { basename, dirname, join, resolve } from 'node:path';
 import { parseEnv } from 'node:util';
 import { attempt, tryParseJson, tryReadFile } from '../../base/attempt.ts';
 import { UsageError } from '../../base/errors.ts';
+import { defined } from '../../base/json.ts';
+import type { Compiler } from '../../base/loading/commonjs.ts';
 import { findSource } from '../../base/loading/resolve.ts';
 import { resolveCommand } from '../../platform/process/command.ts';
 
 export interface NodeCommand {
   readonly script: string;
+  /** The script as the command names it, which may be a link. */
+  readonly argv1: string;
   readonly args: readonly string[];
   readonly execArgv: readonly string[];
-  /** The modules of `--require` and `--import`. */
+  /** The modules of `--require`. */
+  readonly requires: readonly string[];
+  /** The modules of `--import`. */
   readonly preloads: readonly string[];
+  /** Undefined if Node itself runs the files. */
+  readonly compiler: Compiler | undefined;
   readonly env: Readonly<Record<string, string>>;
   readonly cwd: string;
 }
@@ -24,8 +32,8 @@ export interface NodeCommand {
 type Place = Pick<NodeCommand, 'env' | 'cwd'>;
 
 const NODE = /^(?:node|nodejs|tsx|ts-node)$/;
-/** The simulator's own loader compiles TypeScript. */
-const COMPILER = /^(?:tsx|ts-node)(?:\/|$)/;
+/** By command or preloaded package. The simulator does not load these, but compiles as they do. */
+const COMPILERS: Readonly<Partial<Record<string, Compiler>>> = { tsx: 'tsx', 'ts-node': 'tsc' };
 /** Flags of `ts-node` that only change how it compiles. */
 const CHECKS = /^(?:-T|--transpile-only|--files|--swc)$/;
 const TAKES_VALUE = /^(?:-r|--require|--import|--env-file(?:-if-exists)?|--disable-warning)$/;
@@ -49,8 +57,10 @@ function hasNodeShebang(file: string): boolean {
 /** Throws a UsageError if the words do not start a script for Node. */
 export function parseNodeCommand([command = '', ...args]: readonly string[], place: Place): NodeCommand {
   const name = basename(command);
-  if (NODE.test(name)) return parseNodeArguments(args, place);
-  if (name === 'nest') return parseNodeArguments([findNestEntry(args, place.cwd)], place);
+  if (name === 'tsx' && args[0] === 'watch')
+    throw cannotSimulate('"tsx watch" is not simulated', 'leave out "watch"');
+  if (NODE.test(name)) return parseNodeArguments(args, place, COMPILERS[name]);
+  if (name === 'nest') return parseNodeArguments([findNestEntry(args, place.cwd)], place, 'tsc');
   if (name === 'npx')
     return parseLocalCommand(
       args.filter((word, at) => at > 0 || !word.startsWith('-')),
@@ -59,13 +69,15 @@ export function parseNodeCommand([command = '', ...args]: readonly string[], pla
   if (/^(?:npm|pnpm|yarn)$/.test(name)) return parsePackageScript(args, place);
   const file = resolveCommand(command, place.cwd);
   if (!hasNodeShebang(file)) throw cannotSimulate(`${command} is not a script for Node`);
-  return parseNodeArguments([realpathSync(file), ...args], place);
+  return { ...parseNodeArguments([file, ...args], place), script: realpathSync(file) };
 }
 
-function parseNodeArguments(given: readonly string[], { env, cwd }: Place): NodeCommand {
+function parseNodeArguments(given: readonly string[], { env, cwd }: Place, launcher?: Compiler): NodeCommand {
   const { NODE_OPTIONS: options = '' } = env as Partial<typeof env>;
   const words = [...splitWords(options), ...given];
+  const requires: string[] = [];
   const preloads: string[] = [];
+  let compiler = launcher;
   const fromFiles = {};
   while (words.at(0)?.startsWith('-') === true) {
     const [flag, ...rest] = words.splice(0, 1)[0].split('=');
@@ -75,16 +87,22 @@ function parseNodeArguments(given: readonly string[], { env, cwd }: Place): Node
     const value = rest.length > 0 ? rest.join('=') : (words.shift() ?? '');
     if (flag === '--env-file' && !existsSync(resolve(cwd, value)))
       throw new UsageError(`system.args: --env-file: there is no file ${resolve(cwd, value)}`);
+    const preloaded = COMPILERS[value.split('/')[0]];
     if (flag.startsWith('--env-file')) Object.assign(fromFiles, parseEnv(tryReadFile(resolve(cwd, value))));
-    else if (!HARMLESS.test(flag) && !COMPILER.test(value)) preloads.push(value);
+    else if (preloaded !== undefined) compiler = preloaded;
+    else if (!HARMLESS.test(flag)) (flag === '--import' ? preloads : requires).push(value);
   }
   if (words.length === 0) throw cannotSimulate('the command names no script');
   const execArgv = given.slice(0, -words.length);
+  const script = resolve(cwd, words[0]);
   return {
-    script: resolve(cwd, words[0]),
+    script,
+    argv1: script,
     args: words.slice(1),
     execArgv,
+    requires,
     preloads,
+    compiler,
     env: { ...fromFiles, ...env },
     cwd,
   };
@@ -117,12 +135,22 @@ function findNestEntry(args: readonly string[], cwd: string): string {
   return entry;
 }
 
+interface Manifest {
+  readonly name?: string;
+  readonly version?: string;
+  readonly scripts?: Partial<Record<string, string>>;
+}
+
 function parsePackageScript(given: readonly string[], place: Place): NodeCommand {
-  const words = given.filter((word) => !/^(?:--|-s|--silent)$/.test(word));
+  const end = given.includes('--') ? given.indexOf('--') : given.length;
+  const words = [
+    ...given.slice(0, end).filter((word) => !/^(?:-s|--silent)$/.test(word)),
+    ...given.slice(end + 1),
+  ];
   const [name = '', ...args] = words[0] === 'run' ? words.slice(1) : words;
   const file = findAbove(place.cwd, 'package.json') ?? join(place.cwd, 'package.json');
   const json = tryParseJson(tryReadFile(file).trim()) ?? {};
-  const { scripts = {} } = json as { scripts?: Partial<Record<string, string>> };
+  const { scripts = {}, ...manifest } = json as Manifest;
   const script = scripts[name];
   if (typeof script !== 'string') throw cannotSimulate(`${file} has no script "${name}"`);
   if (SHELL_SYNTAX.test(script) || /\b(?:npm|pnpm|yarn) /.test(script) || `pre${name}` in scripts)
@@ -132,7 +160,14 @@ function parsePackageScript(given: readonly string[], place: Place): NodeCommand
     0,
     all.findIndex((word) => !/^\w+=/.test(word)),
   );
-  const env = { ...place.env, ...parseEnv(variables.join('\n')) } as Place['env'];
+  const ofManager = defined({
+    INIT_CWD: place.cwd,
+    npm_lifecycle_event: name,
+    npm_package_json: file,
+    npm_package_name: manifest.name,
+    npm_package_version: manifest.version,
+  });
+  const env = { ...place.env, ...ofManager, ...parseEnv(variables.join('\n')) } as Place['env'];
   return parseLocalCommand([...all, ...args], { env, cwd: dirname(file) });
 }
 

@@ -35,13 +35,16 @@ export function createInstanceProgram(
     );
     return { ...place, stopSignal, argv: [process.execPath, 'splitbrain'], execArgv: [], main };
   }
-  const { script, args, preloads, ...rest } = parseNodeCommand([command, ...(launch.args ?? [])], place);
-  const argv = [process.execPath, script, ...args];
+  const { script, argv1, args, preloads, requires, compiler, ...rest } = parseNodeCommand(
+    [command, ...(launch.args ?? [])],
+    place,
+  );
+  const argv = [process.execPath, argv1, ...args];
   return {
     ...rest,
     stopSignal,
     argv,
-    main: withFiles(launch, (modules) => modules.runMain(script, preloads)),
+    main: withFiles(launch, (modules) => modules.runMain(script, preloads, { requires, compiler })),
   };
 }
 

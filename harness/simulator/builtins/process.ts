@@ -4,14 +4,14 @@ import { EventEmitter } from 'node:events';
 import fs from 'node:fs';
 import os from 'node:os';
 import { Readable, Writable } from 'node:stream';
-import { inspect, parseEnv } from 'node:util';
+import util, { inspect, parseEnv } from 'node:util';
 import { rejectionNow } from '../guard/blame.ts';
 import { type Host, runOnHost } from '../guard/host.ts';
 import type { Disk } from './files/disk.ts';
 import { FileThreads } from './files/file-threads.ts';
 import { type NodeFiles, systemError } from './files/node-files.ts';
 import { mounts, SystemCalls } from './files/system-calls.ts';
-import { type AnyFunction, refuse, replace } from './replace.ts';
+import { type AnyFunction, refuse, replace, replaceValue } from './replace.ts';
 import { completeLater } from './timers.ts';
 
 export interface ProcessPlan {
@@ -161,10 +161,6 @@ export class SimProcess {
 
   #createProperties(): object {
     const { argv, execArgv, env, pid } = this.#plan;
-    const write = (chunk: Buffer, _: unknown, done: () => void): void => {
-      this.#write(chunk.toString());
-      done();
-    };
     return {
       [Symbol.toStringTag]: 'process',
       argv: [...argv],
@@ -176,9 +172,27 @@ export class SimProcess {
       argv0: 'node',
       exitCode: undefined,
       stdin: Object.assign(Readable.from([], { objectMode: false }), { fd: 0 }),
-      stdout: Object.assign(new Writable({ write }), { fd: 1 }),
-      stderr: Object.assign(new Writable({ write }), { fd: 2 }),
+      stdout: this.#createOutput(1),
+      stderr: this.#createOutput(2),
     };
+  }
+
+  #createOutput(fd: number): Writable {
+    const write = (chunk: Buffer, _: unknown, done: () => void): void => {
+      this.#write(chunk.toString());
+      done();
+    };
+    const output = new Writable({ write, emitClose: false });
+    // `pipe` ends any destination but the real stdout and stderr, so this stream stays open.
+    const end = (...given: unknown[]): Writable => {
+      const [last] = given;
+      if (typeof last === 'string' || last instanceof Uint8Array) output.write(last);
+      const done = given.find((argument) => typeof argument === 'function');
+      if (done !== undefined) output.once('finish', done as () => void);
+      process.nextTick(() => output.emit('finish'));
+      return output;
+    };
+    return Object.assign(output, { fd, end });
   }
 
   #createMethods(calls: SystemCalls): object {
@@ -255,7 +269,21 @@ export function replaceProcess(): void {
     redirect(process, name, (own, args) => (Reflect.get(own, name) as AnyFunction).apply(own, args));
   // Node.js gives most of its own warnings once in a process, so they would be in the log of only one run.
   redirect(process, 'emitWarning', () => undefined);
-  redirect(os, 'tmpdir', ({ env }) => env['TMPDIR'] ?? '/tmp');
+  // `util.parseArgs` reads the arguments, for example, and `util.styleText` the variables.
+  for (const name of ['argv', 'execArgv', 'env'] as const)
+    replaceValue(process, name, (host, readReal) => processes.get(host)?.[name] ?? readReal());
+  // These two read the variables in native code.
+  redirect(os, 'tmpdir', ({ env }) =>
+    ([env['TMPDIR'], env['TMP'], env['TEMP']].find(Boolean) ?? '/tmp').replace(/(?<=.)\/$/, ''),
+  );
+  replace(os, 'homedir', (host, _, self, real) => processes.get(host)?.env['HOME'] ?? real.call(self));
+  // By default it asks whether the real stdout is a terminal.
+  replace(util, 'styleText', (host, [format, text, options], self, real) =>
+    real.call(self, format, text, {
+      stream: processes.get(host)?.stdout,
+      ...(options as object | undefined),
+    }),
+  );
   // Packages ask for a report to tell glibc from musl. It would look up the names of all real sockets.
   Object.assign(process.report, { excludeNetwork: true });
   // A report takes longer than a short run, and better-sqlite3 asks for one at each start.

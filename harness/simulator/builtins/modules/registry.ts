@@ -10,6 +10,7 @@ import { dirname, join, resolve } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { getOrInsert } from '../../../base/collections.ts';
 import { messageOf } from '../../../base/errors.ts';
+import type { Compiler } from '../../../base/loading/commonjs.ts';
 import { type Exports, unwrapCommonJs } from '../../../base/loading/loader.ts';
 import { readParam } from '../../../base/loading/parameters.ts';
 import type { Host } from '../../guard/host.ts';
@@ -28,6 +29,12 @@ const SUBMODULES = new Set<Key>(['promises', 'posix', 'types']);
 /** By URL. Each start would otherwise parse thousands of them. */
 const paths = new Map<string, string>();
 
+interface MainOptions {
+  /** The arguments of `--require`. */
+  readonly requires?: readonly string[];
+  readonly compiler?: Compiler | undefined;
+}
+
 export class ModuleRegistry {
   readonly #host: Host;
   readonly #process: NodeJS.Process;
@@ -42,6 +49,7 @@ export class ModuleRegistry {
   #entry = import.meta.filename;
   #main: string | undefined;
   #param: string | undefined;
+  #compiler: Compiler | undefined;
 
   /** The given `process` gets this registry's `getBuiltinModule` and `mainModule`. */
   constructor(host: Host, globals: { readonly process?: NodeJS.Process; readonly console?: Console } = {}) {
@@ -82,11 +90,18 @@ export class ModuleRegistry {
     return module.evaluate()?.then(finish) ?? finish();
   }
 
-  /** Runs the file as `node` does. The preloads are the arguments of `--require` and `--import`. */
-  async runMain(file: string, preloads: readonly string[]): Promise<void> {
+  /** Runs the file as `node` does. The preloads are the arguments of `--import`. */
+  async runMain(
+    file: string,
+    preloads: readonly string[],
+    { requires = [], compiler }: MainOptions = {},
+  ): Promise<void> {
+    this.#compiler = compiler;
     const directory = this.#process.cwd();
     const importer = join(directory, '[command]');
     this.#main = this.#entry = resolveRequire(resolve(directory, file), importer);
+    const { Module } = this.#commonJs;
+    for (const preload of requires) Module._load(preload, new Module(importer));
     for (const preload of preloads) await this.#createImport(importer)(preload);
     await this.#find(pathToFileURL(this.#main).href).evaluate();
   }
@@ -114,7 +129,7 @@ export class ModuleRegistry {
     if (!url.startsWith('file:'))
       throw codedError('ERR_UNSUPPORTED_ESM_URL_SCHEME', `The simulator imports only files, and not ${url}`);
     const file = getOrInsert(paths, url, () => fileURLToPath(url));
-    const script = loadScript(file, this.#param);
+    const script = loadScript(file, this.#param, this.#compiler);
     if (script.format === 'module') return this.#createEsModule(url, script);
     if (script.format === 'shared') return new ForeignModule(() => script.exports, true);
     const isMain = file === this.#main;
@@ -142,7 +157,8 @@ export class ModuleRegistry {
   }
 
   #run(module: CommonJsModule, file: string, text?: string): void {
-    const script = text === undefined ? loadScript(file, this.#param) : compileGenerated(text, file);
+    const script =
+      text === undefined ? loadScript(file, this.#param, this.#compiler) : compileGenerated(text, file);
     if (script.format === 'commonjs') {
       this.#patches.expect(script.assigned);
       const { exports } = module;
@@ -154,7 +170,7 @@ export class ModuleRegistry {
         module,
         file,
         module.path,
-        this.#createImport(file),
+        this.#createImport(file, script.unwrapsDefault),
         ...this.#globals,
       );
     } else if (script.format === 'addon') this.#process.dlopen(module, file);

@@ -10,6 +10,7 @@ import { compileFunction } from 'node:vm';
 import { attempt } from '../../../base/attempt.ts';
 import { getOrInsert } from '../../../base/collections.ts';
 import { messageOf } from '../../../base/errors.ts';
+import { type Compiler, compileLike } from '../../../base/loading/commonjs.ts';
 import { compileAsModule } from '../../../base/loading/compile.ts';
 import { isSplitbrainFile } from '../../../base/loading/entry-points.ts';
 import { recordLoadedFile } from '../../../base/loading/loaded-files.ts';
@@ -33,6 +34,8 @@ export type Script =
 export interface CommonJsScript {
   readonly format: 'commonjs';
   readonly assigned: readonly Property[];
+  /** As in `EsScript`, for `import()`. */
+  readonly unwrapsDefault?: boolean;
   /** Takes the values of `COMMONJS_VARIABLES`. */
   readonly run: (...values: unknown[]) => unknown;
 }
@@ -58,21 +61,27 @@ const SIMULATED = '?simulated';
 /** Skips the lines of comments, where types are imported. */
 const MAY_IMPORT = /^(?![ \t]*(?:\/\/|\/?\*(?!.*\*\/.*import))).*\bimport\s*\(/m;
 
-const scripts = new Map<string | undefined, Map<string, Script>>();
+/** By compiler and parameters, and then by file. */
+const scripts = new Map<string, Map<string, Script>>();
 /** The scripts of users' ES modules, by the URL of the harness's copy. */
-const twins = new Map<string, EsScript>();
+const twins = new Map<string, { readonly isUsed: boolean }>();
 const generated = new Map<string, CommonJsScript>();
 /** Whether the files of a package's directory that have one extension are ES modules. */
 const declarations = new Map<string, boolean>();
 /** Node.js keeps a source map for as long as its module lives. */
 const mapHolders: Module[] = [];
 
-/** @param param the values that the file gets from `parameters()` */
-export function loadScript(file: string, param: string | undefined): Script {
+/**
+ * @param param the values that the file gets from `parameters()`
+ * @param compiler that of the program's command, if it has one
+ */
+export function loadScript(file: string, param: string | undefined, compiler?: Compiler): Script {
   const own = param === undefined || isOfPackage({ file }) ? undefined : param;
-  const known = getOrInsert(scripts, own, () => new Map<string, Script>());
+  const ownCompiler = compiler !== undefined && isUserFile(file) ? compiler : undefined;
+  const known = getOrInsert(scripts, `${ownCompiler}\0${own}`, () => new Map<string, Script>());
   const text = known.has(file) || outsideHost(() => isFile(file)) ? undefined : readWritten(file);
-  if (text === undefined) return getOrInsert(known, file, () => outsideHost(() => readScript(file, own)));
+  if (text === undefined)
+    return getOrInsert(known, file, () => outsideHost(() => readScript(file, own, ownCompiler)));
   // Nodes may have different texts at one path.
   return getOrInsert(known, `${file}\0${text}`, () => outsideHost(() => compileWritten(text, file)));
 }
@@ -99,7 +108,7 @@ export function compileGenerated(text: string, file: string): CommonJsScript {
   return getOrInsert(generated, `${file}\0${text}`, () => outsideHost(() => compileCommonJs(text, file)));
 }
 
-function readScript(file: string, param: string | undefined): Script {
+function readScript(file: string, param: string | undefined, compiler: Compiler | undefined): Script {
   if (!isFile(file)) throw codedError('ERR_MODULE_NOT_FOUND', `Cannot find module '${file}'`);
   // Classes must be those of the harness. Only workloads use fast-check, so it would slow down each start for nothing.
   if (isSplitbrainFile(file) || file.includes(`${sep}node_modules${sep}fast-check${sep}`))
@@ -107,6 +116,8 @@ function readScript(file: string, param: string | undefined): Script {
   recordLoadedFile(file);
   if (file.endsWith('.node')) return { format: 'addon' };
   const url = pathToFileURL(file).href;
+  const ofCommand = compiler && compileForCommand(compiler, file, url);
+  if (ofCommand !== undefined) return ofCommand;
   const compiled = compileUserModule(url);
   const text = hideMarks(compiled?.source ?? readFileSync(file, 'utf8'));
   if (file.endsWith('.json')) return { format: 'json', text };
@@ -139,6 +150,16 @@ function createUserScript(compiled: string, url: string, param: string | undefin
   const script = new EsScript(compiled, withParam(url + SIMULATED, param), true);
   twins.set(url, script).set(withParam(url, param), script);
   return script;
+}
+
+function compileForCommand(compiler: Compiler, file: string, url: string): CommonJsScript | undefined {
+  const source = compileLike(compiler, file);
+  if (source === undefined) return undefined;
+  const text = hideMarks(source);
+  const name = `${url}${SIMULATED}-${compiler}`;
+  registerSource(name, text);
+  twins.set(url, { isUsed: true });
+  return { ...compileCommonJs(text, name), unwrapsDefault: true };
 }
 
 function compileCommonJs(text: string, filename: string): CommonJsScript {

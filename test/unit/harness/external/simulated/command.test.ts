@@ -35,12 +35,12 @@ describe('the command of a simulated application', () => {
     });
 
   it('should read preloads and variables as Node.js and npm do', () => {
-    const { preloads, env } = parse('node --env-file=.env -r b main.js', {
+    const { preloads, requires, env } = parse('node --env-file=.env -r b main.js', {
       A: 'given',
       NODE_OPTIONS: '--import=a',
     });
-    assert.deepEqual([preloads, env.A, env.B], [['a', 'b'], 'given', 'file']);
-    assert.deepEqual(parse('npm run start').env, { MODE: 'live' });
+    assert.deepEqual([preloads, requires, env.A, env.B], [['a'], ['b'], 'given', 'file']);
+    assert.equal(parse('npm run start').env.MODE, 'live');
   });
 
   describe('nest start', () => {
@@ -75,6 +75,7 @@ describe('the command of a simulated application', () => {
   for (const [line, message] of [
     ['./main.sh', /main\.sh is not a script for Node; .* --runtime process/],
     ['node --watch main.js', /flag --watch is not simulated/],
+    ['tsx watch main.js', /"tsx watch" is not simulated/],
     ['node', /names no script/],
     ['node --env-file none main.js', /there is no file .*none/],
     ['npm run both', /"both" .* needs a shell/],
