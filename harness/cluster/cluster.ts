@@ -437,6 +437,8 @@ export interface Runtime {
    * are part of the run.
    */
   readonly simulates?: boolean;
+  /** For a simulated external system: the same system on real processes. Rejects if it cannot run there. */
+  createReal?(): Promise<Runtime>;
   /** Checks the machine within a few seconds, without changing anything. */
   probe(): Promise<Availability>;
   /** Does the work that all clusters share, such as an application's migration. Await it before `create`. */

@@ -70,8 +70,10 @@ function listServiceMakers(
   const asProcesses = migrating(system, 'process', makeProcesses);
   const docker = roles.every(({ image, start }) => (image ?? start) !== undefined) && { docker: inPods };
   const process = canRunAsProcesses(roles) && { process: asProcesses };
-  const simulate: ServiceMaker = async (own, _base, target) =>
-    (await import('./simulated/runtime.ts')).simulateSystem(own, target);
+  const simulate: ServiceMaker = async (own, base, target) => ({
+    ...(await (await import('./simulated/runtime.ts')).simulateSystem(own, target)),
+    createReal: () => asProcesses(base, target),
+  });
   const simulated = migrating(system, 'process', simulate, makeProcesses);
   // The simulator looks closer, and names the role that it cannot run.
   const sim = (asked === 'sim' || roles.every(seemsSimulable)) && { sim: simulated };

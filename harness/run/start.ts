@@ -5,9 +5,12 @@
  *
  * A real machine can spoil a start too. So the failed cluster stays up during the trials: a node that was only slow
  * gets ready meanwhile, and a port that two instances both want is still taken.
+ *
+ * The simulator can be at fault too. If a program dies at every simulated start, a real start tells who is to blame.
  */
-import { HarnessError } from '../base/errors.ts';
-import type { Cluster, ClusterPlan, Runtime } from '../cluster/cluster.ts';
+import { HarnessError, UsageError, messageOf } from '../base/errors.ts';
+import { defined } from '../base/json.ts';
+import type { Ability, Cluster, ClusterPlan, Runtime } from '../cluster/cluster.ts';
 import { NotStarted, startUnlessAborted } from '../cluster/not-started.ts';
 import type { Recorder } from '../history/recorder.ts';
 import { STARTUP, type StartFailure, describeStartTrouble } from '../history/external/startup.ts';
@@ -62,7 +65,7 @@ async function confirmFailure(error: NotStarted, request: StartRequest): Promise
   // Only a start under the present load shows that a late node has had enough time.
   const needsTrial = !hasStartedBefore || (isReal && isLate);
   const hasStartedNow = needsTrial && (await findStart(error, request));
-  if (!hasStartedBefore && !hasStartedNow) throw error;
+  if (!hasStartedBefore && !hasStartedNow) throw await compareWithRealStart(error, request);
 
   const notCounted = (why: string): HarnessError =>
     new HarnessError(`${error.message}\n  ${why}`, { cause: error });
@@ -78,6 +81,33 @@ async function confirmFailure(error: NotStarted, request: StartRequest): Promise
       "It starts in other runs, so the machine may be busy; run again, or raise the start's timeouts.",
     );
   return failure;
+}
+
+/** Returns the error to report for a system that no trial has started. */
+async function compareWithRealStart(error: NotStarted, request: StartRequest): Promise<Error> {
+  const { runtime, plan, signal } = request;
+  const { failure, isLate } = error.trouble;
+  // A program that never gets ready would take a minute of real time to show that again.
+  if (runtime.createReal === undefined || failure === undefined || isLate) return error;
+  plan.progress(`${failure.node} dies at its start in the simulator; trying a start on real processes`);
+  try {
+    const real = await runtime.createReal();
+    await real.prepare?.({ progress: plan.progress, ...defined({ signal }) });
+    // The start needs nothing that only faults need, such as root.
+    const realPlan = { ...plan, abilities: new Set<Ability>() };
+    if ((await runTrial({}, 0, { ...request, runtime: real, plan: realPlan })) !== undefined) return error;
+  } catch (obstacle) {
+    if (signal?.aborted === true) throw obstacle;
+    return new UsageError(
+      `${error.message}\n  The simulator may be the cause, but a real start could not be tried: ${messageOf(obstacle)}`,
+      { cause: error },
+    );
+  }
+  return new UsageError(
+    '--runtime sim: the system starts on real processes, and dies at its start only in the simulator; ' +
+      `use --runtime process. In the simulator, ${error.message}`,
+    { cause: error },
+  );
 }
 
 /** Whether a trial starts. Every other trial starts the failed instance alone. */
