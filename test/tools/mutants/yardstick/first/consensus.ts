@@ -38,11 +38,12 @@ export const mistakes: readonly Bug[] = [
       },
     ],
     witness: {
-      options: '--time-limit 4s --rate 60 --concurrency 20 --operation-timeout 200ms',
+      options: '--time-limit 8s --rate 40 --concurrency 20 --operation-timeout 200ms',
       faults: [
         { family: 'partition', kind: 'n1/n2-n3', start: 200, end: 3900 },
         { family: 'kill', kind: 'n2-n3', start: 200, end: 2600 },
-        { family: 'kill', kind: 'n2-n3', start: 3800, end: 3950 },
+        { family: 'kill', kind: 'n2', start: 3700, end: 4950 },
+        { family: 'kill', kind: 'n3', start: 3700, end: 3950 },
       ],
     },
   },
@@ -103,11 +104,11 @@ export const mistakes: readonly Bug[] = [
       },
     ],
     witness: {
-      options: '--time-limit 1s --rate 400 --concurrency 20',
+      options: '--time-limit 3s --rate 100',
       faults: [
-        { family: 'kill', kind: 'n3', start: 100, end: 950 },
-        { family: 'power', kind: 'n2', start: 800, end: 950 },
-        { family: 'kill', kind: 'n1', start: 800, end: 2500 },
+        { family: 'kill', kind: 'n3', start: 100, end: 1500 },
+        { family: 'power', kind: 'n2', start: 800, end: 1500 },
+        { family: 'kill', kind: 'n1', start: 1400, end: 2900 },
       ],
     },
   },

@@ -3,21 +3,29 @@ import type { Bug } from '../bugs.ts';
 
 export const mistakes: readonly Bug[] = [
   {
-    name: 'lease-checked-by-timer',
+    name: 'lease-counted-in-ticks',
     target: 'primary-backup',
-    mistake: 'Only a timer checks the lease of the primary, and a read does not.',
-    breaks: 'A primary that was paused beyond its lease serves the waiting reads before its timer fires.',
+    mistake: 'The primary measures its lease by the ticks of its timer, and not by a clock.',
+    breaks: 'No ticks pass during a pause. Afterwards, the primary serves reads although it has a successor.',
     after: 'Kleppmann, "How to do distributed locking" (2016): a pause outlasts a lease',
     patch: [
       {
         file: 'primary-backup/primary.ts',
-        find: 'this.#inSync !== undefined && this.#hasLease()',
-        replace: 'this.#inSync !== undefined',
+        find: 'class Backup {',
+        replace: 'let ticks = 0;\nconst performance = { now: () => 100 * ticks };\n\nclass Backup {',
+      },
+      {
+        file: 'primary-backup/primary.ts',
+        find: '  tick(): void {',
+        replace: '  tick(): void {\n    ticks++;',
       },
     ],
     witness: {
-      options: '--time-limit 4s --rate 60 --concurrency 40 --operation-timeout 1s',
-      faults: [{ family: 'pause', kind: 'n2', start: 200, end: 3500 }],
+      options: '--time-limit 6s --rate 60 --concurrency 20 --operation-timeout 300ms',
+      faults: [
+        { family: 'partition', kind: 'n2/n1-n3', start: 400, end: 5000 },
+        { family: 'pause', kind: 'n2', start: 500, end: 3500 },
+      ],
     },
   },
   {
@@ -60,17 +68,17 @@ export const mistakes: readonly Bug[] = [
       },
     ],
     witness: {
-      options: '--time-limit 7s --rate 30',
+      options: '--time-limit 9s --rate 40',
       faults: [
         { family: 'kill', kind: 'n2', start: 1000, end: 1100 },
         {
           family: 'slow-link',
           kind: 'n3',
-          parameters: { delayMs: 250, nodes: ['n3'] },
+          parameters: { delayMs: 150, nodes: ['n3'] },
           start: 1500,
-          end: 4500,
+          end: 3900,
         },
-        { family: 'kill', kind: 'n3', start: 4100, end: 6900 },
+        { family: 'kill', kind: 'n3', start: 3400, end: 7900 },
       ],
     },
   },
