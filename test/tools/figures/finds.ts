@@ -17,7 +17,7 @@ export function isMostlyFound({ seconds }: Pick<BugResult, 'seconds'>): boolean 
 }
 
 const readBugs = (bugs: readonly Bug[]) => bugs.map(({ name }) => BUG_RESULTS.find(name));
-const isFound = ({ search }: Finding): boolean => search.verdict === 'found';
+export const isFound = ({ search }: Finding): boolean => search.verdict === 'found';
 
 function nameVersion({ program, packages = {}, param }: Version): string {
   const number = (program?.version ?? Object.values(packages)[0]).replace(/^\w+:/, '');

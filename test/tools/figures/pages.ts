@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { FIND_TABLES } from './finds.ts';
 import { fillPage } from './markdown.ts';
 import { SPEED_TABLES } from './speed.ts';
+import { YARDSTICK_TABLES } from './yardstick.ts';
 
 export const PAGES = [
   'README',
@@ -13,5 +14,5 @@ export const PAGES = [
 ].map((name) => new URL(`../../../${name}.md`, import.meta.url));
 
 export function renderPage(page: URL): Promise<string> {
-  return fillPage(readFileSync(page, 'utf8'), { ...FIND_TABLES, ...SPEED_TABLES });
+  return fillPage(readFileSync(page, 'utf8'), { ...FIND_TABLES, ...SPEED_TABLES, ...YARDSTICK_TABLES });
 }

@@ -4,6 +4,7 @@ import { basename } from 'node:path';
 import { isMostlyFound } from '../../tools/figures/finds.ts';
 import { fillPage } from '../../tools/figures/markdown.ts';
 import { PAGES, renderPage } from '../../tools/figures/pages.ts';
+import { formatFinds } from '../../tools/figures/yardstick.ts';
 
 describe('the figures of the manual', () => {
   for (const page of PAGES)
@@ -17,6 +18,16 @@ describe('the figures of the manual', () => {
     const withTable = (text) => `a\n<!-- figures: sum -->\n\n${text}\n\n<!-- end -->\nb`;
     assert.equal(await fillPage(withTable('old'), { sum: () => '$1' }), withTable('$1'));
     await assert.rejects(fillPage(withTable('old'), {}), /no table "sum"/);
+  });
+
+  it('should give a share of the yardstick only once all its bugs are measured', () => {
+    const bugs = [{ name: 'a' }, { name: 'b' }];
+    const findings = Object.entries({ a: 'found', b: 'missed', deleted: 'found' }).map(([name, verdict]) => ({
+      name,
+      search: { verdict },
+    }));
+    assert.equal(formatFinds(bugs, findings), '1 of 2');
+    assert.equal(formatFinds(bugs, findings.slice(0, 1)), 'not measured');
   });
 
   it('should count a bug only if most searches found it', () => {

@@ -10,7 +10,7 @@ import type { Mistake } from '../catalogue/mistake.ts';
 import { applyPatch } from '../catalogue/patch.ts';
 import type { Subject } from '../catalogue/search.ts';
 
-const SOURCES = join(import.meta.dirname, 'servers');
+export const SOURCES = join(import.meta.dirname, 'servers');
 
 export const SERVERS = ['consensus', 'primary-backup', 'quorum'] as const;
 

@@ -11,7 +11,7 @@ import { LAUNCHER, splitbrain } from '../command.ts';
 import type { Measuring } from '../measure.ts';
 import type { MutantsOptions } from '../options.ts';
 import { outcomeOfSearch } from '../outcome.ts';
-import { type Bug, copyServers, readBugs } from './bugs.ts';
+import { type Bug, SOURCES, copyServers, readBugs } from './bugs.ts';
 import { keepRow, readYardstick } from './results.ts';
 import { runWitness } from './witness.ts';
 
@@ -87,7 +87,7 @@ async function testCorrectServers(
   let haveAllPassed = true;
   for (const name of new Set(bugs.map(({ target }) => target))) {
     // The repro of a failure names this target, so it is not a temporary copy.
-    const target = join(import.meta.dirname, 'servers', name, 'target.ts');
+    const target = join(SOURCES, name, 'target.ts');
     const effort = ['--runs', `${count}`, '--jobs', `${countJobs(options)}`, '--keep-going', '--no-shrink'];
     const args = ['explore', target, '--runtime', 'sim', ...effort, '--out', out, '--json'];
     const { stdout, exitCode } = await splitbrain(args, signal);

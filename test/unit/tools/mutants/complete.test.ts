@@ -1,4 +1,4 @@
-/** Every variant and mutant has a result. */
+/** Every variant, mutant and bug of the yardstick has a result. */
 import assert from 'node:assert/strict';
 import { loadTarget } from '../../../../harness/run/load-target.ts';
 import type { Target } from '../../../../harness/run/target.ts';
@@ -7,6 +7,8 @@ import { readFindings } from '../../../tools/mutants/catalogue/findings.ts';
 import { readCatalogue } from '../../../tools/mutants/catalogue/halves.ts';
 import { missingRows, readResults } from '../../../tools/mutants/results.ts';
 import { chooseRows, isSameRow, nameOf, type RowName } from '../../../tools/mutants/row.ts';
+import { SERVERS, readBugs } from '../../../tools/mutants/yardstick/bugs.ts';
+import { readYardstick } from '../../../tools/mutants/yardstick/results.ts';
 
 function namesOf(rows: readonly RowName[]): string {
   return rows.map(({ target, variant }) => `${target} ${variant}`).join(', ');
@@ -33,5 +35,22 @@ describe('test/tools/mutants/catalogue/results.json', () => {
     const mutants = (await readCatalogue()).map(({ name }) => name);
     const measured = readFindings().map(({ name }) => name);
     assert.deepEqual(measured.toSorted(), mutants.toSorted());
+  });
+});
+
+describe('test/tools/mutants/yardstick/results.json', () => {
+  const listMeasured = (kind): string[] =>
+    readYardstick(kind)
+      .map(({ name }) => name)
+      .toSorted();
+
+  it('should have a search and a baseline for each bug', async () => {
+    const bugs = (await readBugs()).map(({ name }) => name).toSorted();
+    assert.deepEqual(listMeasured('search'), bugs, 'run "npm run mutants -- --yardstick --missing"');
+    assert.deepEqual(listMeasured('baseline'), bugs, 'run that command with --checkout');
+  });
+
+  it('should have the runs of each correct server', () => {
+    assert.deepEqual(listMeasured('correct'), SERVERS, 'run "npm run mutants -- --yardstick --correct"');
   });
 });

@@ -33,4 +33,18 @@ describe('parseOptions', () => {
     ]);
     assert.throws(() => parseOptions(['--jobs', '2']), /--jobs works only with --catalogue/);
   });
+
+  it('should read the names after --yardstick, and refuse its options without it', () => {
+    assert.deepEqual(parseOptions(['--yardstick', 'quorum', '--correct', '40', '--jobs', '1']), {
+      yardstick: ['quorum'],
+      correct: '40',
+      jobs: '1',
+      out: 'store',
+    });
+    assert.throws(
+      () => parseOptions(['--catalogue', '--witnesses']),
+      /--witnesses works only with --yardstick/,
+    );
+    assert.throws(() => parseOptions(['--yardstick', '--prove']), /--prove works only with --catalogue/);
+  });
 });

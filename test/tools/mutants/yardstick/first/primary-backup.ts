@@ -74,11 +74,11 @@ export const mistakes: readonly Bug[] = [
         {
           family: 'slow-link',
           kind: 'n3',
-          parameters: { delayMs: 150, nodes: ['n3'] },
+          parameters: { delayMs: 80, nodes: ['n3'] },
           start: 1500,
           end: 3900,
         },
-        { family: 'kill', kind: 'n3', start: 3400, end: 7900 },
+        { family: 'kill', kind: 'n3', start: 3520, end: 7900 },
       ],
     },
   },

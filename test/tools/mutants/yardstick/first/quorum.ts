@@ -1,12 +1,6 @@
 /** Bugs in the quorum store. */
 import type { Bug } from '../bugs.ts';
 
-const SLOW_LINKS = {
-  family: 'slow-link',
-  kind: 'all',
-  parameters: { delayMs: 150, nodes: ['n1', 'n2', 'n3'] },
-};
-
 export const mistakes: readonly Bug[] = [
   {
     name: 'sloppy-quorum',
@@ -36,7 +30,13 @@ export const mistakes: readonly Bug[] = [
     witness: {
       options: '--time-limit 2500ms --rate 50 --concurrency 20',
       faults: [
-        { ...SLOW_LINKS, start: 100, end: 1100 },
+        {
+          family: 'slow-link',
+          kind: 'all',
+          parameters: { delayMs: 150, nodes: ['n1', 'n2', 'n3'] },
+          start: 100,
+          end: 1100,
+        },
         { family: 'partition', kind: 'n1/n2/n3', start: 1000, end: 4000 },
       ],
     },
@@ -64,10 +64,11 @@ export const mistakes: readonly Bug[] = [
     after: 'Liskov and Cowling, "Viewstamped Replication Revisited", section 4.3: the nonce of a recovery',
     patch: [{ file: 'quorum/server.ts', find: 'randomUUID().slice(0, 8)', replace: "'round'" }],
     witness: {
-      options: '--time-limit 5s --rate 100 --concurrency 60',
+      options: '--time-limit 4s --rate 60 --concurrency 20 --operation-timeout 500ms',
       faults: [
-        { ...SLOW_LINKS, parameters: { delayMs: 250, nodes: ['n1'] }, kind: 'n1', start: 300, end: 4900 },
-        ...[500, 1300, 2100, 2900, 3700].map((start) => ({ family: 'kill', kind: 'n1', start, lastsMs: 20 })),
+        { family: 'kill', kind: 'n1', start: 800, end: 1100 },
+        { family: 'pause', kind: 'n2-n3', start: 1000, end: 2600 },
+        { family: 'kill', kind: 'n1', start: 1900, end: 1950 },
       ],
     },
   },

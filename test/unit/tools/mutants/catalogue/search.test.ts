@@ -77,6 +77,22 @@ describe('searchFor', () => {
     assert.equal((await search(failure(), { calmFailures: 9 })).verdict, 'found');
   });
 
+  it('should restore patched files after the searches, and before the replay', async () => {
+    const steps: string[] = [];
+    await searchFor(mistake, [], {
+      jobs: 1,
+      out: directory,
+      signal: new AbortController().signal,
+      prepare: () => ({ target: 'copy.ts', removePatch: () => void steps.push('restore') }),
+      command([name, target]) {
+        steps.push(name === 'explore' ? target : name);
+        const response = { ...REPORT, ...failure(), results: { valid: true, checks: [], claims: [] } };
+        return Promise.resolve({ stdout: JSON.stringify(response), exitCode: 0, tookMs: 1 });
+      },
+    });
+    assert.deepEqual(steps, ['copy.ts', 'copy.ts', 'restore', 'replay']);
+  });
+
   it('should not count a failure that does not repeat', async () => {
     assert.equal((await search(failure({ unrepeatable: true }))).verdict, 'unusable');
   });

@@ -1,0 +1,45 @@
+/** The tables that say how many bugs of the yardstick a search finds, and whether its correct servers pass. */
+import type { Finding } from '../mutants/catalogue/findings.ts';
+import { readBugs } from '../mutants/yardstick/bugs.ts';
+import { readYardstick } from '../mutants/yardstick/results.ts';
+import { isFound } from './finds.ts';
+import { type Tables, formatShare, formatTable } from './markdown.ts';
+
+/** A share of only the measured bugs would look like a share of all bugs. */
+export function formatFinds(bugs: readonly { name: string }[], findings: readonly Finding[]): string {
+  const measured = findings.filter(({ name }) => bugs.some((bug) => bug.name === name));
+  return measured.length === 0 || measured.length < bugs.length
+    ? 'not measured'
+    : formatShare(measured, isFound);
+}
+
+async function tabulateYardstick(): Promise<string> {
+  const bugs = await readBugs();
+  const secondHalf = bugs.filter(({ half }) => half === 'second');
+  const baseline = readYardstick('baseline');
+  const releases = new Set(baseline.map(({ version }) => version.split(' ')[0]));
+  const searches = [
+    ['current', readYardstick('search')],
+    [['baseline', ...releases].join(', '), baseline],
+  ] as const;
+  const finds = formatTable(
+    ['search', 'bugs found', 'of the second half'],
+    searches.map(([label, findings]) => [
+      label,
+      formatFinds(bugs, findings),
+      formatFinds(secondHalf, findings),
+    ]),
+  );
+  const correct = formatTable(
+    ['correct server', 'runs', 'failed', 'unknown'],
+    readYardstick('correct').map(({ name, runs, failed, notJudged }) => [
+      `\`${name}\``,
+      runs,
+      failed,
+      notJudged,
+    ]),
+  );
+  return `${finds}\n\n${correct}`;
+}
+
+export const YARDSTICK_TABLES: Tables = { yardstick: tabulateYardstick };
