@@ -32,6 +32,9 @@ const APPEND =
 const COMMIT = "SELECT pg_logical_emit_message(true, '', ''); COMMIT";
 const IS_STREAMING = "SELECT FROM pg_stat_wal_receiver WHERE status = 'streaming'";
 
+/** Patroni stays down on a copy that a kill has interrupted. pg_basebackup writes pg_control last. */
+const START = '[ -s "$0/global/pg_control" ] || rm -rf "$0"; exec patroni "$1"';
+
 function configure({ id, data, listen, reach, roles }: Placement): object {
   return {
     scope: 'test',
@@ -39,7 +42,8 @@ function configure({ id, data, listen, reach, roles }: Placement): object {
     restapi: { listen: listen.api, connect_address: reach.api },
     etcd3: { host: roles.etcd[0].reach.client },
     bootstrap: {
-      initdb: ['no-sync'],
+      // A node that rejoins copies whole segments of the WAL, so they are small.
+      initdb: ['no-sync', { 'wal-segsize': '1' }],
       dcs: {
         // Patroni requires loop_wait + 2 * retry_timeout <= ttl.
         ttl: 5,
@@ -66,7 +70,9 @@ function configure({ id, data, listen, reach, roles }: Placement): object {
       data_dir: `${data}/postgres`,
       pgpass: `${data}/pgpass`,
       pg_hba: ['local all all trust', 'host all,replication all all trust'],
-      basebackup: [{ checkpoint: 'fast' }],
+      basebackup: [{ checkpoint: 'fast' }, 'no-sync'],
+      // A fault during pg_rewind leaves the data unusable. The node then takes a new copy.
+      remove_data_directory_on_rewind_failure: true,
       authentication: { superuser: { username: 'postgres' }, replication: { username: 'postgres' } },
     },
   };
@@ -146,12 +152,12 @@ export default defineTarget({
       },
       pg: {
         image: IMAGE,
-        command: 'patroni',
+        command: 'sh',
         user: 'postgres',
         count: 3,
         after: ['etcd'],
         ports: ['sql', 'api'],
-        args: ({ config }) => [`${config}/patroni.yml`],
+        args: ({ data, config }) => ['-c', START, `${data}/postgres`, `${config}/patroni.yml`],
         files: (node) => ({ 'patroni.yml': JSON.stringify(configure(node)) }),
         ready: requireReady,
         readyTimeoutMs: 120_000,
