@@ -4,6 +4,9 @@
  *
  * `--param mode=async`, the default of Patroni, acknowledges a commit before a standby has it, so a failover can break
  * the claims. `--param mode=sync` is Patroni's strict synchronous mode, which keeps them.
+ *
+ * The claims leave out pauses. In Debian 12's Patroni 3.0.2, a primary that wakes up can take the lock back, and its
+ * successor is then rewound: https://github.com/patroni/patroni/issues/2779.
  */
 import pg from 'pg';
 import { type Call, type NodeAccess, type Placement, Refusal } from 'splitbrain';
@@ -175,5 +178,5 @@ export default defineTarget({
   claims: [
     { property: 'committed transactions are kept', checker: 'durability' },
     { property: 'serializable', checker: 'isolation' },
-  ].map((claim) => ({ ...claim, under: ['partition', 'kill', 'pause'] })),
+  ].map((claim) => ({ ...claim, under: ['partition', 'kill'] })),
 });

@@ -109,7 +109,7 @@ export const CASES: Readonly<Record<string, Case>> = {
   // The twin of the finding below. Each fault outlasts a failover, and the old primary rejoins before the next fault.
   'patroni-list-append-docker': {
     system: 'patroni',
-    options: { param: 'mode=sync', schedule: scheduleNamed('each-leader-fault'), 'time-limit': '75s' },
+    options: { param: 'mode=sync', schedule: scheduleNamed('failovers'), 'time-limit': '55s' },
   },
   'patroni-finding-lost-commits': {
     system: 'patroni',
