@@ -22,14 +22,17 @@ const owner = new AsyncLocalStorage<WatchedSockets>();
 
 subscribe('net.client.socket', (message) => owner.getStore()?.add((message as { socket: Socket }).socket));
 
-/** Counts and sends a request of the HTTP helpers. Their sockets are shared by all clients, and are not watched. */
+/** Counts and sends a request of the HTTP helpers. */
 export async function sending<T extends { readonly isSent: boolean }>(request: () => Promise<T>): Promise<T> {
   const step = owner.getStore()?.step ?? { requests: 0 };
   step.requests++;
-  const outcome = await owner.exit(request);
+  const outcome = await request();
   if (!outcome.isSent) step.requests--;
   return outcome;
 }
+
+/** The sockets of the HTTP helpers are shared by all clients, and so are not watched. */
+export const unwatched = <T>(open: () => T): T => owner.exit(open);
 
 /** Aborts when the connection of the calling client closes. */
 export const findClientSignal = (): AbortSignal | undefined => owner.getStore()?.closed.signal;

@@ -18,7 +18,8 @@ export async function withSession<T>(
 ): Promise<Awaited<T>> {
   if (users.called.has('session')) return await work(toCallable(users, name));
   let hasWaited = false as boolean;
-  queueMicrotask(() => process.nextTick(() => (hasWaited = true)));
+  // Every operation comes here, and `queueMicrotask` costs more than a promise.
+  void Promise.resolve().then(() => process.nextTick(() => (hasWaited = true)));
   try {
     return await work(name);
   } catch (error) {

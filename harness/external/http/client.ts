@@ -19,7 +19,7 @@ import {
   hostAndPort,
 } from '../../cluster/access.ts';
 import { openStream, readMessages } from './stream.ts';
-import { createRequestError, findClientSignal, sending } from '../sockets.ts';
+import { createRequestError, findClientSignal, sending, unwatched } from '../sockets.ts';
 import type { Protocol } from '../system.ts';
 
 // An `import` would also load all of `fetch`.
@@ -101,7 +101,7 @@ export class HttpClient {
     const outcome = await sending(
       () =>
         this.#transport?.exchange(outgoing, timeoutMs) ??
-        exchange(this.#open(to, outgoing), outgoing.body, timeoutMs),
+        unwatched(() => exchange(this.#open(to, outgoing), outgoing.body, timeoutMs)),
     );
     if ('response' in outcome) return outcome.response;
     throw toError(outcome);
@@ -116,7 +116,9 @@ export class HttpClient {
     const signal = AbortSignal.any([request.signal, client].filter((each) => each !== undefined));
     signal.throwIfAborted();
     const outgoing = this.#prepare(to, path, request);
-    const outcome = await sending(() => openStream(this.#open(to, outgoing), outgoing.body, signal));
+    const outcome = await sending(() =>
+      unwatched(() => openStream(this.#open(to, outgoing), outgoing.body, signal)),
+    );
     if ('error' in outcome) throw toError(outcome);
     for await (const message of readMessages(outcome.response)) yield parseBody(message);
   }

@@ -44,6 +44,8 @@ export class Simulation {
   readonly #network: SimNetwork;
   readonly #heard = new HeardProbes();
   readonly #ended = Promise.withResolvers<undefined>();
+  /** Rejects at the end. All calls of `enter` share it, or the end would create an error for each probe of the run. */
+  #stopped: Promise<never> | undefined;
 
   readonly links: Parts['links'] = {
     cut: (links) => {
@@ -100,10 +102,10 @@ export class Simulation {
     // It begins and ends in events of its own, so that the run does not depend on what the caller does around it.
     const begun = this.time.sleep(0);
     const done = begun.then(() => runOnHost(this.harness, work)).finally(() => this.time.sleep(0));
-    const stopped = this.#ended.promise.then(() =>
+    this.#stopped ??= this.#ended.promise.then(() =>
       Promise.reject(new HarnessError('the simulation was stopped')),
     );
-    return this.time.until(Promise.race([done, stopped]));
+    return this.time.until(Promise.race([done, this.#stopped]));
   }
 
   /** Runs code of the harness in the middle of any event. So a line of output is no event, and changes no run. */

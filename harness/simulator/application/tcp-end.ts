@@ -117,7 +117,8 @@ export class TcpEnd implements SocketEnd {
       return;
     }
     this.#bytes += segment.length;
-    const [first, ...others] = this.#pieces?.split(segment) ?? [segment];
+    const pieces = this.#pieces?.split(segment) ?? [segment];
+    const first = pieces[0];
     const last = this.#packets.at(-1);
     const isSameEvent = last?.sentNs === this.#world.now;
     // The writes of one event travel together, as they mostly do between real programs.
@@ -125,13 +126,16 @@ export class TcpEnd implements SocketEnd {
       isSameEvent &&
       typeof last.segment !== 'string' &&
       last.segment.length + first.length <= SEGMENT_BYTES
-    )
+    ) {
       last.segment = Buffer.concat([last.segment, first]);
-    else others.unshift(first);
-    for (const piece of others)
-      for (let at = 0; at < piece.length; at += SEGMENT_BYTES)
+      pieces.shift();
+    }
+    for (const piece of pieces)
+      for (let at = 0; at < piece.length; at += SEGMENT_BYTES) {
+        const bytes = piece.length > SEGMENT_BYTES ? piece.subarray(at, at + SEGMENT_BYTES) : piece;
         // A piece that waited for the rest of its write would undo the split.
-        this.#enqueue(piece.subarray(at, at + SEGMENT_BYTES), label, piece === others.at(-1));
+        this.#enqueue(bytes, label, piece === pieces.at(-1));
+      }
   }
 
   setReading(isReading: boolean): void {
@@ -288,7 +292,7 @@ export class TcpEnd implements SocketEnd {
     const { peer } = this;
     // The packet of this event may have been dropped.
     if (this.#packets.length === 0) return;
-    const [{ fate, segment: oldest, isAbandoned }] = this.#packets;
+    const { fate, segment: oldest, isAbandoned } = this.#packets[0];
     const isCut = this.#direction.isCut();
     const hasRoom =
       peer.#isReading || oldest === 'reset' || (this.#direction.isLenient && this.#sending === 'reset');
@@ -312,7 +316,7 @@ export class TcpEnd implements SocketEnd {
       else this.#after(fate, () => this.#join());
       return;
     }
-    const [{ segment }] = this.#packets.splice(0, 1);
+    const { segment } = this.#packets.shift() as Packet;
     if (typeof segment !== 'string') this.#bytes -= segment.length;
     this.#cancelTimeout();
     peer.#keepAlive?.hear();

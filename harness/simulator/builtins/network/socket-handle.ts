@@ -221,7 +221,8 @@ export class SocketHandle extends Handle {
     if (socket === undefined || segment === undefined || socket.destroyed) return;
     (socket as unknown as { _unrefTimer(): void })._unrefTimer();
     if (typeof segment !== 'string') {
-      const bytes = segment.subarray(0, this.#userBuffer?.size ?? READ_BYTES);
+      const readBytes = this.#userBuffer?.size ?? READ_BYTES;
+      const bytes = segment.length > readBytes ? segment.subarray(0, readBytes) : segment;
       if (bytes.length < segment.length) {
         this.#inbox.unshift(segment.subarray(bytes.length));
         this.#readSoon();
