@@ -85,7 +85,8 @@ class Connection {
 
   exchange(bytes: Buffer, reader: ResponseReader, cancelTimeout: () => void): Promise<Exchange> {
     const { promise, resolve } = Promise.withResolvers<Exchange>();
-    const pending = (this.#pending = { reader, resolve, cancelTimeout, isSent: false as boolean });
+    const pending: Pending = { reader, resolve, cancelTimeout, isSent: false };
+    this.#pending = pending;
     const send = (): void => {
       pending.isSent = true;
       this.#end.send(bytes);

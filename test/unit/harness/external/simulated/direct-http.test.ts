@@ -1,7 +1,6 @@
-/** Node's client is the oracle: both clients talk to the same scripted server, and neither side may see a difference. */
+/** Node's client is the oracle: each client talks to the same scripted server, and nobody may see a difference. */
 import assert from 'node:assert/strict';
 import { createServer } from 'node:net';
-import { sleep } from '../../../../../harness/base/time.ts';
 import { listenOnLoopback } from '../../../../../harness/cluster/ports.ts';
 import { HttpClient } from '../../../../../harness/external/http/client.ts';
 import { DirectHttp } from '../../../../../harness/external/simulated/direct-http.ts';
@@ -37,7 +36,7 @@ async function converse(
       received.push(bytes.toString('latin1'));
       for (let rest = Buffer.from(response); rest.length > 0; rest = rest.subarray(pieceBytes)) {
         socket.write(rest.subarray(0, pieceBytes));
-        await sleep(1);
+        await simulation.time.sleep(1);
       }
       if (ending !== undefined) socket[ending]();
     });
@@ -54,10 +53,10 @@ async function converse(
         .request('', path, request)
         .catch((error) => String(error).replace(/(Parse Error).*/, '$1'));
       seen.outcomes.push(outcome);
-      await sleep(TIMEOUT_MS);
+      await simulation.time.sleep(TIMEOUT_MS);
     }
     client.close();
-    await sleep(1);
+    await simulation.time.sleep(1);
   };
   await simulation.enter(talk).finally(() => simulation.end());
   return { seen, directRequests };
